@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { readBack } from "./audit.ts";
 import type { Limits } from "../control_group.ts";
 import { Cluster } from "./cluster.ts";
+import { runDeployWorkload } from "./deploy_workload.ts";
 import { beginFault, type Begun, type FaultScene } from "./faults.ts";
 import { checkFiles, checkProcesses, checkSettled, checkUsage } from "./final_checks.ts";
 import { History } from "./history.ts";
@@ -148,7 +149,9 @@ class ChaosRun implements AsyncDisposable {
     const { signal } = this.#stop;
     const { history } = this;
     const clients = { seed, servers: cluster.servers, history, signal };
-    const workload = Promise.all([runWorkload(clients), runS3Workload(clients)]);
+    const workload = Promise.all(
+      [runWorkload, runS3Workload, runDeployWorkload].map((run) => run(clients)),
+    );
     try {
       const formed = await this.#waitUntilWhole(observer);
       this.#print(

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import type { FileAnswer } from "../../lib/ring/request.ts";
+import type { FileAnswer, ListedFile } from "../../lib/ring/request.ts";
 import type { History, Operation, Outcome } from "./history.ts";
 
 /** A client's request for one file. */
@@ -40,6 +40,25 @@ export async function perform(
   return operation;
 }
 
+/** Changes uploaded files at one moment, and adds a PUT of each to the history. */
+export async function performChange(
+  files: readonly ListedFile[],
+  { server, connect, history }: OperationScene,
+): Promise<void> {
+  for (const { name, sha256 = "" } of files) history.beginPut(name, sha256);
+  const start = performance.now();
+  let result: Result;
+  try {
+    result = { outcome: "done", ...writtenIn(await (await connect()).change(files)) };
+  } catch (error) {
+    result = failureOf(error, "PUT");
+  }
+  const change = { server: server.index, start, end: performance.now(), ...result };
+  for (const { name, sha256 = "" } of files) {
+    history.add({ type: "PUT", name, sha256, ...change, change: start });
+  }
+}
+
 type Result = Pick<Operation, "outcome" | "sha256" | "stamp" | "copies" | "error">;
 
 async function ask(
@@ -55,6 +74,10 @@ async function ask(
   const answer = body === undefined
     ? await client.delete(name)
     : await client.put(name, { size: body.length, body });
+  return writtenIn(answer);
+}
+
+function writtenIn(answer: FileAnswer): Pick<Result, "stamp" | "copies"> {
   return { ...stampOf(answer), ...(answer.copies === undefined ? {} : { copies: answer.copies }) };
 }
 

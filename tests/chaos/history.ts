@@ -40,6 +40,8 @@ export interface Operation {
   readonly error?: string;
   /** Present if the operation used S3. Its answer has no stamp, and nobody puts the name again. */
   readonly isS3?: true;
+  /** Identifies the change that this PUT is part of. All its files have the same stamp. */
+  readonly change?: number;
 }
 
 /** The version of a file at the end of a run; a deleted file has none. */
@@ -61,7 +63,8 @@ interface NameHistory {
 export class History {
   readonly operations: Operation[] = [];
   readonly #names = new Map<string, NameHistory>();
-  readonly #stamps = new Set<Stamp>();
+  /** The write that has each acknowledged stamp: an operation, or a change of many files. */
+  readonly #stamps = new Map<Stamp, Operation | number>();
   readonly #floors: Floors;
   readonly #onViolation: (text: string) => void;
 
@@ -187,8 +190,11 @@ export class History {
     }
     if (outcome !== "done") return;
     if (stamp === undefined) return this.#violate(operation, "was acknowledged without a stamp");
-    if (this.#stamps.has(stamp)) this.#violate(operation, `has the stamp of another, ${stamp}`);
-    this.#stamps.add(stamp);
+    const [write, earlier] = [operation.change ?? operation, this.#stamps.get(stamp)];
+    if (earlier !== undefined && earlier !== write) {
+      this.#violate(operation, `has the stamp of another, ${stamp}`);
+    }
+    this.#stamps.set(stamp, write);
     const copiesMax = this.#floors.copiesMax(operation);
     if (copies < 1 || copies > copiesMax) {
       this.#violate(operation, `claims ${copies} copies where ${copiesMax} servers can have one`);

@@ -87,6 +87,11 @@ const cases: readonly Case[] = [
     final: { stamp: stamp(9), sha256: "other" },
     complaint: "nobody put",
   },
+  {
+    name: "two changes have one stamp",
+    steps: [{ ...put1, change: 1 }, { ...put1, change: 2 }],
+    complaint: "stamp of another",
+  },
   { name: "two writes have one stamp", steps: [put1, put1], complaint: "stamp of another" },
   {
     name: "a write claims more copies than there are servers",

@@ -44,8 +44,8 @@ export class Recoveries {
 /** Formats a table of operations by type and outcome, with their durations. */
 export function operationLines(operations: readonly Operation[]): readonly string[] {
   const groups = new Map<string, number[]>();
-  for (const { type, outcome, start, end, isS3 = false } of operations) {
-    const key = `${isS3 ? "S3 " : ""}${type} ${outcome}`;
+  for (const { type, outcome, start, end, isS3 = false, change } of operations) {
+    const key = `${isS3 ? "S3 " : change === undefined ? "" : "packed "}${type} ${outcome}`;
     const times = groups.get(key) ?? [];
     times.push(end - start);
     groups.set(key, times);

@@ -18,7 +18,7 @@ const clientsCount = 6;
  * The timeouts of a client, in milliseconds: for an answer, in addition to the ring's own timeout, and for
  * connecting.
  */
-const timeouts = { timeoutMs: 3_000, connectMs: 1_000 };
+export const timeouts = { timeoutMs: 3_000, connectMs: 1_000 };
 
 /** The pause of a client before its next request, in milliseconds. */
 const thinkMs = { least: 50, most: 400 };
