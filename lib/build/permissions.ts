@@ -5,7 +5,7 @@
  *   addresses when it is started.
  * - Files: all, as users keep their files anywhere. A server gives up all but its data when it starts
  *   (`lib/cli/server/sandbox.ts`). For that, the permission must be for the root directory, and not unlimited.
- * - System: the free space of a disk.
+ * - System: the free space of a disk, and the name of the machine.
  *
  * Running other programs, foreign functions and importing remote code are never allowed. A missing permission is an
  * error, not a prompt.
@@ -110,7 +110,7 @@ export function runtimeFlags(extraHosts: readonly string[] = []): readonly strin
     `--allow-env=${envNames.join(",")}`,
     `--allow-read${files}`,
     `--allow-write${files}`,
-    "--allow-sys=statfs",
+    "--allow-sys=statfs,hostname",
     "--no-remote",
     "--no-prompt",
     "--no-code-cache",

@@ -740,6 +740,13 @@ class PlanPage {
   }
 }
 
+/** The innermost folder that has a file, and another file or folder. */
+function folderWith(name: string, other: string): string {
+  let length = 0;
+  while (length < other.length && name[length] === other[length]) length++;
+  return other.slice(0, other.slice(0, length).lastIndexOf("/") + 1);
+}
+
 /** Groups writes by their commands, for one page of the log. */
 class CommandList {
   readonly list: LoggedCommand[] = [];
@@ -761,6 +768,9 @@ class CommandList {
     );
     const known = this.list[index];
     if (known === undefined && this.list.length >= this.#max) return false;
+    const folder = folderWith(record.name, known === undefined ? record.name : known.folder ?? "");
+    const isPicture = !record.deleted && record.contentType.startsWith("image/");
+    const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
     this.list[known === undefined ? this.list.length : index] = {
       ...{ id, from: time, until: known?.until ?? time },
       ...(by === undefined ? {} : { by }),
@@ -768,6 +778,8 @@ class CommandList {
       put: (known?.put ?? 0) + (record.deleted ? 0 : 1),
       deleted: (known?.deleted ?? 0) + (record.deleted ? 1 : 0),
       names: [record.name, ...(known?.names ?? [])].slice(0, logNamesMax),
+      ...(folder === "" ? {} : { folder }),
+      ...(pictures === 0 ? {} : { pictures }),
     };
     return true;
   }

@@ -87,7 +87,7 @@ const readLogged = objectOf({
   put: readCount,
   deleted: readCount,
   names: listOf(readName, logNamesMax),
-}, { by: readLabel, what: readWhat });
+}, { by: readLabel, what: readWhat, folder: textUpTo(nameBytesMax), pictures: readCount });
 
 /** The readers of answers, by message type. */
 export const answerReaders: readonly [

@@ -127,8 +127,8 @@ export class Notifier {
   #look(): void {
     const { members, backend } = this.#options;
     this.#watch.observe(
-      members().map(({ id, status, full, address }) => ({
-        ...{ id, status, name: address },
+      members().map(({ id, status, full, address, name }) => ({
+        ...{ id, status, name: name === undefined ? address : `${name} (${address})` },
         ...(full === undefined ? {} : { full }),
       })),
       performance.now(),

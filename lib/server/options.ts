@@ -11,6 +11,8 @@ import type { WebOptions } from "../web/web_options.ts";
 /** How to start a server. */
 export interface ServerOptions {
   readonly ip: string;
+  /** The name by which people know this server. If absent, they see its address, and those of the others. */
+  readonly name?: string;
   /** The port to listen on; 0 means any free port. If absent, 4043 or the next free one. */
   readonly port?: number;
   /** Ports that the server must not choose by itself, as other servers use their data directories. */

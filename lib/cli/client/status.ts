@@ -50,7 +50,7 @@ function memberLines(answer: StatusAnswer): string[] {
     stateOf(member, answer),
     member.id.slice(0, idDigits),
     ...(hasWeb ? [member.web ?? "-"] : []),
-    member.id === id ? "this server" : "",
+    [member.name, member.id === id && "this server"].filter(Boolean).join(", "),
   ]);
   // As wide as the longest status, so that the columns do not move when the command is repeated.
   const status = "STATUS".padEnd("joining".length);

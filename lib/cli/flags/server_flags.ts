@@ -3,6 +3,7 @@ import { connectionsDefault } from "../../load/admission.ts";
 import { type LogFormat, logFormats } from "../../log.ts";
 import type { Invitation } from "../../protocol/invitation.ts";
 import { nameError } from "../../protocol/name.ts";
+import { isServerName, serverNameRule } from "../../protocol/server_name.ts";
 import { formatAddress, isWildcard, parseAddress, portDefault } from "../../ring/address.ts";
 import { membersMax } from "../../ring/membership/member.ts";
 import type { ServerOptions } from "../../server/options.ts";
@@ -78,6 +79,12 @@ const ringFlags: readonly Flag<ServerOptions>[] = [
     value: "PORT",
     help: `listen on this port (${portDefault}, or the next free one)`,
     sets: (value) => ({ port: value.wholeNumber(listeningPorts) }),
+  },
+  {
+    name: "name",
+    value: "NAME",
+    help: "name for people, such as attic (the host's name, with --ip)",
+    sets: (value) => ({ name: readServerName(value) }),
   },
   {
     name: "data",
@@ -516,6 +523,11 @@ function authorityOf(given: GivenFlags): AuthorityFlags {
     ...optional("authorityFile", given.value("acme-ca")?.text),
     ...optional("contact", email && `mailto:${email.text}`),
   };
+}
+
+function readServerName(value: FlagValue): string {
+  if (isServerName(value.text)) return value.text;
+  throw value.mustBe(serverNameRule);
 }
 
 function readAdvertised(value: FlagValue): string {

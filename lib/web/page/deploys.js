@@ -1,5 +1,6 @@
 /** Deploys: previews that are not live yet, and those that were made live, with Undo. */
 import { home, publicUrl, ringUrl } from "./addresses.js";
+import { authorOf } from "./authors.js";
 import { beginCommand, send } from "./command.js";
 import { copyLine } from "./copy_line.js";
 import { element, find, replaceContent } from "./element.js";
@@ -106,7 +107,7 @@ export class Deploys {
       element(
         "small",
         { title: `Kept until ${formatExactly(Date.parse(until))}` },
-        `${by === undefined ? "" : `by ${by}, `}not live yet`,
+        `${by === undefined ? "" : `${authorOf(by, this.#ring)}, `}not live yet`,
       ),
       element(
         "div",

@@ -88,6 +88,7 @@ export class FilePanel {
     const [latest] = this.#versions;
     const list = versionList(this.#versions, {
       seen: this.#seen?.stamp ?? (this.#file === undefined ? "" : latest?.stamp ?? ""),
+      ring: this.#ring,
       onView: (version) => {
         this.#seen = version === latest ? undefined : version;
         this.#render();

@@ -2,8 +2,8 @@
  * The history: commands that changed files, and changes of the servers. The server that the page came from stores both,
  * so the history survives a reload of the page.
  */
+import { authorOf } from "./authors.js";
 import { isLive, shortNames } from "./members.js";
-import { commonFolder } from "./names.js";
 import { readJson } from "./read_json.js";
 import { isGuest } from "./rights.js";
 import { serverName } from "./state.js";
@@ -20,6 +20,8 @@ import { formatCount } from "./units.js";
  * @property {number} put how many files the command has uploaded; `deleted` is how many it has deleted
  * @property {number} deleted
  * @property {readonly string[]} names of the first files
+ * @property {string} [folder] the folder that has all its files; absent if only the root has them all
+ * @property {number} [pictures] how many of the uploaded files are pictures
  */
 
 /**
@@ -82,7 +84,9 @@ export class History {
     const canUndo = status?.undoBytes !== undefined && !this.isReader;
     const names = shortNames(members);
     return [
-      ...describeCommands(this.#commands, canUndo),
+      ...describeCommands(this.#commands, canUndo).map((deed) =>
+        deed.by === undefined ? deed : { ...deed, by: authorOf(deed.by, this.#ring) }
+      ),
       ...describeChanges(status?.changes ?? [], names),
     ].sort((a, b) => b.at - a.at);
   }
@@ -145,7 +149,8 @@ function readLog(before) {
 export function describeCommands(commands, canUndo) {
   /** @type {Set<string>} */
   const undone = new Set();
-  return commands.map(({ id, by, what = "", until, put, deleted, names }) => {
+  return commands.map((command) => {
+    const { id, by, what = "", until, put, deleted, names } = command;
     const [, target = ""] = /^undo ([0-9a-z]{10})$/.exec(what) ?? [];
     const isUndone = undone.has(id);
     // An undo has no effect if it was undone itself.
@@ -156,9 +161,7 @@ export function describeCommands(commands, canUndo) {
     return {
       at: Date.parse(until),
       kind: "files",
-      text: target === ""
-        ? describeDeed({ put, deleted, names })
-        : `undid a change: ${describeDeed({ put, deleted, names })}`,
+      text: target === "" ? describeDeed(command) : `undid a change: ${describeDeed(command)}`,
       ...(by === undefined ? {} : { by }),
       names: [...new Set(names)].slice(0, namedMax),
       more: rest,
@@ -173,19 +176,17 @@ export function describeCommands(commands, canUndo) {
 }
 
 /**
- * For example `put 40 files in photos/`.
+ * For example `added 40 photos to holiday/`.
  *
- * @param {Pick<Command, "put" | "deleted" | "names">} command
+ * @param {Command} command
  */
-function describeDeed({ put, deleted, names }) {
+function describeDeed({ put, deleted, names, folder, pictures }) {
   const [first = ""] = names;
-  /** @param {number} count */
-  const files = (count) => put + deleted === 1 ? first : `${formatCount(count, "file")}`;
-  const folder = commonFolder(names);
-  const place = folder === "" || put + deleted === 1 ? "" : ` in ${folder}`;
+  if (put + deleted === 1) return `${put === 1 ? "added" : "deleted"} ${first || "a file"}`;
+  const place = folder === undefined ? "" : ` ${deleted === 0 ? "to" : "in"} ${folder}`;
   const deeds = [
-    ...(put === 0 ? [] : [`put ${files(put)}`]),
-    ...(deleted === 0 ? [] : [`deleted ${files(deleted)}`]),
+    ...(put === 0 ? [] : [`added ${formatCount(put, pictures === put ? "photo" : "file")}`]),
+    ...(deleted === 0 ? [] : [`deleted ${formatCount(deleted, "file")}`]),
   ];
   return `${deeds.join(" and ")}${place}`;
 }

@@ -13,6 +13,7 @@
  * @property {string} address
  * @property {string} position
  * @property {string} [web]
+ * @property {string} [name] the name by which people know it
  * @property {true} [full] the server has no room for files, and may lack some
  */
 
@@ -56,14 +57,31 @@ export function stateOf({ status, full }) {
 }
 
 /**
- * The shortest names that distinguish the members: the host, with the port if the host has several servers. If all
+ * The shortest names that distinguish the members. A server has its own name, followed by its short address if another
+ * server has the same name. A server without a name has only its short address.
+ *
+ * @param {readonly Member[]} members
+ * @returns {Map<string, string>} by id
+ */
+export function shortNames(members) {
+  const addresses = shortAddresses(members);
+  const namesakes = Map.groupBy(members, ({ name }) => name);
+  return new Map(members.map(({ id, name }) => {
+    const address = addresses.get(id) ?? "";
+    if (name === undefined) return [id, address];
+    return [id, namesakes.get(name)?.length === 1 ? name : `${name} (${address})`];
+  }));
+}
+
+/**
+ * The shortest addresses that distinguish the members: the host, with the port if the host has several servers. If all
  * servers are on one host, the port is enough. Host names are shortened to their first label if these are all
  * different.
  *
  * @param {readonly Member[]} members
  * @returns {Map<string, string>} by id
  */
-export function shortNames(members) {
+function shortAddresses(members) {
   const parts = members.map(({ id, address }) => ({ id, ...splitAddress(address) }));
   /** @type {Map<string, number>} how many servers a host has */
   const counts = new Map();

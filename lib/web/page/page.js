@@ -307,7 +307,7 @@ function showWhere() {
   const { status, members, ownId } = ring;
   const site = status?.sites?.find(({ url }) => !isIp(new URL(url).hostname));
   const own = members.find(({ id }) => id === ownId);
-  const name = site === undefined ? own?.address ?? "" : new URL(site.url).host;
+  const name = site === undefined ? own?.name ?? own?.address ?? "" : new URL(site.url).host;
   const { certifiedUntil } = status ?? {};
   const until = certifiedUntil === undefined
     ? ""

@@ -46,6 +46,8 @@ import { stampMillis } from "./units.js";
  * @property {string} [ticket]
  * @property {string} [web] the address of its page for other servers and browsers
  * @property {readonly { url: string, folder: string }[]} [sites] the addresses of its files for browsers
+ * @property {readonly Member[]} [members] with their names, which later events leave out
+ * @property {string} [client] the IP address of this browser, as the history has it
  * @property {boolean} [takesInvitations]
  * @property {boolean} [needsLogin] whether this user has to log in to change files
  * @property {string} [user] the name of the key that this user has logged in with; absent for the ring's secret
@@ -383,7 +385,11 @@ export class Ring {
 
   #merge() {
     const previous = this.members;
-    this.members = mergeLists(this.#lists.values());
+    const names = new Map(this.status?.members?.map(({ id, name }) => [id, name]));
+    this.members = mergeLists(this.#lists.values()).map((member) => {
+      const name = names.get(member.id) ?? member.name;
+      return name === undefined ? member : { ...member, name };
+    });
     this.#noteGone(previous);
     this.#follow();
     this.#handlers.onMembers(this.members, previous);

@@ -1,5 +1,6 @@
 /** The versions of a file: lists and restores them. */
 import { home, ringUrl } from "./addresses.js";
+import { authorOf } from "./authors.js";
 import { beginCommand, send } from "./command.js";
 import { element } from "./element.js";
 import { encodeName } from "./names.js";
@@ -73,14 +74,17 @@ function momentOf({ written }) {
  * The list of versions.
  *
  * @param {readonly Version[]} versions the newest first
- * @param {{ seen: string, onView: (version: Version) => void }} options `seen` is the stamp of the version that is
- *   shown
+ * @param {{ seen: string, ring: import("./ring.js").Ring, onView: (version: Version) => void }} options `seen` is the
+ *   stamp of the version that is shown
  */
-export function versionList(versions, { seen, onView }) {
+export function versionList(versions, { seen, ring, onView }) {
   const items = versions.slice(0, shownMax).map((version, index) => {
     const { stamp, deleted, size = 0, by } = version;
     const moment = momentOf(version);
-    const details = [...(by === undefined ? [] : [by]), deleted ? "deleted" : formatSize(size)];
+    const details = [
+      ...(by === undefined ? [] : [authorOf(by, ring)]),
+      deleted ? "deleted" : formatSize(size),
+    ];
     const view = element(
       "button",
       { type: "button", class: "quiet", "aria-label": `View the version of ${moment}` },

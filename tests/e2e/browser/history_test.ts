@@ -52,7 +52,7 @@ Deno.test({
       await Deno.writeTextFile(machine.path("site", "css", "b.css"), "b");
       await server!.runClient(["--put", `${machine.path("site")}/`]);
       await page.click("#tabs a:text('History')");
-      const entry = "#history-list li:has-text('put 2 files in css/')";
+      const entry = "#history-list li:has-text('added 2 files to css/')";
       await page.waitForSelector(entry);
       await page.waitForSelector("#history-list li:has-text('2 servers joined')");
       await page.click("#history-filters button:text('Files')");
@@ -67,7 +67,7 @@ Deno.test({
       await page.click("#question-confirm");
       await waitForFile(`${first}/css/a.css`, undefined);
       await watched.waitForText("#toast-text", "2 files deleted");
-      await page.waitForSelector("#history-list li.undone:has-text('put 2 files in css/')");
+      await page.waitForSelector("#history-list li.undone:has-text('added 2 files to css/')");
       await page.click("#toast-action");
       await waitForFile(`${first}/css/a.css`, "a");
       // This message comes after the files, and would replace the next one.

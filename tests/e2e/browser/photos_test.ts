@@ -130,7 +130,7 @@ Deno.test({
       await page.dragAndDrop("#files-body a[title='3.txt']", "#files-body a[title='best']");
       await waitForFile(`${origins[2]}/best/3.txt`, "3.txt");
 
-      await page.click("#lately button[aria-label$='put 2.txt']");
+      await page.click("#lately button[aria-label$='added 2.txt']");
       await watched.waitForText("#question-title", "Undo this, and delete 1 file?");
       await page.click("#question-confirm");
       await waitForFile(`${origins[2]}/2.txt`, undefined);

@@ -18,6 +18,7 @@ const attempts: Attempts = {
   "run a program": () => new Deno.Command("/bin/true").outputSync(),
   "call a foreign function": () => Deno.dlopen("libc.so.6", {}),
   "read the host's name": () => Deno.hostname(),
+  "list the network interfaces": () => Deno.networkInterfaces(),
   "read an unlisted variable": () => Deno.env.get("USER"),
   "read every variable": () => Deno.env.toObject(),
   "read NO_COLOR": () => Deno.env.get("NO_COLOR"),

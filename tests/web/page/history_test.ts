@@ -1,5 +1,6 @@
 /** The history in words. */
 import { assertEquals } from "@std/assert";
+import { authorOf } from "../../../lib/web/page/authors.js";
 import { describeChanges, describeCommands } from "../../../lib/web/page/history.js";
 
 type Command = Parameters<typeof describeCommands>[0][number];
@@ -16,14 +17,31 @@ function command(index: number, change: Partial<Command>): Command {
 Deno.test("describeCommands() says what was put and deleted, and where", () => {
   const commands = [
     command(0, { put: 1, names: ["a.css"] }),
-    command(1, { deleted: 31, names: ["photos/1.jpg", "photos/old/2.jpg"] }),
+    command(1, { deleted: 31, names: ["photos/1.jpg", "photos/old/2.jpg"], folder: "photos/" }),
     command(2, { put: 2, deleted: 1, names: ["a", "b/c", "d"] }),
+    command(3, { put: 300, pictures: 300, names: ["trip/day1/1.jpg"], folder: "trip/" }),
+    command(4, { put: 300, pictures: 299, names: ["trip/1.jpg"] }),
   ];
   assertEquals(describeCommands(commands, true).map(({ text }) => text), [
-    "put a.css",
+    "added a.css",
     "deleted 31 files in photos/",
-    "put 2 files and deleted 1 file",
+    "added 2 files and deleted 1 file",
+    "added 300 photos to trip/",
+    "added 300 files",
   ]);
+});
+
+Deno.test("authorOf() says You, the name of a key, or the name of a machine", () => {
+  const attic = { id: "a", incarnation: 1, status: "alive", position: "0", name: "attic" } as const;
+  const members = [{ ...attic, address: "10.0.0.1:4043" }];
+  const client = "10.0.0.7";
+  const authors = (status: { client: string; user?: string }, hasSecret: boolean) =>
+    [client, "10.0.0.1", "fd00::8", "Anna"].map((by) =>
+      authorOf(by, { status, members, hasSecret })
+    );
+  assertEquals(authors({ client }, true), ["You", "You (attic)", "You (fd00::8)", "Anna"]);
+  assertEquals(authors({ client, user: "Anna" }, true), [client, "attic", "fd00::8", "You"]);
+  assertEquals(authors({ client }, false), ["You", "attic", "fd00::8", "Anna"]);
 });
 
 Deno.test("describeCommands() offers Undo, except for undone commands and purges", () => {

@@ -46,3 +46,13 @@ Deno.test("shortNames() returns the shortest names that distinguish the servers"
     ...["10.0.0.7:1", "10.0.0.7:2", "10.0.0.8"],
   ]);
 });
+
+Deno.test("shortNames() prefers the names of servers, and tells equal ones apart", () => {
+  const members = ["attic", "pi", "pi", undefined].map((name, index) => ({
+    ...{ ...circle[0]!, id: `${index}`, address: `10.0.0.${index}:4043` },
+    ...(name !== undefined && { name }),
+  }));
+  assertEquals([...shortNames(members).values()], [
+    ...["attic", "pi (10.0.0.1)", "pi (10.0.0.2)", "10.0.0.3"],
+  ]);
+});
