@@ -1,6 +1,7 @@
 /** The last lines of a command that has changed files: how to undo it, and the address of the files. */
 import type { RingClient } from "../../client/client.ts";
 import { BusyError, RingError } from "../../client/ring_error.ts";
+import { encodeReference } from "../../protocol/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { bytesOfVersion } from "../../storage/version_rules.ts";
@@ -135,6 +136,5 @@ export function urlOf(
   const [site] = known.filter(({ folder }) => name.startsWith(folder))
     .toSorted((a, b) => b.folder.length - a.folder.length);
   if (site === undefined) return undefined;
-  const path = name.slice(site.folder.length).split("/").map(encodeURIComponent).join("/");
-  return `${site.url}${path}`;
+  return site.url + encodeReference(name.slice(site.folder.length));
 }

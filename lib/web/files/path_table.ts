@@ -8,7 +8,7 @@
  * Rules for one path are found in a map, so their number does not matter. The others are tried one after the other.
  */
 
-import { encodeReference } from "../http/request.ts";
+import { encodeReference } from "../../protocol/name.ts";
 
 /** How many rules a table has at most: those for one path, and those with `:name` or `*`. */
 const plainMax = 2000;

@@ -2,7 +2,7 @@
 import { type IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { Requester } from "../../load/client_changes.ts";
-import { nameError } from "../../protocol/name.ts";
+import { encodeReference, nameError } from "../../protocol/name.ts";
 import { shortenWhat } from "../../protocol/origin.ts";
 import type { Problem } from "./reply.ts";
 
@@ -280,15 +280,6 @@ function mergeSlashes(path: string): string {
 /** Encodes a name as the path of a URL. */
 export function encodeName(name: string): string {
   return `/${encodeReference(name)}`;
-}
-
-/**
- * Encodes a name as a relative reference (RFC 3986, section 4.2). It also works behind a proxy that serves the ring
- * under a path of its own. Colons are encoded: the text before a colon in the first segment would be read as a scheme,
- * like `http:`.
- */
-export function encodeReference(name: string): string {
-  return name.split("/").map(encodeURIComponent).join("/");
 }
 
 /** The relative reference from a valid target to itself: for `/a/b`, `b`. */

@@ -9,10 +9,11 @@
  * locks and limits hold for both.
  */
 import { Buffer } from "node:buffer";
+import { encodeReference } from "../../protocol/name.ts";
 import { storedFieldNames } from "../../protocol/facts.ts";
 import { isJsonObject } from "../../protocol/frame.ts";
 import { redirect, type Reply, withFields } from "../http/reply.ts";
-import { encodeReference, isEncrypted, readBody, type WebRequest } from "../http/request.ts";
+import { isEncrypted, readBody, type WebRequest } from "../http/request.ts";
 import { S3Error } from "./s3_error.ts";
 import type { S3Call } from "./s3_request.ts";
 import { decodeText, fieldFrom, splitTarget } from "./signature.ts";
