@@ -110,7 +110,7 @@ class SmallFiles {
   #readNext(): ReadFile | undefined {
     for (let next = this.#tasks.next(); !next.done; next = this.#tasks.next()) {
       const { value: task } = next;
-      const file = readSmallFile(task.path);
+      const file = task.content ?? readSmallFile(task.path);
       if (file !== undefined) return { ...file, name: task.name, task };
     }
     return undefined;

@@ -2,7 +2,6 @@
  * Files that do not belong on the web: secrets, version control, and files of the operating system or an editor. They
  * are left out when a whole folder is uploaded.
  */
-import { Buffer } from "node:buffer";
 import { basename } from "node:path";
 import ignore from "ignore";
 import type { RingClient } from "../../client/client.ts";
@@ -16,7 +15,7 @@ import { foldersOf } from "../../protocol/name.ts";
 import { Secret } from "../../protocol/secret.ts";
 import { type ExitCode, exitCode, LocalError } from "../errors.ts";
 import { countText, namesText } from "../output.ts";
-import { decodeText, readTextFile, textBytesMax } from "./read_file.ts";
+import { decodeText, isBinary, readTextFile, textBytesMax } from "./read_file.ts";
 
 /** The reasons to leave out a file, the most important first. */
 const reasons = {
@@ -144,6 +143,9 @@ const keyTexts = [
 const keyBytes =
   /^(?:30(?:[0-7].|80|81..|82.{4}|83.{6})0201(?:00(?:02|30)|0104|0330)|feedfeed|cececece)/;
 
+/** How many bytes are enough for `keyBytes`. */
+const keyStartBytes = 16;
+
 /**
  * Checks whether a file contains a private key or the secret of a ring, and returns a description of it, with the bytes of
  * the file. Files with keys are small. So a file of more than `textBytesMax` is not searched, only opened, to find out whether it is readable.
@@ -167,9 +169,8 @@ export function readConfidential(
  * shows a key as an example does not count, nor do its script and the search index: `name` tells what it is.
  */
 export function confidentialIn(bytes: Uint8Array, name = ""): string | undefined {
-  const head = bytes.subarray(0, headBytes);
-  if (keyBytes.test(Buffer.from(head).toString("hex"))) return "a private key";
-  if (decodeText(head).includes("\0")) return undefined;
+  if (keyBytes.test(bytes.subarray(0, keyStartBytes).toHex())) return "a private key";
+  if (isBinary(bytes.subarray(0, headBytes))) return undefined;
   const text = decodeText(bytes);
   if (keyTexts.some((pattern) => pattern.test(text))) {
     return isAboutKeys(text, name) ? undefined : "a private key";
@@ -255,7 +256,11 @@ export async function readFolderRules(
     return reason === undefined || isWanted(name) ? undefined : reason;
   };
   return {
-    isIgnored: (name) => rules.ignores(name.slice(prefix.length)),
+    isIgnored: (name) => {
+      const path = name.slice(prefix.length);
+      // Most folders have no list, and to ask the rules takes as long as to find the file.
+      return (lines.length > 0 || path.startsWith(ignoreFileName)) && rules.ignores(path);
+    },
     ...{ isWanted, reasonFor },
     isKept: (name) =>
       [name, ...foldersOf(name).map((folder) => `${folder}/`)].some((part) => {

@@ -55,7 +55,7 @@ export class KnownFiles {
   async hasHash(path: string, expected: string, hash: () => Promise<string>): Promise<boolean> {
     const info = Deno.statSync(path);
     const line = `${identityOf(info)} ${expected}`;
-    this.#lines ??= this.#read();
+    this.#lines ??= new Set(this.#read());
     if (this.#lines.has(line)) return true;
     if (await hash() !== expected) return false;
     if (this.#isSettled(info)) this.#add(line);
@@ -64,13 +64,13 @@ export class KnownFiles {
 
   /** The SHA-256 of a small file, if it is known. */
   hashOf(info: Deno.FileInfo): string | undefined {
-    this.#lines ??= this.#read();
-    this.#hashes ??= new Map(
-      this.#lines.values().map((line) => {
+    if (this.#hashes === undefined) {
+      this.#hashes = new Map();
+      for (const line of this.#read()) {
         const end = line.lastIndexOf(" ");
-        return [line.slice(0, end), line.slice(end + 1)];
-      }),
-    );
+        this.#hashes.set(line.slice(0, end), line.slice(end + 1));
+      }
+    }
     return this.#hashes.get(identityOf(info));
   }
 
@@ -102,21 +102,21 @@ export class KnownFiles {
 
   /** Whether content with this hash has the entity tag in its bucket. */
   hasTag(hash: string, tag: string): boolean {
-    this.#lines ??= this.#read();
+    this.#lines ??= new Set(this.#read());
     return hash === tag || this.#lines.has(`${hash} ${tag}`);
   }
 
-  #read(): Set<string> {
-    if (this.#path === undefined) return new Set();
+  #read(): readonly string[] {
+    if (this.#path === undefined) return [];
     try {
       const text = Deno.readTextFileSync(this.#path);
-      if (text.length <= cacheBytesMax) return new Set(text.split("\n"));
+      if (text.length <= cacheBytesMax) return text.split("\n");
       const newer = text.slice(text.indexOf("\n", text.length / 2) + 1);
       Deno.writeTextFileSync(this.#path, newer);
-      return new Set(newer.split("\n"));
+      return newer.split("\n");
     } catch (error) {
       if (!(error instanceof Deno.errors.NotFound)) this.#giveUp(error);
-      return new Set();
+      return [];
     }
   }
 

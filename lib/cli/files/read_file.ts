@@ -44,23 +44,33 @@ export async function openFile(path: string): Promise<UploadSource> {
   }
 }
 
+/** A small file in memory. */
+export interface SmallContent extends Pick<UploadSource, "modified"> {
+  readonly body: Uint8Array;
+}
+
 /**
  * Reads a small file, in a fraction of the time of {@linkcode openFile}. Returns `undefined` if that fails, or if the file
  * is too large: then `openFile` knows why.
  */
-export function readSmallFile(
-  path: string,
-): { readonly body: Uint8Array; readonly modified?: number } | undefined {
+export function readSmallFile(path: string): SmallContent | undefined {
   try {
-    const { mtime, size, isFile } = Deno.statSync(path);
-    if (!isFile || size > inlineBytesMax) return undefined;
-    const body = Deno.readFileSync(path);
-    if (body.length > inlineBytesMax) return undefined;
-    return { body, ...(mtime !== null && { modified: Math.max(0, mtime.getTime()) }) };
+    const info = Deno.statSync(path);
+    if (!info.isFile || info.size > inlineBytesMax) return undefined;
+    return smallContentOf(Deno.readFileSync(path), info);
   } catch (error) {
     if (error instanceof Error) return undefined;
     throw error;
   }
+}
+
+/** Adds its date to the bytes of a file; `undefined` if the file is too large for a pack. */
+export function smallContentOf(
+  body: Uint8Array,
+  { mtime }: Deno.FileInfo,
+): SmallContent | undefined {
+  if (body.length > inlineBytesMax) return undefined;
+  return { body, ...(mtime !== null && { modified: Math.max(0, mtime.getTime()) }) };
 }
 
 /**
@@ -208,6 +218,11 @@ export async function* readLines(path: string): AsyncGenerator<string, void, voi
 /** Decodes text in UTF-8, or in UTF-16, which PowerShell writes. Removes the byte order mark. */
 export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder(encodingOf(bytes)).decode(bytes);
+}
+
+/** Whether the beginning of a file has a null character, as no text has. */
+export function isBinary(head: Uint8Array): boolean {
+  return encodingOf(head) === "utf-8" ? head.includes(0) : decodeText(head).includes("\0");
 }
 
 function encodingOf([first, second]: Uint8Array): string {

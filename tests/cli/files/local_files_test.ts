@@ -7,6 +7,7 @@ import { findLocalFiles } from "../../../lib/cli/files/local_files.ts";
 import { LocalError, UsageError } from "../../../lib/cli/errors.ts";
 import { openFile } from "../../../lib/cli/files/read_file.ts";
 import { findOutput, saveFile } from "../../../lib/cli/files/write_file.ts";
+import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { openDiskStore } from "../../../lib/storage/disk_store.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
@@ -437,4 +438,15 @@ testInDirectory("findLocalFiles() reads a known file only after a change", async
   assertEquals(await find(), { hashes: ["known"], excluded: ["notes"] });
   await Deno.writeTextFile(`${folder}/a.txt`, "ab");
   assertEquals((await find()).hashes, [hash("sha256", "ab", "hex")]);
+});
+
+testInDirectory("findLocalFiles() keeps small files in memory, up to 16 MiB", async (folder) => {
+  const small = new Uint8Array(inlineBytesMax).fill(1);
+  await Deno.writeFile(`${folder}/0-large`, new Uint8Array(inlineBytesMax + 1));
+  for (let index = 100; index < 360; index++) Deno.writeFileSync(`${folder}/${index}`, small);
+  await Deno.utime(`${folder}/100`, 5, 5);
+  const [large, ...files] = (await findLocalFiles([folder])).files;
+  assertEquals(large?.content, undefined);
+  assertEquals(files[0]?.content, { body: small, modified: 5000 });
+  assertEquals([files.length, files.filter(({ content }) => content).length], [260, 256]);
 });
