@@ -31,6 +31,8 @@ async function main([command, ...args]: readonly string[]): Promise<ExitCode> {
       return await (await import("./lib/cli/server/upgrade_command.ts")).runUpgrade(args);
     case "lab":
       return await (await import("./lib/cli/server/lab_command.ts")).runLab(args);
+    case "grade":
+      return await (await import("./lib/cli/grade/grade_command.ts")).runGrade(args);
     default:
       return await (await import("./lib/cli/ring_command.ts")).runRing(Deno.args);
   }

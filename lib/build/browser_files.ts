@@ -15,6 +15,7 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 /** The style sheets of the lab, in this order. */
 const labStyles = [
   "web/page/base.css",
+  "lab/page/film.css",
   "lab/page/ring.css",
   "lab/page/lab.css",
 ];

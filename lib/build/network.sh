@@ -2,7 +2,7 @@
 # and the servers of rings that the user has joined. --public, --join, `ring join` and --domain allow all addresses;
 # --notify allows the host of its URL. The metadata services of clouds are always denied, by another flag.
 #
-# Sets $programs to the permission to run other programs, which only `ring upgrade` has.
+# Sets $programs to the permission to run other programs, which only `ring upgrade` and `ring grade` have.
 net='@NET@'
 more=${RING_NET-}
 programs=
@@ -39,6 +39,7 @@ case ${RING_PUBLIC-} in true | 1) net=--allow-net ;; esac
 allow ip "${RING_IP-}"
 case ${1-} in
   join) net=--allow-net ;;
+  grade) programs=--allow-run ;;
   upgrade) net=--allow-net programs=--allow-run ;;
   server)
     [ -z "${RING_JOIN-}${RING_DOMAIN-}" ] || net=--allow-net

@@ -65,8 +65,8 @@ export interface BundleOptions {
 }
 
 /** The commands that a client leaves out, as `main.ts` imports them. */
-const serverModules = ["server", "lab", "upgrade"]
-  .map((command) => `./lib/cli/server/${command}_command.ts`);
+const serverModules = ["server/server", "server/lab", "server/upgrade", "grade/grade"]
+  .map((command) => `./lib/cli/${command}_command.ts`);
 
 /**
  * The folder of a module outside the project, such as `../../home/ada/.cache/deno/npm/registry.npmjs.org/`. A bundle names

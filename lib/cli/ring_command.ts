@@ -67,6 +67,11 @@ const commands = [
   },
   { name: "secret", help: "print a new secret for a ring, for --secret-file" },
   { name: "lab", help: "break and repair a simulated ring in your browser" },
+  {
+    name: "grade",
+    synonyms: ["homework"],
+    help: "test a ring that a student has written, in any language",
+  },
   { name: "client", help: "the commands below as flags: ring client --put index.html" },
 ];
 
@@ -155,6 +160,8 @@ export async function helpOn(command: string): Promise<string> {
       return helpText((await import("./flags/upgrade_flags.ts")).upgradeFlags);
     case "lab":
       return helpText((await import("./flags/lab_flags.ts")).labFlags);
+    case "grade":
+      return helpText((await import("./flags/grade_flags.ts")).gradeFlags);
     default: {
       const short = shortCommandFlags(command);
       return short === undefined ? ringHelp : helpText(short);

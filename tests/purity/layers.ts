@@ -1,7 +1,7 @@
 /**
  * The layers of `lib/`, and who may import whom: cli → server → web, client → load, files → storage,
  * protocol → ring, certificate; and web, server → bucket → protocol. The simulator stands on storage, protocol and
- * ring; the lab on it and web.
+ * ring; grade on the simulator; the lab on both and web.
  */
 
 import { fileURLToPath } from "node:url";
@@ -15,7 +15,8 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["bucket", ["protocol"]],
   ["storage", ["turn.ts", "ring"]],
   ["simulator", ["storage", "protocol", "ring"]],
-  ["lab", ["simulator", "storage", "protocol", "ring", "web"]],
+  ["grade", ["simulator"]],
+  ["lab", ["grade", "simulator", "storage", "protocol", "ring", "web"]],
   ["log.ts", []],
   ["shared_timer.ts", []],
   ["turn.ts", []],
@@ -51,6 +52,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "log.ts",
     "turn.ts",
     "client",
+    "grade",
     "server",
     "load",
     "web",

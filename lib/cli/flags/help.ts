@@ -32,7 +32,7 @@ function flagText({ name, short, value }: Flag): string {
 }
 
 /** Splits a text into lines of at most `width` characters. */
-function wrap(text: string, width: number): string[] {
+export function wrap(text: string, width: number): string[] {
   const lines: string[] = [];
   for (const word of text.split(" ")) {
     const last = lines.at(-1);

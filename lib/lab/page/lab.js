@@ -8,6 +8,7 @@ import { promiseOf, promises } from "../promises.ts";
 import { Timeline } from "../timeline.ts";
 import { ringsOf, viewOf } from "../view.ts";
 import { Chosen } from "./chosen.js";
+import { openFilm } from "./film.js";
 import { free, LessonCard } from "./lesson_card.js";
 import { Stage } from "./stage.js";
 import { formatTime, Story } from "./story.js";
@@ -383,4 +384,4 @@ class Lab {
 // A ring server also serves the page of its ring. Elsewhere that page does not exist, so the link is hidden.
 find("ring", HTMLAnchorElement).hidden = !location.pathname.endsWith("/_ring/lab/");
 startTheme(find("theme", HTMLButtonElement));
-new Lab().openLink();
+if (!openFilm()) new Lab().openLink();

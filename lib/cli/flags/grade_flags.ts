@@ -1,0 +1,82 @@
+/** The flags of `ring grade`. */
+import { type FlagTable, helpFlag } from "./parse_flags.ts";
+
+/** The values of flags that are not given. */
+export const gradeDefaults = {
+  seed: "ring",
+  runs: 20,
+  memoryBytes: 1024 ** 3,
+  /** The time of a program grows with the number of runs. */
+  msPerRun: 15_000,
+} as const;
+
+/** The file in the current folder that shows a run. */
+export const labFile = "ring-lab.html";
+
+/** The flags of `ring grade`, and its help. */
+export const gradeFlags: FlagTable = {
+  command: "ring grade",
+  stem: { name: "grade", value: "PROGRAM", many: true, optional: true, help: "grade programs" },
+  introduction: `\
+ring grade: write a ring of your own, and find the shortest run that breaks it
+
+Usage
+  ring grade --template python     writes node.py, a server to begin with
+  ring grade node.py               plays the ten tasks, up to the first that is broken
+  ring grade -- ruby node.rb       the same for a command in any language
+  ring grade class/*               grades many programs, and prints a table
+
+A program is one server. It reads a line of JSON, and answers with a line. Time, network
+and faults are simulated, so a run that fails can be repeated. A PROGRAM is a file that
+ends in .py, .js, .java or .go, an executable, or a folder with node.py, node.js,
+Node.java, node.go or an executable named node.
+`,
+  groups: [{
+    title: "For students, with defaults in brackets",
+    flags: [
+      {
+        name: "template",
+        synonyms: ["init", "new"],
+        value: "LANGUAGE",
+        help: "write a first program: python, javascript, java or go",
+        excludes: ["tasks"],
+      },
+      { name: "tasks", synonyms: ["list"], help: "describe the ten tasks" },
+      {
+        name: "task",
+        synonyms: ["only"],
+        value: "LIST",
+        help: "play only these tasks: 3 or 1-6,9",
+      },
+      { name: "all", help: "go on after a broken task" },
+      { name: "runs", value: "N", help: `play each task this often (${gradeDefaults.runs})` },
+      helpFlag,
+    ],
+  }, {
+    title: "For teachers",
+    flags: [
+      { name: "seed", value: "WORD", help: "play other runs than those that students know" },
+      { name: "line", help: "print the table even for one program", excludes: ["json"] },
+      { name: "json", help: "print a line of JSON for each program, with its story and link" },
+      {
+        name: "time",
+        value: "TIME",
+        help: `stop a program after this time (${gradeDefaults.msPerRun / 1000}s times --runs)`,
+      },
+      { name: "memory", value: "SIZE", help: "stop a program if one server uses more (1GiB)" },
+      { name: "jobs", value: "N", help: "grade this many programs at once (cores + 1, at most 8)" },
+      {
+        name: "lab",
+        value: "URL",
+        help: `link to the lab at this address, instead of writing ${labFile}`,
+      },
+    ],
+  }],
+  notes: `\
+A program that is graded can do everything that you can. Grade the programs of others in a
+container.
+
+Exit codes
+  0 all tasks hold   1 a task is broken, or a program does not start   2 wrong usage
+`,
+};

@@ -1,0 +1,121 @@
+/** Grades many programs at the same time, and prints a line for each: a row of a table, or JSON. */
+import { filmOf } from "../../grade/film.ts";
+import type { Result } from "../../grade/grade.ts";
+import { SetupError } from "../../grade/languages.ts";
+import { tellStory } from "../../grade/story.ts";
+import { printable } from "../../protocol/name.ts";
+import { printLine, widthOf } from "../output.ts";
+import type { LabLinks } from "./lab_links.ts";
+import { gradeSubmission, type Settings, type Submission } from "./submission.ts";
+
+const marks: Readonly<Record<Result["verdict"], string>> = {
+  holds: "+",
+  broken: "X",
+  skipped: "-",
+};
+
+/** The report on one program: a line of `--json`. */
+interface Report {
+  readonly program: string;
+  readonly seed: string;
+  /** How many tasks hold. */
+  readonly holds: number;
+  readonly tasks: readonly TaskReport[];
+  /** The reason why the program cannot be started. All tasks are skipped then. */
+  readonly error?: string;
+}
+
+/** The result of one task. Only the first broken task has a story and a link. */
+interface TaskReport {
+  readonly task: number;
+  readonly verdict: Result["verdict"];
+  readonly runs: number;
+  readonly rule?: string;
+  readonly reason?: string;
+  readonly story?: readonly string[];
+  readonly link?: string | undefined;
+}
+
+interface ClassOptions {
+  readonly settings: Settings;
+  /** How many programs are graded at the same time. */
+  readonly jobs: number;
+  readonly json: boolean;
+  readonly links: LabLinks;
+}
+
+/** Prints the lines in the order of the submissions. Returns whether all tasks hold for all programs. */
+export async function gradeClass(
+  submissions: readonly Submission[],
+  options: ClassOptions,
+): Promise<boolean> {
+  const { settings, jobs, json } = options;
+  const nameWidth = widthOf(["program", ...submissions.map(({ name }) => printable(name))]);
+  const row = (name: string, cells: readonly (string | number)[]) =>
+    name.padEnd(nameWidth) + cells.map((cell) => String(cell).padStart(3)).join("");
+  if (!json) {
+    printLine(
+      `${row("program", settings.tasks.map(({ number }) => number))}  holds  first problem`,
+    );
+  }
+  const print = (report: Report) => {
+    if (json) return printLine(JSON.stringify(report));
+    const verdicts = row(
+      printable(report.program),
+      report.tasks.map(({ verdict }) => marks[verdict]),
+    );
+    const score = `${report.holds}/${report.tasks.length}`.padStart(5);
+    printLine(`${verdicts}  ${score}  ${printable(firstProblem(report))}`.trimEnd());
+  };
+
+  const reports: (Report | undefined)[] = [];
+  let printed = 0;
+  const queue = submissions.entries();
+  const work = async () => {
+    for (const [index, submission] of queue) {
+      reports[index] = await reportOn(submission, options);
+      for (let next; (next = reports[printed]) !== undefined; printed++) print(next);
+    }
+  };
+  // Waits for all workers even if one fails, so that each ends its processes.
+  for (const outcome of await Promise.allSettled(Array.from({ length: jobs }, work))) {
+    if (outcome.status === "rejected") throw outcome.reason;
+  }
+  return reports.every((report) => report?.holds === settings.tasks.length);
+}
+
+async function reportOn(
+  submission: Submission,
+  { settings, json, links }: ClassOptions,
+): Promise<Report> {
+  const about = { program: submission.name, seed: settings.seed };
+  const tasks: TaskReport[] = [];
+  try {
+    // The table has no room for a story, so it saves the time for shrinking.
+    for await (const result of gradeSubmission(submission, { ...settings, shrinks: json })) {
+      const tellsStory = json && tasks.every(({ verdict }) => verdict === "holds");
+      tasks.push(await reportOnTask(result, tellsStory ? links : undefined));
+    }
+  } catch (error) {
+    settings.signal.throwIfAborted();
+    if (!(error instanceof SetupError)) throw error;
+    const skipped = settings.tasks.map((task) => reportOnTask({ verdict: "skipped", task }));
+    return { ...about, holds: 0, tasks: await Promise.all(skipped), error: error.message };
+  }
+  return { ...about, holds: tasks.filter(({ verdict }) => verdict === "holds").length, tasks };
+}
+
+/** Adds the story and the link if it gets `links`. */
+async function reportOnTask(result: Result, links?: LabLinks): Promise<TaskReport> {
+  const runs = result.verdict === "skipped" ? 0 : result.runs;
+  const report = { task: result.task.number, verdict: result.verdict, runs };
+  if (result.verdict !== "broken") return report;
+  const { rule, text: reason } = result.violation;
+  const told = links && { story: tellStory(result), link: await links.linkTo(filmOf(result)) };
+  return { ...report, rule, reason, ...told };
+}
+
+function firstProblem({ tasks, error }: Report): string {
+  const broken = tasks.find(({ verdict }) => verdict === "broken");
+  return error ?? (broken === undefined ? "" : `${broken.task}: ${broken.reason}`);
+}

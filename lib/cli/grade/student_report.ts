@@ -1,0 +1,84 @@
+/** Prints the results of one program for its student. Everything that a program has printed is untrusted text. */
+import { filmOf } from "../../grade/film.ts";
+import type { Result } from "../../grade/grade.ts";
+import type { SetupError } from "../../grade/languages.ts";
+import { tellStory } from "../../grade/story.ts";
+import { type Task, tasks } from "../../grade/tasks.ts";
+import { printable } from "../../protocol/name.ts";
+import { wrap } from "../flags/help.ts";
+import { countText, painterFor, printLine, widthOf } from "../output.ts";
+import type { LabLinks } from "./lab_links.ts";
+import type { Submission } from "./submission.ts";
+
+const indent = "    ";
+const columns = 86;
+const titleWidth = widthOf(tasks.map(({ title }) => title));
+
+/** Prints the goal of each task. */
+export function printTasks(chosen: readonly Task[]): void {
+  for (const task of chosen) {
+    printLine(heading(task).trimEnd());
+    printParagraph(task.goal);
+    printLine("");
+  }
+}
+
+/** Prints the verdict of a task, and for a broken task its reason or its whole story. */
+export async function printResult(
+  result: Result,
+  { links, tellsStory }: { links: LabLinks; tellsStory: boolean },
+): Promise<void> {
+  const { green, dim } = painterFor(Deno.stdout);
+  const title = heading(result.task);
+  if (result.verdict === "skipped") return printLine(title + dim("skipped"));
+  if (result.verdict === "holds") {
+    return printLine(title + green(`holds in ${countText(result.runs, ["run", "runs"])}`));
+  }
+  const { task, violation } = result;
+  printLine(`${title}BROKEN in run ${result.runs}`);
+  if (!tellsStory) return printParagraph(violation.text);
+  const isAboutTask = violation.rule !== "protocol";
+  printLine("");
+  if (isAboutTask) printParagraph(`The task: ${task.goal}\n`);
+  printParagraph(`${result.isShrunk ? "The shortest run found" : "The run"} that breaks it:\n`);
+  printBlock(tellStory(result));
+  printParagraph(`What went wrong: ${violation.text}\n`);
+  printBlock(violation.error?.details ?? []);
+  if (isAboutTask) printParagraph(`A hint: ${task.hint}\n`);
+  const link = await links.shortLinkTo(filmOf(result));
+  if (link !== undefined) printLine(`${indent}Watch it step by step: ${link}\n`);
+}
+
+/** Prints how many tasks hold. */
+export function printSummary({ holding, played }: { holding: number; played: number }): void {
+  if (holding === tasks.length) {
+    printLine("\nAll ten tasks hold. Well done! For rarer cases, add --runs 200 --seed other.");
+  } else if (played > 1) printLine(`\n${holding} of ${played} tasks hold.`);
+}
+
+/** Prints why a program cannot be started. */
+export function printSetupError({ name }: Submission, { message, details }: SetupError): void {
+  console.error(`ring: Cannot start ${printable(name)}. ${plain(message)}`);
+  for (const line of details) console.error(plain(line));
+}
+
+function heading({ number, title }: Task): string {
+  return `${String(number).padStart(2)}  ${title.padEnd(titleWidth)}  `;
+}
+
+/** Prints a text in indented lines. A line break at its end gives an empty line. */
+function printParagraph(text: string): void {
+  for (const line of wrap(plain(text.trimEnd()), columns)) printLine(indent + line);
+  if (text.endsWith("\n")) printLine("");
+}
+
+/** Prints lines as they are, and an empty line after them. */
+function printBlock(lines: readonly string[]): void {
+  for (const line of lines) printLine(`${indent}  ${plain(line)}`);
+  if (lines.length > 0) printLine("");
+}
+
+/** Makes a line safe for a terminal. Stack traces are indented with tabs. */
+function plain(line: string): string {
+  return printable(line.replaceAll("\t", "    "));
+}

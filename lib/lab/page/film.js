@@ -1,0 +1,207 @@
+/** Shows a film of `ring grade`: the recorded run of a student's servers, forward, back, and step by step. */
+import { decodeFilm, FilmError, filmPrefix } from "../../grade/film.ts";
+import { element, find, setAttributes, setText } from "../../web/page/element.js";
+import { Picture } from "./picture.js";
+import { formatTime } from "./story.js";
+import { Travellers } from "./travellers.js";
+
+/** @typedef {import("../../grade/film.ts").Film} Film */
+
+/** How far the button "+5 s" goes, in virtual milliseconds. */
+const aheadMs = 5_000;
+
+/** The longest time between two frames that counts, in real milliseconds. */
+const frameMsMax = 100;
+
+/**
+ * Shows the film in the address, or else the one that `ring grade` has written into the page. Returns whether there is one.
+ * Loads the page again whenever the address changes to a film, or from one.
+ */
+export function openFilm() {
+  const fragment = location.hash.slice(1) || (document.body.dataset["film"] ?? "");
+  const isFilm = fragment.startsWith(filmPrefix);
+  addEventListener("hashchange", () => {
+    if (isFilm || location.hash.startsWith(`#${filmPrefix}`)) location.reload();
+  });
+  if (isFilm) decodeFilm(fragment).then((film) => new Player(film), showError);
+  return isFilm;
+}
+
+/** @param {unknown} error */
+function showError(error) {
+  if (!(error instanceof FilmError)) throw error;
+  for (const part of document.querySelectorAll("main > *, #link")) part.remove();
+  setText(find("notice-text", HTMLElement), error.message);
+  find("notice", HTMLElement).hidden = false;
+}
+
+class Player {
+  #film;
+  #picture = new Picture(find("picture", HTMLElement), (now) => this.#draw(now));
+  #travellers = new Travellers(this.#picture);
+  #slider = find("seek", HTMLInputElement);
+  /** @type {readonly import("./travellers.js").Travel[]} */
+  #travels;
+  /** @type {readonly HTMLElement[]} the entries of the journal, one for each line */
+  #entries;
+  #now = 0;
+  /** How many lines have happened. Several may have the same time. */
+  #count = 0;
+  /** @type {number | undefined} the time of the last frame, while the film plays */
+  #drawnAt;
+
+  /** @param {Film} film */
+  constructor(film) {
+    this.#film = film;
+    this.#travels = film.messages.map(([from, to, item, startsAt, endsAt]) => ({
+      hop: { message: "FORWARD", direction: "sent", from, to, item },
+      startsAt,
+      endsAt,
+    }));
+    this.#entries = film.lines.map((line, index) => this.#makeEntry(line, index));
+    this.#setUpPage();
+    this.#setUpControls();
+    this.#seekTime(film.endsAt);
+  }
+
+  #setUpPage() {
+    const { title, goal, verdict } = this.#film;
+    const task = element(
+      "section",
+      { class: "film-task" },
+      element("h2", {}, title),
+      element("p", { class: "soft" }, goal),
+      element("p", { id: "verdict" }, verdict),
+    );
+    for (const part of document.querySelectorAll(".hero .controls, #link")) part.remove();
+    const kept = document.querySelectorAll(".hero, .journal");
+    document.querySelector("main")?.replaceChildren(task, ...kept);
+    document.title = `${title} · ring lab`;
+    setText(find("where", HTMLElement), "A recorded run of your servers, from ring grade.");
+    find("journal", HTMLElement).replaceChildren(...this.#entries.toReversed());
+    document.body.classList.add("film");
+  }
+
+  #setUpControls() {
+    /** @type {Record<string, () => void>} */
+    const clicks = {
+      play: () => this.#drawnAt === undefined ? this.#play() : this.#pause(),
+      back: () => this.#seekLine(this.#count - 2),
+      forward: () => this.#seekLine(this.#count),
+      ahead: () => this.#seekTime(this.#now + aheadMs),
+    };
+    for (const [id, act] of Object.entries(clicks)) {
+      find(id, HTMLButtonElement).addEventListener("click", act);
+    }
+    find("step", HTMLButtonElement).disabled = true;
+    setAttributes(this.#slider, { max: this.#film.endsAt });
+    this.#slider.addEventListener("input", () => this.#seekTime(Number(this.#slider.value)));
+  }
+
+  /**
+   * @param {Film["lines"][number]} line
+   * @param {number} index
+   */
+  #makeEntry([at, text, topic], index) {
+    const words = element(topic === "" ? "b" : "span", {}, text);
+    const button = element(
+      "button",
+      { type: "button" },
+      element("time", {}, formatTime(at)),
+      words,
+    );
+    button.addEventListener("click", () => this.#seekLine(index));
+    return element("li", {}, button);
+  }
+
+  #play() {
+    if (this.#now >= this.#film.endsAt) this.#seekTime(0);
+    this.#drawnAt = performance.now();
+    setText(find("play", HTMLButtonElement), "Pause");
+    this.#picture.run();
+  }
+
+  #pause() {
+    this.#drawnAt = undefined;
+    setText(find("play", HTMLButtonElement), "Play");
+  }
+
+  /** @param {number} at */
+  #seekTime(at) {
+    this.#pause();
+    this.#moveTo(at);
+  }
+
+  /** @param {number} index */
+  #seekLine(index) {
+    const line = this.#film.lines[Math.max(0, index)];
+    if (line === undefined) return this.#seekTime(this.#film.endsAt);
+    this.#pause();
+    this.#now = line[0];
+    this.#count = Math.max(0, index) + 1;
+    this.#show();
+  }
+
+  /** @param {number} at */
+  #moveTo(at) {
+    this.#now = Math.min(at, this.#film.endsAt);
+    this.#count = this.#film.lines.findLastIndex(([at]) => at <= this.#now) + 1;
+    this.#show();
+  }
+
+  /**
+   * Draws one frame. Returns whether another one is needed.
+   *
+   * @param {number} realNow
+   */
+  #draw(realNow) {
+    if (this.#drawnAt !== undefined) {
+      const realMs = Math.min(frameMsMax, Math.max(0, realNow - this.#drawnAt));
+      this.#drawnAt = realNow;
+      this.#moveTo(this.#now + realMs * Number(find("speed", HTMLSelectElement).value));
+      if (this.#now >= this.#film.endsAt) this.#pause();
+    }
+    const now = this.#now;
+    this.#travellers.set(this.#travels.filter((each) => each.startsAt <= now && now < each.endsAt));
+    this.#travellers.draw(now);
+    return this.#drawnAt !== undefined;
+  }
+
+  #show() {
+    const { lines, endsAt } = this.#film;
+    const isOver = this.#now >= endsAt && this.#count === lines.length;
+    this.#showServers();
+    setText(find("centre-title", HTMLElement), isOver ? "Here it breaks" : "");
+    setText(find("step", HTMLButtonElement), lines[this.#count - 1]?.[1] ?? "");
+    setText(find("time", HTMLElement), formatTime(this.#now));
+    this.#slider.value = `${this.#now}`;
+    this.#entries.forEach((entry, index) =>
+      entry.classList.toggle("to-come", index >= this.#count)
+    );
+  }
+
+  #showServers() {
+    const now = this.#now;
+    /** @type {Map<string, string>} */
+    const ways = new Map();
+    const started = this.#film.servers.filter(([, startsAt]) => startsAt <= now);
+    const views = started.map(([name, , diesAt]) => {
+      const isDead = diesAt <= now;
+      const state = this.#film.states.findLast(([at, server]) => server === name && at <= now);
+      const [, , next = "", files = ""] = state ?? [];
+      const isKnown = next !== name && started.some(([other]) => other === next);
+      if (!isDead && isKnown) ways.set(name, next);
+      return /** @type {const} */ ({
+        member: {
+          ...{ id: name, incarnation: 0, position: name },
+          address: isDead || next === "" ? "" : `next: ${next === name ? "itself" : next}`,
+          status: isDead ? "dead" : "alive",
+        },
+        ...{ name, isChosen: false, files: "" },
+        equality: "unknown",
+        state: isDead ? "dead" : files,
+      });
+    });
+    this.#picture.show(views, ways);
+  }
+}
