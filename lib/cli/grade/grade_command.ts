@@ -44,6 +44,7 @@ async function gradeAll(
   const jobs = given.value("jobs")?.wholeNumber({ min: 1, max: 256 }) ??
     Math.min(navigator.hardwareConcurrency + 1, jobsDefaultMax);
   const isClass = submissions.length > 1 || given.has("line") || given.has("json");
+  assertMayRun();
   if ((isClass || given.has("memory")) && await measureMemory() === undefined) {
     printNote("Memory is not limited, because ps is not installed (package procps)");
   }
@@ -60,6 +61,15 @@ async function gradeAll(
   } finally {
     for (const signal of signals) Deno.removeSignalListener(signal, interrupt);
   }
+}
+
+/** The output of `deno compile` has the same permissions for all commands, and servers may not run programs. */
+function assertMayRun(): void {
+  if (Deno.permissions.querySync({ name: "run" }).state === "granted") return;
+  throw new LocalError(
+    "This build of ring has fixed permissions, and may not run programs; use the npm package " +
+      `for ring grade: npx -y deno@${Deno.version.deno} task package`,
+  );
 }
 
 /** Prints each result as soon as it is known. Returns whether all tasks hold. */

@@ -40,7 +40,7 @@ export async function printResult(
   const isAboutTask = violation.rule !== "protocol";
   printLine("");
   if (isAboutTask) printParagraph(`The task: ${task.goal}\n`);
-  printParagraph(`${result.isShrunk ? "The shortest run found" : "The run"} that breaks it:\n`);
+  printParagraph(`The ${result.isShrunk ? "shortest " : ""}run that breaks it:\n`);
   printBlock(tellStory(result));
   printParagraph(`What went wrong: ${violation.text}\n`);
   printBlock(violation.error?.details ?? []);
