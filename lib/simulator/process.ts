@@ -110,6 +110,10 @@ export class Process implements Endpoint {
   #slowness: Slowness | undefined;
   /** When all messages that have come so far are read. */
   #readAt = -Infinity;
+  /** The inputs that wait until messages are read, in their order. */
+  readonly #unread = new Set<Input>();
+  /** Ends the current wait for CPU time. */
+  #run: (() => void) | undefined;
 
   constructor(options: ProcessOptions) {
     const { world, server, random, previous } = options;
@@ -263,6 +267,11 @@ export class Process implements Endpoint {
         ? `is quick again, with ${this.#inbox.length} inputs waiting`
         : `is slow: waits for ${slowness.waitMs} ms before each ${slowness.inputsMax} inputs`,
     );
+    if (slowness !== undefined) return;
+    // With enough CPU time, a process runs at once, and reads all waiting messages.
+    this.#readAt = -Infinity;
+    this.#run?.();
+    for (const input of this.#unread) this.#read(input);
   }
 
   /** Kills the process (SIGKILL), at once or after so many more effects. */
@@ -292,8 +301,13 @@ export class Process implements Endpoint {
   #afterReading(input: Input, mostMs = Infinity): void {
     const { world } = this.#options;
     const leftMs = Math.min(mostMs, this.#readAt - world.now);
-    if (leftMs <= 0) this.#enqueue(input);
-    else world.schedule(leftMs, () => this.#enqueue(input));
+    if (leftMs <= 0) return this.#enqueue(input);
+    this.#unread.add(input);
+    world.schedule(leftMs, () => this.#read(input));
+  }
+
+  #read(input: Input): void {
+    if (this.#unread.delete(input)) this.#enqueue(input);
   }
 
   #enqueue(input: Input): void {
@@ -321,10 +335,13 @@ export class Process implements Endpoint {
     }
     const { waitMs, inputsMax, random } = slowness;
     const times = random.chance(longWaitChance) ? longWaitTimes : 1;
-    this.#options.world.schedule(times * random.integer(2 * waitMs), () => {
+    const run = this.#run = () => {
+      if (this.#run !== run) return;
+      this.#run = undefined;
       this.#handleInputs(random.between(1, inputsMax));
       this.#drain();
-    });
+    };
+    this.#options.world.schedule(times * random.integer(2 * waitMs), run);
   }
 
   #handleInputs(most: number): void {

@@ -228,6 +228,8 @@ function leave(context: FaultContext, count: number): boolean {
 
 /** How long processes get little CPU time, in milliseconds. */
 const slowMs = { least: 5_000, most: 180_000 };
+/** How long the first ones do if they take turns. */
+const firstTurnMs = { least: 5_000, most: 12_000 };
 /** How long they wait on average until they run again, in milliseconds. */
 const slowWaitMs = [50, 300, 1_000, 2_000, 3_000, 5_000];
 /** How many inputs they have time for in a second. */
@@ -237,11 +239,12 @@ const slowReadingTurns = [1, 4, 16];
 /** The longest pause of a client that reads from a slow process, in milliseconds. */
 const slowReadMsMax = 1_000;
 
-/** Processes that get little CPU time, for minutes: one, some, or all, as on one busy machine. */
+/** Processes that get little CPU time, for minutes: one, some, all, or in turn, as on one busy machine. */
 export const slowFaults: readonly [Fault, ...Fault[]] = [
   { name: "slow process", weight: 2, inject: (context) => slowDown(context, 1) },
   { name: "some slow processes", weight: 1, inject: (context) => slowDown(context, 3) },
   { name: "all processes slow", weight: 3, inject: (context) => slowDown(context, Infinity) },
+  { name: "processes slow in turn", weight: 2, inject: slowDownInTurn },
 ];
 
 function slowDown(context: FaultContext, most: number): boolean {
@@ -249,23 +252,49 @@ function slowDown(context: FaultContext, most: number): boolean {
   const processes = random.shuffle(world.established).slice(0, most)
     .flatMap(({ process }) => process ?? []);
   if (processes.length === 0) return false;
+  const length = drawLength(context, slowMs);
+  starve(context, processes, length);
+  readEverywhere(context, length);
+  return true;
+}
+
+/** Slows some processes down until the others have gone on without them, and then the others instead. */
+function slowDownInTurn(context: FaultContext): boolean {
+  const { world, random } = context;
+  const processes = random.shuffle(world.established).flatMap(({ process }) => process ?? []);
+  if (processes.length < 2) return false;
+  const first = processes.splice(0, random.between(1, processes.length - 1));
+  const firstMs = drawLength(context, firstTurnMs);
+  starve(context, first, firstMs);
+  world.schedule(firstMs, () => {
+    const length = drawLength(context, slowMs);
+    starve(context, processes, length);
+    readEverywhere(context, length);
+  });
+  return true;
+}
+
+/** Gives processes little CPU time for so many milliseconds. */
+function starve({ world, random }: FaultContext, processes: readonly Process[], ms: number): void {
   const waitMs = random.pick(slowWaitMs) ?? 0;
   const inputsMax = Math.ceil((random.pick(slowInputsPerSecond) ?? 1) * waitMs / 1000);
   const readingTurns = random.pick(slowReadingTurns) ?? 1;
   world.disturb({ slows: true });
-  for (const [index, process] of processes.entries()) {
-    process.slowDown({ waitMs, inputsMax, readingTurns, random: random.fork(`slow ${index}`) });
+  for (const process of processes) {
+    process.slowDown({ waitMs, inputsMax, readingTurns, random: random.fork(process.id) });
   }
-  const length = drawLength(context, slowMs);
-  // Clients read at all servers: one may have missed what others have confirmed.
-  for (const { process } of world.established) {
-    if (process !== undefined) readOn(context, process, world.now + length);
-  }
-  world.schedule(length, () => {
+  world.schedule(ms, () => {
     world.disturb({ slows: true });
     for (const process of processes) process.slowDown();
   });
-  return true;
+}
+
+/** Reads at all servers for so many milliseconds: one may have missed what others have confirmed. */
+function readEverywhere(context: FaultContext, ms: number): void {
+  const { servers, now } = context.world;
+  for (const { process, isUp } of servers) {
+    if (isUp && process !== undefined) readOn(context, process, now + ms);
+  }
 }
 
 /** Reads one file after the other until a certain time. */
