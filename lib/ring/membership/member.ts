@@ -338,7 +338,7 @@ export class Membership {
    * incarnation.
    */
   handleList(list: readonly Member[], from: MemberId): void {
-    const { confirmations, repair } = this.#parts;
+    const { confirmations, ownDelays, repair } = this.#parts;
     const members = list.filter((member) => isCredibleMember(member, this.get(member.id)));
     this.#checkMissedWrites(members, from);
     const before = this.self;
@@ -353,6 +353,7 @@ export class Membership {
     }
     if (this.#isCutOff) return;
     this.setSelf({ ...placeOf(before), status: wasCalledGone ? "joining" : before.status });
+    ownDelays.noteSuspected();
     // Only after `setSelf`, because the message contains this server's own address.
     if (isLive(own) && own.address !== before.address) this.rejectClone(own.address);
     // A server that is leaving does not deny it: the higher incarnation would bring it back.

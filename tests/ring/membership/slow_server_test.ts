@@ -3,12 +3,13 @@ import {
   checkIntervalDefaultMs,
   deadAfter,
   lateTicksPerMiss,
+  leftBehindWaitMs,
   suspectAfter,
 } from "../../../lib/ring/membership/failure_detector.ts";
 import { hopTimeoutMs } from "../../../lib/ring/circulation/circles.ts";
 import { behindMsMax, pauseMsMin } from "../../../lib/ring/node.ts";
 import { envelope, inRing, last, type Server } from "../harness.ts";
-import { putOf } from "../sample.ts";
+import { memberOf, putOf } from "../sample.ts";
 
 /** A late tick of a server that has too little CPU time, in milliseconds after the last one. */
 const lateMs = 1.8 * checkIntervalDefaultMs;
@@ -78,6 +79,63 @@ Deno.test("a slow server whose CHECKs have no answer for three seconds catches u
   }
 });
 
+Deno.test("a slow server stops answering from its store between two ticks, when its CHECK is three seconds old", () => {
+  const server = inRing("B");
+  server.answering.clear();
+  server.advance(suspectAfter * checkIntervalDefaultMs);
+  assertEquals(server.node.isCurrentAt(server.now), true);
+  server.stopFor(1.2 * checkIntervalDefaultMs);
+  assertEquals(server.node.isCurrentAt(server.now), false);
+  server.ask({ type: "GET", item: "a.txt" });
+  assertEquals(server.own?.status, "joining");
+});
+
+Deno.test("a server that was stopped waits a minute for a silent member, which may have newer files", () => {
+  const server = inRing("B");
+  server.answering.clear();
+  server.pause(2 * pauseMsMin);
+  const request = server.ask({ type: "GET", item: "a.txt" });
+  server.advance(leftBehindWaitMs);
+  assertEquals(server.answerTo(request)?.status, 503);
+  assertEquals(server.circle, "A B");
+  server.advance(checkIntervalDefaultMs);
+  assertEquals(server.circle, "A");
+});
+
+Deno.test("a slow server that is declared dead waits as long, although it had no pause", () => {
+  const server = inRing("B");
+  server.answering.clear();
+  server.pause(lateMs);
+  server.learn("B", memberOf("A", { status: "dead" }));
+  server.advance(leftBehindWaitMs - checkIntervalDefaultMs);
+  assertEquals(server.circle, "A B");
+});
+
+for (
+  const [situation, happen] of [
+    ["its machine was suspended", (server) => server.suspend(leftBehindWaitMs)],
+    ["its timers were only late", (server) => server.pause(lateMs)],
+    ["it has caught up from another member", catchUpAfterPause],
+  ] satisfies [string, (server: Server) => void][]
+) {
+  Deno.test(`a server does not wait longer for a silent member if ${situation}`, () => {
+    const server = inRing("B", "C");
+    server.answering.delete("B");
+    happen(server);
+    server.advance((deadAfter + 2) * checkIntervalDefaultMs);
+    assertEquals(server.circle, "A C");
+  });
+}
+
+Deno.test("a server that was stopped does not wait for a member whose host refuses connections", () => {
+  const server = inRing("B");
+  server.answering.clear();
+  server.pause(2 * pauseMsMin);
+  server.unreachable("B", "refused");
+  server.unreachable("B", "refused");
+  assertEquals([server.circle, server.own?.status], ["A", "alive"]);
+});
+
 Deno.test("a server that cannot keep up answers 503", () => {
   const server = inRing("B", "C");
   server.advance(checkIntervalDefaultMs);
@@ -88,6 +146,13 @@ Deno.test("a server that cannot keep up answers 503", () => {
   const next = server.ask({ type: "GET", item: "a.txt" });
   assertEquals(server.answerTo(next), undefined);
 });
+
+/** Stops the server for a while; then it gets all files from C. */
+function catchUpAfterPause(server: Server): void {
+  server.pause(2 * pauseMsMin);
+  const { sequence } = last(server.sent("COMPARE", "C"));
+  server.hear({ type: "PAGE", ...envelope("C"), sequence, records: [] });
+}
 
 /** Lets the server handle one message after the other for so long, while its timer waits behind them. */
 function handleLate(server: Server, milliseconds: number): void {

@@ -167,15 +167,22 @@ export const memberMutants: readonly Mutant[] = [
   },
   {
     name: "a server that was stopped answers from its own disk at once",
-    file: "lib/ring/node.ts",
-    find: "    repair.requireSync();\n",
-    replace: "",
+    file: "lib/ring/membership/own_delays.ts",
+    find: "repair.requireSync();\n      failureDetector.resume();",
+    replace: "failureDetector.resume();",
   },
   {
     name: "a server whose machine was suspended does not notice",
-    file: "lib/ring/node.ts",
-    find: "Math.max(monotonic - last.monotonic, wall - last.wall, overdueMs)",
-    replace: "Math.max(monotonic - last.monotonic, overdueMs)",
+    file: "lib/ring/membership/own_delays.ts",
+    find: "Math.max(this.#waitedMs(now), now.wall - (this.#steppedAt ?? now).wall)",
+    replace: "this.#waitedMs(now)",
+  },
+  {
+    name: "a server that was left behind goes on alone when the others are slow in their turn",
+    file: "lib/ring/membership/failure_detector.ts",
+    find: "peer.missedAnswers >= deadAfter && !isAwaited",
+    replace: "peer.missedAnswers >= deadAfter",
+    kind: "slow",
   },
   {
     name: "an old list brings a dead member back",
