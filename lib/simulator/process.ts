@@ -267,8 +267,7 @@ export class Process implements Endpoint {
         ? `is quick again, with ${this.#inbox.length} inputs waiting`
         : `is slow: waits for ${slowness.waitMs} ms before each ${slowness.inputsMax} inputs`,
     );
-    if (slowness !== undefined) return;
-    // With enough CPU time, a process runs at once, and reads all waiting messages.
+    // The waits so far belong to the CPU time that it had before: it runs at once, and reads the waiting messages.
     this.#readAt = -Infinity;
     this.#run?.();
     for (const input of this.#unread) this.#read(input);

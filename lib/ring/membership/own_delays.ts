@@ -8,6 +8,9 @@
  * 1. A pause: there was no step for seconds, or a timer has waited for as long.
  * 2. Unread messages: its timers are late, and it has read no answer to the CHECKs of the last seconds.
  *
+ * It begins to catch up when a new CHECK has been answered (`hasBacklog`). By then it has answered the CHECKs that were
+ * waiting, and the others count its missed answers from zero.
+ *
  * Until it has caught up, it waits much longer for silent members (`mayBeLeftBehind`). Servers on a busy machine are slow
  * in turn: the member that has gone on without this server may be the slow one now.
  */
@@ -47,6 +50,10 @@ export class OwnDelays {
   #notedPause = { ms: 0, at: -Infinity };
   /** The CHECKs that were sent after the last one that was answered: the first of each step, the oldest first. */
   #openChecks: { readonly sequence: number; readonly sentAt: number }[] = [];
+  /** The number of the last CHECK. */
+  #lastCheck = 0;
+  /** After a delay: the number of the last CHECK before it, until a later one is answered. */
+  #backlogUpTo: number | undefined;
   #mayBeLeftBehind = false;
 
   constructor(parts: Parts) {
@@ -56,6 +63,11 @@ export class OwnDelays {
   /** Whether the others may have gone on without this server because it was slow, and it has not caught up yet. */
   get mayBeLeftBehind(): boolean {
     return this.#mayBeLeftBehind;
+  }
+
+  /** Whether messages may still be unread that arrived during the last delay. */
+  get hasBacklog(): boolean {
+    return this.#backlogUpTo !== undefined && this.#parts.membership.successor !== undefined;
   }
 
   /** Whether inputs have waited for seconds, and still do. */
@@ -76,7 +88,7 @@ export class OwnDelays {
 
   /** Looks for delays. Called at the beginning of each step. */
   notice(): void {
-    const { effects: { now }, failureDetector, intervalMs, repair } = this.#parts;
+    const { effects: { now }, failureDetector, intervalMs } = this.#parts;
     const pauseMs = this.#pauseMs(now);
     const waitedMs = this.#waitedMs(now);
     const isLong = (ms: number) => ms >= Math.max(pauseMsMin, suspectAfter * intervalMs);
@@ -84,23 +96,28 @@ export class OwnDelays {
     if (this.isLateAt(now)) this.#lateAt = now.monotonic;
     if (isLong(pauseMs)) {
       this.#pausedAt = now.monotonic;
-      this.#openChecks = [];
       // A machine that was suspended may wake up in another network: it does not wait longer than usual.
       if (isLong(waitedMs)) this.#mayBeLeftBehind = true;
       this.#notePause(pauseMs);
-      repair.requireSync();
+      this.#catchUp();
       failureDetector.resume();
     } else if (this.#hasUnread(now)) {
-      this.#openChecks = [];
-      repair.requireSync();
+      this.#catchUp();
     } else if (this.#isOldestCheckOverdue(now)) {
       // The others are silent. This server is not slow, so it has read and answered all their messages so far.
       this.#openChecks.shift();
     }
   }
 
+  #catchUp(): void {
+    this.#openChecks = [];
+    this.#backlogUpTo = this.#lastCheck;
+    this.#parts.repair.requireSync();
+  }
+
   /** Notes that a CHECK is sent. */
   noteCheckSent(sequence: number): void {
+    this.#lastCheck = sequence;
     const sentAt = this.#parts.effects.now.monotonic;
     if (this.#openChecks.at(-1)?.sentAt !== sentAt) this.#openChecks.push({ sequence, sentAt });
   }
@@ -108,6 +125,7 @@ export class OwnDelays {
   /** Notes the answer to a CHECK: this server has read the messages that arrived before the CHECK was sent. */
   noteCheckAnswered(sequence: number): void {
     this.#openChecks = this.#openChecks.filter((check) => check.sequence > sequence);
+    if (sequence > (this.#backlogUpTo ?? Infinity)) this.#backlogUpTo = undefined;
   }
 
   /** Notes that this server is suspect or dead in the list of another one. */
@@ -120,6 +138,7 @@ export class OwnDelays {
 
   /** Notes that this server has the writes that it may have missed, or has stopped waiting for them. */
   noteCaughtUp(): void {
+    this.#backlogUpTo = undefined;
     this.#mayBeLeftBehind = false;
   }
 

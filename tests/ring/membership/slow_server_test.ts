@@ -90,6 +90,16 @@ Deno.test("a slow server stops answering from its store between two ticks, when 
   assertEquals(server.own?.status, "joining");
 });
 
+Deno.test("a server that was stopped begins to catch up only when a new CHECK has been answered", () => {
+  const server = inRing("B");
+  server.answering.clear();
+  server.pause(pauseMsMin);
+  assertEquals(server.sent("COMPARE").length, 0);
+  server.answering.add("B");
+  server.advance(checkIntervalDefaultMs);
+  assertEquals(server.sent("COMPARE").length, 1);
+});
+
 Deno.test("a server that was stopped waits a minute for a silent member, which may have newer files", () => {
   const server = inRing("B");
   server.answering.clear();
@@ -100,6 +110,17 @@ Deno.test("a server that was stopped waits a minute for a silent member, which m
   assertEquals(server.circle, "A B");
   server.advance(checkIntervalDefaultMs);
   assertEquals(server.circle, "A");
+});
+
+Deno.test("a page that was sent before the server was stopped does not end that wait", () => {
+  const server = inRing("B");
+  server.pause(pauseMsMin);
+  const { sequence } = last(server.sent("COMPARE"));
+  server.answering.clear();
+  server.stopFor(2 * pauseMsMin);
+  server.hear({ type: "PAGE", ...envelope("B"), sequence, records: [] });
+  server.advance(leftBehindWaitMs);
+  assertEquals([server.circle, server.own?.status], ["A B", "joining"]);
 });
 
 Deno.test("a slow server that is declared dead waits as long, although it had no pause", () => {

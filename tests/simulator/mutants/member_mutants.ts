@@ -168,7 +168,7 @@ export const memberMutants: readonly Mutant[] = [
   {
     name: "a server that was stopped answers from its own disk at once",
     file: "lib/ring/membership/own_delays.ts",
-    find: "repair.requireSync();\n      failureDetector.resume();",
+    find: "this.#catchUp();\n      failureDetector.resume();",
     replace: "failureDetector.resume();",
   },
   {
