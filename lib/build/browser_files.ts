@@ -18,6 +18,8 @@ const labStyles = [
   "lab/page/film.css",
   "lab/page/ring.css",
   "lab/page/lab.css",
+  "lab/page/lesson.css",
+  "lab/page/work.css",
 ];
 
 const makers = {

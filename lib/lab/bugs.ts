@@ -63,6 +63,41 @@ export const bugs: readonly Bug[] = plantedBugs.flatMap(({ name, createCore }) =
   return more === undefined ? [] : [{ name, createCore, ...more }];
 });
 
+/** A bug that a link plants by a number, without its name. */
+export interface HiddenBug {
+  readonly bug: Bug;
+  /** The fewest actions that are known to reveal it. */
+  readonly shortest: Bug["shownBy"];
+}
+
+/** The hidden bugs: `bug=1` is the first. Teachers have given out these numbers, so add new bugs at the end. */
+export const hiddenBugs: readonly HiddenBug[] = [
+  hide("hasty"),
+  hide("deaf"),
+  // The deletion overtakes the write, in most runs.
+  hide("tombstones", [put, { at: put.at + 20, action: action("delete", "A", item) }]),
+  hide("twice"),
+  hide("forgetful"),
+  hide("blind"),
+  hide("reborn"),
+];
+
+/** Finds a bug by its name in a link: its key, or the number that hides it. */
+export function findBug(name: string): Bug | undefined {
+  return isHidden(name) ? hiddenBugs[Number(name) - 1]?.bug : bugs.find(({ key }) => key === name);
+}
+
+/** Whether a link names a bug by its number. */
+export function isHidden(name: string): boolean {
+  return /^[1-9]\d*$/.test(name);
+}
+
+function hide(key: string, shortest?: Bug["shownBy"]): HiddenBug {
+  const bug = findBug(key);
+  if (bug === undefined) throw new Error(`There is no planted bug "${key}"`);
+  return { bug, shortest: shortest ?? bug.shownBy };
+}
+
 /**
  * A core that loses each tombstone as soon as it is stored. With the simulator's bug of the same name, a check fails at
  * the first deletion. With this core, the ring keeps running until the deleted file comes back.

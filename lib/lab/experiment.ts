@@ -4,7 +4,7 @@
  */
 import { type Action, actionTypes, itemLengthMax, serversMax } from "./action.ts";
 import { type SeedKind, seedKinds } from "../simulator/seed_kinds.ts";
-import { bugs } from "./bugs.ts";
+import { findBug, hiddenBugs } from "./bugs.ts";
 
 /** The most actions in one experiment. */
 export const actionsMax = 500;
@@ -38,7 +38,7 @@ export interface Experiment {
   readonly subject: Subject;
   /** The seed of all random numbers. */
   readonly seed: number;
-  /** The planted bug, as in {@linkcode bugs}; empty for none. */
+  /** The planted bug, as {@linkcode findBug} takes it; empty for none. */
   readonly bug: string;
   /** Sorted by time. */
   readonly actions: readonly TimedAction[];
@@ -98,8 +98,10 @@ export function readLink(text: string): Moment {
   const number = (name: string, { least = 0, most, absent }: Bounds) =>
     readNumber(name, fields.get(name) ?? absent, { least, most });
   const bug = fields.get("bug") ?? "";
-  if (bug !== "" && !bugs.some(({ key }) => key === bug)) {
-    throw new LinkError(`There is no planted bug "${bug}"`);
+  if (bug !== "" && findBug(bug) === undefined) {
+    throw new LinkError(
+      `There is no planted bug "${bug}"; the hidden ones are 1 to ${hiddenBugs.length}`,
+    );
   }
   const servers = number("ring", { least: 1, most: serversMax, absent: "4" });
   const subject: Subject = fields.has("sim") ? readSeed(fields) : {
@@ -139,7 +141,12 @@ function readSeed(fields: ReadonlyMap<string, string>): Subject {
   };
 }
 
-function readNumber(
+/**
+ * Reads the field `name` of a link as a whole number.
+ *
+ * @throws {LinkError} if it is none, or out of bounds.
+ */
+export function readNumber(
   name: string,
   text: string,
   { least, most }: { least: number; most: number },

@@ -14,10 +14,16 @@ import { optionsOf } from "../simulator/seed_kinds.ts";
 import { begin, finish, prepare } from "../simulator/simulation.ts";
 import { Trace } from "../simulator/trace.ts";
 import { World } from "../simulator/world.ts";
-import { bugs } from "./bugs.ts";
+import { findBug } from "./bugs.ts";
 import { perform } from "./action.ts";
-import { actionsMax, type Experiment, type TimedAction, timeMsMax } from "./experiment.ts";
-import { type Answered, type Happening, Watcher } from "./watcher.ts";
+import {
+  actionsMax,
+  type Experiment,
+  type Moment,
+  type TimedAction,
+  timeMsMax,
+} from "./experiment.ts";
+import { type Answered, type Death, type Happening, Watcher } from "./watcher.ts";
 
 /**
  * How long messages take, in milliseconds: long enough to be seen when time goes slowly, and short enough for every
@@ -47,6 +53,7 @@ export interface Broken {
 /** One run. All times are in virtual milliseconds after its begin. */
 export class Run {
   readonly world: World;
+  readonly experiment: Experiment;
   /** All actions of the user, also those after this moment. */
   readonly actions: readonly TimedAction[];
   /** How many actions had an effect. */
@@ -59,16 +66,18 @@ export class Run {
   /** The end of a seed of the simulator; infinite for a ring of the user. */
   readonly #endsAt: number;
 
-  constructor({ subject, seed, bug, actions }: Experiment) {
+  constructor(experiment: Experiment) {
+    const { subject, seed, bug, actions } = experiment;
+    this.experiment = experiment;
     this.actions = actions;
-    const planted = bugs.find(({ key }) => key === bug);
+    const planted = findBug(bug);
     const createCore = (options: NodeOptions): Core =>
       this.#watcher.watch(
         planted?.createCore(options, () => this.world) ?? new Node(options),
         options.id,
       );
     const onTravel = (travel: Travel) => this.travels.push(travel);
-    this.#watcher = new Watcher(() => this.world);
+    this.#watcher = new Watcher(() => this.world, { tellsReads: subject.type === "ring" });
     if (subject.type === "seed") {
       const { kind, faults } = subject;
       const stage = prepare(seed, {
@@ -97,6 +106,12 @@ export class Run {
     return Math.ceil(this.world.now - this.#beganAt);
   }
 
+  /** This moment, without the actions after it. */
+  get moment(): Moment {
+    const actions = this.actions.filter(({ at }) => at < this.now);
+    return { experiment: { ...this.experiment, actions }, at: this.now };
+  }
+
   /** The latest steps. */
   get steps(): readonly Happening[] {
     return this.#watcher.steps;
@@ -120,6 +135,11 @@ export class Run {
   /** All answers of servers to clients. */
   get answers(): readonly Answered[] {
     return this.#watcher.answers;
+  }
+
+  /** Each time that a server has begun to list another one as dead. */
+  get deaths(): readonly Death[] {
+    return this.#watcher.deaths;
   }
 
   /** All members that any server has listed. */
@@ -171,7 +191,7 @@ export class Run {
       if (text === undefined) return;
       this.actionsDone++;
       const isWrite = action.type === "put" || action.type === "delete";
-      const kind = isWrite ? "write" : action.type === "get" ? "step" : "action";
+      const kind = isWrite ? "write" : action.type === "get" ? "read" : "action";
       // Inserts the action before its immediate consequences, which were noted first.
       const writer = isWrite ? { writer: action.server } : {};
       this.#watcher.note({ text, tone: "plain", kind, ...writer }, place);

@@ -14,6 +14,8 @@ export interface Version {
   readonly at: number;
   /** The names of the servers that have it on disk. */
   readonly holders: readonly string[];
+  /** The names of the servers that keep it as an older version. */
+  readonly keepers: readonly string[];
 }
 
 /** The colour of a server's writes. In a seed of the simulator, all writers have the same colour. */
@@ -47,6 +49,9 @@ export function versionsOf(run: Run): readonly Version[] {
     deleted,
     at: run.writtenAt(stamp),
     holders: holders.filter(({ record }) => record.stamp === stamp).map(({ name }) => name),
+    keepers: run.world.servers
+      .filter(({ disk }) => disk.versions(item).some(({ record }) => record.stamp === stamp))
+      .map(({ name }) => name),
   }));
 }
 

@@ -16,7 +16,7 @@ export interface Happening {
   readonly text: string;
   readonly tone: "good" | "bad" | "plain";
   /** How important it is: a `step` is not written into the journal. */
-  readonly kind: "action" | "write" | "list" | "step";
+  readonly kind: "action" | "write" | "read" | "list" | "step";
   /** The server that wrote the file, if it is about a write. */
   readonly writer?: string;
 }
@@ -53,6 +53,14 @@ export interface Answered {
   readonly answer: FileAnswer;
 }
 
+/** A server has begun to list another one as dead. */
+export interface Death {
+  /** In virtual milliseconds. */
+  readonly at: number;
+  /** The name of the dead server. */
+  readonly server: string;
+}
+
 /** Watches one world. */
 export class Watcher {
   /** The last steps, in the order in which they happened. */
@@ -62,9 +70,11 @@ export class Watcher {
   readonly happenings: Happening[] = [];
   lastMessage: MemberMessage | undefined;
   readonly answers: Answered[] = [];
+  readonly deaths: Death[] = [];
   /** The next timer of each server, in virtual milliseconds. */
   readonly wakes = new Map<MemberId, number>();
   readonly #world: () => World;
+  readonly #readKind: Happening["kind"];
   /** The list of each server when it was last described. */
   readonly #lists = new Map<MemberId, readonly PageMember[]>();
   /** When each change of a list was last described. */
@@ -72,8 +82,10 @@ export class Watcher {
   /** All members that any server has listed so far. */
   members: readonly Member[] = [];
 
-  constructor(world: () => World) {
+  /** @param options.tellsReads Whether reads are written into the journal. The simulator's clients read too often. */
+  constructor(world: () => World, { tellsReads }: { tellsReads: boolean }) {
     this.#world = world;
+    this.#readKind = tellsReads ? "read" : "step";
   }
 
   /** Watches a core without changing what it does. */
@@ -167,7 +179,7 @@ export class Watcher {
     this.note({
       text,
       tone: status < 400 ? "good" : "bad",
-      ...(type === "GET" ? { kind: "step" } : { kind: "write", writer: name }),
+      ...(type === "GET" ? { kind: this.#readKind } : { kind: "write", writer: name }),
     });
   }
 
@@ -178,6 +190,12 @@ export class Watcher {
     const named = mergeLists([members]).map((member) => this.#named(member));
     this.#lists.set(id, named);
     if (before === undefined) return;
+    for (const { id, address, status } of named) {
+      const wasDead = before.some((member) => member.id === id && member.status === "dead");
+      if (status === "dead" && !wasDead) {
+        this.deaths.push({ at: this.#world().now, server: address });
+      }
+    }
     const since = this.#world().now - sameMs;
     for (const { text, tone } of describeChange(named, before)) {
       const lastDescribedAt = this.#describedAt.get(text) ?? -Infinity;
@@ -198,5 +216,6 @@ export class Watcher {
     this.steps.length = 0;
     this.happenings.length = 0;
     this.answers.length = 0;
+    this.deaths.length = 0;
   }
 }

@@ -53,6 +53,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "turn.ts",
     "client",
     "grade",
+    "lab",
     "server",
     "load",
     "web",

@@ -11,7 +11,9 @@ export const labFlags: FlagTable = {
 ring lab: break and repair a simulated ring in your browser
 
 Usage
-  ring lab     prints an address to open in a browser; Ctrl-C stops it
+  ring lab                        prints an address to open in a browser; Ctrl-C stops it
+  ring lab --lessons week3.txt    the same, with lessons of your own
+  ring lab --out www/lab/         writes the lab into a folder, for any web host
 
 Ten short lessons show how the ring recovers when you crash servers and cut connections.
 The lab runs the same code as real servers, in simulated time. Every server also has it,
@@ -25,6 +27,18 @@ at /_ring/lab/.
         short: "p",
         value: "PORT",
         help: `use this port (${portDefault}, or any free one)`,
+      },
+      {
+        name: "lessons",
+        value: "FILE",
+        existing: true,
+        help: "add the lessons in this file (docs/teaching.md)",
+      },
+      {
+        name: "out",
+        value: "FOLDER",
+        excludes: ["port"],
+        help: "write the lab into this folder, and exit",
       },
       helpFlag,
     ],

@@ -2,7 +2,7 @@
 import { encodeMessage } from "../../protocol/messages.ts";
 import { element, find, setText } from "../../web/page/element.js";
 import { action, itemLengthMax } from "../action.ts";
-import { item } from "../lessons.ts";
+import { item } from "../lesson.ts";
 import { lastItem, versionsOf } from "../versions.ts";
 import { formatTime, writerMark } from "./story.js";
 
@@ -57,7 +57,7 @@ export class Chosen {
    *
    * @param {Run} run
    * @param {Server} server
-   * @param {readonly import("../lessons.ts").Control[]} [controls] of the lesson
+   * @param {readonly import("../lesson.ts").Control[]} [controls] of the lesson
    */
   showServer(run, server, controls) {
     const wake = server.isUp ? run.wakeOf(server) : undefined;
@@ -116,7 +116,7 @@ export class Chosen {
   /**
    * The button for a control of a lesson; `undefined` if the control is not for a single server.
    *
-   * @param {import("../lessons.ts").Control} control
+   * @param {import("../lesson.ts").Control} control
    * @param {{ run: Run, server: Server }} context
    */
   #lessonButton(control, { run, server }) {
@@ -124,6 +124,10 @@ export class Chosen {
     switch (control) {
       case "put":
         return this.#button(`Put ${item} at ${name}`, action("put", name, item), {
+          disabled: !isUp,
+        });
+      case "get":
+        return this.#button(`Get ${item} at ${name}`, action("get", name, item), {
           disabled: !isUp,
         });
       case "delete":
@@ -226,8 +230,12 @@ export class Chosen {
  */
 function history(run, versions) {
   if (versions.length === 0) return [];
-  const lines = versions.map(({ writer, deleted, at, holders }) => {
-    const where = holders.length === 0 ? "on no server now" : `on ${holders.join(", ")}`;
+  const lines = versions.map(({ writer, deleted, at, holders, keepers }) => {
+    const places = [
+      ...(holders.length === 0 ? [] : [`on ${holders.join(", ")}`]),
+      ...(keepers.length === 0 ? [] : [`kept as an older version on ${keepers.join(", ")}`]),
+    ];
+    const where = places.join("; ") || "on no server now";
     const what = `${deleted ? "deleted" : "written"} at ${writer}, ${formatTime(at)}: ${where}`;
     return element("li", {}, writerMark(run, writer), " ", what);
   });

@@ -1,30 +1,34 @@
 /** The lab: shows an experiment at some moment, with controls for it. */
 import { element, find, setAttributes, setText } from "../../web/page/element.js";
 import { startTheme } from "../../web/page/theme.js";
-import { bugs } from "../bugs.ts";
+import { bugs, findBug } from "../bugs.ts";
 import { action } from "../action.ts";
+import { Course, lessonPrefix } from "../course.ts";
 import { freshRing, LinkError, readLink, writeLink } from "../experiment.ts";
-import { promiseOf, promises } from "../promises.ts";
 import { Timeline } from "../timeline.ts";
 import { ringsOf, viewOf } from "../view.ts";
+import { readWorkLink, workPrefix } from "../work.ts";
 import { Chosen } from "./chosen.js";
+import { copy } from "./clipboard.js";
 import { openFilm } from "./film.js";
-import { free, LessonCard } from "./lesson_card.js";
+import { showGuarantees } from "./guarantees.js";
+import { HandIn } from "./hand_in.js";
+import { LessonCard } from "./lesson_card.js";
+import { loadOwnLessons } from "./own_lessons.js";
+import { Progress } from "./progress.js";
+import { closeReview, showReview } from "./review_page.js";
 import { Stage } from "./stage.js";
 import { formatTime, Story } from "./story.js";
 
 /** @typedef {import("../experiment.ts").Experiment} Experiment */
 /** @typedef {import("../action.ts").Action} Action */
+/** @typedef {import("../lesson.ts").Lesson} Lesson */
 
 /** How far the button "+5 s" goes, in virtual milliseconds. */
 const aheadMs = 5_000;
 
 /** The most time that passes between two frames, in milliseconds. So time stands still while the page is hidden. */
 const frameMsMax = 100;
-
-/** The label of the button that copies a link, and how long it then says "Copied", in milliseconds. */
-const linkLabel = "Copy a link to this moment";
-const copiedMs = 3_000;
 
 /** How long the timeline may work on snapshots between two frames, in milliseconds. */
 const tendMs = 6;
@@ -42,9 +46,11 @@ class Lab {
   #stage;
   #chosen = new Chosen((what) => this.#perform(what));
   #story = new Story((at) => this.#seek(at));
-  #lesson = new LessonCard((number) => this.#openLesson(number));
+  #course;
+  #lesson;
+  #handIn;
   #isMessageShown = false;
-  /** Whether the time starts only with the user's first action. */
+  /** Whether the time starts with the user's next action. */
   #isWaiting = false;
   /** Whether the user has switched on all controls in a lesson. */
   #wantsAll = false;
@@ -54,7 +60,19 @@ class Lab {
   #copies = find("copies", HTMLSelectElement);
   #bugList = find("bugs", HTMLSelectElement);
 
-  constructor() {
+  /** @param {Course} course */
+  constructor(course) {
+    const progress = new Progress();
+    this.#course = course;
+    this.#lesson = new LessonCard(course, {
+      progress,
+      onOpen: (lesson) => this.#chooseLesson(lesson),
+      onAnswer: () => this.#goOn(),
+    });
+    this.#handIn = new HandIn(course, {
+      progress,
+      onForget: () => this.#chooseLesson(course.first),
+    });
     this.#stage = new Stage(find("picture", HTMLElement), {
       onFrame: (now) => this.#draw(now),
       onServer: (id) => this.#chooseServer(id),
@@ -78,6 +96,10 @@ class Lab {
       part: () => this.#perform(action("part", this.#half())),
       mend: () => this.#perform(action("mend")),
       link: () => this.#copyLink(),
+      "open-hand-in": () => {
+        this.#pause();
+        this.#handIn.open(this.#timeline.run.moment);
+      },
       "show-bug": () => this.#showBug(),
       all: () => {
         this.#wantsAll = !this.#wantsAll;
@@ -116,19 +138,36 @@ class Lab {
     this.#isMessageShown = true;
   }
 
-  /** Opens the experiment in the address of the page, or the first lesson. */
-  openLink() {
+  /** Opens what the address of the page names: a lesson, an experiment or a student's work. */
+  async openLink() {
     const text = location.hash.slice(1);
-    if (text === "") return this.#openLesson(0);
     try {
-      const { experiment, at } = readLink(text);
-      this.#lesson.show(free);
-      this.open(experiment, at);
+      if (text.startsWith(workPrefix)) await this.#openWork(text);
+      else if (text.startsWith(lessonPrefix)) this.#openLesson(this.#course.lessonAt(text));
+      else if (text === "") this.#openLesson(this.#course.first);
+      else this.#openMoment(readLink(text));
     } catch (error) {
       if (!(error instanceof LinkError)) throw error;
-      this.#openLesson(0);
-      this.#notify(`This link cannot be read: ${error.message}.`);
+      this.#openLesson(this.#course.first);
+      notify(`This link cannot be read: ${error.message}.`);
     }
+  }
+
+  /** @param {string} text */
+  async #openWork(text) {
+    const work = await readWorkLink(text);
+    if (location.hash.slice(1) !== text) return;
+    this.#pause();
+    notify("");
+    showReview(work, this.#course);
+  }
+
+  /** @param {import("../experiment.ts").Moment} moment */
+  #openMoment({ experiment, at }) {
+    const hunt = this.#course.huntFor(experiment);
+    this.#lesson.show(hunt);
+    this.open(experiment, at);
+    this.#isWaiting = hunt !== undefined;
   }
 
   /**
@@ -139,6 +178,7 @@ class Lab {
    */
   open(experiment, at) {
     this.#pause();
+    closeReview();
     this.#timeline = new Timeline(experiment, at);
     this.#clock = this.#timeline.now;
     this.#bugList.value = experiment.bug;
@@ -153,42 +193,67 @@ class Lab {
     this.#copies.value = `${minCopies}`;
     this.#copies.disabled = subject.type !== "ring";
     this.#isMessageShown = false;
-    this.#notify("");
+    notify("");
     this.#showControls();
     this.#refresh();
   }
 
-  /**
-   * Whether a control is shown. A lesson shows those that it needs.
-   *
-   * @param {string | null} control
-   */
+  /** The controls of the open lesson; `undefined` for all. There are none until its question is answered. */
+  get #controls() {
+    const { lesson, phase } = this.#lesson;
+    if (phase === "predict") return [];
+    if (this.#wantsAll || lesson === undefined || lesson.controls.includes("all")) return undefined;
+    // A student who was wrong needs the journal.
+    return phase === "observe"
+      ? [...lesson.controls, /** @type {const} */ ("time")]
+      : lesson.controls;
+  }
+
+  /** @param {string | null} control */
   #shows(control) {
-    const { lesson } = this.#lesson;
-    return this.#wantsAll || lesson === undefined || lesson.controls.some((one) => one === control);
+    return this.#controls?.some((one) => one === control) ?? true;
   }
 
   #showControls() {
     for (const part of document.querySelectorAll("[data-control]")) {
       setAttributes(part, { hidden: !this.#shows(part.getAttribute("data-control")) });
     }
+    const { lesson, phase } = this.#lesson;
     const all = find("all", HTMLButtonElement);
-    all.hidden = this.#lesson.lesson === undefined;
+    all.hidden = lesson === undefined || lesson.controls.includes("all") || phase === "predict";
     setAttributes(all, { "aria-pressed": `${this.#wantsAll}` });
+    // The red guarantee would answer the question.
+    if (lesson?.asksAfter && phase === "observe") find("guarantees", HTMLElement).hidden = true;
     find("step", HTMLButtonElement).disabled = !this.#shows("time");
     document.body.classList.toggle("plain", !this.#shows("time"));
   }
 
-  /** @param {number} number of a lesson, or {@linkcode free} */
-  #openLesson(number) {
-    // The address still contains the previous experiment.
-    history.replaceState(null, "", location.pathname + location.search);
-    this.#lesson.show(number);
-    const { lesson } = this.#lesson;
+  /**
+   * Opens a lesson, and puts its link into the address of the page.
+   *
+   * @param {Lesson | undefined} lesson `undefined` for the user's own experiment
+   */
+  #chooseLesson(lesson) {
+    const link = lesson === undefined ? "ring=4" : this.#course.linkTo(lesson);
+    history.replaceState(null, "", `#${link}`);
+    this.#openLesson(lesson);
+  }
+
+  /** @param {Lesson | undefined} lesson */
+  #openLesson(lesson) {
+    this.#lesson.show(lesson);
     this.open(lesson?.experiment ?? freshRing(), lesson?.at ?? 0);
     if (lesson !== undefined) this.#speed.value = `${lesson.speed}`;
-    this.#isWaiting = lesson?.waits === true;
-    if (!this.#isWaiting) this.#start();
+    this.#goOn();
+  }
+
+  /** Shows the controls for the next thing to do. Starts the time, if that is an experiment. */
+  #goOn() {
+    const { phase = "experiment" } = this.#lesson;
+    this.#showControls();
+    this.#refresh();
+    this.#isWaiting = phase === "experiment";
+    if (this.#isWaiting && this.#shows("time")) this.#start();
   }
 
   #start() {
@@ -228,7 +293,7 @@ class Lab {
     const { end, now } = this.#timeline;
     const isDone = this.#timeline.perform(what);
     const hasDiscarded = isDone && end > now;
-    this.#notify(
+    notify(
       !isDone
         ? "This action is not possible now."
         : hasDiscarded
@@ -236,14 +301,8 @@ class Lab {
         : "",
     );
     this.#clock = this.#timeline.now;
-    if (isDone && this.#isWaiting) this.#start();
+    if (isDone && (this.#isWaiting || !this.#shows("time"))) this.#start();
     this.#refresh();
-  }
-
-  /** @param {string} text the message; empty for none */
-  #notify(text) {
-    find("notice", HTMLElement).hidden = text === "";
-    setText(find("notice-text", HTMLElement), text);
   }
 
   /** Redraws everything. */
@@ -283,19 +342,22 @@ class Lab {
     const server = run.world.servers.find(({ name }) => name === this.#server) ??
       run.world.servers[0];
     if (server !== undefined && !this.#isMessageShown) {
-      const { lesson } = this.#lesson;
-      this.#chosen.showServer(run, server, this.#wantsAll ? undefined : lesson?.controls);
+      this.#chosen.showServer(run, server, this.#controls);
     }
     this.#showCentre();
-    this.#showPromises();
+    showGuarantees(run);
     const isOver = run.isOver || timeline.experiment.subject.type === "seed";
     for (const id of ["play", "forward", "ahead"]) {
       find(id, HTMLButtonElement).disabled = run.isOver;
     }
     for (const id of ["add", "part", "mend"]) find(id, HTMLButtonElement).disabled = isOver;
     find("ended", HTMLElement).hidden = !run.isOver;
+    // Without controls for the time, it passes only while a request waits for its answer.
+    if (!this.#shows("time") && run.answers.length >= run.actionsDone) this.#pause();
+    if (!this.#lesson.judge(run)) return;
     // Pauses when the task of the lesson is done, so that the user can look at the result.
-    if (this.#lesson.judge(timeline)) this.#pause();
+    this.#pause();
+    this.#showControls();
   }
 
   #showTime() {
@@ -321,24 +383,11 @@ class Lab {
     setText(find("centre-text", HTMLElement), text);
   }
 
-  #showPromises() {
-    const { broken } = this.#timeline.run;
-    const found = broken && promiseOf(broken.check);
-    const items = promises.map((promise) => {
-      if (broken === undefined || promise !== found) return element("li", {}, promise.text);
-      const what = `${promise.text}. At ${formatTime(broken.at)}: ${broken.message}.`;
-      return element("li", { class: "broken" }, what);
-    });
-    find("promises", HTMLElement).replaceChildren(...items);
-    const bug = bugs.find(({ key }) => key === this.#timeline.experiment.bug);
-    find("show-bug", HTMLButtonElement).hidden = bug === undefined;
-  }
-
   /** Plays the actions that reveal the planted bug. */
   #showBug() {
-    const bug = bugs.find(({ key }) => key === this.#timeline.experiment.bug);
+    const bug = findBug(this.#timeline.experiment.bug);
     if (bug === undefined) return;
-    this.#lesson.show(free);
+    this.#lesson.show(undefined);
     this.open({ ...freshRing(), bug: bug.key, actions: bug.shownBy }, 0);
     this.#start();
   }
@@ -369,19 +418,28 @@ class Lab {
     const { experiment, now } = this.#timeline;
     const text = writeLink({ experiment, at: now });
     history.replaceState(null, "", `#${text}`);
-    const button = find("link", HTMLButtonElement);
-    try {
-      await navigator.clipboard.writeText(location.href);
-      setText(button, "Copied");
-    } catch {
-      // Some browsers deny access to the clipboard.
-      setText(button, "It is in the address bar");
-    }
-    setTimeout(() => setText(button, linkLabel), copiedMs);
+    await copy(location.href, {
+      button: find("link", HTMLButtonElement),
+      label: "Copy a link to this moment",
+      otherwise: "It is in the address bar",
+    });
   }
+}
+
+/** @param {string} text the message; empty for none */
+function notify(text) {
+  find("notice", HTMLElement).hidden = text === "";
+  setText(find("notice-text", HTMLElement), text);
+}
+
+/** Loads a teacher's lessons, if there are any, and opens the link. */
+async function startLab() {
+  const { own, problem } = await loadOwnLessons();
+  await new Lab(new Course(own)).openLink();
+  if (problem !== "") notify(problem);
 }
 
 // A ring server also serves the page of its ring. Elsewhere that page does not exist, so the link is hidden.
 find("ring", HTMLAnchorElement).hidden = !location.pathname.endsWith("/_ring/lab/");
 startTheme(find("theme", HTMLButtonElement));
-if (!openFilm()) new Lab().openLink();
+if (!openFilm()) startLab();

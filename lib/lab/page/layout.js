@@ -36,8 +36,9 @@ const stoppedSizeMax = 17;
 /** How many servers may have labels. */
 const labelsMax = 8;
 
-/** The least width of a picture with labels, in pixels. */
+/** The least width and height of a picture with labels, in pixels. */
 const labelWidthMin = 520;
+const labelHeightMin = 360;
 
 /**
  * The measures of the picture in pixels. `shift` is how far the circle is below the middle.
@@ -56,7 +57,7 @@ const labelWidthMin = 520;
  */
 export function frameFor(width, height, circle) {
   const count = circle.length;
-  const hasLabels = count <= labelsMax && width >= labelWidthMin;
+  const hasLabels = count <= labelsMax && width >= labelWidthMin && height >= labelHeightMin;
   const room = hasLabels ? labelRoom : discRoom;
   const angles = Array.from({ length: count }, (_, index) => turn * index / count);
   // The label of a server at the bottom is below the circle. Without such a server, the circle can be lower.

@@ -1,10 +1,16 @@
-/** The lesson card: the text of the open lesson, and the praise after its task. */
+/** The lesson card: the list of lessons, the text and the question of the open one, and the praise at its end. */
 import { element, find, setAttributes, setText } from "../../web/page/element.js";
+import { Attempt } from "../attempt.ts";
+import { writeLink } from "../experiment.ts";
+import { bugHunts } from "../hidden_bugs.ts";
+import { countActions, isSetUpFor } from "../lesson.ts";
 import { lessons } from "../lessons.ts";
-import { Progress } from "./progress.js";
+import { mergeLesson } from "../work.ts";
+import { QuestionBox } from "./question_box.js";
 
-/** The number that stands for no lesson, and the texts for it. */
-export const free = -1;
+/** @typedef {import("../lesson.ts").Lesson} Lesson */
+
+/** The texts for no lesson. */
 const freeWords = {
   title: "Your own experiment",
   text:
@@ -13,90 +19,172 @@ const freeWords = {
   task: "Break the ring. If a guarantee turns red without a planted bug, please send us the link.",
 };
 
-/** Shows one lesson at a time. */
+/** Shows one lesson at a time, and keeps the student's answers and solutions. */
 export class LessonCard {
   #list = find("lessons", HTMLSelectElement);
+  #task = find("lesson-task", HTMLElement);
   #done = find("done", HTMLElement);
   #next = find("lesson-next", HTMLButtonElement);
-  #progress = new Progress();
-  #number = 0;
-  #isDone = false;
+  #question = new QuestionBox((text) => this.#answer(text));
+  #course;
+  #progress;
+  #onAnswer;
+  /** @type {Attempt | undefined} */
+  #attempt;
+  /** The message of the check that had failed when the task was done. */
+  #failure = "";
 
-  /** @param {(number: number) => void} onOpen takes the number of a lesson, or {@linkcode free} */
-  constructor(onOpen) {
+  /**
+   * @param {import("../course.ts").Course} course
+   * @param {{ progress: import("./progress.js").Progress, onOpen: (lesson: Lesson | undefined) => void,
+   *   onAnswer: () => void }} options `onOpen` takes `undefined` for the user's own experiment
+   */
+  constructor(course, { progress, onOpen, onAnswer }) {
+    this.#course = course;
+    this.#progress = progress;
+    this.#onAnswer = onAnswer;
+    const groups = { Lessons: lessons, "Your course": course.own, "Hidden bugs": bugHunts };
     this.#list.append(
-      ...lessons.map((_, index) => element("option", { value: index })),
-      element("option", { value: free }, freeWords.title),
+      ...Object.entries(groups).filter(([, group]) => group.length > 0).map(([label, group]) =>
+        element(
+          "optgroup",
+          { label },
+          ...group.map((lesson) => element("option", { value: course.all.indexOf(lesson) })),
+        )
+      ),
+      element("option", { value: -1 }, freeWords.title),
     );
-    this.#showProgress();
-    this.#list.addEventListener("change", () => onOpen(Number(this.#list.value)));
-    find("lesson-again", HTMLButtonElement).addEventListener("click", () => onOpen(this.#number));
+    this.#list.addEventListener("change", () => onOpen(course.all[Number(this.#list.value)]));
+    find("lesson-again", HTMLButtonElement).addEventListener("click", () => onOpen(this.lesson));
     this.#next.addEventListener("click", () => {
-      const next = this.#number + 1;
-      onOpen(next < lessons.length ? next : free);
-      // The click has hidden the button that had the focus. On a phone, the new lesson begins above the visible part.
+      onOpen(this.lesson && course.after(this.lesson));
+      // The click has hidden the button that had the focus.
       find("lesson", HTMLElement).focus({ preventScroll: true });
-      scrollTo(0, 0);
     });
   }
 
   /** The open lesson; `undefined` in the user's own experiment. */
   get lesson() {
-    return lessons[this.#number];
+    return this.#attempt?.lesson;
   }
 
-  /** @param {number} number of a lesson, or {@linkcode free} */
-  show(number) {
-    this.#number = number;
-    this.#list.value = `${number}`;
-    const { title, text, task } = this.lesson ?? freeWords;
+  /** How far the student is in the open lesson. */
+  get phase() {
+    return this.#attempt?.phase;
+  }
+
+  /** @param {Lesson | undefined} lesson `undefined` for the user's own experiment */
+  show(lesson) {
+    this.#attempt = lesson && new Attempt(lesson);
+    this.#list.value = `${lesson === undefined ? -1 : this.#course.all.indexOf(lesson)}`;
+    const { title, text, task } = lesson ?? freeWords;
     setText(find("lesson-title", HTMLElement), title);
     setText(find("lesson-text", HTMLElement), text);
-    setText(find("lesson-task", HTMLElement), task);
-    this.#showDone(false);
+    setText(this.#task, task);
+    this.#showPhase();
+    find("side", HTMLElement).scrollTo(0, 0);
+    scrollTo(0, 0);
   }
 
   /**
-   * Checks whether the task is done. The first time that it is, shows praise and an explanation, and returns `true`.
-   * Both texts stay if the user goes back in time.
+   * Looks at the run. The first time that the task is done, shows the praise or the question, and returns `true`.
    *
-   * @param {import("../timeline.ts").Timeline} timeline
+   * @param {import("../run.ts").Run} run
    */
-  judge({ run, experiment }) {
-    const { lesson } = this;
-    if (lesson === undefined || this.#isDone || run.broken !== undefined) return false;
-    if (!lesson.isDone(run, experiment.actions)) return false;
-    this.#progress.add(lesson.title);
-    this.#showProgress();
-    this.#showDone(true);
-    this.#done.scrollIntoView({ block: "nearest" });
-    // Focuses the element before the button for the next lesson, so that Tab leads to this button. If the button itself
-    // had the focus, a key press that was meant for the previous button would open the next lesson.
-    if (document.activeElement instanceof HTMLButtonElement) {
-      this.#done.focus({ preventScroll: true });
-    }
+  judge(run) {
+    const attempt = this.#attempt;
+    find("lesson-changed", HTMLElement).hidden = attempt?.phase !== "experiment" ||
+      isSetUpFor(attempt.lesson, run.experiment);
+    if (!attempt?.watch(run)) return false;
+    this.#failure = run.broken?.message ?? "";
+    this.#keep(attempt);
+    this.#showPhase();
+    this.#reveal({ takesFocus: document.activeElement instanceof HTMLButtonElement });
     return true;
   }
 
-  /** @param {boolean} isDone */
-  #showDone(isDone) {
-    this.#isDone = isDone;
-    const next = lessons[this.#number + 1];
-    const title = next === undefined
-      ? "Well done! That was the last lesson."
-      : `Well done! That was lesson ${this.#number + 1} of ${lessons.length}.`;
-    setAttributes(this.#done, { class: isDone ? "done" : "done empty" });
-    setText(find("done-title", HTMLElement), isDone ? title : "");
-    setText(find("lesson-insight", HTMLElement), isDone ? this.lesson?.insight ?? "" : "");
+  /** Marks the lessons in the list that are solved. */
+  showProgress() {
+    this.#course.all.forEach((lesson, index) => {
+      const option = this.#list.options[index];
+      const mark = this.#progress.isSolved(lesson.title) ? "✓ " : "";
+      if (option !== undefined) setText(option, mark + this.#course.labelOf(lesson));
+    });
+  }
+
+  /** @param {string} text */
+  #answer(text) {
+    if (this.#attempt === undefined) return;
+    this.#attempt.answer(text);
+    this.#keep(this.#attempt);
+    this.#showPhase();
+    this.#onAnswer();
+    this.#reveal({ takesFocus: true });
+  }
+
+  /** @param {Attempt} attempt */
+  #keep({ lesson: { title }, answers, solution }) {
+    const link = solution === undefined ? "" : writeLink(solution);
+    this.#progress.work = mergeLesson(this.#progress.work, { title, answers, link });
+  }
+
+  /**
+   * Scrolls to the text that the student has to read next. Focuses that text, so that Tab leads to its buttons. If a
+   * button itself had the focus, a key press that was meant for the previous button would press it.
+   *
+   * @param {{ takesFocus: boolean }} options
+   */
+  #reveal({ takesFocus }) {
+    const { phase } = this;
+    const box = this.#question.element;
+    const next = phase === "solved" ? this.#done : phase === "experiment" ? this.#task : box;
+    // If the box is higher than the window, its first line counts.
+    for (const part of [next, next.firstElementChild]) part?.scrollIntoView({ block: "nearest" });
+    if (takesFocus) next.focus({ preventScroll: true });
+  }
+
+  #showPhase() {
+    const attempt = this.#attempt;
+    const solution = attempt?.solution;
+    setAttributes(find("lesson", HTMLElement), { "data-phase": attempt?.phase ?? false });
+    this.#task.hidden = attempt?.phase === "predict";
+    this.#question.show(attempt, this.#failure);
+    this.showProgress();
+    const [title = "", result = "", insight = ""] = attempt && solution
+      ? [this.#praise(attempt.lesson), describeResult(attempt, solution), attempt.lesson.insight]
+      : [];
+    setAttributes(this.#done, { class: solution === undefined ? "done empty" : "done" });
+    setText(find("done-title", HTMLElement), title);
+    setText(find("done-result", HTMLElement), result);
+    setText(find("lesson-insight", HTMLElement), insight);
+    const next = attempt && this.#course.after(attempt.lesson);
     setText(this.#next, `Next: ${next?.title ?? freeWords.title}`);
   }
 
-  /** Marks the lessons in the list that are done. */
-  #showProgress() {
-    lessons.forEach(({ title }, index) => {
-      const option = this.#list.options[index];
-      const mark = this.#progress.has(title) ? "✓ " : "";
-      if (option !== undefined) setText(option, `${mark}${index + 1}. ${title}`);
-    });
+  /** @param {Lesson} lesson */
+  #praise(lesson) {
+    const { numbered } = this.#course;
+    const number = numbered.indexOf(lesson) + 1;
+    return number === 0
+      ? "Well done!"
+      : `Well done! That was lesson ${number} of ${numbered.length}.`;
   }
+}
+
+/**
+ * Repeats the right answer, or compares the length of the experiment with the shortest one.
+ *
+ * @param {Attempt} attempt
+ * @param {import("../experiment.ts").Moment} solution
+ */
+function describeResult({ lesson, answers }, { experiment }) {
+  const { actionsMin } = lesson;
+  if (actionsMin === undefined) {
+    return `${answers.length === 1 ? "As you expected" : "The answer"}: ${answers.at(-1)}`;
+  }
+  const count = countActions(lesson, experiment);
+  const yours = `Your experiment has ${count} ${count === 1 ? "action" : "actions"}.`;
+  return count > actionsMin
+    ? `${yours} It can be done with ${actionsMin}: start again to try.`
+    : `${yours} We know no shorter one.`;
 }

@@ -14,6 +14,9 @@ import { ServerMark } from "./server_mark.js";
 /** The speed of moving servers, per second: they go two thirds of their way in a fifth of a second. */
 const glideRate = 5;
 
+/** In a circle below this radius, in pixels, the texts in the middle are smaller. */
+const smallRadius = 125;
+
 /** Draws servers on a circle; `travels` is the place for messages. */
 export class Picture {
   #host;
@@ -140,6 +143,7 @@ export class Picture {
       height,
     });
     this.#host.classList.toggle("bare", !this.#frame.hasLabels);
+    this.#host.classList.toggle("small", this.#frame.radius < smallRadius);
     const places = placesOf(this.#views.map(({ member }) => member), live, this.#frame);
     for (const [id, place] of places) this.#byId.get(id)?.moveTo(place);
     this.run();

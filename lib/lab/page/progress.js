@@ -1,25 +1,48 @@
-/** Progress: which lessons are done. The browser keeps it, if it allows that. */
+/** Progress: the student's work so far. The browser keeps it, if it allows that. */
 import { readStored, store } from "../../web/page/stored.js";
+import { LinkError } from "../experiment.ts";
+import { decodeWork, encodeWork, noWork } from "../work.ts";
 
-const storageKey = "ring-lab-done";
+/** @typedef {import("../work.ts").Work} Work */
 
-/** The titles of the lessons that are done. */
+const storageKey = "ring-lab-work";
+
+/** The work of the student at this browser. */
 export class Progress {
-  #titles = new Set(read());
+  #work = noWork;
+  /**
+   * The stored text when it was last read. Another tab may change it.
+   *
+   * @type {string | undefined}
+   */
+  #stored;
 
-  /** @param {string} title */
-  has(title) {
-    return this.#titles.has(title);
+  get work() {
+    const stored = readStored(storageKey);
+    if (stored !== this.#stored) this.#work = decode(stored);
+    this.#stored = stored;
+    return this.#work;
   }
 
-  /** @param {string} title */
-  add(title) {
-    // Another tab may have added lessons, too.
-    this.#titles = new Set([...this.#titles, ...read(), title]);
-    store(storageKey, [...this.#titles].join("\n"));
+  set work(work) {
+    store(storageKey, encodeWork(work));
+    this.#stored = readStored(storageKey);
+    this.#work = work;
+  }
+
+  /** @param {string} title of a lesson */
+  isSolved(title) {
+    return this.work.lessons.some((lesson) => lesson.title === title && lesson.link !== "");
   }
 }
 
-function read() {
-  return readStored(storageKey)?.split("\n") ?? [];
+/** @param {string | undefined} stored */
+function decode(stored) {
+  try {
+    return stored === undefined ? noWork : decodeWork(stored);
+  } catch (error) {
+    if (!(error instanceof LinkError)) throw error;
+    console.warn(`The stored work cannot be read: ${error.message}.`);
+    return noWork;
+  }
 }

@@ -1,5 +1,9 @@
 /** `deno task screenshot`, second part: the pictures of the lab in its manual. */
 import { buildLab } from "../../../lib/build/lab.ts";
+import { writeLink } from "../../../lib/lab/experiment.ts";
+import { lessons } from "../../../lib/lab/lessons.ts";
+import { mergeLesson, noWork, writeWorkLink } from "../../../lib/lab/work.ts";
+import { play, solutions } from "../../lab/solutions.ts";
 import { launchBrowser, needsBrowser } from "./browser.ts";
 import { serveFiles } from "./serve_files.ts";
 import { WatchedPage } from "./watched_page.ts";
@@ -15,7 +19,19 @@ const pictures = {
   "lab_partition": "ring=4&seed=1&do=500.part.AB~9000.put.A.index.html&at=9090",
   "lab_broken":
     "ring=4&seed=1&bug=tombstones&do=1000.put.A.index.html~2500.kill.C~5000.delete.B.index.html~8000.start.C&at=20000",
+  "lab_review": await writeWorkLink(exampleWork()),
 };
+
+/** Work on the first six lessons, with two wrong predictions. */
+function exampleWork() {
+  return solutions.slice(0, 6).reduce((work, solution, index) => {
+    const lesson = lessons[index];
+    if (lesson === undefined) return work;
+    const first = index % 3 === 2 ? lesson.choices[0]?.text ?? "" : solution.answer;
+    const link = writeLink(play(lesson, solution).timeline.run.moment);
+    return mergeLesson(work, { title: lesson.title, answers: [first, solution.answer], link });
+  }, { ...noWork, name: "Ada Example" });
+}
 
 if (import.meta.main) {
   if (needsBrowser().ignore) Deno.exit(1);
@@ -23,8 +39,11 @@ if (import.meta.main) {
   const browser = await launchBrowser();
   for (const [name, link] of Object.entries(pictures)) {
     await using watched = await WatchedPage.open(browser, `${site.origin}/#${link}`, { viewport });
-    // Starts a write, so that the picture shows a file on its way.
-    if (link === "") await watched.page.click("[data-key=put]");
+    // Answers and starts a write, so that the picture shows a file on its way.
+    for (const button of link === "" ? ["#choices button", "[data-key=put]"] : []) {
+      await watched.page.click(button);
+    }
+    if (name === "lab_review") await watched.waitForText("#review-summary", "Solved");
     // Waits for animations to end.
     await watched.page.waitForTimeout(1500);
     const output = new URL(`${name}.png`, import.meta.url);

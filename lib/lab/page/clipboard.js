@@ -1,0 +1,22 @@
+/** Copies text for a button. */
+import { setText } from "../../web/page/element.js";
+
+/** How long a button shows the outcome, in milliseconds. */
+const copiedMs = 3_000;
+
+/**
+ * Copies a text. The button says so for a moment, or else where the user finds the text.
+ *
+ * @param {string} text
+ * @param {{ button: HTMLButtonElement, label: string, otherwise: string }} options
+ */
+export async function copy(text, { button, label, otherwise }) {
+  try {
+    await navigator.clipboard.writeText(text);
+    setText(button, "Copied");
+  } catch {
+    // Some browsers deny access to the clipboard.
+    setText(button, otherwise);
+  }
+  setTimeout(() => setText(button, label), copiedMs);
+}

@@ -1,0 +1,35 @@
+/** Loads the lessons of a teacher, from the file that the address names: `?lessons=week3.txt`. */
+import { decodeLessons, LessonFileError } from "../lesson_file.ts";
+
+/**
+ * Returns the lessons, or none and the reason as a sentence.
+ *
+ * @returns {Promise<{ own: readonly import("../lesson.ts").Lesson[], problem: string }>}
+ */
+export async function loadOwnLessons() {
+  const path = new URLSearchParams(location.search).get("lessons");
+  try {
+    return { own: path === null ? [] : decodeLessons(await download(path)), problem: "" };
+  } catch (error) {
+    if (!(error instanceof LessonFileError)) throw error;
+    return { own: [], problem: `The lessons in "${path}" cannot be read: ${error.message}.` };
+  }
+}
+
+/** @param {string} path */
+async function download(path) {
+  if (location.protocol === "file:") {
+    throw new LessonFileError("the lab has to come from a web server, such as ring lab --lessons");
+  }
+  try {
+    // Only from the lab's own site: a link must not show the text of a stranger under its address.
+    const response = await fetch(path, { mode: "same-origin", cache: "no-cache" });
+    if (!response.ok) throw new LessonFileError(`the web server answers ${response.status}`);
+    return new Uint8Array(await response.arrayBuffer());
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    throw new LessonFileError(
+      "the download failed; the file has to be on the same site as the lab",
+    );
+  }
+}
