@@ -15,10 +15,27 @@ const turnMs = 10;
 export class Turns {
   #began = performance.now();
 
+  /** Whether the current turn has taken long enough. */
+  get isOver(): boolean {
+    return performance.now() - this.#began >= turnMs;
+  }
+
   /** Waits for the next turn if the current one has taken long enough. */
   async share(): Promise<void> {
-    if (performance.now() - this.#began < turnMs) return;
+    if (!this.isOver) return;
     await nextTurn();
     this.#began = performance.now();
+  }
+}
+
+/** Calls `handle` with each item, and lets other work have its turn in between. */
+export async function forEachInTurns<Item>(
+  items: Iterable<Item>,
+  handle: (item: Item) => void,
+): Promise<void> {
+  const turns = new Turns();
+  for (const item of items) {
+    handle(item);
+    if (turns.isOver) await turns.share();
   }
 }

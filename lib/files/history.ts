@@ -136,7 +136,8 @@ const movePattern = /^(?:move|rename) (.+)$/;
 /** Reads the history of one store. */
 export class History {
   readonly #read: <Value>(read: (store: HistoryStore) => Value) => Value;
-  readonly #whenReady: () => Promise<void>;
+  /** Resolves when the store can list versions without blocking the event loop. */
+  readonly whenReady: () => Promise<void>;
   /**
    * Returns why this server cannot say now which older versions there are; `undefined` if it can. Waits for a while
    * until it can.
@@ -155,7 +156,7 @@ export class History {
     files?: MountedFiles,
   ) {
     this.#read = read;
-    this.#whenReady = whenReady;
+    this.whenReady = whenReady;
     this.findLack = findLack;
     this.#files = files;
   }
@@ -375,7 +376,6 @@ export class History {
       readonly partial?: boolean | undefined;
     },
   ): Promise<PlanAnswer> {
-    await this.#whenReady();
     const lack = await this.findLack();
     if (lack !== undefined) return refused(409, lack);
     const plan = new PlanPage();
@@ -390,6 +390,7 @@ export class History {
     if (at < keptFrom) return refused(410, forgottenText(this.keptFrom));
     const turns = new Turns();
     for (let start = after;;) {
+      await this.whenReady();
       const { files, next } = this.#read((store) => readFiles(store, { prefix, after: start }));
       for (const [name, records] of files) {
         const step = this.#read((store) => restoreStep(store, records, at));
@@ -408,9 +409,9 @@ export class History {
     before: string | undefined,
     options: { readonly moreWith?: string } = {},
   ): AsyncGenerator<LogPage> {
-    await this.#whenReady();
     const turns = new Turns();
     for (let start = before;;) {
+      await this.whenReady();
       const page = this.#read((store) =>
         store.history({
           ...options,

@@ -96,7 +96,7 @@ export class Activity {
     this.#emitHop("received", message);
   }
 
-  noteStored(record: Stored, previous: Stored | undefined): void {
+  noteStored(record: Stored, previous: Pick<Stored, "deleted"> | undefined): void {
     const isNew = previous === undefined || previous.deleted === true;
     if (this.#listeners.size > 0) this.#emit({ type: "file", record, isNew });
   }

@@ -62,6 +62,11 @@ export const listedFilesMax = 100_000;
 /** About how many bytes of a list are decoded at a time. */
 const pieceBytes = 64 * 1024;
 
+/** How many different stamps and content types of a list are remembered while it is decoded. */
+const sharedTextsMax = 256;
+
+const lineEnd = "\n".charCodeAt(0);
+
 /** The most bytes in a list: names of 1 KiB are allowed, but few files have them. */
 export const listBytesMax = 64 * 1024 * 1024;
 
@@ -114,7 +119,7 @@ export function encodeList(
  * @throws {ProtocolError} 400 if the first line is invalid.
  */
 export function previewIn(bytes: Uint8Array): PreviewFacts | undefined {
-  const end = bytes.indexOf("\n".charCodeAt(0));
+  const end = bytes.indexOf(lineEnd);
   const line = decodeText(bytes.subarray(0, end === -1 ? bytes.length : end));
   if (!line.startsWith(previewStart)) return undefined;
   return readPreviewLine(parseLine(line, 1), "line 1").preview;
@@ -126,29 +131,69 @@ export function previewIn(bytes: Uint8Array): PreviewFacts | undefined {
  * @throws {ProtocolError} 400 if a line is invalid, 413 if there are too many.
  */
 export function* decodeList(bytes: Uint8Array): Generator<ListedFile> {
-  let [count, number] = [0, 0];
-  for (const line of linesOf(bytes)) {
-    number++;
-    if (line === "") continue;
-    if (number === 1 && line.startsWith(previewStart)) {
-      readPreviewLine(parseLine(line, number), "line 1");
-      continue;
+  const decoder = new ListDecoder();
+  yield* decoder.decode(bytes);
+  yield* decoder.end();
+}
+
+/** Decodes a list that arrives in chunks. Its methods throw as {@linkcode decodeList} does. */
+export class ListDecoder {
+  /** The bytes after the last line end. */
+  #rest: Uint8Array[] = [];
+  #lines = 0;
+  #files = 0;
+  /** Texts that many lines have. Sharing them saves a third of the memory of a list. */
+  readonly #texts = new Map<string, string>();
+
+  /** Decodes the lines that end in the next chunk, some at a time: all at once would block the event loop. */
+  *decode(chunk: Uint8Array): Generator<ListedFile> {
+    for (let start = 0; start < chunk.length; start += pieceBytes) {
+      const piece = chunk.subarray(start, start + pieceBytes);
+      const end = piece.lastIndexOf(lineEnd);
+      if (end !== -1) {
+        this.#rest.push(piece.subarray(0, end));
+        yield* this.end();
+      }
+      this.#rest.push(piece.subarray(end + 1));
     }
-    if (++count > listedFilesMax) {
-      throw new ProtocolError(413, `Cannot change more than ${listedFilesMax} files at once`);
+  }
+
+  /** Decodes the rest: the last line needs no line end. */
+  *end(): Generator<ListedFile> {
+    for (const line of decodeText(joinBytes(this.#rest.splice(0))).split("\n")) {
+      const number = ++this.#lines;
+      if (line === "") continue;
+      if (number === 1 && line.startsWith(previewStart)) {
+        readPreviewLine(parseLine(line, number), "line 1");
+        continue;
+      }
+      if (++this.#files > listedFilesMax) {
+        throw new ProtocolError(413, `Cannot change more than ${listedFilesMax} files at once`);
+      }
+      const file = { ...readLine(parseLine(line, number), `line ${number}`) };
+      if (file.replaces !== undefined) file.replaces = this.#share(file.replaces);
+      if (file.contentType !== undefined) file.contentType = this.#share(file.contentType);
+      yield file;
     }
-    yield readLine(parseLine(line, number), `line ${number}`);
+  }
+
+  #share(text: string): string {
+    const known = this.#texts.get(text);
+    if (known !== undefined) return known;
+    if (this.#texts.size === sharedTextsMax) this.#texts.clear();
+    this.#texts.set(text, text);
+    return text;
   }
 }
 
-/** Decodes the lines of a list, some at a time: to decode a long list at once would block the event loop. */
-function* linesOf(bytes: Uint8Array): Generator<string> {
-  for (let start = 0; start < bytes.length;) {
-    const next = bytes.indexOf("\n".charCodeAt(0), start + pieceBytes);
-    const end = next === -1 ? bytes.length : next;
-    yield* decodeText(bytes.subarray(start, end)).split("\n");
-    start = end + 1;
+function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let end = 0;
+  for (const part of parts) {
+    bytes.set(part, end);
+    end += part.length;
   }
+  return bytes;
 }
 
 function decodeText(bytes: Uint8Array): string {
@@ -187,6 +232,10 @@ export function recordOfListed(
 ): FileRecord {
   const { stamp } = change;
   const more = facts === undefined ? change.more : encodeMore(originOf(change), facts);
+  // Literals with all fields are the smallest objects, and a server holds 100,000 of them.
+  if (more !== undefined && sha256 !== undefined && modified !== undefined) {
+    return { name, stamp, sha256, size, contentType, modified, more };
+  }
   const rest = more === undefined ? {} : { more };
   if (sha256 === undefined) {
     return { name, stamp, sha256: "", size: 0, contentType: "", deleted: true, ...rest };

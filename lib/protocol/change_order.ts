@@ -27,25 +27,45 @@ export function orderChanges<Change extends { readonly name: string }>(
   changes: readonly Change[],
   isDeletion: (change: Change) => boolean,
 ): readonly (readonly Change[])[] {
-  const { put = [], deleted = [] } = Object.groupBy(
-    changes,
-    (change) => isDeletion(change) ? "deleted" : "put",
-  );
-  const names = new Set(put.map(({ name }) => name.normalize()));
-  const folders = new Set([...names].flatMap(foldersOf));
-  const isObstacle = (name: string) =>
-    folders.has(name) || foldersOf(name).some((folder) => names.has(folder));
-  const { obstacles = [], gone = [] } = Object.groupBy(
-    deleted,
-    ({ name }) => isObstacle(name.normalize()) ? "obstacles" : "gone",
-  );
-  const files = put.filter((change) => !protectsOthers(change));
-  return [
-    obstacles,
-    put.filter(protectsOthers),
-    files.filter((change) => !isPage(change)),
-    files.filter(isPage),
-    gone.filter((change) => !protectsOthers(change)),
-    gone.filter(protectsOthers),
-  ].filter(({ length }) => length > 0);
+  const order = new ChangeOrder(isDeletion);
+  for (const change of changes) order.note(change);
+  for (const change of changes) order.add(change);
+  return order.turns;
+}
+
+/** {@linkcode orderChanges} in small steps: first `note` all changes, then `add` them. */
+export class ChangeOrder<Change extends { readonly name: string }> {
+  readonly #isDeletion: (change: Change) => boolean;
+  /** The files that are put, and their folders. */
+  readonly #names = new Set<string>();
+  readonly #folders = new Set<string>();
+  readonly #turns: Change[][] = [];
+
+  constructor(isDeletion: (change: Change) => boolean) {
+    this.#isDeletion = isDeletion;
+  }
+
+  note(change: Change): void {
+    if (this.#isDeletion(change)) return;
+    const name = change.name.normalize();
+    this.#names.add(name);
+    for (const folder of foldersOf(name)) this.#folders.add(folder);
+  }
+
+  add(change: Change): void {
+    (this.#turns[this.#turnOf(change)] ??= []).push(change);
+  }
+
+  /** The turns that have changes. */
+  get turns(): readonly (readonly Change[])[] {
+    return this.#turns.filter((turn) => turn !== undefined);
+  }
+
+  #turnOf(change: Change): number {
+    if (!this.#isDeletion(change)) return protectsOthers(change) ? 2 : isPage(change) ? 4 : 3;
+    const name = change.name.normalize();
+    const isObstacle = this.#folders.has(name) ||
+      foldersOf(name).some((folder) => this.#names.has(folder));
+    return isObstacle ? 1 : protectsOthers(change) ? 6 : 5;
+  }
 }

@@ -18,7 +18,13 @@ import { mountsMax } from "../protocol/messages.ts";
 import { decodeMount, mountedFolderOf, mountFolder } from "../protocol/mount.ts";
 import { isOwnFile } from "../protocol/name.ts";
 import { placeOf } from "../protocol/own_files.ts";
-import { type FileRecord, inlineBytesMax, modifiedAt, ownFolder } from "../ring/file_record.ts";
+import {
+  type FileRecord,
+  inlineBytesMax,
+  modifiedAt,
+  ownFolder,
+  pageRecordsMax,
+} from "../ring/file_record.ts";
 import type { ClientAnswer } from "../ring/request.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { FileRequest } from "../ring/step.ts";
@@ -33,6 +39,7 @@ import {
   StoreFailedError,
   StoreFullError,
 } from "../storage/store.ts";
+import { Turns } from "../turn.ts";
 import type { Backend, ListQuery, WebFolder } from "../web/backend.ts";
 import { ByteCache } from "../web/files/file_cache.ts";
 import { endOf } from "../web/files/listing.ts";
@@ -44,6 +51,9 @@ import { UploadSlots } from "./upload_slots.ts";
 
 /** How many bytes of small objects are kept in memory, of all mounted folders. */
 const keptBytesMax = 24 * 1024 * 1024;
+
+/** How many steps of a list are made without a pause. So nearly every page shows the files of one moment. */
+const stepsAtOnce = 2;
 
 /** The shortest time between two requests to other servers for the mounts, in milliseconds. */
 const learntMsMax = 1000;
@@ -280,7 +290,7 @@ export class RingFiles implements ServedFolder {
   }
 
   async list(query: ListQuery): Promise<readonly FileRecord[] | undefined> {
-    const here = this.listHere(query);
+    const here = await this.listHereInTurns(query);
     if (here !== undefined) return here;
     const files = await this.listElsewhere(query);
     // A server finds files under the other forms of a prefix, too.
@@ -291,6 +301,30 @@ export class RingFiles implements ServedFolder {
   listHere(query: ListQuery): readonly FileRecord[] | undefined {
     if (!this.#options.driver.isCurrent) return undefined;
     return this.#options.driver.read((store) => scanShown(store, query));
+  }
+
+  /** As `listHere`, but lets other requests run while it skips tombstones: there may be millions in a row. */
+  async listHereInTurns(query: ListQuery): Promise<readonly FileRecord[] | undefined> {
+    const { driver } = this.#options;
+    if (query.tombstones === true || !driver.isCurrent) return this.listHere(query);
+    const { prefix = "", limit } = query;
+    const files: FileRecord[] = [];
+    const turns = new Turns();
+    let after: string | undefined = query.after ?? "";
+    for (let step = 0; after !== undefined && files.length < limit; step++) {
+      if (step >= stepsAtOnce) await turns.share();
+      const rest: SearchOptions & ListQuery = {
+        ...{ text: "", prefix, after },
+        limit: Math.max(limit - files.length, Math.min(4 ** step, pageRecordsMax)),
+      };
+      // A search skips tombstones without decoding them, but takes longer if there are none.
+      const page = driver.read((store) =>
+        (step === 0 ? undefined : store.search(rest)) ?? scanStep(store, rest)
+      );
+      files.push(...shownIn(page.files, query));
+      after = page.next;
+    }
+    return files.slice(0, limit);
   }
 
   /** Lists files at another server; `undefined` if no server that has every file can be reached. */
@@ -341,6 +375,13 @@ function scanShown(store: Store, query: ListQuery): readonly FileRecord[] {
   // The ring's own files follow each other, and there can be very many.
   const after = shown.at(-1) === last ? last.name : endOf(ownFolder);
   return [...shown, ...scanShown(store, { ...query, after, limit })];
+}
+
+/** Reads `limit` records, and returns those that are files. */
+function scanStep(store: Store, query: ListQuery): SearchPage {
+  const records = scanShown(store, { ...query, tombstones: true });
+  const next = records.length < query.limit ? undefined : records.at(-1)?.name;
+  return { files: records.filter(({ deleted }) => !deleted), ...(next !== undefined && { next }) };
 }
 
 /** Asks another server for pages until there are as many files as were asked for. */

@@ -36,7 +36,13 @@ import { storedContentType, withoutUtf8 } from "../protocol/content_type.ts";
 import { isOwnFile, quoteText } from "../protocol/name.ts";
 import { ProtocolError } from "../protocol/protocol_error.ts";
 import type { Address } from "../ring/address.ts";
-import { besideFolder, changeName, packType, purgedFolder } from "../ring/file_record.ts";
+import {
+  besideFolder,
+  changeName,
+  type FileRecord,
+  packType,
+  purgedFolder,
+} from "../ring/file_record.ts";
 import { encodePack, type PackedFile } from "../ring/pack.ts";
 import type {
   Deploy,
@@ -52,7 +58,7 @@ import type { BodyName } from "../ring/step.ts";
 import { sha256Of } from "../storage/body.ts";
 import { type Answered, randomId } from "../storage/store.ts";
 import { besideMs } from "../storage/version_rules.ts";
-import { nextTurn, Turns } from "../turn.ts";
+import { forEachInTurns, nextTurn, Turns } from "../turn.ts";
 import type { ListedPreview, Preview } from "../web/backend.ts";
 import type { KeptPermissions } from "../web/files/kept_permissions.ts";
 import { permittedFolder, withPrivate } from "../web/files/private_folders.ts";
@@ -106,6 +112,19 @@ export interface SiteChangesOptions {
   readonly machineOf: (client: string) => string;
 }
 
+/** How to make the change of a client. */
+interface ListOptions {
+  readonly isPreview?: boolean;
+  readonly deploy?: Deploy | undefined;
+  readonly refusalToWrite?: RefusalToWrite | undefined;
+}
+
+/** The list that a client has sent. */
+interface ClientList {
+  readonly files: readonly ListedFile[];
+  readonly preview: PreviewFacts | undefined;
+}
+
 /** A preview whose list is on this server's disk. */
 interface FoundPreview {
   readonly list: BodyName;
@@ -131,16 +150,23 @@ export class SiteChanges {
    * Changes many files at one moment, or none; `bytes` is their list. With `isPreview`, only keeps the list for later.
    * With `refusalToWrite`, the client must be allowed to change each file.
    */
-  async change(
-    bytes: Uint8Array,
-    { isPreview = false, deploy, refusalToWrite }: {
-      isPreview?: boolean;
-      deploy?: Deploy | undefined;
-      refusalToWrite?: RefusalToWrite | undefined;
-    } = {},
-  ): Promise<FileAnswer> {
+  change(bytes: Uint8Array, options: ListOptions = {}): Promise<FileAnswer> {
+    // An async function would hold the bytes until the end of the change, and they may be 64 MiB.
+    return this.#decode(bytes, options).then((list) =>
+      "status" in list ? { ...changeAnswer, ...list } : this.#changeListed(list, options)
+    );
+  }
+
+  async #decode(bytes: Uint8Array, { isPreview }: ListOptions): Promise<ClientList | Refused> {
     const files = await readList(this.#names, bytes);
-    if ("status" in files) return { ...changeAnswer, ...files };
+    if ("status" in files) return files;
+    return { files, preview: isPreview ? previewIn(bytes) : undefined };
+  }
+
+  async #changeListed(
+    { files, preview }: ClientList,
+    { isPreview = false, deploy, refusalToWrite }: ListOptions,
+  ): Promise<FileAnswer> {
     const refusal = await this.#refusalOf(files, refusalToWrite, { isUploaded: true });
     if (refusal !== undefined) return refusal;
     if (!isPreview) return await this.#changeTogether(files, deploy);
@@ -148,7 +174,7 @@ export class SiteChanges {
     if (unsafe !== undefined) return unsafe;
     const client = currentRequester()?.by;
     const facts = {
-      ...previewIn(bytes),
+      ...preview,
       ...(client === undefined ? {} : { by: this.#options.machineOf(client) }),
       ...{ key: randomId(), until: Date.now() + besideMs },
     };
@@ -202,7 +228,10 @@ export class SiteChanges {
    * deploys at the same moment one is refused.
    */
   async #changeTogether(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
-    const bodies = changes.flatMap(({ sha256 }) => sha256 ?? []);
+    const bodies = new Set<string>();
+    await forEachInTurns(changes, ({ sha256 }) => {
+      if (sha256 !== undefined) bodies.add(sha256);
+    });
     const release = this.#options.driver.read((store) => store.holdVersions(bodies));
     try {
       return await this.#changeHeld(changes, deploy);
@@ -241,7 +270,9 @@ export class SiteChanges {
   }
 
   async #refuseHeaders(files: readonly ListedFile[]): Promise<FileAnswer | undefined> {
+    const turns = new Turns();
     for (const file of files) {
+      if (turns.isOver) await turns.share();
       const found = file.sha256 === undefined
         ? undefined
         : refuseHeaders(this.#options.backend, file);
@@ -379,7 +410,8 @@ export class SiteChanges {
     if ("status" in preview) return preview;
     const { list, files, facts: { folder = "", since: made, until = 0 } } = preview;
     // The files of the preview are newer than all files of the site.
-    const records = files.map((file) => recordOfListed(file, { stamp: stampLast }));
+    const records: FileRecord[] = [];
+    await forEachInTurns(files, (file) => records.push(recordOfListed(file, { stamp: stampLast })));
     const findChange = this.#changeFinder(files);
     return {
       ...{ files: records, until, isPublished: () => this.#isPublished(list) },

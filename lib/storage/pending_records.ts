@@ -5,6 +5,7 @@
  * commits a change in one small transaction, keeps its records here, and writes the rows in small steps.
  */
 import { type FileRecord, newerOf } from "../ring/file_record.ts";
+import { forEachInTurns } from "../turn.ts";
 import { SortedNames } from "./sorted_list.ts";
 import type { ScanOptions } from "./store.ts";
 import { compareName } from "./store_rules.ts";
@@ -12,23 +13,31 @@ import { compareName } from "./store_rules.ts";
 /** The most records that are read at a time. */
 const pageRecordsMax = 1000;
 
-/** Records by name. */
+/** Records by name. To add 100,000 takes some tenths of a second, so a server adds them in several turns. */
 export class PendingRecords {
   readonly #records = new Map<string, FileRecord>();
-  /** The names of records, also of some that were removed from `#records`; sorted when they are listed first. */
-  #names: SortedNames | undefined;
+  /** The names of records, also of those that were removed from `#records`. */
+  readonly #names = new SortedNames();
 
-  constructor(records: readonly FileRecord[]) {
+  constructor(records: readonly FileRecord[] = []) {
     for (const record of records) this.add(record);
   }
 
-  /** Adds a record before any are listed. */
+  /** Collects many records, and lets other work run meanwhile. */
+  static async from(records: Iterable<FileRecord>): Promise<PendingRecords> {
+    const pending = new PendingRecords();
+    await forEachInTurns(records, (record) => pending.add(record));
+    return pending;
+  }
+
+  /** Adds a record before any are listed or removed. */
   add(record: FileRecord): void {
+    if (!this.#records.has(record.name)) this.#names.add(record.name);
     this.#records.set(record.name, record);
   }
 
-  get isEmpty(): boolean {
-    return this.#records.size === 0;
+  get size(): number {
+    return this.#records.size;
   }
 
   get(name: string): FileRecord | undefined {
@@ -59,7 +68,6 @@ export class PendingRecords {
 
   /** The records with a prefix and after a name, in the order of their names. */
   *#after({ prefix = "", after = "" }: ScanOptions): Generator<FileRecord> {
-    this.#names ??= new SortedNames(this.#records.keys());
     for (const name of this.#names.from(compareName(after, prefix) > 0 ? after : prefix)) {
       if (!name.startsWith(prefix)) return;
       const record = name === after ? undefined : this.#records.get(name);

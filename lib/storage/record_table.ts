@@ -115,7 +115,7 @@ const searchQuery = `
   SELECT ${columns} FROM records INDEXED BY records_by_name
   WHERE ${namesFrom} AND name <= ifnull(?4, ${prefixEnd})
     AND instr(lower(name), ?3) AND deleted = 0
-  ORDER BY name LIMIT ${foundFiles}`;
+  ORDER BY name LIMIT ?5 + 0`;
 
 /** The records after a place and name, and before another place. */
 export const placesQuery = `
@@ -294,10 +294,11 @@ export class RecordTable {
   }
 
   /** See {@linkcode Store.search}. */
-  search({ text, prefix, after }: SearchOptions): SearchPage {
+  search({ text, prefix, after, limit = foundFiles }: SearchOptions): SearchPage {
+    const count = Math.min(limit, foundFiles);
     const end = this.#lastName.get(after, prefix)?.name ?? null;
-    const rows = this.#search.all(after, prefix, text, end);
-    const last = rows.length === foundFiles ? rows.at(-1)?.name : end;
+    const rows = this.#search.all(after, prefix, text, end, count);
+    const last = rows.length === count ? rows.at(-1)?.name : end;
     return {
       files: rows.flatMap((row) => recordOf(row) ?? []),
       ...(typeof last === "string" && { next: last }),

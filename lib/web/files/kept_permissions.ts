@@ -24,7 +24,8 @@ import { changedNamesMax, emptySha256, type FileRecord } from "../../ring/file_r
 import type { ListedFile } from "../../ring/request.ts";
 import { stampLast } from "../../ring/stamp.ts";
 import type { FileRequest } from "../../ring/step.ts";
-import { Turns } from "../../turn.ts";
+import { PendingRecords } from "../../storage/pending_records.ts";
+import { forEachInTurns, Turns } from "../../turn.ts";
 import type { Backend } from "../backend.ts";
 import { previewedFiles } from "./previewed_files.ts";
 import {
@@ -207,7 +208,10 @@ export class KeptPermissions {
       if (guard !== undefined) copies.push({ index, name, source, guard });
     }
     await this.#closeAgain(opened, { copies, lines });
-    const places = new Map(lines.map(({ name }, index) => [name, index]));
+    const places = new Map<string, number>();
+    if (deleted.size + copies.length > 0) {
+      await forEachInTurns(lines.entries(), ([index, { name }]) => places.set(name, index));
+    }
     const list: MarkedList = { lines, places, madePrivate: [] };
     for (const folder of deleted) markPrivate(folder, list, this.#sourceOfFolder(folder));
     if (copies.length > 0) await this.#hideCopies(copies, list);
@@ -281,7 +285,9 @@ export class KeptPermissions {
     lines: readonly ListedFile[],
   ): Promise<readonly Copy[]> {
     if (copies.length === 0) return [];
-    const records = lines.map((file) => recordOfListed(file, { stamp: stampLast }));
+    const records = await PendingRecords.from(
+      lines.values().map((file) => recordOfListed(file, { stamp: stampLast })),
+    );
     const rules = new SiteRules(previewedFiles(this.#backend, records));
     const open: Copy[] = [];
     const turns = new Turns();

@@ -17,10 +17,10 @@ import { withMembers } from "./visible_files.ts";
  */
 export function previewedFiles(
   backend: Backend,
-  files: readonly FileRecord[],
+  files: readonly FileRecord[] | PendingRecords,
   { made = Infinity }: { readonly made?: number } = {},
 ): Backend {
-  const records = new PendingRecords(files);
+  const records = files instanceof PendingRecords ? files : new PendingRecords(files);
   const dropPurged = (found: readonly FileRecord[]) => {
     const purged = found.filter((record) =>
       records.get(record.name) === record && !record.deleted &&
