@@ -92,6 +92,9 @@ const lookedAtOnce = 100;
 const triesMax = 16;
 const retryMs = 20;
 
+/** Lists with more bytes are decoded one after the other, as each may take 100 MB until its files are in place. */
+const shortListBytesMax = 1024 * 1024;
+
 /** Lists are stored with this type. */
 const listType = storedContentType("list", { isUtf8: true });
 
@@ -136,6 +139,8 @@ export class SiteChanges {
   readonly #options: SiteChangesOptions;
   readonly #names: StoredNames;
   #searches = 0;
+  /** Settles when the last long list is answered. */
+  #lastLong: Promise<unknown> | undefined;
 
   constructor(options: SiteChangesOptions) {
     const { driver } = options;
@@ -152,12 +157,18 @@ export class SiteChanges {
    */
   change(bytes: Uint8Array, options: ListOptions = {}): Promise<FileAnswer> {
     // An async function would hold the bytes until the end of the change, and they may be 64 MiB.
-    return this.#decode(bytes, options).then((list) =>
+    const answer = this.#decode(bytes, options).then((list) =>
       "status" in list ? { ...changeAnswer, ...list } : this.#changeListed(list, options)
     );
+    if (bytes.length > shortListBytesMax) this.#lastLong = Promise.allSettled([answer]);
+    return answer;
   }
 
   async #decode(bytes: Uint8Array, { isPreview }: ListOptions): Promise<ClientList | Refused> {
+    if (bytes.length > shortListBytesMax) {
+      await this.#lastLong;
+      await this.#options.driver.whenPlaced();
+    }
     const files = await readList(this.#names, bytes);
     if ("status" in files) return files;
     return { files, preview: isPreview ? previewIn(bytes) : undefined };
