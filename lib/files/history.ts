@@ -269,6 +269,11 @@ export class History {
   ): Promise<PlanAnswer> {
     const plan = new PlanPage();
     const { id } = command;
+    await this.whenReady();
+    const { cutAt } = this.#read((store) => store.history({ limit: 1 }));
+    if (!lost && cutAt !== undefined && commandTime(id) <= cutAt) {
+      return refused(410, cutText(id, cutAt));
+    }
     const writes = new CommandList(1);
     const answer = (next?: string) => {
       const [undone] = writes.list;
@@ -404,10 +409,14 @@ export class History {
     }
   }
 
-  /** Every write, the newest first. Other requests get their turn between the pages. */
+  /**
+   * Every write, the newest first. Other requests get their turn between the pages. With `isBrief`, reads at most one
+   * page of a change, whose writes all have one stamp and one command.
+   */
   async *#pages(
     before: string | undefined,
-    options: { readonly moreWith?: string } = {},
+    { isBrief = false, ...options }: { readonly moreWith?: string; readonly isBrief?: boolean } =
+      {},
   ): AsyncGenerator<LogPage> {
     const turns = new Turns();
     for (let start = before;;) {
@@ -421,7 +430,9 @@ export class History {
       );
       yield page;
       if (page.next === undefined) return;
-      start = page.next;
+      const last = page.records.at(-1);
+      const isInChange = last !== undefined && page.next === formatLogCursor(last);
+      start = isBrief && isInChange ? last.stamp : page.next;
       await turns.share();
     }
   }
@@ -458,7 +469,7 @@ export class History {
   async *#commands(): AsyncGenerator<FoundCommand & Origin & { readonly time: number }> {
     const seen = new Set<string>();
     let before: Stamp | undefined;
-    for await (const { records } of this.#pages(undefined)) {
+    for await (const { records } of this.#pages(undefined, { isBrief: true })) {
       for (const record of records) {
         const { command: id, ...origin } = originOf(record);
         if (id !== undefined && !seen.has(id)) {
@@ -481,6 +492,12 @@ function howToTakeBack(what: string): string | undefined {
 
 function refused(status: 404 | 409 | 410, error: string): PlanAnswer {
   return { type: "PLAN", status, steps: [], error };
+}
+
+/** The error for a command whose first writes may be missing in the log. */
+function cutText(id: string, cutAt: number): string {
+  return `The log is full, and has only the writes of ${id} since ${utcText(cutAt)}: ` +
+    "bring back the files of an earlier time with `ring restore`";
 }
 
 /** The error for a time from which not all versions are kept. */

@@ -52,8 +52,8 @@ import { UploadSlots } from "./upload_slots.ts";
 /** How many bytes of small objects are kept in memory, of all mounted folders. */
 const keptBytesMax = 24 * 1024 * 1024;
 
-/** How many steps of a list are made without a pause. So nearly every page shows the files of one moment. */
-const stepsAtOnce = 2;
+/** How often a page of a list is read at most while many files change. */
+const listTriesMax = 3;
 
 /** The shortest time between two requests to other servers for the mounts, in milliseconds. */
 const learntMsMax = 1000;
@@ -307,12 +307,22 @@ export class RingFiles implements ServedFolder {
   async listHereInTurns(query: ListQuery): Promise<readonly FileRecord[] | undefined> {
     const { driver } = this.#options;
     if (query.tombstones === true || !driver.isCurrent) return this.listHere(query);
+    for (let tries = 1;; tries++) {
+      const { filesVersion } = driver;
+      const files = await this.#skipTombstones(query);
+      // A change of many files counts for every name. The page must not show one half of it.
+      if (tries === listTriesMax || !driver.hasChanged("", filesVersion)) return files;
+    }
+  }
+
+  async #skipTombstones(query: ListQuery): Promise<readonly FileRecord[]> {
+    const { driver } = this.#options;
     const { prefix = "", limit } = query;
     const files: FileRecord[] = [];
     const turns = new Turns();
     let after: string | undefined = query.after ?? "";
     for (let step = 0; after !== undefined && files.length < limit; step++) {
-      if (step >= stepsAtOnce) await turns.share();
+      if (turns.isOver) await turns.share();
       const rest: SearchOptions & ListQuery = {
         ...{ text: "", prefix, after },
         limit: Math.max(limit - files.length, Math.min(4 ** step, pageRecordsMax)),

@@ -128,6 +128,11 @@ export class Scrubber {
   /** Stores the counted totals if they differ from those in memory or on the disk. */
   #checkTotals(totals: RecordTotals, counted: RecordTotals): { repairedTotals?: RecordTotals } {
     const { transactions, records } = this.#options;
+    if (totals.versionBytes < counted.versionBytes && records.totals().equals(totals)) {
+      // Older releases have counted less for versions with long names. That is no damage.
+      totals.versionBytes = counted.versionBytes;
+      transactions.run(() => records.saveTotals(totals));
+    }
     if (totals.equals(counted) && records.totals().equals(counted)) return {};
     // Keeps the highest stamp even if its record was lost, because a stamp must not be used twice.
     counted.highestStamp = higherStamp(totals.highestStamp, counted.highestStamp);

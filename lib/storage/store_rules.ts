@@ -165,7 +165,9 @@ export class RecordTotals {
     // Staged files are not counted. Older releases of the server store them under their plain names.
     if (isBeside(fileName ?? name)) return;
     if (fileName !== undefined) {
-      this.versionBytes += bytesOfVersion(record) - bytesOfVersion(previous);
+      // Older releases have counted less for versions with long names.
+      const growth = bytesOfVersion(record) - bytesOfVersion(previous);
+      this.versionBytes = Math.max(0, this.versionBytes + growth);
       return;
     }
     const hashes = this.#count(previous, -1) ^ this.#count(record, +1);

@@ -65,6 +65,19 @@ export const trimmedTo = 0.95;
 /** The bytes that a version takes in addition to its body: about the size of its row. */
 const rowBytes = 256;
 
+/** How many bytes of its name and its facts `rowBytes` is enough for. */
+const usualTextBytes = 512;
+
+/** SQLite stores the end of a longer key in a page of its own. Source: SQLite, "Database File Format", section 1.6. */
+const keyBytesMax = 900;
+const keyPageBytes = 4096;
+
+/** The most entries in the log of a store on disk. */
+export const logEntriesMax = 10_000_000;
+
+/** The bytes that the log may take even if the disk is full: about 10,000 entries. */
+const logBytesMin = 1024 * 1024;
+
 /** How many versions are dropped in one step. */
 export const dropStep = 64;
 
@@ -94,6 +107,14 @@ export interface VersionOptions {
   readonly now?: () => number;
   /** See {@linkcode ExpiryClock}: {@linkcode evenMsDefault} if absent. Tests set 0 to let versions expire at once. */
   readonly evenMs?: number;
+  /** Replaces {@linkcode logRoom}. Only tests set it. */
+  readonly logRoom?: LogSize;
+}
+
+/** The size of a log, or its limit. */
+export interface LogSize {
+  readonly entries: number;
+  readonly bytes: number;
 }
 
 /**
@@ -156,6 +177,11 @@ export interface StoreRoom {
 export function versionRoom({ quota, disk }: StoreRoom, fileBytes: number): number {
   const free = Math.min(quota - fileBytes, (disk - fileBytes) / 2);
   return roomShare * Math.min(quota, disk) + Math.max(0, free);
+}
+
+/** The limit of the log, while it takes `logBytes`: a tenth of the disk. The quota is only for files. */
+export function logRoom({ disk }: StoreRoom, logBytes: number): LogSize {
+  return { entries: logEntriesMax, bytes: Math.max(logBytesMin, roomShare * (disk + logBytes)) };
 }
 
 /**
@@ -292,8 +318,20 @@ export class MissingVersions {
 }
 
 /** The room that a version takes, in bytes. A body that several versions share counts once for each. */
-export function bytesOfVersion(record: Pick<FileRecord, "size"> | undefined): number {
-  return record === undefined ? 0 : rowBytes + record.size;
+export function bytesOfVersion(
+  record: Pick<FileRecord, "size"> & Partial<Pick<FileRecord, "name" | "more">> | undefined,
+): number {
+  if (record === undefined) return 0;
+  const { size, name = "", more = "" } = record;
+  // The name is in the row, and in the index of names.
+  const textBytes = 2 * bytesOfName(fileNameOf(name) ?? name) + more.length;
+  return rowBytes + size + Math.max(0, textBytes - usualTextBytes);
+}
+
+/** About how many bytes a name takes in an index. */
+export function bytesOfName(name: string): number {
+  const bytes = /^[ -~]*$/.test(name) ? name.length : new TextEncoder().encode(name).length;
+  return bytes > keyBytesMax ? bytes + keyPageBytes : bytes;
 }
 
 /**

@@ -3,6 +3,7 @@ import {
   decodeList,
   encodeList,
   listBytesMax,
+  ListDecoder,
   listedFilesMax,
   recordOfListed,
 } from "../../lib/protocol/change_list.ts";
@@ -44,6 +45,20 @@ Deno.test("facts that would be too long in a record are refused", () => {
 Deno.test("a long list is decoded in pieces, without a difference", () => {
   const files = Array.from({ length: 5000 }, (_, i) => ({ name: `${"é".repeat(i % 100)}${i}` }));
   assertEquals([...decodeList(encodeList(files))], files);
+});
+
+Deno.test("a list is decoded in chunks of any length, without a difference", () => {
+  const files: ListedFile[] = ["a", "é".repeat(40), "😀"].map((name) => ({ name, replaces: "" }));
+  for (const bytes of [encodeList(files, {}), encodeList(files).subarray(0, -1)]) {
+    for (let length = 1; length <= bytes.length; length++) {
+      const decoder = new ListDecoder();
+      const decoded: ListedFile[] = [];
+      for (let at = 0; at < bytes.length; at += length) {
+        decoded.push(...decoder.decode(bytes.subarray(at, at + length)));
+      }
+      assertEquals([...decoded, ...decoder.end()], files);
+    }
+  }
 });
 
 Deno.test("an error in a list names the line, also in the list of a preview", () => {

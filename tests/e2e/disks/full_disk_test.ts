@@ -33,6 +33,7 @@ const disks: readonly SmallDisk[] = [
 const tests = [
   { what: "refuses writes on", child: "./full_disk_child.ts" },
   { what: "drops versions instead of refusing writes on", child: "./full_of_versions_child.ts" },
+  { what: "keeps the rows of long names from filling", child: "./long_names_child.ts" },
 ];
 
 const cases = disks.flatMap((disk) => tests.map((test) => ({ disk, ...test })));
