@@ -285,7 +285,7 @@ export class History {
       for (const record of records) {
         writes.add(record);
         const step = this.#read((store) => undoStep(store, record, { command: id, past }));
-        if (step !== undefined && (!lost || step.lost)) plan.add(step);
+        if (step !== undefined && (!lost || step.lost)) plan.add(step, past.get(record.name));
         // Most files are not lost, but the client has to receive something regularly.
         if (plan.isFull || (lost && ++count === plannedMax)) {
           return await answer(formatLogCursor(record));
@@ -302,21 +302,23 @@ export class History {
   /** The answer with these steps. They keep the only copies of files that came from a bucket. */
   async #answer(plan: PlanPage, rest?: Parameters<PlanPage["answer"]>[0]): Promise<PlanAnswer> {
     const { steps, ...answer } = plan.answer(rest);
-    const checked: PlannedStep[] = [];
+    const onlyCopies = new Set<string>();
     const turns = new Turns();
-    while (checked.length < steps.length) {
-      const next = steps.slice(checked.length, checked.length + checkedAtOnce);
-      checked.push(...await Promise.all(next.map((step) => this.#keepOnlyCopy(step))));
+    for (let start = 0; start < plan.copied.length; start += checkedAtOnce) {
+      await Promise.all(
+        plan.copied.slice(start, start + checkedAtOnce).map(async (name) => {
+          if (await this.#isOnlyCopy(name)) onlyCopies.add(name);
+        }),
+      );
       await turns.share();
     }
-    return { ...answer, steps: checked };
-  }
-
-  /** The step; or one that changes nothing, if the file came from a bucket and the step would remove its only copy. */
-  async #keepOnlyCopy(step: PlannedStep): Promise<PlannedStep> {
-    const { item, replaces, changed, lost } = step;
-    if (changed || lost || replaces === "" || !await this.#isOnlyCopy(item)) return step;
-    return { item, replaces, changed: true, moved: true };
+    const keep = ({ item, replaces }: PlannedStep): PlannedStep => ({
+      item,
+      replaces,
+      changed: true,
+      moved: true,
+    });
+    return { ...answer, steps: steps.map((step) => onlyCopies.has(step.item) ? keep(step) : step) };
   }
 
   /**
@@ -387,8 +389,9 @@ export class History {
     if (prefix !== "" && !prefix.endsWith("/")) {
       const then = this.fileAt(prefix, at);
       if (then === "forgotten") return refused(410, forgottenText(this.keptFrom));
-      const step = stepTo(then === "missing" ? undefined : then, this.versions(prefix)[0]);
-      if (step !== undefined) plan.add(step);
+      const records = this.versions(prefix);
+      const step = stepTo(then === "missing" ? undefined : then, records[0]);
+      if (step !== undefined) plan.add(step, records);
       return await this.#answer(plan);
     }
     const keptFrom = partial ? this.#read((store) => store.versionsExpired) : this.keptFrom;
@@ -399,7 +402,7 @@ export class History {
       const { files, next } = this.#read((store) => readFiles(store, { prefix, after: start }));
       for (const [name, records] of files) {
         const step = this.#read((store) => restoreStep(store, records, at));
-        if (step !== undefined) plan.add(step);
+        if (step !== undefined) plan.add(step, records);
         if (plan.isFull) return await this.#answer(plan, { next: name });
         await turns.share();
       }
@@ -738,17 +741,27 @@ function mayHaveWritten({ id, from }: Pick<LoggedCommand, "id" | "from">, time: 
   return time >= from - commandPauseMs || time >= commandTime(id) - clockSkewMs;
 }
 
+/** Whether a write may have copied or moved its content from a bucket. */
+function mayBeCopy(record: FileRecord): boolean {
+  return factOf(record, "from") !== undefined || movePattern.test(originOf(record).what ?? "");
+}
+
 /** Steps for one answer. */
 class PlanPage {
   readonly #steps: PlannedStep[] = [];
   #bytes = 0;
+  /** The files that steps would replace or delete, and whose content may have come from a bucket. */
+  readonly copied: string[] = [];
 
   get isFull(): boolean {
     return this.#steps.length >= pageRecordsMax || this.#bytes >= pageBytesMax;
   }
 
-  add(step: PlannedStep): void {
+  /** Adds a step for a file with these records. */
+  add(step: PlannedStep, records: readonly FileRecord[] = []): void {
     this.#steps.push(step);
+    const removes = !step.changed && !step.lost && step.replaces !== "";
+    if (removes && records.some(mayBeCopy)) this.copied.push(step.item);
     // UTF-8 has at most three bytes for a UTF-16 unit.
     this.#bytes += 3 * JSON.stringify(step).length;
   }

@@ -29,14 +29,23 @@ export function shortenWhat(text: string): string {
   return `${short}…`;
 }
 
+/** The origins that were read last, by the field `more`: it is the same in most records of a command. */
+const knownOrigins = new Map<string | undefined, Origin>();
+const knownOriginsMax = 64;
+
 /** Reads the origin of a write from its record. */
-export function originOf(record: Pick<FileRecord, "more">): Origin {
-  const { by, command, what } = factsOf(record);
-  return {
+export function originOf({ more }: Pick<FileRecord, "more">): Origin {
+  const known = knownOrigins.get(more);
+  if (known !== undefined) return known;
+  const { by, command, what } = factsOf({ more });
+  const origin = {
     ...(by !== undefined && { by }),
     ...(command !== undefined && { command }),
     ...(what !== undefined && { what }),
   };
+  if (knownOrigins.size === knownOriginsMax) knownOrigins.clear();
+  knownOrigins.set(more, origin);
+  return origin;
 }
 
 /** The facts in a record that stay with the file when it is written again; `undefined` if there are none. */
