@@ -462,6 +462,7 @@ Deno.test("the log has the client and description of each command, and groups wr
     {
       ...{ id: command, by: alice, what: "sync", from: at(1), until: at(4), put: 4, deleted: 0 },
       names: ["site/a", "site/b", "site/c"],
+      folder: "site/",
     },
   ]);
 });
