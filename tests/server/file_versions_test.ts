@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { FileVersions } from "../../lib/server/driver.ts";
+import { recordOf } from "../storage/sample.ts";
 import { testFolder } from "../web/dav/folder.ts";
 
 const fileOf = (name: string) => ({ name, isFile: true });
@@ -48,6 +49,18 @@ Deno.test("a record is read again only after its file may have changed", () => {
   versions.noteChange();
   for (const name of ["a", "a"]) recall(name);
   assertEquals(read, ["a", "b", "b", "a"]);
+});
+
+Deno.test("a record that was read is replaced by the one that is stored, and others are not kept", () => {
+  const versions = new FileVersions();
+  versions.recall("a", () => undefined);
+  const body = new Uint8Array(1);
+  const [a, b] = [recordOf("a", { body }), recordOf("b", { body })];
+  versions.noteChange([fileOf("a"), fileOf("b")]);
+  for (const record of [a, b]) versions.refresh(record);
+  assertEquals(["a", "b"].map((name) => versions.recall(name, () => undefined)), [a, undefined]);
+  versions.noteChange([fileOf("a")]);
+  assertEquals(versions.recall("a", () => undefined), undefined);
 });
 
 Deno.test("no change is missed when there are too many to remember", () => {
