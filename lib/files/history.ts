@@ -10,7 +10,7 @@
  */
 import { Turns } from "../turn.ts";
 import { isLongerThan } from "../protocol/name.ts";
-import { logCommandsMax, logNamesMax } from "../protocol/history_messages.ts";
+import { logCommandsMax, logNamesMax, logRecordsMax } from "../protocol/history_messages.ts";
 import { commandTime } from "../protocol/command_id.ts";
 import { factOf } from "../protocol/facts.ts";
 import { factsBesideOrigin, type Origin, originOf } from "../protocol/origin.ts";
@@ -65,9 +65,6 @@ const plannedAtOnce = 32;
 
 /** How many files a plan looks for in buckets at the same time. */
 const checkedAtOnce = 16;
-
-/** How many records are read for one page of the log. */
-const logRecordsMax = 100_000;
 
 /**
  * How far the clocks of clients and servers may differ, in milliseconds. With a greater difference, the log may count
@@ -182,13 +179,27 @@ export class History {
       }
       count += page.length;
       if (count < logRecordsMax) continue;
-      next ??= last;
+      next ??= await this.#skipListed(commands, last);
       break;
     }
     return {
       ...{ type: "LOG", status: 200, commands: commands.list, keptFrom: this.keptFrom },
       ...(next === undefined ? {} : { next }),
     };
+  }
+
+  /** Skips some more changes of listed commands, so that the next pages do not count a million files again. */
+  async #skipListed(commands: CommandList, from: Stamp | undefined): Promise<Stamp | undefined> {
+    const ids = new Set(commands.list.map(({ id }) => id));
+    let [last, count] = [from, 0];
+    for await (const { records } of this.#pages(from, { isBrief: true })) {
+      for (const record of records) {
+        const { command } = originOf(record);
+        if (command === undefined || !ids.has(command) || ++count > logRecordsMax / 10) return last;
+        last = record.stamp;
+      }
+    }
+    return undefined;
   }
 
   /** All versions of a file with the current one, tombstones too, the newest first. */

@@ -6,6 +6,7 @@ import { ChangeLists } from "../../lib/server/change_lists.ts";
 import { FileVersions } from "../../lib/server/driver.ts";
 import { BytesReader, sha256Of } from "../../lib/storage/body.ts";
 import { MemoryStore } from "../../lib/storage/memory_store.ts";
+import { countCalls, longestTurn } from "../longest_turn.ts";
 
 Deno.test("a change is written without another look at files that were compared", async () => {
   const store = new MemoryStore();
@@ -80,6 +81,29 @@ Deno.test("a server without room for a list still compares it, so it holds up no
     const { changed, names } = await lists.check({ list, sources: ["10.0.0.1:4043"] });
     assertEquals([changed, names], [["b"], new Set(["a", "b"])]);
     assertEquals(store.hasBody(list.sha256), false);
+  } finally {
+    store.close();
+  }
+});
+
+Deno.test("a long list is prepared in short turns, with its records sorted for the store", async () => {
+  const store = new MemoryStore();
+  try {
+    const names = Array.from({ length: 300 }, (_, n) => `${999 - n}`);
+    const writer = store.createBody();
+    await writer.write(encodeList(names.map((name) => ({ name }))));
+    const list = await writer.commit();
+    const stamp = "019b00000000-0000-00000000000000000000000000000000";
+    const longest = await longestTurn(async (step) => {
+      countCalls(store, "look", step);
+      const prepared = await new ChangeLists(store).prepare({
+        record: { name: changeName, stamp, ...list, contentType: "" },
+      });
+      assert("listed" in prepared);
+      const sorted = prepared.pending?.scan({ limit: 1000, tombstones: true }, () => []);
+      assertEquals(sorted?.map(({ name }) => name), names.toReversed());
+    });
+    assert(longest < 50, `${longest} files in one turn`);
   } finally {
     store.close();
   }

@@ -161,6 +161,25 @@ Deno.test("Driver stores a change of many files when the last one is in place", 
   assertEquals(["a", "b", "c"].map((name) => store.look(name)?.size), [0, 0, 0]);
 });
 
+Deno.test("Driver begins the time limit of a change when the last one is in place", async () => {
+  await using fixture = new Fixture();
+  const { driver, store } = fixture;
+  const bytes = encodeList([{ name: "a", sha256: emptySha256, size: 0 }]);
+  const list = { sha256: sha256Of(bytes), size: bytes.length };
+  let steps = 20;
+  store.place = () => steps > 0 && --steps > 0;
+  await driver.request({ ...put(besideFolder + list.sha256), ...list, body: bytes });
+  assert(driver.isPlacing);
+  const stepsLeft: number[] = [];
+  const step = driver.node.step.bind(driver.node);
+  driver.node.step = (input, now) => {
+    if (input.type === "request") stepsLeft.push(steps);
+    return step(input, now);
+  };
+  const { answer } = await driver.request({ type: "CHANGE", item: changeName, list });
+  assertEquals([answer.status, stepsLeft], [200, [0]]);
+});
+
 Deno.test("Driver answers a write when the disk has synced it, and not before", async () => {
   await using fixture = new Fixture();
   const { driver, store } = fixture;

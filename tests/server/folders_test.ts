@@ -2,9 +2,11 @@
  * A file and a folder with the same name: every protocol refuses to create them, and a ring that has both shows both.
  */
 import { assertEquals, assertMatch } from "@std/assert";
+import { RingClient } from "../../lib/client/client.ts";
+import { markerFolder } from "../../lib/protocol/name.ts";
 import { openDiskStore } from "../../lib/storage/disk_store.ts";
 import { needs } from "../permission.ts";
-import { bytesOf, inline } from "../storage/sample.ts";
+import { bytesOf, inline, tombstone } from "../storage/sample.ts";
 import { testFolder } from "../web/dav/folder.ts";
 import { Ring } from "./ring.ts";
 
@@ -101,5 +103,26 @@ Deno.test({
     assertEquals(await list(""), ["/", "/photos/"]);
     assertEquals((await ask("DELETE", "photos/")).status, 204);
     assertEquals(await list(""), ["/"]);
+  },
+});
+
+Deno.test({
+  name: "a list has all files and no others, however many deleted ones are between them",
+  ...needs("net", "read", "write"),
+  fn: async () => {
+    const directory = await Deno.makeTempDir({ prefix: "ring-test-" });
+    const store = openDiskStore(directory, { versions: { keepMs: 0 } });
+    const names = Array.from({ length: 4000 }, (_, n) => `${n < 2000 ? "Z" : "a"}/${10_000 + n}`);
+    const isFile = (n: number) => n % 1500 === 7 || (n > 2500 && n % 10 !== 0);
+    const body = bytesOf(0);
+    store.write(names.map((name, n) => isFile(n) ? inline(name, { body }) : tombstone(name, 1)));
+    store.write([inline(`${markerFolder}a`, { body })]);
+    store.close();
+    await using ring = await Ring.start({ server: { dataDirectory: () => directory } });
+    ring.directories.push(directory);
+    const client = await RingClient.connect(ring.server().address, { timeoutMs: 60_000 });
+    const listed = await Array.fromAsync(client.list(), ({ name }) => name);
+    client.close();
+    assertEquals(listed, names.filter((_, n) => isFile(n)));
   },
 });

@@ -3,6 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { quoteText } from "../../protocol/name.ts";
 import { commandTime } from "../../protocol/command_id.ts";
+import { logRecordsMax } from "../../protocol/history_messages.ts";
 import { originOf } from "../../protocol/origin.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { LoggedCommand } from "../../ring/request.ts";
@@ -17,19 +18,25 @@ import { dateText } from "./list.ts";
 /** Limits the search for a command by the time in its ID, in milliseconds. It allows for clocks that differ. */
 const searchMs = 86_400_000;
 
+/** How many writes of one file by one program the log lists, and how many it leaves out at most. */
+const repeatsMax = 3;
+const foldedMax = 10_000;
+
 /** Lists commands, the newest first. */
 export function showLog(
   context: ClientContext,
   { limit }: ClientAction & { type: "log" },
 ): Promise<Outcome> {
   return context.askPast(async (client) => {
-    const commands = await Array.fromAsync(client.log({ limit }));
+    const { commands, folded } = context.json
+      ? { commands: await Array.fromAsync(client.log({ limit })), folded: new Map() }
+      : await foldRepeats(client, limit);
     const now = Date.now();
     const rows = commands.map((command) => [
       command.id,
       formatAgo(now - command.until),
       command.by ?? "",
-      describeCommand(command),
+      describeCommand(command) + (folded.get(command) ?? ""),
     ]);
     for (const line of columns(rows)) context.print(line);
     if (commands.length === 0) {
@@ -42,6 +49,37 @@ export function showLog(
   });
 }
 
+/**
+ * Reads up to `limit` commands. If a program writes one file again and again, its earlier writes are left out, as they
+ * would hide all other commands: `folded` has a remark for the last one that is listed.
+ */
+export async function foldRepeats(
+  client: Pick<RingClient, "log">,
+  limit: number,
+): Promise<{ commands: readonly LoggedCommand[]; folded: ReadonlyMap<LoggedCommand, string> }> {
+  const first = await Array.fromAsync(client.log({ limit }));
+  const repeats = new Map<string, LoggedCommand[]>();
+  const commands: LoggedCommand[] = [];
+  const folded = new Map<LoggedCommand, string>();
+  const add = (command: LoggedCommand) => {
+    const { by, what, put, deleted, names: [name] } = command;
+    const key = put === 1 && deleted === 0 ? JSON.stringify([by, what, name]) : undefined;
+    const same = key === undefined ? [] : repeats.get(key) ?? [];
+    const last = same[repeatsMax - 1];
+    if (last !== undefined) folded.set(last, `, and earlier: ring versions ${name}`);
+    else commands.push(command);
+    if (key !== undefined && last === undefined) repeats.set(key, [...same, command]);
+  };
+  first.forEach(add);
+  if (folded.size === 0 || first.length < limit) return { commands, folded };
+  const seen = new Set(first.map(({ id }) => id));
+  for await (const command of client.log({ limit: limit + foldedMax })) {
+    if (!seen.has(command.id)) add(command);
+    if (commands.length === limit) break;
+  }
+  return { commands, folded };
+}
+
 /** Describes a command and its changes: `sync site/: 31 put, 2 deleted`. */
 export function describeCommand({ what = "", put, deleted, names }: LoggedCommand): string {
   const [name = ""] = names;
@@ -51,7 +89,8 @@ export function describeCommand({ what = "", put, deleted, names }: LoggedComman
     ...(put === 0 ? [] : [`${numberText(put)} put`]),
     ...(deleted === 0 ? [] : [`${numberText(deleted)} deleted`]),
   ];
-  return `${what === "" ? "" : `${what}: `}${changes.join(", ")}`;
+  const least = put + deleted >= logRecordsMax ? "at least " : "";
+  return `${what === "" ? "" : `${what}: `}${least}${changes.join(", ")}`;
 }
 
 /** Pads all columns but the last. */

@@ -122,3 +122,22 @@ testWithNet("a file that is put into a folder while that moves stays where it is
   assertEquals((await site.ask("/a/new")).text, "new");
   assertEquals((await site.ask("/a/1")).status, 404);
 });
+
+testWithNet("a folder with a million files is refused before all of them are read", async () => {
+  await using site = await openSite({}, { "a/0": "" });
+  const { backend, port } = site;
+  const record = backend.put("a/0", "");
+  let read = 0;
+  backend.list = ({ prefix = "", after = "", limit }) => {
+    const start = after === "" ? 1_000_000 : Number(after.slice(2)) + 1;
+    const length = prefix === "a/" ? Math.min(limit, 2_000_000 - start) : 0;
+    read += length;
+    return Promise.resolve(
+      Array.from({ length }, (_, n) => ({ ...record, name: `a/${start + n}` })),
+    );
+  };
+  const response = await fetch(`http://127.0.0.1:${port}/a/`, { method: "DELETE" });
+  assertMatch(await response.text(), /more than 100,000 files: .*ring delete/);
+  assertEquals([response.status, backend.look("a/0")], [403, record]);
+  assert(read < 110_000, `${read} files were read`);
+});
