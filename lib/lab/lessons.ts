@@ -144,11 +144,14 @@ export const lessons: readonly Lesson[] = [
       "confirmed. The letter and the colour of a file say which server wrote it.",
     question: "Which version will the servers have when the split has ended?",
     choices: [
-      { text: "The one that was written first", holds: (run) => isCurrent(run, firstWrite(run)) },
+      {
+        text: "The one that was written first",
+        holds: (run) => isCurrent(run, writesInOrder(run)[0]),
+      },
       { text: "Each side keeps its own" },
       {
         text: "The one that was written last",
-        holds: (run) => isCurrent(run, answersTo(run, "PUT").findLast(isSuccess)),
+        holds: (run) => isCurrent(run, writesInOrder(run).at(-1)),
       },
       { text: "Neither, until somebody decides" },
     ],
@@ -178,7 +181,8 @@ export const lessons: readonly Lesson[] = [
       { text: "It stays on that server only", holds: (run) => holders(run) === 1 },
       { text: "It comes back on all servers", holds: (run) => holders(run) === up(run).length },
     ],
-    task: `Kill a server, delete ${item} at another one, and start the first one again.`,
+    task: `Kill a server, and delete ${item} at another one. Wait for the answer, then start the ` +
+      "first one again.",
     controls: ["kill", "delete", "time"],
     speed: calmly,
     ...begin(freshRing(), [[500, action("put", "A", item)]], 2_500),
@@ -287,6 +291,12 @@ function hasAllCopies(write: TimedAnswer | undefined): boolean {
 
 function firstWrite(run: Run): TimedAnswer | undefined {
   return answersTo(run, "PUT").find(isSuccess);
+}
+
+/** The confirmed writes of the file, in the order in which they began. Their answers may come in another order. */
+function writesInOrder(run: Run): readonly TimedAnswer[] {
+  return answersTo(run, "PUT").filter((write) => isSuccess(write) && write.item === item)
+    .sort((a, b) => run.writtenAt(a.stamp ?? "") - run.writtenAt(b.stamp ?? ""));
 }
 
 /** A write that has not reached a server, because that server was killed between the request and its answer. */

@@ -9,7 +9,7 @@ const labTitle = "<title>ring lab</title>";
 
 /** The part of the lab's address that adds the lessons in a file beside it. */
 export function linkQuery(name: string): string {
-  return `?${new URLSearchParams({ lessons: encodeURIComponent(name) })}`;
+  return `?lessons=${encodeURIComponent(name)}`;
 }
 
 /**
@@ -19,7 +19,9 @@ export function linkQuery(name: string): string {
  */
 export async function readLessons(path: string): Promise<Uint8Array> {
   try {
-    assertFileSize((await Deno.stat(path)).size);
+    const { isFile, size } = await Deno.stat(path);
+    if (!isFile) throw new LessonFileError("it is not a file");
+    assertFileSize(size);
     return await Deno.readFile(path);
   } catch (error) {
     throw lessonsFailure(error, path);

@@ -23,7 +23,8 @@ async function download(path) {
   }
   try {
     // Only from the lab's own site: a link must not show the text of a stranger under its address.
-    const response = await fetch(path, { mode: "same-origin", cache: "no-cache" });
+    const url = path.replace(/[%#?]/g, encodeURIComponent);
+    const response = await fetch(url, { mode: "same-origin", cache: "no-cache" });
     if (!response.ok) throw new LessonFileError(`the web server answers ${response.status}`);
     return new Uint8Array(await response.arrayBuffer());
   } catch (error) {
