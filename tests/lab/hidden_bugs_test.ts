@@ -1,17 +1,19 @@
 /** Bugs that a link plants without their names. */
-import { assert, assertEquals, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { action } from "../../lib/lab/action.ts";
 import { findBug, hiddenBugs } from "../../lib/lab/bugs.ts";
 import { freshRing, LinkError, readLink, writeLink } from "../../lib/lab/experiment.ts";
 import { bugHunts } from "../../lib/lab/hidden_bugs.ts";
 import { answerIn } from "../../lib/lab/lesson.ts";
 import { Run } from "../../lib/lab/run.ts";
+import { needs } from "../permission.ts";
+import { readTeachersPage } from "./manual.ts";
 import { play, stepsOf } from "./solutions.ts";
 
 /** Longer than any bug needs to break a promise, in milliseconds. */
 const longMs = 20_000;
 
-/** The bug of each number, and the guarantee that it breaks, as in `docs/teaching.md`. */
+/** The bug of each number, and the guarantee that it breaks. */
 const known = [
   ["hasty", "A confirmed write is on every live disk"],
   ["deaf", "All servers know within seconds who is alive"],
@@ -52,6 +54,17 @@ for (const [index, { shortest }] of hiddenBugs.entries()) {
     }
   });
 }
+
+Deno.test({
+  name: "the teachers' page names each hidden bug",
+  ...needs("read"),
+  async fn() {
+    const page = await readTeachersPage();
+    for (const [index, { bug }] of hiddenBugs.entries()) {
+      assertStringIncludes(page, `| \`#bug=${index + 1}\` | ${bug.name} `);
+    }
+  },
+});
 
 Deno.test("a link to an experiment with a hidden bug does not name the bug", () => {
   const experiment = {
