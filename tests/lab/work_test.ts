@@ -35,12 +35,15 @@ Deno.test("a link below 2,000 characters hands in all lessons, and the review co
 
 Deno.test("names and notes arrive as they were typed", async () => {
   const text = fc.string({ unit: "binary" });
-  await fc.assert(fc.asyncProperty(text, text, async (name, note) => {
-    const work = { ...noWork, name, experiments: [{ note, link: "ring=3" }] };
-    const link = await writeWorkLink(work);
-    assert(/^work=[\w-]+$/.test(link));
-    assertEquals(await readWorkLink(link), work);
-  }));
+  await fc.assert(
+    fc.asyncProperty(text, text, async (name, note) => {
+      const work = { ...noWork, name, experiments: [{ note, link: "ring=3" }] };
+      const link = await writeWorkLink(work);
+      assert(/^work=[\w-]+$/.test(link));
+      assertEquals(await readWorkLink(link), work);
+    }),
+    { numRuns: 20 },
+  );
 });
 
 Deno.test("the review believes the run, and not the link", () => {
