@@ -18,6 +18,10 @@ export interface AccessKey {
   readonly read: readonly string[];
   /** The folders to which it may add files, without seeing what is in them. */
   readonly add?: readonly string[];
+  /** The most bytes that the folder in `add` may have after an addition; absent for the default. */
+  readonly bytes?: number;
+  /** Single files that it may read. */
+  readonly files?: readonly string[];
   /** When it stops working, in milliseconds since 1970; absent if it works until it is removed. */
   readonly until?: number;
   /** Random digits, from which the password is derived. */
@@ -49,12 +53,13 @@ export function keyFileOf(name: string): string {
 }
 
 /**
- * The content of the file. A key that can only add files, or that ends, has version 2: servers that do not know this
- * refuse the key.
+ * The content of the file. It has the lowest version that knows all its fields, as servers refuse later versions: 2 for
+ * `add` and `until`, 3 for `bytes` and `files`.
  */
-export function encodeKey({ write, read, nonce, add, until }: Omit<AccessKey, "name">): string {
-  const version = add === undefined && until === undefined ? 1 : 2;
-  return `${JSON.stringify({ version, write, read, nonce, add, until })}\n`;
+export function encodeKey(key: Omit<AccessKey, "name">): string {
+  const { write, read, nonce, add, until, bytes, files } = key;
+  const version = (bytes ?? files) !== undefined ? 3 : (add ?? until) !== undefined ? 2 : 1;
+  return `${JSON.stringify({ version, write, read, nonce, add, until, bytes, files })}\n`;
 }
 
 /**
@@ -71,21 +76,28 @@ export function decodeKey(name: string, text: string): AccessKey | undefined {
   if (typeof value !== "object" || value === null || keyNameError(name) !== undefined) {
     return undefined;
   }
-  const { version, write, read, nonce, add, until }: Partial<Record<string, unknown>> = {
-    ...value,
-  };
+  const fields: Partial<Record<string, unknown>> = { ...value };
+  const { version, write, read, nonce, add, until, bytes, files } = fields;
   if (typeof nonce !== "string" || nonce.length < 32) return undefined;
   if (!areFolders(write) || !areFolders(read)) return undefined;
   if (version === 1) return { name, write, read, nonce };
-  const isValid = version === 2 && (add === undefined || areFolders(add)) &&
-    (until === undefined || Number.isSafeInteger(until));
+  const isValid = (version === 2 || version === 3) && (add === undefined || areFolders(add)) &&
+    (files === undefined || areFiles(files)) &&
+    [until, bytes].every((number) => number === undefined || Number.isSafeInteger(number));
   return isValid
     ? {
       ...{ name, write, read, nonce },
       ...(add !== undefined && { add }),
       ...(typeof until === "number" && { until }),
+      ...(typeof bytes === "number" && { bytes }),
+      ...(files !== undefined && { files }),
     }
     : undefined;
+}
+
+function areFiles(value: unknown): value is readonly string[] {
+  return Array.isArray(value) &&
+    value.every((name) => typeof name === "string" && nameError(name) === undefined);
 }
 
 function areFolders(value: unknown): value is readonly string[] {

@@ -15,12 +15,13 @@ import { putFile } from "./files/writes.ts";
 import type { Problem, Reply } from "./http/reply.ts";
 import type { WebRequest } from "./http/request.ts";
 import { incompleteList } from "./files/listing.ts";
+import { fileBytesDefault } from "./web_options.ts";
 
 /** The beginning of the paths where files are added: `_ring/add/photo.jpg`. */
 export const additionsPath = "_ring/add/";
 
-/** The most bytes that a folder may have after an addition. */
-const folderBytesMax = 100_000_000_000;
+/** The most bytes that a folder may have after an addition, unless the key has another limit. */
+const folderBytesDefault = 100_000_000_000;
 
 /** How often another name is tried if a file has the name already: `photo (2).jpg`. */
 const namesMax = 1000;
@@ -31,42 +32,71 @@ const countedAtOnce = 1000;
 /** Content types that can have scripts. These would run with the permissions of the person who opens the file. */
 const activeTypes = /html|xml|script/;
 
-/** The sizes of folders, as far as they were found out. An addition makes a folder larger. */
-const sizes = new WeakMap<Key, number>();
+/** The bytes in the folder of a key, as far as this server knows. */
+interface Room {
+  /** The size of the folder when it was counted, and of the additions since then; absent before it is counted. */
+  stored?: number;
+  /** The size of the files that are arriving. */
+  underWay: number;
+}
+
+const rooms = new WeakMap<Key, Room>();
+
+const noRoom: Problem = {
+  status: 507,
+  detail: "There is no room for more files: tell the person who asked you",
+};
+
+/** A file that is added. */
+interface Addition {
+  readonly key: Key;
+  readonly name: string;
+  /** The limit of `--max-file`. */
+  readonly fileBytesMax: number | undefined;
+}
 
 /** Adds a file to the folder of a key, under a name that no file has yet. */
 export async function addFile(
   backend: Backend,
   request: WebRequest,
-  { key, name }: { readonly key: Key; readonly name: string },
+  { key, name, fileBytesMax }: Addition,
 ): Promise<Reply> {
   const [folder] = key.added;
   if (folder === undefined) return key.refuse("add files here");
   if (!backend.isCurrent) return incompleteList;
   const problem = nameProblem(folder, name);
   if (problem !== undefined) return problem;
-  const known = sizes.get(key) ?? await bytesIn(backend, folder);
-  const length = Number(request.headers["content-length"] ?? 0);
-  if (known === undefined) return incompleteList;
-  if (known + length > folderBytesMax) {
-    return {
-      status: 507,
-      detail: "There is no room for more files: tell the person who asked you",
-    };
+  const { headers } = request;
+  const room = rooms.get(key) ?? { underWay: 0 };
+  rooms.set(key, room);
+  const length = headers["content-length"];
+  const left = () =>
+    (key.addedBytesMax ?? folderBytesDefault) - (room.stored ?? Infinity) - room.underWay;
+  const hasRoom = () => Number(length ?? 1) <= left();
+  // Counts again before a refusal: the owner may have deleted files.
+  if (!hasRoom()) {
+    const stored = await bytesIn(backend, folder);
+    if (stored === undefined) return incompleteList;
+    room.stored = stored;
+    if (!hasRoom()) return noRoom;
   }
   const isActive = activeTypes.test(contentTypeOf(name));
   const free = findFreeName(backend, folder + name + (isActive ? ".txt" : ""));
   if (free === undefined) return { status: 409, detail: `There are too many files named ${name}` };
-  const { headers } = request;
   headers["if-none-match"] = "*";
   // The name decides.
   delete headers["content-type"];
-  const reply = await putFile(backend, request, { name: free });
-  if ("detail" in reply) return reply;
-  // Other files may have come meanwhile. Those of unknown length are counted before the next one.
-  if (headers["content-length"] === undefined) sizes.delete(key);
-  else sizes.set(key, (sizes.get(key) ?? known) + length);
-  return reply;
+  // A file of unknown length may take all the room that is left.
+  const bytesMax = Math.min(fileBytesMax ?? fileBytesDefault, left());
+  const size = length === undefined ? bytesMax : Number(length);
+  room.underWay += size;
+  try {
+    const reply = await putFile(backend, request, { name: free, fileBytesMax: bytesMax });
+    if (!("detail" in reply)) room.stored = (room.stored ?? 0) + size;
+    return reply;
+  } finally {
+    room.underWay -= size;
+  }
 }
 
 /** Why a file may not have this name. Names such as `_headers` change how a site is served. */

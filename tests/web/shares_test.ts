@@ -47,6 +47,59 @@ testWithNet("a link shows one folder, and nothing else, until the share ends", a
   assertEquals(await statusOf("/holiday/a.txt"), 401);
 });
 
+testWithNet("a link to a file shows that file, and nothing beside it", async () => {
+  const { site, act, share } = await openShared();
+  await using _ = site;
+  for (const name of ["holiday/a.txt.old", "holiday/b.txt", "holiday/index.html"]) {
+    await site.ask({ method: "PUT", target: `/${name}`, body: "hidden", headers: owner });
+  }
+  const { guest, refresh } = await share("file=holiday/a.txt&kind=read");
+  assertEquals(refresh, "0; url=./#/files/holiday/a.txt");
+  const ask = (target: string, method = "GET") =>
+    site.ask({ method, target, headers: { ...guest, "Depth": "1" } });
+  assertEquals((await ask("/holiday/a.txt")).text, "a photo");
+  for (const target of ["/holiday/a.txt.old", "/holiday/b.txt", "/holiday/", "/other.txt"]) {
+    assertEquals([target, (await ask(target)).status], [target, 403]);
+  }
+  assertEquals((await ask("/holiday/a.txt", "DELETE")).status, 403);
+  assertEquals((await ask("/_ring/versions.json?name=holiday/a.txt")).status, 403);
+  const lists = await Promise.all([
+    ...["/_ring/files.json", "/_ring/files.json?search=t", "/_ring/folder.json?name=holiday/"]
+      .map((target) => ask(target)),
+    ask("/holiday/", "PROPFIND"),
+  ]);
+  for (const { text } of lists) {
+    assertStringIncludes(text, "a.txt");
+    assertEquals(/\.old|b\.txt|index\.html|other/.exec(text), null);
+  }
+  const refused = ["a.txt&kind=write", "holiday/&kind=read", "_ring/keys/_ring/guest&kind=read"];
+  for (const query of refused) assertEquals((await act(`share?file=${query}`)).status, 400);
+});
+
+testWithNet(
+  "additions end when the folder has its size, and go on when there is room",
+  async () => {
+    const { site, act, share } = await openShared();
+    await using _ = site;
+    // The folder has 11 bytes.
+    const { guest } = await share("folder=inbox/&kind=add&bytes=21");
+    const add = async (name: string) =>
+      (await site.ask({
+        method: "PUT",
+        target: `/_ring/add/${name}`,
+        body: "12345",
+        headers: guest,
+      }))
+        .status;
+    assertEquals((await Promise.all(["1", "2", "3"].map(add))).sort(), [201, 201, 507]);
+    await site.ask({ method: "DELETE", target: "/inbox/a.txt", headers: owner });
+    assertEquals(await add("4"), 201);
+    for (const query of ["kind=read&bytes=5", "kind=add&bytes=0", "kind=add&bytes=much"]) {
+      assertEquals((await act(`share?folder=inbox/&${query}`)).status, 400);
+    }
+  },
+);
+
 testWithNet("people who are asked for files only add them, and replace nothing", async () => {
   const { site, share } = await openShared();
   await using _ = site;
@@ -133,4 +186,8 @@ Deno.test("servers that do not know additions and ends refuse such keys", () => 
   const limited = { ...key, add: ["inbox/"], until: 1_800_000_000_000 };
   assertEquals(JSON.parse(encodeKey(limited)).version, 2);
   assertEquals(decodeKey("ada", encodeKey(limited)), { name: "ada", ...limited });
+  for (const later of [{ ...limited, bytes: 5 }, { ...key, files: ["a.txt"] }]) {
+    assertEquals(JSON.parse(encodeKey(later)).version, 3);
+    assertEquals(decodeKey("ada", encodeKey(later)), { name: "ada", ...later });
+  }
 });

@@ -24,9 +24,10 @@ import {
   parseFlags,
 } from "../flags/parse_flags.ts";
 import { readRingFolders } from "../flags/ring_names.ts";
-import { printLine, printNote, printText } from "../output.ts";
+import { printLine, printNote, printText, sizeText } from "../output.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
 import { dateText } from "./list.ts";
+import { findPublic } from "./private_command.ts";
 
 const folderFlags: readonly Flag[] = [
   {
@@ -170,6 +171,13 @@ async function addKey(client: RingClient, given: GivenFlags): Promise<void> {
   printLine(`name ${key.name}`);
   const password = passwordOf(secret, key);
   printLine(`password ${password}`);
+  for (const folder of await findPublic(client, key.read)) {
+    const remedy = folder === "" ? "start the servers with --private" : `ring private ${folder}`;
+    printNote(printable(
+      `/${folder} is public: everybody who can reach a server can read it without this key. ` +
+        `To change that: ${remedy}`,
+    ));
+  }
   if (Deno.stdout.isTerminal()) {
     printNote("The password is not shown again: to get another one, add the key again");
     printNote(
@@ -193,7 +201,9 @@ async function describeKey(client: RingClient, record: FileRecord): Promise<stri
   const rights = key === undefined ? ["unknown to this version"] : [
     ...key.write.map((folder) => `write /${folder}`),
     ...key.read.map((folder) => `read /${folder}`),
+    ...(key.files ?? []).map((name) => `read /${name}`),
     ...(key.add ?? []).map((folder) => `add /${folder}`),
+    ...(key.bytes === undefined ? [] : [`up to ${sizeText(key.bytes)}`]),
     ...(key.until === undefined ? [] : [`until ${dateText(new Date(key.until))}`]),
   ];
   return [date, name, ...rights].join("  ");

@@ -79,7 +79,9 @@ async function listPrivate(client: RingClient): Promise<void> {
   }
   for await (const file of client.list()) if (isPrivate(file)) places.push(file.name);
   for (const place of places.sort()) printLine(printable(`private  ${place}`));
-  if (places.length === 0) {
+  if ((await client.status()).isPrivate) {
+    printNote("Everything is private, as the server was started with --private");
+  } else if (places.length === 0) {
     printNote("Nothing is private by itself: `ring private photos/` makes a folder private");
   }
 }
@@ -101,7 +103,7 @@ async function setAcl(
   const verb = acl === "private" ? "private" : "public";
   context.beginCommand(`${verb} ${names.join(" ")}`);
   await context.ask(async (client) => {
-    const { changes, keepsPrivate } = await client.status();
+    const { changes, keepsPrivate, isPrivate } = await client.status();
     if (client.secret === undefined) {
       throw new LocalError(
         "This ring has no secret, so everybody can read and change everything. Start its servers with the " +
@@ -119,6 +121,9 @@ async function setAcl(
     for (const { name } of lines) {
       const place = name.startsWith(markerFolder) ? `${name.slice(markerFolder.length)}/` : name;
       printLine(printable(`${verb} ${place}`));
+    }
+    if (isPrivate && acl !== "private") {
+      printNote("It stays private as long as the servers are started with --private");
     }
   });
 }
@@ -162,6 +167,20 @@ async function lineOf(client: RingClient, name: string, acl: Acl): Promise<Liste
     ...{ sha256: emptySha256, size: 0, contentType: "" },
     more: withFacts(undefined, { acl }),
   };
+}
+
+/** The folders among these that everybody can read. Each has a slash at its end, or is empty for all files. */
+export async function findPublic(
+  client: RingClient,
+  folders: readonly string[],
+): Promise<readonly string[]> {
+  const { isPrivate, sites } = await client.status();
+  if (isPrivate || sites === undefined) return [];
+  const found: string[] = [];
+  for (const folder of folders) {
+    if (await findPrivateAbove(client, folder) === undefined) found.push(folder);
+  }
+  return found;
 }
 
 /** The private folder that contains a folder, with a slash at its end. */

@@ -1,19 +1,20 @@
 /**
  * Shares: links that give people access to one folder, without an account. They look at it, change it, or only add files
- * to it.
+ * to it. A link can also show a single file.
  *
  * Each share is a key of the ring (`../../protocol/access_key.ts`), so it is known to every server, `ring key list` shows
  * it, and it ends as soon as the key is removed. The link logs a browser in with this key.
  */
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import {
+  type AccessKey,
   createKey,
   decodeKey,
   keyFileOf,
   keyNameError,
   passwordOf,
 } from "../../protocol/access_key.ts";
-import { accessFolder, isOwnFile, nameError } from "../../protocol/name.ts";
+import { accessFolder, isHeadersFile, isOwnFile, nameError } from "../../protocol/name.ts";
 import { Secret } from "../../protocol/secret.ts";
 import { makeLoginReference } from "../auth/token.ts";
 import type { Backend } from "../backend.ts";
@@ -38,25 +39,23 @@ const kinds = ["read", "write", "add"] as const;
 
 /**
  * Shares `folder` with the person `name`. `kind` is `read`, `write`, or `add` for somebody who only adds files. With
- * `days`, the share ends by itself.
+ * `days`, the share ends by itself, and `bytes` limits the size of a folder to which files are added. With `file` in place
+ * of `folder`, shares one file for reading.
  */
 export async function share({ backend, secret, query }: ActionContext): Promise<Reply> {
   if (secret === undefined) {
     const detail = "This ring has no secret, so everybody in your network can use all files";
     return { status: 409, detail };
   }
-  const folder = query.get("folder") ?? "";
-  const kind = kinds.find((kind) => kind === query.get("kind"));
+  const rights = rightsIn(query);
+  if (typeof rights === "string") return { status: 400, detail: rights };
   const days = query.has("days") ? Number(query.get("days")) : undefined;
-  const detail = kind === undefined
-    ? "The kind of a share is read, write or add"
-    : days !== undefined && !(Number.isInteger(days) && days > 0 && days <= daysMax)
-    ? `The number of days is from 1 to ${daysMax}`
-    : folderProblem(folder);
-  if (detail !== undefined || kind === undefined) return { status: 400, detail: `${detail}` };
+  if (days !== undefined && !(Number.isInteger(days) && days > 0 && days <= daysMax)) {
+    return { status: 400, detail: `The number of days is from 1 to ${daysMax}` };
+  }
   const name = freeName(backend, query.get("name") ?? "");
   const { key, body } = createKey({
-    ...{ name, read: [], write: [], [kind]: [folder] },
+    ...{ name, read: [], write: [], ...rights },
     ...(days !== undefined && { until: Date.now() + days * daySeconds * 1000 }),
   });
   const file = { name: keyFileOf(name), size: body.length };
@@ -67,7 +66,26 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
   }
   const login = new Secret(passwordOf(secret, key), [], name);
   const link = makeLoginReference(login, (days ?? daysMax) * daySeconds);
-  return jsonReply({ name, link: `${link}&folder=${encodeURIComponent(folder)}` });
+  const place = query.get("file") ?? query.get("folder") ?? "";
+  return jsonReply({ name, link: `${link}&folder=${encodeURIComponent(place)}` });
+}
+
+/** The rights that a request for a share asks for, or why they are not valid. */
+function rightsIn(query: URLSearchParams): Partial<Omit<AccessKey, "name" | "nonce">> | string {
+  const kind = kinds.find((kind) => kind === query.get("kind"));
+  if (kind === undefined) return "The kind of a share is read, write or add";
+  const bytes = query.has("bytes") ? Number(query.get("bytes")) : undefined;
+  if (bytes !== undefined && !(kind === "add" && Number.isSafeInteger(bytes) && bytes > 0)) {
+    return "The parameter bytes is a whole number above 0, and only for the kind add";
+  }
+  const file = query.get("file");
+  if (file === null) {
+    const folder = query.get("folder") ?? "";
+    return folderProblem(folder) ?? { [kind]: [folder], ...(bytes !== undefined && { bytes }) };
+  }
+  if (kind !== "read") return "A single file can only be shared for reading";
+  if (isOwnFile(file) || isHeadersFile(file)) return "This file has settings, and cannot be shared";
+  return nameError(file) ?? { files: [file] };
 }
 
 /** Makes `folder` private or public, as `acl` says. */
