@@ -25,6 +25,8 @@ const labStyles = [
 const makers = {
   "page.js": () => bundleForBrowsers("web/page/page.js", "esm"),
   "on_demand.js": () => bundleForBrowsers("web/page/on_demand.js", "esm"),
+  "thumbnail_worker.js": () => bundleForBrowsers("web/page/thumbnail_worker.js", "iife"),
+  "inbox_worker.js": () => bundleForBrowsers("web/page/inbox_worker.js", "iife"),
   "lab/index.html": () => Deno.readTextFile(join(root, "lib/lab/page/lab.html")),
   "lab/lab.css": async () => {
     const sheets = labStyles.map((path) => Deno.readTextFile(join(root, "lib", path)));

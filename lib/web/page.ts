@@ -6,6 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { gzipSync } from "node:zlib";
 import browserFile, { type BrowserFile } from "#browser_files";
 import pageHtml from "./page/page.html" with { type: "text" };
 import baseCss from "./page/base.css" with { type: "text" };
@@ -16,6 +17,9 @@ import photosCss from "./page/photos.css" with { type: "text" };
 import historyCss from "./page/history.css" with { type: "text" };
 import serversCss from "./page/servers.css" with { type: "text" };
 import narrowCss from "./page/narrow.css" with { type: "text" };
+import onDemandCss from "./page/on_demand.css" with { type: "text" };
+import { drawAppIcon } from "./app_icon.ts";
+import { acceptedCodings } from "./files/content_coding.ts";
 import { type Reply, sendReply } from "./http/reply.ts";
 import type { WebRequest } from "./http/request.ts";
 
@@ -47,6 +51,8 @@ interface Asset {
   readonly contentType: string;
   readonly body: Uint8Array;
   readonly etag: string;
+  /** Returns the body compressed with gzip; absent for pictures. */
+  readonly gzip?: () => Uint8Array;
 }
 
 /** Without indentation, which is a fifth of the page. */
@@ -55,14 +61,21 @@ const page = pageHtml.replace(/^\s+/gm, "");
 /** The page at `/`, one folder above its files. */
 const home = asset(html, page.replaceAll('="./', '="./_ring/'));
 
-/** Lets phones put the page on their home screen. It has the icon of the page. */
+/** The widths of the icons for home screens, in pixels. */
+const iconSizes = [192, 512];
+
+/** Lets phones put the page on their home screen, and into their share menu (`page/inbox.js`). */
 const manifest = {
   ...{ name: "ring", short_name: "ring", start_url: "./", scope: "./", display: "standalone" },
   ...{ background_color: "#faf9f6", theme_color: "#faf9f6" },
-  icons: [{
-    src: /rel="icon"\s+href="([^"]+)"/.exec(pageHtml)?.[1] ?? "",
-    ...{ sizes: "any", type: "image/svg+xml" },
-  }],
+  icons: iconSizes.map((size) => ({
+    ...{ src: `icon-${size}.png`, sizes: `${size}x${size}` },
+    ...{ type: "image/png", purpose: "any maskable" },
+  })),
+  share_target: {
+    ...{ action: "inbox", method: "POST", enctype: "multipart/form-data" },
+    params: { files: [{ name: "files", accept: ["image/*", "video/*", "*/*"] }] },
+  },
 };
 
 /** Every file of the page and of the lab, by its path. Scripts are bundled at the first request. */
@@ -71,17 +84,17 @@ const assets = new Map<string, () => Asset | Promise<Asset>>([
   ["/_ring/", always(asset(html, page))],
   [
     "/_ring/page.css",
-    always(asset(
-      css,
-      // Removes comments, indentation and most line ends: they are a fifth of the style sheet.
-      [baseCss, pageCss, ringCss, filesCss, photosCss, historyCss, serversCss, narrowCss].join("\n")
-        .replace(/\/\*[^]*?\*\/|^\s+/gm, "").replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "")
-        .replaceAll(": ", ":"),
-    )),
+    styles([baseCss, pageCss, ringCss, filesCss, photosCss, historyCss, serversCss, narrowCss]),
   ],
+  ["/_ring/on_demand.css", styles([onDemandCss])],
+  ...iconSizes.map((size) =>
+    [`/_ring/icon-${size}.png`, once(() => asset("image/png", drawAppIcon(size)))] as const
+  ),
   ["/_ring/manifest.json", always(asset("application/manifest+json", JSON.stringify(manifest)))],
   ["/_ring/page.js", built(javascript, "page.js")],
   ["/_ring/on_demand.js", built(javascript, "on_demand.js")],
+  ["/_ring/thumbnail_worker.js", built(javascript, "thumbnail_worker.js")],
+  ["/_ring/inbox_worker.js", built(javascript, "inbox_worker.js")],
   ["/_ring/lab/", built(html, "lab/index.html")],
   ["/_ring/lab/lab.css", built(css, "lab/lab.css")],
   ["/_ring/lab/lab.js", built(javascript, "lab/lab.js")],
@@ -100,17 +113,21 @@ export async function pageReply({ method, headers }: WebRequest, path: string): 
     const detail = `${method} is not allowed: the page can only be read`;
     return { status: 405, detail, headers: { "Allow": "GET, HEAD" } };
   }
-  const { contentType, body, etag } = await (assets.get(path)?.() ?? home);
-  const caching = { "Cache-Control": "no-cache", "ETag": etag };
+  const { contentType, body, etag: plainEtag, gzip } = await (assets.get(path)?.() ?? home);
+  const isCompressed = gzip !== undefined &&
+    acceptedCodings(headers["accept-encoding"]).includes("gzip");
+  const etag = isCompressed ? plainEtag.replace(/"$/, '-gzip"') : plainEtag;
+  const caching = { "Cache-Control": "no-cache", "ETag": etag, "Vary": "Accept-Encoding" };
   if (isKnown(headers["if-none-match"], etag)) return { status: 304, headers: caching };
   return {
     headers: {
       ...caching,
       "Content-Type": contentType,
+      "Content-Encoding": isCompressed ? "gzip" : undefined,
       "Content-Security-Policy": contentSecurityPolicy,
       "Referrer-Policy": "no-referrer",
     },
-    body,
+    body: isCompressed ? gzip() : body,
   };
 }
 
@@ -127,16 +144,38 @@ function always(file: Asset): () => Asset {
   return () => file;
 }
 
-/** A file that the build makes. If the program runs from source, the first request makes it. */
-function built(contentType: string, name: BrowserFile): () => Promise<Asset> {
-  let file: Promise<Asset> | undefined;
-  return () => file ??= Promise.resolve(browserFile(name)).then((text) => asset(contentType, text));
+/** Makes a value at the first call. */
+function once<Value>(make: () => Value): () => Value {
+  let value: Value | undefined;
+  return () => value ??= make();
 }
 
-function asset(contentType: string, text: string): Asset {
-  const body = new TextEncoder().encode(text);
+/** One style sheet, without comments, indentation and most line ends: they are a fifth of it. */
+function styles(sheets: readonly string[]): () => Asset {
+  return once(() =>
+    asset(
+      css,
+      sheets.join("\n").replace(/\/\*[^]*?\*\/|^\s+/gm, "")
+        .replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replaceAll(": ", ":"),
+    )
+  );
+}
+
+/** A file that the build makes. If the program runs from source, the first request makes it. */
+function built(contentType: string, name: BrowserFile): () => Promise<Asset> {
+  return once(async () => asset(contentType, await browserFile(name)));
+}
+
+function asset(contentType: string, content: string | Uint8Array): Asset {
+  const isText = typeof content === "string";
+  const body = isText ? new TextEncoder().encode(content) : content;
   const sha256 = createHash("sha256").update(body).digest("hex");
-  return { contentType, body, etag: `"${sha256}"` };
+  return {
+    contentType,
+    body,
+    etag: `"${sha256}"`,
+    ...(isText && { gzip: once(() => gzipSync(body)) }),
+  };
 }
 
 /** Whether an `If-None-Match` has this tag. The comparison is weak (RFC 9110, section 13.1.2). */

@@ -16,6 +16,10 @@ testOnMachine("a key works at every server until it is removed", async (machine)
 
   const made = await key("add", "ada", "--write", "photos", "--read", "docs/", "--read", "x y/");
   assertEquals(made.code, 0, made.stderr);
+  assertMatch(made.stderr, /\/docs\/ is public: .* To change that: ring private docs\//);
+  await machine.run(["private", "docs/", ...first.clientFlags, ...flags]);
+  assertEquals((await key("add", "eve", "--read", "docs/old/")).stderr, "");
+  await key("remove", "eve");
   const [, password = ""] = /^name ada\npassword (key\.ada\.[\w-]{43})\n$/.exec(made.stdout) ?? [];
   const put = async (name: string) => {
     const headers = { "Authorization": `Basic ${btoa(`ada:${password}`)}` };

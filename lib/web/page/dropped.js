@@ -1,11 +1,15 @@
 /** Dropped or selected files, with the names they will have in the ring. */
 import { exclusionReason } from "../../protocol/excluded_names.ts";
+import { loadOnDemand } from "./load_on_demand.js";
 import { nameAll } from "./state.js";
 
 /** @typedef {{ name: string, file: File }} NamedFile */
 
 /** The most files that are accepted at a time. */
 const droppedMax = 10_000;
+
+/** A photo whose file is younger than this is probably a copy that a phone has made for the page, in milliseconds. */
+const freshMs = 10 * 60_000;
 
 /**
  * The dropped files, including those in dropped folders.
@@ -53,6 +57,26 @@ export function placeFiles(files, { folder, isEmpty }) {
   const isSite = isEmpty || files.some(({ name }) => name === `${top}index.html`);
   const cut = tops.size === 1 && isSite ? top.length : 0;
   return files.map(({ name, file }) => ({ name: folder + name.slice(cut), file }));
+}
+
+/**
+ * Gives fresh copies of photos the dates at which they were taken.
+ *
+ * @param {readonly NamedFile[]} files
+ * @returns {Promise<readonly NamedFile[]>}
+ */
+export async function withDates(files) {
+  const since = Date.now() - freshMs;
+  /** @param {NamedFile} named */
+  const isFresh = ({ file }) => file.type === "image/jpeg" && file.lastModified > since;
+  // If the server does not answer, the uploads report that.
+  const parts = files.some(isFresh) ? await loadOnDemand().catch(() => undefined) : undefined;
+  if (parts === undefined) return files;
+  const dated = [];
+  for (const named of files) {
+    dated.push(isFresh(named) ? { ...named, file: await parts.withPhotoDate(named.file) } : named);
+  }
+  return dated;
 }
 
 /**

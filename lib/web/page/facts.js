@@ -2,6 +2,7 @@
 import { ringUrl } from "./addresses.js";
 import { joinCommand } from "./join_command.js";
 import { isLive, shortNames, stateOf } from "./members.js";
+import { isGuest } from "./rights.js";
 import { formatMs } from "./state.js";
 import { formatMoment } from "./units.js";
 
@@ -49,7 +50,7 @@ export function factsOf(ring, { uploads = 0, past, now = Date.now() } = {}) {
       ? {}
       : { joinCommand: joinCommand(first, ring) }),
     ...(past === undefined ? {} : { past }),
-    ...{ uploads, now, isReader: status?.needsLogin === true },
+    ...{ uploads, now, isReader: status?.needsLogin === true, isGuest: isGuest(status) },
   };
 }
 

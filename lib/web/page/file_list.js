@@ -146,6 +146,11 @@ export class FileList {
     return this.#folder.name;
   }
 
+  /** The files and folders in the list. */
+  get shown() {
+    return this.#shown;
+  }
+
   /** Whether only people with a login or a link can read the folder that is shown. */
   get isPrivate() {
     return this.#folder.isPrivate;
@@ -380,8 +385,8 @@ export class FileList {
     const isPicked = this.#selection.has(name);
     const { at } = this.#folder;
     const { isTiled } = this.#layout;
-    const look = [index, formatAge(modified), isPicked, name === this.#open, until, at, isTiled]
-      .join();
+    const age = isTiled ? "tile" : formatAge(modified);
+    const look = [index, age, isPicked, name === this.#open, until, at].join();
     const known = this.#rows.get(entry);
     return known?.look === look ? known : { entry, row: this.#row(entry, index), look };
   }
@@ -393,6 +398,7 @@ export class FileList {
   #row(entry, index) {
     const { name } = entry;
     const { at, search } = this.#folder;
+    const { isTiled } = this.#layout;
     const isPicked = this.#selection.has(name);
     return fileRow(entry, {
       ...{ at, isSearch: search !== "", url: this.#urlOf(entry) },
@@ -401,7 +407,8 @@ export class FileList {
         class: [isPicked && "picked", name === this.#open && "open"].filter(Boolean).join(" "),
       },
       pick: at === undefined ? [this.#selection.checkbox(entry)] : [],
-      thumbnail: this.#layout.isTiled && isPicture(entry) ? [this.#thumbnail(entry)] : [],
+      isTile: isTiled,
+      thumbnail: isTiled && (isPicture(entry) || isFilm(entry)) ? [this.#thumbnail(entry)] : [],
       lock: this.locks.of(name.replace(/\/$/, "")),
       ...{ onDelete: this.#onDelete, onBringBack: this.#onBringBack },
     });
@@ -608,7 +615,7 @@ function replaceRows(body, rows) {
 /** The text for people who were asked for files. */
 const forAdders = {
   title: "Add your files here",
-  text: "Only the person who has sent you this link sees them, not others with the link.",
+  text: "They go to the person who has sent you this link. The link does not show what was added.",
 };
 
 /**

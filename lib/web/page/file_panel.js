@@ -7,6 +7,7 @@ import { ReadError, readFiles } from "./folder.js";
 import { icon } from "./icon.js";
 import { lastPart, parentOf } from "./names.js";
 import { previewOf } from "./preview.js";
+import { mayChange } from "./rights.js";
 import { fileRoute, readRoute } from "./route.js";
 import { formatMoment, formatSize } from "./units.js";
 import { readVersions, versionList, versionUrl } from "./versions.js";
@@ -34,6 +35,7 @@ export class FilePanel {
    * @param {import("./ring.js").Ring} ring
    * @param {{
    *   onRename: (name: string) => void,
+   *   onShare: (file: Entry) => void,
    *   onDelete: (names: readonly string[]) => void,
    *   onBringBack: (name: string, version: Version) => void,
    * }} actions
@@ -60,7 +62,10 @@ export class FilePanel {
     this.#file = file;
     this.#seen = undefined;
     if (file !== undefined) this.#render();
-    const versions = this.#ring.status?.needsLogin ? [] : await readVersions(name);
+    // The status says whether this user may see older versions.
+    if (this.#ring.status === undefined) await this.#ring.loadStatus();
+    const { status } = this.#ring;
+    const versions = status?.needsLogin || !mayChange(status, name) ? [] : await readVersions(name);
     if (this.#shown !== shown || !isChosen(name)) return;
     this.#versions = versions;
     // Keeps the preview: rendering it again would reload a page in it.
@@ -112,7 +117,7 @@ export class FilePanel {
       return [element("p", { class: "soft" }, text)];
     }
     const { contentType = "" } = this.#file;
-    const buttons = this.#buttons(name);
+    const buttons = this.#buttons(this.#file);
     if (hasOwnPort(this.#ring.status)) return [buttons];
     return [previewOf(fileUrl(name), { name: title, contentType }), buttons];
   }
@@ -152,28 +157,33 @@ export class FilePanel {
     ])];
   }
 
-  /** @param {string} name */
-  #buttons(name) {
+  /** @param {Entry} file */
+  #buttons(file) {
+    const { name } = file;
     const open = { class: "button", href: fileUrl(name), target: "_blank", rel: "noopener" };
     return element(
       "div",
       { class: "buttons" },
       element("a", open, icon("out"), "Open"),
       element("a", { class: "button", ...downloadAttributes(name) }, icon("down"), "Download"),
-      iconButton("Rename or move", "pen", () => this.#actions.onRename(name)),
-      iconButton("Delete", "bin", () => this.#actions.onDelete([name])),
+      actionButton(
+        { label: "Share this file", name: "share", users: "owners" },
+        () => this.#actions.onShare(file),
+      ),
+      actionButton({ label: "Rename or move", name: "pen" }, () => this.#actions.onRename(name)),
+      actionButton({ label: "Delete", name: "bin" }, () => this.#actions.onDelete([name])),
     );
   }
 }
 
 /**
- * @param {string} label
- * @param {string} name of the icon
+ * @param {{ label: string, name: string, users?: "owners" | "writers" }} button it shows the first
+ *   word of its label; `name` is that of its icon, and `users` are those who see it
  * @param {() => void} act
  */
-function iconButton(label, name, act) {
-  const attributes = { type: "button", class: "icon", "aria-label": label, title: label };
-  const button = element("button", attributes, icon(name));
+function actionButton({ label, name, users = "writers" }, act) {
+  const attributes = { type: "button", class: users, "aria-label": label };
+  const button = element("button", attributes, icon(name), label.replace(/ .*/, ""));
   button.addEventListener("click", act);
   return button;
 }

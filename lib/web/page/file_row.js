@@ -1,7 +1,7 @@
 /** One entry of the list of files: a row of the table, or a tile. */
 import { downloadAttributes } from "./download.js";
 import { element } from "./element.js";
-import { isFolder } from "./file_kind.js";
+import { isFilm, isFolder } from "./file_kind.js";
 import { fileIcon, icon } from "./icon.js";
 import { lastPart, parentOf } from "./names.js";
 import { fileRoute } from "./route.js";
@@ -16,6 +16,7 @@ import { formatAge, formatCount, formatExactly, formatSize, stampMillis } from "
  * @property {Record<string, string | number>} attributes of the row
  * @property {number | undefined} at the past time that the list shows
  * @property {boolean} isSearch whether the list has the results of a search
+ * @property {boolean} isTile whether only its name and its thumbnail are shown
  * @property {string} url of the file, or of its older version
  * @property {readonly Node[]} pick the checkbox, if it can be selected
  * @property {readonly Node[]} thumbnail
@@ -30,11 +31,11 @@ import { formatAge, formatCount, formatExactly, formatSize, stampMillis } from "
  */
 export function fileRow(entry, options) {
   const { name, size, modified, contentType = "" } = entry;
-  const { at, isSearch, url, attributes, pick, thumbnail, lock } = options;
+  const { at, isSearch, isTile, url, attributes, pick, thumbnail, lock } = options;
   const inFolder = parentOf(name);
   const text = lastPart(name).replace(/\/$/, "");
   const sizeText = size === undefined ? "" : formatSize(size);
-  const age = formatAge(modified);
+  const age = isTile ? "" : formatAge(modified);
   const count = entry.since === undefined ? countOf(entry) : `${entry.since} since`;
   const what = !isSearch || inFolder === "" ? count : `in ${inFolder}`;
   const place = [what, entry.isPrivate && "private"].filter(Boolean).join(" · ");
@@ -44,25 +45,34 @@ export function fileRow(entry, options) {
     : { href: url, target: "_blank", rel: "noopener" };
   const link = element(
     "a",
-    { ...target, title: text },
+    { ...target, title: text, class: isFilm(entry) && "film" },
     isFolder(entry) ? icon("folder", "folder") : fileIcon(contentType),
     ...thumbnail,
     element(
       "span",
       { class: "both" },
       words(text),
-      element("span", { class: "meta" }, [count, sizeText, age].filter(Boolean).join(" · ")),
+      element(
+        "span",
+        { class: "meta" },
+        [count, sizeText, age, isFolder(entry) && entry.isPrivate && "private"].filter(Boolean)
+          .join(" · "),
+      ),
     ),
     ...(place === "" ? [] : [element("span", { class: "path" }, place)]),
   );
+  const cells = [
+    element("td", { class: "pick" }, ...pick),
+    element("td", { class: "name" }, link, ...(lock === undefined ? [] : [padlock(lock)])),
+  ];
+  if (isTile) return element("tr", attributes, ...cells);
   const actions = at === undefined
     ? presentActions(entry, text, options)
     : pastActions(entry, text, options);
   return element(
     "tr",
     attributes,
-    element("td", { class: "pick" }, ...pick),
-    element("td", { class: "name" }, link, ...(lock === undefined ? [] : [padlock(lock)])),
+    ...cells,
     element("td", { class: "size" }, sizeText),
     element("td", { class: "when", title: formatExactly(modified) }, age),
     element("td", { class: "do" }, element("span", {}, ...actions)),

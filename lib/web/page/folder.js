@@ -206,7 +206,15 @@ export class Folder {
       if (!this.entries.delete(name)) return;
     } else if (this.entries.size < entriesMax) {
       const { size, contentType, stamp, modified = stampMillis(stamp) } = record;
-      this.entries.set(name, { name, size, contentType, modified });
+      // The event does not say who can read the file: new files are as private as their folder.
+      const { isPrivate } = this.entries.get(name) ?? this;
+      this.entries.set(name, {
+        name,
+        size,
+        contentType,
+        modified,
+        ...(isPrivate && { isPrivate }),
+      });
     }
     this.#onChange();
   }

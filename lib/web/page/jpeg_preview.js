@@ -1,6 +1,6 @@
 /**
  * Finds the small picture that cameras and phones store in a JPEG file. It is near the beginning of the file, so a list
- * of photos can be shown after reading a small part of each.
+ * of photos can be shown after reading a small part of each. The date of the photo is there, too.
  *
  * A JPEG file is a row of segments: `ff`, a type, and the length. The segment of Exif (type `e1`) is a TIFF file: a list
  * of fields about the photo, followed by a list about the preview.
@@ -15,6 +15,9 @@ const otherTypes = [0xc4, 0xc8, 0xcc];
 
 /** The numbers of TIFF fields. */
 const orientationField = 0x0112;
+const detailsField = 0x8769;
+const dateField = 0x9003;
+const zoneField = 0x9011;
 const previewOffsetField = 0x0201;
 const previewLengthField = 0x0202;
 
@@ -35,17 +38,47 @@ const fieldsMax = 200;
  * @returns {JpegPreview | undefined}
  */
 export function findPreview(head) {
-  const view = new DataView(head.buffer, head.byteOffset, head.byteLength);
+  const view = viewOf(head);
   /** @type {JpegPreview | undefined} */
   let preview;
   for (const { type, start, end } of segmentsOf(view)) {
-    if (type === exifType) preview ??= readExif(head.subarray(start, end));
+    if (type === exifType) preview ??= readPreview(head.subarray(start, end));
     const isFrame = type >= 0xc0 && type <= 0xcf && !otherTypes.includes(type);
     if (!isFrame || preview === undefined || start + 5 > end) continue;
     const [height, width] = [view.getUint16(start + 1), view.getUint16(start + 3)];
     return height === 0 ? preview : { ...preview, ratio: width / height };
   }
   return preview;
+}
+
+/**
+ * When a photo was taken, in milliseconds since 1970; `undefined` if the file does not say. A time without a zone is in
+ * the zone of this device.
+ *
+ * @param {Uint8Array<ArrayBuffer>} head the beginning of the file
+ */
+export function findDate(head) {
+  for (const { type, start, end } of segmentsOf(viewOf(head))) {
+    const exif = type === exifType ? readExif(head.subarray(start, end)) : undefined;
+    if (exif === undefined) continue;
+    const { tiff, isLittle, photo } = exif;
+    const at = photo.fields.get(detailsField) ?? 0;
+    const { fields } = readFields(viewOf(tiff), { at, isLittle });
+    const [date = "", zone = ""] = [dateField, zoneField].map((field) => {
+      const start = fields.get(field) ?? tiff.length;
+      return new TextDecoder().decode(tiff.subarray(start, start + 19));
+    });
+    const [, year, month, day, time] = /^(\d{4}):(\d\d):(\d\d) ([\d:]{8})$/.exec(date) ?? [];
+    const [offset = ""] = /^[+-]\d\d:\d\d/.exec(zone) ?? [];
+    const taken = year === undefined ? NaN : Date.parse(`${year}-${month}-${day}T${time}${offset}`);
+    return taken > 0 ? taken : undefined;
+  }
+  return undefined;
+}
+
+/** @param {Uint8Array} bytes */
+function viewOf({ buffer, byteOffset, byteLength }) {
+  return new DataView(buffer, byteOffset, byteLength);
 }
 
 /**
@@ -66,8 +99,9 @@ function* segmentsOf(view) {
 }
 
 /**
+ * The TIFF file in a segment, and its fields about the photo; `undefined` if the segment is not of Exif.
+ *
  * @param {Uint8Array<ArrayBuffer>} segment
- * @returns {JpegPreview | undefined}
  */
 function readExif(segment) {
   const name = "Exif\0\0";
@@ -75,12 +109,22 @@ function readExif(segment) {
     return undefined;
   }
   const tiff = segment.subarray(name.length);
-  const view = new DataView(tiff.buffer, tiff.byteOffset, tiff.byteLength);
+  const view = viewOf(tiff);
   if (view.byteLength < 8) return undefined;
   // `II` for Intel's byte order, `MM` for Motorola's.
   const isLittle = view.getUint8(0) === 0x49;
-  const photo = readFields(view, { at: view.getUint32(4, isLittle), isLittle });
-  const { fields } = readFields(view, { at: photo.next, isLittle });
+  return { tiff, isLittle, photo: readFields(view, { at: view.getUint32(4, isLittle), isLittle }) };
+}
+
+/**
+ * @param {Uint8Array<ArrayBuffer>} segment
+ * @returns {JpegPreview | undefined}
+ */
+function readPreview(segment) {
+  const exif = readExif(segment);
+  if (exif === undefined) return undefined;
+  const { tiff, isLittle, photo } = exif;
+  const { fields } = readFields(viewOf(tiff), { at: photo.next, isLittle });
   const start = fields.get(previewOffsetField) ?? 0;
   const length = fields.get(previewLengthField) ?? 0;
   const jpeg = tiff.subarray(start, start + length);

@@ -36,7 +36,9 @@ export class LoginMenu {
     // Moves the focus to the menu, as the login button is hidden now.
     if (hadFocus && !isReader) this.#menu.querySelector("summary")?.focus();
     const { user } = status ?? {};
-    const name = user === undefined ? "the address of this machine" : `the name ${user}`;
-    setText(find("user", HTMLElement), name);
+    const text = user === undefined
+      ? "This browser can change files and servers for up to a week."
+      : `This browser uses the link or key for ${user}, for up to a week. Then open the link again.`;
+    setText(find("user", HTMLElement), text);
   }
 }

@@ -4,9 +4,7 @@
 import { find } from "./element.js";
 import { shortNames } from "./members.js";
 import { describeEnding, describeNews, isEnding, NewsWatch } from "./news.js";
-import { readStored, store } from "./stored.js";
-
-const storageKey = "ring-notifications";
+import { notificationsKey, readStored, store } from "./stored.js";
 
 /** Shows notifications while the switch is on. */
 export class Notifications {
@@ -25,7 +23,7 @@ export class Notifications {
     this.#say = say;
     find("notify-row", HTMLElement).hidden = false;
     this.#switch.checked = Notification.permission === "granted" &&
-      readStored(storageKey) !== undefined;
+      readStored(notificationsKey) !== undefined;
     this.#switch.addEventListener("change", () => this.#handleSwitch());
   }
 
@@ -72,7 +70,7 @@ export class Notifications {
     if (this.isOn) {
       this.#show("Notifications look like this", "You get them while the page is open.");
     }
-    store(storageKey, this.isOn ? "on" : undefined);
+    store(notificationsKey, this.isOn ? "on" : undefined);
   }
 
   /**

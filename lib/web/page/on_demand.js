@@ -3,8 +3,11 @@
  * {@linkcode loadOnDemand} in `load_on_demand.js` loads it.
  */
 export { downloadZip } from "client-zip";
+export { takeInbox } from "./inbox_dialog.js";
 export { Notifications } from "./notifications.js";
 export { showPhoneCode } from "./phone.js";
+export { withPhotoDate } from "./photo_dates.js";
+export { ServerPanel } from "./server_panel.js";
 export { openSharing } from "./sharing.js";
 export { Thumbnails } from "./thumbnails.js";
 export { Viewer } from "./viewer.js";

@@ -11,16 +11,19 @@ import { deleteFiles } from "./deletion.js";
 import { Download } from "./download.js";
 import { Deploys } from "./deploys.js";
 import { startDropZone } from "./drop_zone.js";
-import { chooseFiles, placeFiles } from "./dropped.js";
+import { chooseFiles, placeFiles, withDates } from "./dropped.js";
 import { element, find, replaceContent, setAttributes, setText } from "./element.js";
 import { factsOf } from "./facts.js";
+import { isFolder } from "./file_kind.js";
 import { FileList } from "./file_list.js";
 import { FilePanel } from "./file_panel.js";
 import { History } from "./history.js";
 import { HistoryView, undoLabel } from "./history_view.js";
 import { Hops } from "./hops.js";
+import { hasInbox, openInbox } from "./inbox.js";
 import { showInvitation } from "./invitation.js";
 import { loadOnDemand } from "./load_on_demand.js";
+import { mayWrite } from "./log_in.js";
 import { LoginMenu } from "./login_menu.js";
 import { isIp, isLive, stateOf } from "./members.js";
 import { lastPart, overlap, parentOf } from "./names.js";
@@ -32,10 +35,10 @@ import { Ring } from "./ring.js";
 import { isAdder, isGuest, showRights } from "./rights.js";
 import { addRoute, fileRoute, parts, readRoute } from "./route.js";
 import { Selection } from "./selection.js";
-import { ServerPanel } from "./server_panel.js";
 import { ServersView } from "./servers_view.js";
 import { describeState } from "./state.js";
 import { StateView } from "./state_view.js";
+import { notificationsKey, readStored } from "./stored.js";
 import { startTheme } from "./theme.js";
 import { TimeSlider } from "./time_slider.js";
 import { Toast } from "./toast.js";
@@ -133,6 +136,7 @@ const filePanel = new FilePanel(panel, ring, {
     const { name: to, command } = renamed;
     showDone({ text: `Renamed to ${to}`, command, names: [name, to] });
   },
+  onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
   onDelete: remove,
   onBringBack: async (name, version) => showDone(await bringBack(name, version)),
 });
@@ -145,7 +149,8 @@ const picture = new Circle(find("picture", HTMLElement), {
   ...{ width: 348, radius: 104, radiusMany: 126, size: 15, labelsMax: 8, isTerse: true },
 });
 const serversView = new ServersView();
-const serverPanel = new ServerPanel(panel, (text) => toast.show(text));
+/** @type {import("./server_panel.js").ServerPanel | undefined} absent until {@linkcode loadServerParts} is done */
+let serverPanel;
 const circles = [picture, state.circle, serversView.circle];
 const hops = new Hops((travel) => {
   for (const circle of circles) circle.add(travel);
@@ -162,7 +167,9 @@ find("selection-delete", HTMLButtonElement).addEventListener(
   () => remove(selection.names),
 );
 find("selection-move", HTMLButtonElement).addEventListener("click", async () => {
-  showMoved(await moveSelected(selection.names));
+  showMoved(
+    await moveSelected(selection.names, files.shown.filter(isFolder).map(({ name }) => name)),
+  );
 });
 find("new-folder", HTMLButtonElement).addEventListener("click", async () => {
   const made = await makeFolder(files.folder);
@@ -173,18 +180,13 @@ find("new-folder", HTMLButtonElement).addEventListener("click", async () => {
 find("use-phone", HTMLButtonElement).addEventListener("click", async () => {
   (await loadOnDemand()).showPhoneCode();
 });
-find("share", HTMLButtonElement).addEventListener("click", async () => {
-  const { openSharing } = await loadOnDemand();
-  const { folder, isPrivate } = files;
-  await openSharing(folder, { isPrivate, onAccess: () => files.load() });
-});
-startDropZone((chosen) => {
-  const { wanted, note } = chooseFiles(chosen);
-  // Returns to the present, because past files cannot be changed.
-  timeSlider.close();
-  if (wanted.length === 0 && note !== "") toast.show(note);
-  uploads.add(placeFiles(wanted, files), note);
-});
+find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
+find("download-all", HTMLButtonElement).addEventListener(
+  "click",
+  () => download.start(files.shown),
+);
+startDropZone((chosen) => addFiles(chosen, files));
+openInbox(ringUrl(home));
 showLegend();
 addEventListener("hashchange", showRoute);
 // The user may come back from a terminal, and have made the first preview there.
@@ -216,11 +218,57 @@ setInterval(() => {
 showRing();
 showRoute();
 ring.start();
-if (canNotify()) {
-  loadOnDemand().then(
-    ({ Notifications }) => notifications = new Notifications((text) => toast.show(text)),
-    (error) => console.warn("The page has no notifications:", error.message),
-  );
+receiveShared();
+if (readStored(notificationsKey) !== undefined) loadServerParts();
+
+/** Loads the panel of a server and the notifications, which people who came for their files do not need. */
+async function loadServerParts() {
+  try {
+    const { Notifications, ServerPanel } = await loadOnDemand();
+    serverPanel ??= new ServerPanel(panel, (text) => toast.show(text));
+    if (canNotify()) notifications ??= new Notifications((text) => toast.show(text));
+    showRing();
+  } catch (error) {
+    // The server did not answer, which the top of the page says.
+    if (!(error instanceof TypeError)) throw error;
+  }
+}
+
+/**
+ * Opens the dialog that shares a folder or a file.
+ *
+ * @param {{ name: string, isPrivate?: boolean | undefined }} place
+ */
+async function share({ name, isPrivate = files.isPrivate }) {
+  const { openSharing } = await loadOnDemand();
+  const isRingPrivate = ring.status?.isPrivate ?? false;
+  await openSharing(name, { isPrivate, isRingPrivate, onAccess: () => files.load() });
+}
+
+/**
+ * @param {readonly import("./dropped.js").NamedFile[]} chosen
+ * @param {{ folder: string, isEmpty: boolean }} place
+ */
+async function addFiles(chosen, place) {
+  const { wanted, note } = chooseFiles(chosen);
+  // Returns to the present, because past files cannot be changed.
+  timeSlider.close();
+  if (wanted.length === 0 && note !== "") toast.show(note);
+  await uploads.add(await withDates(placeFiles(wanted, place)), note);
+}
+
+/** Adds the files that another app has sent with the share menu of the phone, if there are any. */
+async function receiveShared() {
+  if (!await hasInbox() || !await mayWrite()) return;
+  const [{ takeInbox }] = await Promise.all([loadOnDemand(), ring.loadStatus()]);
+  const taken = await takeInbox(ring.status ?? {});
+  if (taken === undefined) return;
+  const { folder } = taken;
+  location.hash = fileRoute(folder);
+  await addFiles(taken.files.map((file) => ({ name: file.name, file })), {
+    folder,
+    isEmpty: false,
+  });
 }
 
 /** Whether the browser allows notifications: only over HTTPS, and for pages from the same machine. */
@@ -250,6 +298,7 @@ function showRoute() {
     files.show(rest);
     if (rest !== "" && !rest.endsWith("/")) return filePanel.show(rest, files.entryOf(rest));
   }
+  if (part === "servers") loadServerParts();
   showHistory();
   if (rest === "" || part !== "servers") panel.close();
   showRing();
@@ -275,7 +324,7 @@ function showRing() {
     serversView.show(servers, rest);
     showInvitation(ring);
     const chosen = servers.find(({ address }) => address === rest);
-    if (chosen !== undefined) serverPanel.show(chosen);
+    if (chosen !== undefined) serverPanel?.show(chosen);
     // Closes the panel if the server was forgotten, or is not in the list yet.
     else if (servers.length > 0) panel.close();
   }

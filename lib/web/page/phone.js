@@ -4,6 +4,9 @@ import { home, ringUrl } from "./addresses.js";
 import { send } from "./command.js";
 import { element } from "./element.js";
 
+const homeScreenHint =
+  "Then choose “Add to home screen” in the phone’s browser, to open it like an app.";
+
 /** Asks the server for a link that works for a minute, and shows it as a QR code. */
 export async function showPhoneCode() {
   const answer = await send(ringUrl(home, "pass"), { method: "POST" });
@@ -17,12 +20,23 @@ export async function showPhoneCode() {
     element("h2", { id: "phone-title" }, "Use on your phone"),
     element("p", { class: "soft" }, "Scan this with its camera within a minute."),
     content,
+    element("p", { class: "small soft" }, homeScreenHint),
+    ...reachWarning(),
     element("div", { class: "buttons" }, close),
   );
   close.addEventListener("click", () => dialog.close());
   dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);
   dialog.showModal();
+}
+
+/** A warning if links to this page work only on this computer; otherwise nothing. */
+export function reachWarning() {
+  const { hostname } = location;
+  if (!/^(127\.[\d.]+|\[::1\]|(.+\.)?localhost)$/.test(hostname)) return [];
+  const text = `Other devices cannot reach ${hostname}. ` +
+    "Start the server with --ip and an address of this computer, and open the page there.";
+  return [element("p", { class: "small bad" }, text)];
 }
 
 /** @param {string} url */

@@ -18,8 +18,12 @@ const textType = /^text\/|^application\/(?:json|xml|javascript|yaml|toml)\b|\+(?
  */
 export function previewOf(url, { name, contentType }) {
   const host = element("div", { class: "preview" });
-  if (contentType.startsWith("image/")) host.append(element("img", { src: url, alt: name }));
-  else if (contentType.startsWith("video/")) {
+  if (contentType.startsWith("image/")) {
+    const picture = element("img", { src: url, alt: name });
+    // Most browsers cannot show HEIC.
+    picture.onerror = () => picture.replaceWith(fileIcon(contentType));
+    host.append(picture);
+  } else if (contentType.startsWith("video/")) {
     host.append(element("video", { src: url, controls: true, preload: "metadata" }));
   } else if (contentType.startsWith("audio/")) {
     host.append(element("audio", { src: url, controls: true, preload: "metadata" }));

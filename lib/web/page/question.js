@@ -9,6 +9,7 @@ import { find, setText } from "./element.js";
  * @property {string} [other] the label of a second button, for another answer
  * @property {string} [input] the text to change
  * @property {[number, number]} [selected] the part of the text that is selected
+ * @property {readonly string[]} [choices] texts that the field suggests
  */
 
 /**
@@ -28,7 +29,7 @@ export async function ask(question) {
  * @param {Question} question
  * @returns {Promise<{ text: string, isOther: boolean } | undefined>}
  */
-export function choose({ title, text, confirm, other = "", input, selected }) {
+export function choose({ title, text, confirm, other = "", input, selected, choices = [] }) {
   const dialog = find("question", HTMLDialogElement);
   const field = find("question-input", HTMLInputElement);
   const end = new AbortController();
@@ -41,6 +42,7 @@ export function choose({ title, text, confirm, other = "", input, selected }) {
   field.hidden = input === undefined;
   field.value = input ?? "";
   field.setAttribute("aria-label", title);
+  find("question-choices", HTMLElement).replaceChildren(...choices.map((text) => new Option(text)));
   dialog.returnValue = "";
   find("question-cancel", HTMLElement).addEventListener("click", () => dialog.close(), { signal });
   return new Promise((resolve) => {

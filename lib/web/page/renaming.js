@@ -42,15 +42,17 @@ export async function rename(name) {
  * Asks for a folder, and moves or copies files and folders there.
  *
  * @param {readonly string[]} names
+ * @param {readonly string[]} folders those to suggest
  * @returns {Promise<Moved | undefined>} `undefined` if the user has cancelled
  */
-export async function moveSelected(names) {
+export async function moveSelected(names, folders) {
   const [first = ""] = names;
   const what = names.length === 1 ? lastPart(first) : formatCount(names.length, "file");
   const answer = await choose({
     title: `Move or copy ${what}`,
     text: "To this folder, which is made if there is none. Leave it empty for all files.",
     ...{ confirm: "Move", other: "Copy", input: parentOf(first) },
+    choices: folders.filter((folder) => !names.includes(folder)),
   });
   if (answer === undefined) return undefined;
   const folder = answer.text.replace(/^\/+|\/+$/g, "");

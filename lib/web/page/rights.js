@@ -22,20 +22,27 @@ export function isGuest({ rights } = {}) {
 }
 
 /**
+ * Whether this user can change a file or a folder, at least after a login.
+ *
+ * @param {OwnStatus | undefined} status
+ * @param {string} name
+ */
+export function mayChange({ rights } = {}, name = "") {
+  return rights === undefined || rights.write.some((own) => name.startsWith(own));
+}
+
+/**
  * Shows the controls for a folder that this user can use.
  *
  * @param {import("./ring.js").Ring} ring
  * @param {{ folder: string, isPrivate: boolean }} shown
  */
 export function showRights({ status, hasSecret }, { folder, isPrivate }) {
-  const { classList } = document.body;
   const { rights, needsLogin } = status ?? {};
-  const mayWrite = rights === undefined || rights.write.some((own) => folder.startsWith(own));
+  const { classList } = document.body;
   classList.toggle("guest", isGuest(status));
-  classList.toggle("reading", !mayWrite);
+  classList.toggle("reading", !mayChange(status, folder));
   classList.toggle("adding", isAdder(status));
-  const isOwner = hasSecret === true && needsLogin !== true && rights === undefined;
-  find("share", HTMLElement).hidden = !isOwner;
-  find("access", HTMLElement).hidden = !isOwner;
+  classList.toggle("owner", hasSecret === true && needsLogin !== true && rights === undefined);
   setText(find("access", HTMLElement), isPrivate || status?.isPrivate ? "private" : "public");
 }

@@ -41,6 +41,7 @@ import { capitalize, formatCount, formatMoment, formatPast, formatSize } from ".
  *   since 1970
  * @property {string} [joinCommand] the command that adds a server
  * @property {boolean} [isReader] whether this user cannot change anything
+ * @property {boolean} [isGuest] whether this user has a link or a key for some folders only
  * @property {{ at: number, folder: string, files?: number }} [past] the time, the folder and its number of files, if
  *   the list shows the past
  * @property {number} [now] milliseconds since 1970
@@ -72,6 +73,7 @@ export function describeState(facts) {
   const silent = members.filter(({ state }) => state === "dead");
   const live = members.filter(({ state }) => state !== "dead");
   if (members.length === 0) return { tone: "calm", title: "Asking the servers…", why: [] };
+  if (facts.isGuest) return describeForGuest(facts);
   if (facts.silentSince !== undefined) return describeOwnGone(facts, live);
   if (silent.length > 1 && silent.length * 2 >= members.length) {
     return describeMostGone(facts, { live, silent });
@@ -86,6 +88,18 @@ export function describeState(facts) {
   const joining = live.filter(({ state }) => state === "joining");
   if (joining.length > 0) return describeJoining(joining, live.length);
   return describeCalm(facts, members);
+}
+
+/**
+ * Guests cannot repair servers: they only learn whether their page works.
+ *
+ * @param {RingFacts} facts
+ * @returns {State}
+ */
+function describeForGuest({ silentSince }) {
+  if (silentSince === undefined) return { tone: "calm", title: "Shared with you", why: [] };
+  const why = ["Is this device online? If it is, the link has ended, or the server is off."];
+  return { tone: "warn", title: "These files cannot be reached now", why };
 }
 
 /**

@@ -1,5 +1,8 @@
 /** Settings that the browser keeps for the next visit, if it allows this. */
 
+/** The stored choice to get notifications. */
+export const notificationsKey = "ring-notifications";
+
 /**
  * @param {string} key
  * @returns {string | undefined}

@@ -1,15 +1,27 @@
 /**
- * Small pictures of photos. The browser makes them, from the preview in the photo if it has one: so they cost the
+ * Small pictures of photos and films. The browser makes them, from the preview in the photo if it has one: so they cost the
  * servers neither time nor room, and only those who may read a photo see its thumbnail.
  */
+import { home, ringUrl } from "./addresses.js";
+import { element } from "./element.js";
 import { findPreview } from "./jpeg_preview.js";
 
-/** The width and height of a thumbnail, in pixels. */
-const edge = 320;
+/** @typedef {import("./thumbnail_worker.js").Drawing} Drawing */
+/** @typedef {{ contentType?: string, size?: number, modified: number }} Photo */
+/** @typedef {{ key: string, url: string, file: Photo, target: HTMLImageElement }} Wanted */
 
 /** How much of a photo is read to find its preview, and the largest photo that is read whole without one, in bytes. */
 const headBytes = 96 * 1024;
 const wholeBytesMax = 40_000_000;
+
+/** How long to wait for a picture of a film, in milliseconds. */
+const filmMsMax = 10_000;
+
+/** Whether the browser shows HEIC: only Safari does. Others would load each photo of an iPhone whole, for nothing. */
+const showsHeic = navigator.vendor.startsWith("Apple");
+
+/** How long to wait before new tiles are filled, in milliseconds: most that pass during fast scrolling are gone by then. */
+const startMs = 30;
 
 /** How many photos are read at a time. */
 const parallelMax = 4;
@@ -17,21 +29,17 @@ const parallelMax = 4;
 /** How many thumbnails are kept in memory: each has about 15 kB. */
 const keptMax = 2000;
 
-/** How to turn a picture, for each orientation of Exif: the parameters of `CanvasRenderingContext2D.transform()`. */
-const turns = /** @type {const} */ ([
-  ...[[1, 0, 0, 1], [1, 0, 0, 1], [-1, 0, 0, 1], [-1, 0, 0, -1], [1, 0, 0, -1]],
-  ...[[0, 1, 1, 0], [0, 1, -1, 0], [0, -1, -1, 0], [0, -1, 1, 0]],
-]);
-
 /** Makes thumbnails for the pictures that are in the document. */
 export class Thumbnails {
   /** @type {Map<string, string>} the thumbnails as `data:` URLs, by the key of the photo; the last used at the end */
   #made = new Map();
-  /** @type {{ key: string, url: string, file: Photo, target: HTMLImageElement }[]} */
+  /** @type {Wanted[]} */
   #waiting = [];
-  #underWay = 0;
-
-  /** @typedef {{ contentType?: string, size?: number, modified: number }} Photo */
+  /** @type {Map<Wanted, AbortController>} */
+  #underWay = new Map();
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #starting;
+  #worker = new Worker(ringUrl(home, "thumbnail_worker.js"));
 
   /**
    * Shows the thumbnail of a photo, now or later. The target stays empty if the browser cannot show the photo.
@@ -44,8 +52,10 @@ export class Thumbnails {
     const made = this.#made.get(key);
     if (made === undefined) {
       this.#waiting.push({ key, url, file, target });
-      // Waits until the list has added the target to the document.
-      queueMicrotask(() => this.#next());
+      this.#starting ??= setTimeout(() => {
+        this.#starting = undefined;
+        this.#next();
+      }, startMs);
     } else {
       this.#keep(key, made);
       target.src = made;
@@ -54,28 +64,46 @@ export class Thumbnails {
 
   /** Begins with the photos on the screen, and leaves out those that were scrolled away. */
   #next() {
-    if (this.#underWay >= parallelMax) return;
+    for (const [{ target }, reading] of this.#underWay) if (!target.isConnected) reading.abort();
     this.#waiting = this.#waiting.filter(({ target }) => target.isConnected);
-    while (this.#underWay < parallelMax && this.#waiting.length > 0) {
+    while (this.#underWay.size < parallelMax && this.#waiting.length > 0) {
       const seen = this.#waiting.findIndex(({ target }) => isOnScreen(target));
       for (const photo of this.#waiting.splice(Math.max(0, seen), 1)) this.#make(photo);
     }
   }
 
-  /** @param {{ key: string, url: string, file: Photo, target: HTMLImageElement }} photo */
-  async #make({ key, url, file, target }) {
-    this.#underWay++;
+  /** @param {Wanted} photo */
+  async #make(photo) {
+    const { key, target } = photo;
+    const reading = new AbortController();
+    this.#underWay.set(photo, reading);
     try {
-      const made = await makeThumbnail(url, file);
+      const { signal } = reading;
+      const made = await makeThumbnail(photo, { signal, draw: (drawing) => this.#draw(drawing) });
       this.#keep(key, made);
       if (made !== "") target.src = made;
     } catch (error) {
-      // The server does not answer, which the top of the page says.
-      if (!(error instanceof TypeError)) throw error;
+      // The tile was scrolled away; or the server does not answer, which the top of the page says.
+      if (!(error instanceof TypeError || error instanceof DOMException)) throw error;
     } finally {
-      this.#underWay--;
+      this.#underWay.delete(photo);
       this.#next();
     }
+  }
+
+  /**
+   * @param {Drawing} drawing
+   * @returns {Promise<string>}
+   */
+  #draw(drawing) {
+    const { port1, port2 } = new MessageChannel();
+    this.#worker.postMessage(drawing, [port2]);
+    return new Promise((resolve) => {
+      port1.onmessage = ({ data }) => {
+        port1.close();
+        resolve(data);
+      };
+    });
   }
 
   /**
@@ -97,62 +125,49 @@ function isOnScreen(target) {
 }
 
 /**
- * Returns a `data:` URL, or `""` if the browser cannot read the photo.
+ * Returns a `data:` URL, or `""` if the browser cannot read the file.
+ *
+ * @param {{ url: string, file: Photo }} photo
+ * @param {{ signal: AbortSignal, draw: (drawing: Drawing) => Promise<string> }} tools
+ */
+async function makeThumbnail({ url, file: { contentType = "", size = 0 } }, { signal, draw }) {
+  if (contentType.startsWith("video/")) {
+    const source = await readFrame(url, signal);
+    return source === undefined ? "" : await draw({ source });
+  }
+  if (contentType.startsWith("image/jpeg") && size > headBytes) {
+    const answer = await fetch(url, { headers: { "Range": `bytes=0-${headBytes - 1}` }, signal });
+    if (!answer.ok) return "";
+    // Older versions come whole.
+    if (answer.status !== 206) return await draw({ source: await answer.blob() });
+    const { jpeg, ...preview } = findPreview(new Uint8Array(await answer.arrayBuffer())) ?? {};
+    const made = jpeg === undefined ? "" : await draw({ source: new Blob([jpeg]), ...preview });
+    if (made !== "") return made;
+  }
+  if (size > wholeBytesMax || (/^image\/hei[cf]/.test(contentType) && !showsHeic)) return "";
+  const answer = await fetch(url, { signal });
+  return answer.ok ? await draw({ source: await answer.blob() }) : "";
+}
+
+/**
+ * The picture near the beginning of a film; `undefined` if the browser cannot play it.
  *
  * @param {string} url
- * @param {Photo} file
+ * @param {AbortSignal} signal
  */
-async function makeThumbnail(url, { contentType, size = 0 }) {
-  if (contentType?.startsWith("image/jpeg") && size > headBytes) {
-    const headers = { "Range": `bytes=0-${headBytes - 1}` };
-    const answer = await fetch(url, { headers });
-    const preview = answer.status === 206
-      ? findPreview(new Uint8Array(await answer.arrayBuffer()))
-      : undefined;
-    const picture = preview && await decode(new Blob([preview.jpeg]));
-    if (preview !== undefined && picture !== undefined) return draw(picture, preview);
-  }
-  if (size > wholeBytesMax) return "";
-  const answer = await fetch(url);
-  if (!answer.ok) return "";
-  const picture = await decode(await answer.blob());
-  return picture === undefined ? "" : draw(picture);
-}
-
-/**
- * @param {Blob} blob
- * @returns {Promise<ImageBitmap | undefined>} `undefined` if the browser does not know the format
- */
-async function decode(blob) {
+async function readFrame(url, signal) {
+  const video = element("video", { preload: "metadata", src: `${url}#t=0.5` });
   try {
-    return await createImageBitmap(blob);
-  } catch (error) {
-    if (error instanceof DOMException) return undefined;
-    throw error;
+    await new Promise((resolve) => {
+      video.onloadeddata = video.onerror = resolve;
+      AbortSignal.any([signal, AbortSignal.timeout(filmMsMax)]).onabort = resolve;
+    });
+    signal.throwIfAborted();
+    const hasPicture = video.readyState >= video.HAVE_CURRENT_DATA && video.videoWidth > 0;
+    return hasPicture ? await createImageBitmap(video) : undefined;
+  } finally {
+    // Ends the download.
+    video.removeAttribute("src");
+    video.load();
   }
-}
-
-/**
- * Draws the middle of a picture as a square.
- *
- * @param {ImageBitmap} picture
- * @param {{ orientation?: number, ratio?: number }} [preview]
- */
-function draw(picture, { orientation = 1, ratio = picture.width / picture.height } = {}) {
-  // Without the black bars of a preview.
-  const width = Math.min(picture.width, picture.height * ratio);
-  const height = Math.min(picture.height, picture.width / ratio);
-  const side = Math.min(width, height);
-  const size = Math.min(edge, Math.round(side));
-  const canvas = document.createElement("canvas");
-  canvas.width = canvas.height = size;
-  const context = canvas.getContext("2d");
-  if (context === null) return "";
-  const [a, b, c, d] = turns[orientation] ?? turns[1];
-  context.imageSmoothingQuality = "high";
-  context.transform(a, b, c, d, size / 2, size / 2);
-  const [left, top] = [(picture.width - side) / 2, (picture.height - side) / 2];
-  context.drawImage(picture, left, top, side, side, -size / 2, -size / 2, size, size);
-  picture.close();
-  return canvas.toDataURL("image/jpeg", 0.8);
 }

@@ -87,6 +87,9 @@ Deno.test({
     await reader.assertAccessible();
     assertEquals(await reader.page.isVisible("#choose-files"), false);
     assertEquals(await reader.page.isVisible("#tabs"), false);
+    const download = reader.page.waitForEvent("download");
+    await reader.page.click("#download-all");
+    assertEquals((await download).suggestedFilename(), "1.png");
 
     await using adder = await WatchedPage.open(browser, add);
     await adder.waitForText("#files-empty", "Add your files here");
@@ -95,6 +98,22 @@ Deno.test({
     await adder.waitForText("#toast-text", "1 file added.");
     await adder.assertAccessible();
     await owner.waitForText("#files-body", "1 (2).png");
+
+    // A link to one file, made with the keyboard.
+    await owner.page.click("#files-body a[title='1 (2).png']");
+    await owner.page.getByLabel("Share this file").press("Enter");
+    await owner.page.locator("#sharing-name:focus").waitFor();
+    await owner.page.keyboard.type("Tom\n");
+    const link = await owner.page.textContent("dialog[open] .line code") ?? "";
+    await reader.page.goto(link);
+    await reader.waitForText("#panel h2", "1 (2).png");
+    await reader.waitForCount("#files-body tr", 1);
+    assertEquals(await reader.page.isVisible("#panel [aria-label='Delete']"), false);
+    reader.assertNoComplaint();
+    await owner.page.getByLabel("End the share with Tom").press("Enter");
+    await owner.waitForText("dialog[open] [role=status]", "The share with Tom has ended.");
+    await reader.page.goto(link);
+    await reader.waitForText("h1", "This link has expired");
   },
 });
 
@@ -121,6 +140,8 @@ Deno.test({
       await page.fill("#question-input", "best");
       await page.click("#question-confirm");
       await watched.waitForText("#toast-text", "2 files moved to best/");
+      // The message stays while it has the focus.
+      await page.focus("#toast-action");
       await waitForFile(`${origins[2]}/best/2.txt`, "2.txt");
       await waitForFile(`${origins[2]}/1.txt`, undefined);
       await page.click("#toast-action");
@@ -130,7 +151,8 @@ Deno.test({
       await page.dragAndDrop("#files-body a[title='3.txt']", "#files-body a[title='best']");
       await waitForFile(`${origins[2]}/best/3.txt`, "3.txt");
 
-      await page.click("#lately button[aria-label$='added 2.txt']");
+      await page.click("#tabs a:text('History')");
+      await page.click("#history-list button[aria-label$='added 2.txt']");
       await watched.waitForText("#question-title", "Undo this, and delete 1 file?");
       await page.click("#question-confirm");
       await waitForFile(`${origins[2]}/2.txt`, undefined);

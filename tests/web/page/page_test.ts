@@ -85,7 +85,7 @@ Deno.test({
   fn: () =>
     withServer(async (origin) => {
       const first = await fetch(`${origin}/_ring/page.js`);
-      const length = `${(await first.arrayBuffer()).byteLength}`;
+      await first.body?.cancel();
       const etag = first.headers.get("etag") ?? "";
       assertEquals(first.headers.get("cache-control"), "no-cache");
       for (const header of [etag, `W/${etag}`, `"other", ${etag}`, "*"]) {
@@ -98,8 +98,26 @@ Deno.test({
       const other = await fetch(`${origin}/_ring/page.css`, { headers: { "If-None-Match": etag } });
       await other.body?.cancel();
       assertEquals(other.status, 200);
-      const head = await fetch(`${origin}/_ring/page.js`, { method: "HEAD" });
-      assertEquals([head.status, head.headers.get("content-length")], [200, length]);
+    }),
+});
+
+Deno.test({
+  name: "servePage() compresses for browsers that accept it, with another tag",
+  ...needs("net"),
+  fn: () =>
+    withServer(async (origin) => {
+      const url = `${origin}/_ring/page.css`;
+      const { byteLength } = await (await fetch(url)).arrayBuffer();
+      const [plain, small] = await Promise.all(["identity", "gzip, br"].map(async (coding) => {
+        const { headers } = await fetch(url, {
+          method: "HEAD",
+          headers: { "Accept-Encoding": coding },
+        });
+        assertEquals(headers.get("vary"), "Accept-Encoding");
+        return { length: Number(headers.get("content-length")), etag: headers.get("etag") };
+      }));
+      assertEquals(plain?.length, byteLength);
+      assert(small !== undefined && small.length < byteLength / 3 && small.etag !== plain?.etag);
     }),
 });
 

@@ -145,3 +145,14 @@ Deno.test("describeState() does not mistake a port for the name of a server", ()
     "Server 4044 has not answered since 07:43",
   );
 });
+
+Deno.test("guests learn only whether their page works, and nothing about servers", () => {
+  const server = { name: "attic", address: "10.0.0.2:4043", equality: "equal" } as const;
+  const servers = [
+    { ...server, isOwn: true, state: "alive" },
+    { ...server, isOwn: false, state: "dead" },
+  ] as const;
+  assertEquals(describeState({ servers, isGuest: true }).tone, "calm");
+  const { tone, title } = describeState({ servers, isGuest: true, silentSince: 0 });
+  assertEquals([tone, title], ["warn", "These files cannot be reached now"]);
+});

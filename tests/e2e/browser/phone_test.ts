@@ -1,0 +1,100 @@
+/** The page on a phone: on its home screen, in its share menu, and with a very large folder of photos. */
+import { assert, assertEquals } from "@std/assert";
+import type { Page } from "playwright-core";
+import { eventually } from "../../eventually.ts";
+import { Machine } from "../ring_process.ts";
+import { webOrigin } from "../web_front.ts";
+import { needsBrowser, openBrowser } from "./browser.ts";
+import { takenAt, takePhoto } from "./camera.ts";
+import { withScene } from "./scene.ts";
+import { WatchedPage } from "./watched_page.ts";
+
+const withinMs = 60_000;
+
+const phone = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true };
+
+/** Sends files as a phone does when the user chooses the page in a share menu: as the form that the manifest describes. */
+async function shareWithPage(
+  page: Page,
+  files: Parameters<Page["setInputFiles"]>[1],
+): Promise<void> {
+  const url = new URL("manifest.json", page.url());
+  const { action, method, enctype, params } = (await (await fetch(url)).json()).share_target;
+  await page.goto("about:blank");
+  await page.setContent(
+    `<form action="${new URL(action, url)}" method="${method}" enctype="${enctype}">` +
+      `<input type="file" multiple name="${params.files[0].name}"><button>Share</button></form>`,
+  );
+  await page.setInputFiles("input", files);
+  await page.click("button");
+}
+
+Deno.test({
+  name: "photos from the share menu of a phone reach both machines, with their dates",
+  ...needsBrowser(),
+  fn: async () => {
+    await using machine = await Machine.create();
+    const kitchen = await machine.startServer(["--name", "kitchen"]);
+    const attic = await machine.startServer(["--name", "attic", "--prev-port", `${kitchen.port}`]);
+    const url = `${webOrigin(kitchen)}/_ring/`;
+    await using watched = await WatchedPage.open(await openBrowser(), url, phone);
+    const { page } = watched;
+    await watched.waitForText("#state h1", "Both servers");
+    const iconWidths = `fetch("manifest.json").then((answer) => answer.json()).then(({ icons }) =>
+      Promise.all(icons.map(async ({ src }) => (await createImageBitmap(await (await fetch(src)).blob())).width)))`;
+    assertEquals(await page.evaluate(iconWidths), [192, 512]);
+    await page.evaluate("dispatchEvent(new Event('appinstalled'))");
+    const state =
+      "navigator.serviceWorker.getRegistration('inbox').then((it) => it?.active?.state)";
+    await eventually(async () => await page.evaluate(state) === "activated", { withinMs });
+    const buffer = await takePhoto(page, 1, 320);
+    const photos = ["1.jpg", "Oma & ich.jpg"].map((name) => ({
+      ...{ name, mimeType: "image/jpeg", buffer },
+    }));
+
+    // Any site can send this form, so nothing is added without the user.
+    await shareWithPage(page, photos.slice(0, 1));
+    await watched.waitForText("#question-title", "Add 1 photo?");
+    await page.click("#question-cancel");
+    await eventually(async () => !await page.evaluate("caches.has('ring-inbox')"), { withinMs });
+
+    await shareWithPage(page, photos);
+    await watched.waitForText("#question-title", "Add 2 photos?");
+    await watched.assertAccessible();
+    await page.fill("#question-input", "trip");
+    await page.keyboard.press("Enter");
+    await watched.waitForText("#toast-text", "2 files added.");
+    const answer = await fetch(`${webOrigin(attic)}/trip/Oma%20%26%20ich.jpg`);
+    assertEquals(await answer.bytes(), new Uint8Array(buffer));
+    const { files } = await (await fetch(`${webOrigin(attic)}/_ring/files.json`)).json();
+    const dates = files.map(({ modified }: { modified: string }) => modified);
+    assertEquals(dates, [takenAt.toISOString(), takenAt.toISOString()]);
+
+    await page.click("#tabs a:text('History')");
+    await watched.waitForText("#history-list", "added 2 photos to trip/");
+    watched.assertNoComplaint();
+    attic.kill("SIGKILL");
+    await watched.waitForText("#state h1", "attic has not answered");
+  },
+});
+
+Deno.test({
+  name: "of 10,000 photos, the page has only those near the screen, and reads only these",
+  ...needsBrowser(),
+  fn: () =>
+    withScene({ servers: 1, files: 10_000 }, async (ring, watched) => {
+      const { page } = watched;
+      for (const file of ring.files.values()) Object.assign(file, { contentType: "image/jpeg" });
+      const read = new Set<string>();
+      page.on("request", (request) => request.url().endsWith(".jpg") && read.add(request.url()));
+      await page.setViewportSize(phone.viewport);
+      await page.click("#files-body a[title='photos']");
+      await watched.waitForText("#files-summary", "10,000 files");
+      await page.focus(".tiles tbody a");
+      const last = page.waitForRequest(/9999\.jpg$/);
+      await page.keyboard.press("End");
+      await last;
+      const tiles = await page.locator(".tiles tbody tr").count();
+      assert(tiles < 100 && read.size < 300, `${tiles} tiles, ${read.size} photos read`);
+    }),
+});
