@@ -2,21 +2,20 @@
 import { assertEquals } from "@std/assert";
 import { runtimeFlags } from "../../lib/build/permissions.ts";
 import { fillScript, scriptValues } from "../../lib/build/start_script.ts";
+import { listedFilesMax } from "../../lib/protocol/change_list.ts";
 import { ControlGroup, needsControlGroups } from "../control_group.ts";
 import { ringCommand } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
 
-/**
- * Less than the 256 MB in the manual: a busy machine collects garbage later. With the garbage that V8 and glibc keep by
- * default, the sync would need more.
- */
-const memoryMiB = 160;
+/** Less than the 256 MB in the manual: a busy machine collects garbage later, and the system needs some, too. */
+const memoryMiB = 192;
 
-const filesCount = 20_000;
+/** A move of so many files is the largest change: it puts and deletes each of them. */
+const filesCount = listedFilesMax / 2;
 const uploadBytes = 1024 ** 3;
 
 testOnMachine(
-  `a server with ${memoryMiB} MB lives through a sync of ${filesCount} files and an upload of 1 GB`,
+  `a server with ${memoryMiB} MB lives through a sync of ${filesCount} files, their move, and an upload of 1 GB`,
   async (machine) => {
     await Deno.mkdir(machine.path("site"));
     for (let number = 0; number < filesCount; number++) {
@@ -25,12 +24,14 @@ testOnMachine(
     await using group = await ControlGroup.open({ memoryMiB });
     const program = group.within(await startedLikeRing(ringCommand()));
     const server = await machine.startServer([], { program });
-    const { code, stderr } = await machine.run(["sync", "site/", "--yes", "--ip", machine.ip]);
-    assertEquals([code, stderr], [0, ""]);
+    for (const command of [["sync", "site/", "--to", "a/", "--yes"], ["move", "a/", "b/"]]) {
+      const { code, stderr } = await machine.run([...command, "--ip", machine.ip]);
+      assertEquals([code, stderr], [0, ""]);
+    }
     const web = `http://${machine.ip}:8043`;
     const response = await fetch(`${web}/large.bin`, { method: "PUT", body: zeros(uploadBytes) });
     assertEquals([response.status, server.isRunning], [201, true], await response.text());
-    assertEquals(await (await fetch(`${web}/${filesCount - 1}.txt`)).text(), `${filesCount - 1}`);
+    assertEquals(await (await fetch(`${web}/b/${filesCount - 1}.txt`)).text(), `${filesCount - 1}`);
     assertEquals(await server.stop("SIGTERM"), 0);
   },
   await needsControlGroups(),
