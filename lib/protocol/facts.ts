@@ -84,6 +84,8 @@ export interface Facts {
   readonly since?: number | undefined;
   /** The content type as a client of S3 has sent it, if HTTP sends another, such as with `charset=utf-8`. */
   readonly type?: string | undefined;
+  /** Whether the file has the executable bit in the folders of `ring mirror`. */
+  readonly executable?: true | undefined;
   /** Whether the file is in a bucket. Only lists for clients have this; `etag` is then the tag from the bucket. */
   readonly mounted?: true | undefined;
 }
@@ -111,6 +113,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     sum: readSum,
     since: readCount,
     type: readText,
+    executable: readTrue,
     mounted: readTrue,
   } satisfies { readonly [Key in keyof Facts]-?: Reader<Facts[Key]> },
 ));

@@ -16,6 +16,7 @@ const all: Required<Facts> = {
   since: 1_700_000_000_000,
   sum: { algorithm: "SHA256", value: "AAAA-2", isComposite: true },
   type: "text/plain",
+  executable: true,
   mounted: true,
 };
 

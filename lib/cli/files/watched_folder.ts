@@ -21,14 +21,19 @@ export type FolderEvent = Pick<Deno.FsEvent, "kind" | "paths" | "flag">;
  */
 export class FolderActivity {
   readonly #isWritten: (path: string) => boolean;
+  readonly #pauseMs: number;
   /** When the files that are being written got their last bytes; the latest is the last. */
   readonly #writing = new Map<string, number>();
   /** When files were closed; the latest is the last. */
   readonly #closed = new Map<string, number>();
 
-  /** `isWritten` tells whether the last change of a path was that a program wrote into a file. */
-  constructor(isWritten: (path: string) => boolean) {
+  /**
+   * `isWritten` tells whether the last change of a path was that a program wrote into a file. `pauseMs` shortens the pause
+   * after which an open file is complete.
+   */
+  constructor(isWritten: (path: string) => boolean, { pauseMs = pauseMsMax } = {}) {
     this.#isWritten = isWritten;
+    this.#pauseMs = Math.min(pauseMs, pauseMsMax);
   }
 
   /** Whether a program is still writing this file. */
@@ -49,7 +54,7 @@ export class FolderActivity {
   /** Handles that time has passed. Returns whether the folder has changed: a file is taken for complete. */
   handleTime(now: number): boolean {
     removeOlder(this.#closed, now - attributesMs);
-    return removeOlder(this.#writing, now - pauseMsMax);
+    return removeOlder(this.#writing, now - this.#pauseMs);
   }
 
   #handlePath(path: string, { kind, now }: { kind: Deno.FsEvent["kind"]; now: number }): boolean {

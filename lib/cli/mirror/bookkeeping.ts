@@ -1,97 +1,135 @@
-/**
- * The bookkeeping of a mirror: which names are equal on both sides, which wait after a failure, and what the user was told.
- */
+/** The bookkeeping of a mirror: which names are equal on both sides, and which wait after a failure. */
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { ClientContext } from "../client/client_context.ts";
 import { localFailure } from "../errors.ts";
-import { describeFailure } from "../failure.ts";
 import type { Alarm } from "./alarm.ts";
+import type { FolderWriter } from "./folder_writer.ts";
+import { type LocalTree, type Obstacle, obstacles, parentOf } from "./local_tree.ts";
 import type { MirroredFolder } from "./mirrored_folder.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
-import type { FileFacts, MirrorState } from "./state.ts";
+import type { Notes } from "./notes.ts";
+import type { Selection } from "./selection.ts";
+import type { SharedBlocks } from "./shared_blocks.ts";
+import type { MirrorState, SyncedFile } from "./state.ts";
 
-/** How long a file waits that could not be transferred, for example because a disk is full, in milliseconds. */
-const postponedMs = 10_000;
-
-/** The same note is printed again after this time, in milliseconds. */
-const noteAgainMs = 60_000;
+/**
+ * How long a file waits that could not be transferred, for example because a disk is full, in milliseconds: the first time,
+ * and at most.
+ */
+const postponedMsMin = 5000;
+const postponedMsMax = 80_000;
 
 /** The parts of a mirror. */
 export interface MirrorParts {
   readonly context: ClientContext;
   /** The folder as the user has named it. */
   readonly path: string;
+  readonly tree: LocalTree;
+  readonly selection: Selection;
   readonly folder: MirroredFolder;
+  readonly writer: FolderWriter;
+  readonly blocks: SharedBlocks;
   readonly ring: MirroredRing;
   readonly state: MirrorState;
-  /** Rings when the folder or the ring has changed, and when the mirror has to end. */
+  readonly notes: Notes;
+  /** Rings when the folder or the ring has changed. */
   readonly alarm: Alarm;
 }
 
+/** The content of a file in the folder. */
+export type Content = Pick<SyncedFile, "sha256" | "facts" | "isExecutable">;
+
+/** The contents of the files that change, by their names. */
+export type Contents = ReadonlyMap<string, Content>;
+
 /** Notes about the names of one mirror. */
 export class Bookkeeping {
+  /** The hashes of files that are not equal with the ring yet: while a file waits, it is not read again. */
+  readonly hashes = new Map<string, Pick<Content, "sha256" | "facts">>();
   readonly #parts: MirrorParts;
-  /** Files that could not be transferred, and until when they wait. */
-  readonly #postponed = new Map<string, number>();
-  /** The stamps of the versions that were put from here. */
-  readonly #own = new Map<string, Stamp>();
-  /** When each note was printed last. */
-  readonly #noted = new Map<string, number>();
+  /** Files that could not be transferred: since when they wait, and how long. */
+  readonly #postponed = new Map<string, { readonly at: number; readonly ms: number }>();
+  /** The folders of the files that the state has not saved yet. */
+  readonly #unsavedFolders = new Set<string>();
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
   }
 
-  /** Notes that nothing is to do for a name. */
-  settle(name: string): void {
-    this.#parts.folder.changed.delete(name);
-    this.#parts.ring.changed.delete(name);
-  }
-
-  /** Notes that both sides are equal: they have the file of this record, or it is a tombstone. */
-  noteEqual(name: string, record: FileRecord, facts: FileFacts | undefined): void {
-    const { state, folder, ring } = this.#parts;
-    const { stamp, sha256 } = record;
-    if (record.deleted || facts === undefined) state.noteDeleted(name, stamp);
-    else state.noteFile(name, { sha256, stamp, facts });
+  /** Notes that nothing is to do for a name; with `stamp`, unless the ring has reported a newer record meanwhile. */
+  settle(name: string, stamp?: Stamp): void {
+    const { folder, ring } = this.#parts;
     folder.changed.delete(name);
-    if ((ring.changed.get(name)?.stamp ?? "") <= stamp) ring.changed.delete(name);
+    this.hashes.delete(name);
+    this.#postponed.delete(name);
+    const isNewer = stamp !== undefined && (ring.changed.get(name)?.stamp ?? "") > stamp;
+    if (!isNewer) ring.changed.delete(name);
   }
 
-  /** Notes that the newest version of a file was put from here. */
-  noteOwn(name: string, stamp: Stamp): void {
-    this.#own.set(name, stamp);
+  /** Notes that both sides are equal: they have this file, or without one, the record is a tombstone. */
+  noteEqual(
+    name: string,
+    { stamp }: Pick<FileRecord, "stamp">,
+    file?: Content & { readonly isOwn: boolean },
+  ): void {
+    const { state } = this.#parts;
+    if (file === undefined) state.noteDeleted(name, stamp);
+    else state.noteFile(name, { ...file, stamp });
+    this.#unsavedFolders.add(parentOf(name));
+    this.settle(name, stamp);
   }
 
-  /** Whether the version that both sides had in common was put from here. */
-  isOwn(name: string): boolean {
-    return this.#own.has(name) && this.#parts.state.find(name)?.stamp === this.#own.get(name);
+  /** Lets a server on the same disk share the blocks of a file that the ring has got. Does not wait for that. */
+  shareBlocks(name: string, { sha256, facts: { size } }: Content): void {
+    const { blocks, tree, notes } = this.#parts;
+    if (!blocks.isUsed) return;
+    blocks.shareFile(tree.pathOf(name), { sha256, size }).catch((error) => {
+      notes.noteFailure(name, localFailure(error, `share the blocks of ${name} with the server`));
+    });
+  }
+
+  /**
+   * Saves the state, after the folders that it describes. Otherwise it could name a file that a power failure has taken,
+   * and the mirror would delete that file everywhere.
+   */
+  async save(): Promise<void> {
+    const { writer, state } = this.#parts;
+    for (const folder of this.#unsavedFolders) {
+      this.#unsavedFolders.delete(folder);
+      await writer.syncFolder(folder);
+    }
+    state.save();
+  }
+
+  /** Plans a name again, as its file has changed. */
+  planAgain(name: string): void {
+    this.hashes.delete(name);
+    this.#parts.folder.changed.set(name, performance.now());
   }
 
   /** Lets a file wait that could not be transferred, so that others go on. */
   postpone(name: string, error: unknown): void {
-    this.#postponed.set(name, performance.now() + postponedMs);
-    this.note(describeFailure(localFailure(error, `mirror ${name}`)).message);
+    this.#wait(name);
+    this.#parts.notes.noteFailure(name, error);
   }
 
-  /** Whether a file has to wait at this time, after a failure. */
+  /** Lets a file wait that cannot be saved in the folder. */
+  noteObstacle(name: string, obstacle: Obstacle): void {
+    this.#wait(name);
+    this.#parts.notes.note(`${name} stays only in the ring: ${obstacles[obstacle]}`);
+  }
+
+  #wait(name: string): void {
+    const before = this.#postponed.get(name)?.ms;
+    const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
+    this.#postponed.set(name, { at: performance.now(), ms });
+  }
+
+  /** Whether a file has to wait at this time. A change in the folder ends the wait. */
   isPostponed(name: string, now: number): boolean {
-    if ((this.#postponed.get(name) ?? -Infinity) > now) return true;
-    this.#postponed.delete(name);
-    return false;
-  }
-
-  /** Notes why a file cannot be saved in the folder. */
-  noteObstacle(name: string, reason: string): void {
-    this.note(`${name} stays only in the ring: ${reason}`);
-  }
-
-  /** Prints a note, but not the same one again and again. */
-  note(text: string): void {
-    const now = performance.now();
-    if (now - (this.#noted.get(text) ?? -Infinity) < noteAgainMs) return;
-    this.#noted.set(text, now);
-    this.#parts.context.note(text);
+    const wait = this.#postponed.get(name);
+    return wait !== undefined && now < wait.at + wait.ms &&
+      (this.#parts.folder.changed.get(name) ?? -Infinity) <= wait.at;
   }
 }

@@ -4,10 +4,12 @@ import { originOf } from "../../protocol/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { openFile } from "../files/read_file.ts";
 import { numberText, sizeText } from "../output.ts";
-import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
-import type { FolderStep } from "./plan.ts";
+import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
+import { exists } from "./local_tree.ts";
+import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
 import { conflictText } from "./ring_changes.ts";
-import { type Contents, download, inParallel, upload } from "./transfers.ts";
+import type { FileFacts } from "./state.ts";
+import { download, FileChangedError, inParallel, upload } from "./transfers.ts";
 
 /** Changes the folder as the ring has changed. */
 export class FolderChanges {
@@ -21,78 +23,113 @@ export class FolderChanges {
 
   /** Carries out some steps. Those that fail are planned again later. */
   async carryOut(steps: readonly FolderStep[], contents: Contents): Promise<void> {
-    if (steps.length === 0) return;
     const { context, path } = this.#parts;
-    let failedCount = 0;
-    const [gets, erasures] = [
-      steps.filter((step) => step.type === "get"),
-      steps.filter((step) => step.type === "erase"),
-    ];
-    await inParallel(context, gets, async (client, step) => {
+    const gets = steps.filter((step) => step.type === "get");
+    const erasures = steps.filter((step) => step.type === "erase");
+    const sources = new Set(gets.map(({ from }) => from));
+    const done = { get: 0, erase: 0 };
+    const attempt = async (step: FolderStep, change: () => boolean | Promise<boolean>) => {
       try {
-        await this.#get(client, step, contents);
+        if (await change()) done[step.type]++;
       } catch (error) {
-        failedCount++;
-        this.#books.postpone(step.name, error);
+        if (error instanceof FileChangedError) this.#books.planAgain(step.name);
+        else this.#books.postpone(step.name, error);
       }
-    });
-    for (const step of erasures) this.#erase(step, contents);
-    if (steps.length > 1) {
-      const got = gets.length - failedCount;
-      context.print(`${path}: ${numberText(got)} got, ${numberText(erasures.length)} deleted`);
+    };
+    // Deleted files go first, as a new folder may need the name of one. Moved ones are needed for their new places.
+    const { first = [], last = [] } = Object.groupBy(
+      erasures,
+      ({ name }) => sources.has(name) ? "last" : "first",
+    );
+    for (const step of first) await attempt(step, () => this.#erase(step, contents));
+    await inParallel(
+      context,
+      gets,
+      (client, step) => attempt(step, () => this.#get(client, step, contents)),
+    );
+    for (const step of last) await attempt(step, () => this.#erase(step, contents));
+    if (done.get + done.erase > 1) {
+      context.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);
     }
   }
 
-  async #get(
-    client: RingClient,
-    { name, record, keep, from }: Extract<FolderStep, { type: "get" }>,
-    contents: Contents,
-  ): Promise<void> {
-    const { context, folder, state } = this.#parts;
-    const obstacle = folder.makeFolders(name);
-    if (obstacle !== undefined) return this.#books.noteObstacle(name, obstacle);
-    const { by = "somebody else", what = "" } = originOf(record);
-    const noteConflict = () =>
-      context.note(
-        `Conflict in ${name}: that of ${by} is newer. Yours is kept: ring versions ${record.name}`,
-      );
-    if (keep) {
-      const command = context.another(`mirror ${this.#parts.path}${conflictText}${name}`);
-      const options = { before: record.stamp };
-      await command.ask((client) => upload(client, this.#parts, { name, contents, options }));
-      noteConflict();
-    }
-    const path = folder.newTemporaryPath();
-    const source = from === undefined ? undefined : state.files.get(from);
-    const isMoved = from !== undefined && source !== undefined &&
-      folder.take(from, { facts: source.facts, path });
-    if (!isMoved && !await download(client, record, path)) return;
-    const replaces = contents.get(name)?.facts;
-    const facts = folder.place(record, { name, path, replaces });
-    if (facts === undefined) {
-      // Somebody has changed the file meanwhile. The ring still has the other content.
-      Deno.removeSync(path);
-      return void folder.changed.set(name, performance.now());
-    }
-    const isOwn = this.#books.isOwn(name);
-    this.#books.noteEqual(name, record, facts);
+  /** Returns whether the folder has the file now. */
+  async #get(client: RingClient, step: Get, contents: Contents): Promise<boolean> {
+    const { context, writer, state } = this.#parts;
+    const { name, record, keep } = step;
+    const here = contents.get(name);
+    if (keep) await this.#keepLoser(step, contents);
+    const facts = here?.sha256 === record.sha256
+      ? writer.changeMode(record, { name, facts: here.facts })
+      : await this.#replace(client, step, contents);
+    if (facts === undefined) return false;
+    const wasOwn = state.findFile(name)?.isOwn === true;
+    const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn: false };
+    this.#books.noteEqual(name, record, file);
     context.printFile(`got ${name} ${sizeText(record.size)}`);
-    if (isOwn && !keep && what.includes(`${conflictText}${name}`)) noteConflict();
+    const { what = "" } = wasOwn && !keep ? originOf(record) : {};
+    if (what.includes(conflictText) && isConflictIn(name, what)) this.#noteConflict(step);
+    return true;
   }
 
-  #erase(
-    { name, record }: Extract<FolderStep, { type: "erase" }>,
-    contents: Contents,
-  ): void {
-    const { context, folder } = this.#parts;
-    const facts = contents.get(name)?.facts;
-    const isGone = folder.look(name).type === "absent";
-    if (!isGone && (facts === undefined || !folder.erase(record, { name, facts }))) {
-      return void folder.changed.set(name, performance.now());
+  /** Stores the file of the folder as the version before the one that wins. */
+  async #keepLoser(step: Get, contents: Contents): Promise<void> {
+    const { context, path, notes } = this.#parts;
+    const { name, record } = step;
+    if (contents.get(name)?.facts.size === 0) {
+      return notes.note(
+        `${name} is empty here, as after a power failure: it comes back from the ring`,
+      );
     }
-    if (isGone) folder.removeEmptyFolders(name);
-    this.#books.noteEqual(name, record, undefined);
+    const command = context.another(`mirror ${path}${conflictText}${name}`);
+    const options = { before: record.stamp };
+    await command.ask((client) => upload(client, this.#parts, { name, contents, options }));
+    this.#noteConflict(step);
+  }
+
+  #noteConflict({ name, record }: Get): void {
+    const { by = "somebody else" } = originOf(record);
+    this.#parts.context.note(
+      `Conflict in ${name}: that of ${by} is newer. Yours is kept: ring versions ${record.name}`,
+    );
+  }
+
+  /** Puts the file of the ring in its place, and returns its facts; `undefined` if that is not possible now. */
+  async #replace(
+    client: RingClient,
+    { name, record, from }: Get,
+    contents: Contents,
+  ): Promise<FileFacts | undefined> {
+    const { writer, blocks } = this.#parts;
+    const path = writer.newTemporaryPath();
+    try {
+      const source = contents.get(from ?? "");
+      const isMoved = from !== undefined && source !== undefined &&
+        writer.take(from, { facts: source.facts, path });
+      const obstacle = writer.makeFolders(name);
+      if (obstacle !== undefined) return void this.#books.noteObstacle(name, obstacle);
+      const isThere = isMoved || await blocks.copyBody(record, path) ||
+        await download(client, record, path);
+      if (!isThere) return undefined;
+      const facts = writer.place(record, { name, path, replaces: contents.get(name)?.facts });
+      // Somebody has changed the file meanwhile. The ring still has the other content.
+      if (facts === undefined) throw new FileChangedError(name);
+      return facts;
+    } finally {
+      if (exists(path)) Deno.removeSync(path);
+    }
+  }
+
+  #erase({ name, record }: Erase, contents: Contents): true {
+    const { context, tree, writer } = this.#parts;
+    const facts = contents.get(name)?.facts;
+    const isErased = tree.look(name).type !== "file" ||
+      (facts !== undefined && writer.erase(record, { name, facts }));
+    if (!isErased) throw new FileChangedError(name);
+    writer.removeEmptyFolders(name);
+    this.#books.noteEqual(name, record);
     context.printFile(`deleted ${name}`);
+    return true;
   }
 
   /** Keeps what a program has written into a file after the mirror has replaced or deleted it. */
@@ -103,4 +140,10 @@ export class FolderChanges {
     await context.ask((client) => client.put(name, { size, body, modified, before: stamp }));
     context.note(`${name} was changed after it was replaced; this is kept: ring versions ${name}`);
   }
+}
+
+/** Whether a command in the log has won a conflict in this file. A shortened list of names may have had it. */
+function isConflictIn(name: string, what: string): boolean {
+  const names = what.slice(what.indexOf(conflictText) + conflictText.length);
+  return `, ${names}, `.includes(`, ${name}, `) || names.endsWith("…");
 }

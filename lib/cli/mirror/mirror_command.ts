@@ -1,5 +1,6 @@
 /** `ring mirror`: keeps a folder equal with the ring until it is ended, also if the disk of the folder goes and returns. */
 import { basename } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { quoteText } from "../../protocol/name.ts";
@@ -8,14 +9,20 @@ import { isDataDirectory } from "../../storage/data_directory.ts";
 import type { ClientContext, Outcome } from "../client/client_context.ts";
 import { areInBucket } from "../client/place.ts";
 import { exitCode, LocalError, localFailure } from "../errors.ts";
-import { readFolderRules } from "../files/excluded_files.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { numberText, sizeText } from "../output.ts";
+import { isServerFolder } from "../server/server_folder.ts";
 import { Alarm } from "./alarm.ts";
+import type { MirrorParts } from "./bookkeeping.ts";
+import { FolderWriter, makeOwnFolder, prepareDisk } from "./folder_writer.ts";
+import { exists, LocalTree } from "./local_tree.ts";
 import { Mirror } from "./mirror.ts";
-import { exists, MirroredFolder } from "./mirrored_folder.ts";
+import { MirroredFolder } from "./mirrored_folder.ts";
 import { MirroredRing } from "./mirrored_ring.ts";
+import { Notes } from "./notes.ts";
 import type { FolderStep, RingStep } from "./plan.ts";
+import { Selection } from "./selection.ts";
+import { SharedBlocks } from "./shared_blocks.ts";
 import { MirrorState } from "./state.ts";
 
 /** How long another server may take to say which version it has, in milliseconds. */
@@ -28,7 +35,7 @@ type MirrorAction = ClientAction & { type: "mirror" };
 
 /** Mirrors a folder until a signal ends it; with `--dry-run`, prints what it would do first. */
 export async function mirrorFolder(context: ClientContext, action: MirrorAction): Promise<Outcome> {
-  const { folder, prefix, dryRun } = action;
+  const { folder, prefix, dryRun, data } = action;
   // Fails early if the secret or the certificates cannot be read.
   await context.connectOptions();
   const status = await context.ask((client) => client.status());
@@ -38,27 +45,29 @@ export async function mirrorFolder(context: ClientContext, action: MirrorAction)
       `Cannot mirror ${prefix}: its files are in a bucket, which keeps no versions`,
     );
   }
+  if (data !== undefined && !isServerFolder(data)) {
+    throw new LocalError(
+      `Cannot use --data ${quoteText(data)}: it is not the folder of a ring server`,
+    );
+  }
   prepareFolder(folder, { dryRun });
   if (dryRun) return await showPlan(context, action);
-  const end = new AbortController();
-  const alarm = new Alarm();
-  for (const signal of ["SIGINT", "SIGTERM"] as const) {
-    Deno.addSignalListener(signal, () => {
-      end.abort();
-      alarm.ring();
-    });
-  }
+  let isEnded = false;
+  // A signal does not wait for transfers: the next start finishes them.
+  const ended = new Promise<void>((resolve) => {
+    for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, resolve);
+  }).then(() => isEnded = true);
   context.print(`mirroring ${folder}; Ctrl-C ends this`);
-  while (!end.signal.aborted) {
+  while (!isEnded) {
     {
-      using session = await openMirror(context, action, alarm);
-      await session.mirror.run(end.signal);
+      using session = openMirror(context, action);
+      const mirror = new Mirror(session);
+      await Promise.race([mirror.run(), ended]);
+      await mirror.save();
     }
-    if (end.signal.aborted) break;
+    if (isEnded) break;
     context.note(`${folder} is gone, perhaps with its disk: nothing changes until it is back`);
-    while (!end.signal.aborted && !exists(MirroredFolder.statePath(folder))) {
-      await alarm.sleep(returnMs);
-    }
+    while (!isEnded && !exists(MirroredFolder.statePath(folder))) await delay(returnMs);
   }
   return { exitCode: exitCode.done, json: { command: "mirror" } };
 }
@@ -112,24 +121,17 @@ function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
     if (isDataDirectory(names)) {
       throw new LocalError(`Cannot mirror ${quoteText(folder)}: it is the folder of a ring server`);
     }
-    if (!dryRun) MirroredFolder.prepare(folder);
+    if (!dryRun) makeOwnFolder(folder);
   } catch (error) {
     throw localFailure(error, `mirror ${quoteText(folder)}`);
   }
 }
 
-/** A mirror with its open files. */
-interface Session extends Disposable {
-  readonly mirror: Mirror;
-  readonly ring: MirroredRing;
-  readonly folder: MirroredFolder;
-}
-
-async function openMirror(
+/** Opens the state of a mirror, and puts its parts together. */
+function openMirror(
   context: ClientContext,
-  { folder: path, prefix, dryRun }: MirrorAction,
-  alarm: Alarm,
-): Promise<Session> {
+  { folder: path, prefix, dryRun, data }: MirrorAction,
+): MirrorParts & Disposable {
   using opened = new DisposableStack();
   const state = opened.adopt(openState(path, { dryRun }), (state) => {
     try {
@@ -147,23 +149,26 @@ async function openMirror(
     );
   }
   if (!dryRun) state.noteFact("from", from);
-  const rules = await readFolderRules(path, { prefix: "", all: false });
+  const root = Deno.realPathSync(path);
+  // A dry run cannot try out the disk.
+  const traits = dryRun ? { ignoresCase: false, keepsModes: true } : prepareDisk(root);
+  const tree = new LocalTree(root, traits);
+  const alarm = new Alarm();
+  const notes = new Notes(context);
   const ring = new MirroredRing(context, { prefix, state, alarm });
-  const folder = opened.use(
-    new MirroredFolder(path, {
-      ...{ state, rules, alarm, isReadOnly: dryRun },
-      isInRing: (name) => ring.changed.get(name)?.deleted === undefined && ring.changed.has(name),
-    }),
-  );
-  if (!folder.isWatched && !dryRun) {
-    context.note(
-      `The system cannot watch all folders in ${path}, so changes are noticed after half a minute; ` +
-        "to change this, raise fs.inotify.max_user_watches",
-    );
+  const selection = new Selection({ tree, state, ring });
+  const folder = opened.use(new MirroredFolder({ tree, selection, state, notes, alarm }));
+  const writer = new FolderWriter(tree);
+  const blocks = new SharedBlocks(root, { data });
+  if (blocks.isUsed) context.remark("Large files share their blocks with the server on this disk");
+  else if (data !== undefined) {
+    context.note(`Large files are stored twice: ${data} and ${path} are not on one btrfs or XFS`);
   }
-  const mirror = new Mirror({ context, path, folder, ring, state, alarm });
   const stack = opened.move();
-  return { mirror, ring, folder, [Symbol.dispose]: () => stack.dispose() };
+  return {
+    ...{ context, path, tree, selection, folder, writer, blocks, ring, state, notes, alarm },
+    [Symbol.dispose]: () => stack.dispose(),
+  };
 }
 
 function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState {
@@ -185,16 +190,15 @@ async function showPlan(context: ClientContext, action: MirrorAction): Promise<O
   const folder = exists(action.folder)
     ? action.folder
     : stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path));
-  const session = stack.use(await openMirror(context, { ...action, folder }, new Alarm()));
-  const { mirror, ring } = session;
-  await context.ask((client) => ring.compare(client));
-  const plan = await mirror.compare();
+  const session = stack.use(openMirror(context, { ...action, folder }));
+  await context.ask((client) => session.ring.compare(client));
+  const plan = await new Mirror(session).compare();
   const steps = [...plan.ring, ...plan.folder];
   const describe = (step: RingStep | FolderStep) => {
     const { name } = step;
     switch (step.type) {
       case "put": {
-        const found = session.folder.look(name);
+        const found = session.tree.look(name);
         return `would put ${name} ${sizeText(found.type === "file" ? found.facts.size : 0)}`;
       }
       case "remove":

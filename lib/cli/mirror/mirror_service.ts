@@ -32,11 +32,14 @@ export function mirrorUnit(
   const path = resolve(folder, command.action.folder);
   const given = parseFlags(args, table, variables);
   const words = [program, "mirror", path, ...wordsOf(given, { table, folder })];
-  return os === "darwin" ? launchdList(words) : systemdUnit(words, path);
+  return os === "darwin" ? launchdList(words) : systemdUnit(words, { path, folder });
 }
 
 /** The first start has to be by hand: later, a folder without its state is that of a disk which is not mounted. */
-function systemdUnit(words: readonly string[], path: string): string {
+function systemdUnit(
+  words: readonly string[],
+  { path, folder }: { path: string; folder: string },
+): string {
   return `\
 # ~/.config/systemd/user/ring-mirror.service, made by \`ring service mirror\`. To start it:
 #   ring mirror ${path}      the first time, to see what it does; end it with Ctrl-C
@@ -47,6 +50,8 @@ Description=ring mirror: keeps a folder equal with the ring
 StartLimitIntervalSec=0
 
 [Service]
+# A server whose data is in this folder is found without flags.
+WorkingDirectory=-${folder.replaceAll("%", "%%").replaceAll("\n", " ")}
 ExecStartPre=/usr/bin/test -e ${quoteWord(MirroredFolder.statePath(path))}
 ExecStart=${words.map(quoteWord).join(" ")}
 Restart=on-failure

@@ -7,6 +7,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { withFacts } from "../../protocol/facts.ts";
 import { nameError } from "../../protocol/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
@@ -17,12 +18,17 @@ import type { MirrorState } from "./state.ts";
 
 /** The pause before another try to reach a server, in milliseconds: the first, and the longest. */
 const retryMsMin = 500;
-const retryMsMax = 30_000;
+const retryMsMax = 5000;
+
+/** How many requests for versions are sent before their answers are read. */
+const askedAtOnceMax = 64;
 
 /** The files of a ring that are equal with a folder. */
 export class MirroredRing {
   /** The newest records that differ from the state. */
   readonly changed = new Map<string, FileRecord>();
+  /** The names that the ring has lost, so that the folder has to send them again. */
+  readonly lost = new Set<string>();
   readonly #context: ClientContext;
   readonly #prefix: string;
   readonly #state: MirrorState;
@@ -33,6 +39,9 @@ export class MirroredRing {
   #digest = "";
   #isCompared = false;
   #isReceiving = false;
+  #isConnected = false;
+  /** Ends the connection that waits for changes. */
+  #interruption = new AbortController();
 
   /** `prefix` is the folder of the ring: empty for all files, or ends in a slash. */
   constructor(
@@ -54,9 +63,31 @@ export class MirroredRing {
     return this.#isCompared && !this.#isReceiving;
   }
 
+  /** Whether a server reports its changes. */
+  get isConnected(): boolean {
+    return this.#isConnected;
+  }
+
+  /** Whether the ring has a version of a file that the folder has not had. */
+  hasNew(name: string): boolean {
+    const record = this.changed.get(name);
+    return record !== undefined && record.deleted !== true;
+  }
+
+  /** Lets {@linkcode follow} compare all files again. */
+  requireComparison(): void {
+    this.#isCompared = false;
+    this.#interruption.abort();
+  }
+
   /** The digest of the ring after all changes that are known; empty if that is not known. */
   get digest(): string {
     return this.#digest;
+  }
+
+  /** Notes that the mirror has changed the ring: the digest is not known until the server reports it again. */
+  noteOwnChange(): void {
+    this.#digest = "";
   }
 
   /** The name of a file in the ring. */
@@ -72,38 +103,46 @@ export class MirroredRing {
   /** The newest record of a name that is known; without one in `changed`, it is the one in the state. */
   find(name: string): FileRecord | undefined {
     const changed = this.changed.get(name);
+    if (changed !== undefined) return changed;
     const synced = this.#state.find(name);
-    if (changed !== undefined || synced === undefined) return changed;
+    if (synced === undefined) return undefined;
     const { stamp, sha256 } = synced;
     const record = { name: this.nameInRing(name), stamp, contentType: "" };
     if (sha256 === undefined) return { ...record, sha256: "", size: 0, deleted: true };
     const { size, modified } = synced.facts;
-    return { ...record, sha256, size, modified };
+    const more = synced.isExecutable && { more: withFacts(undefined, { executable: true }) };
+    return { ...record, sha256, size, modified, ...more };
   }
 
   /** Follows the changes until `signal` is aborted. Reports failures to `onFailure`, and tries again. */
   async follow(signal: AbortSignal, onFailure: (error: unknown) => void): Promise<void> {
     for (let waitMs = retryMsMin; !signal.aborted;) {
+      this.#interruption = new AbortController();
+      const end = AbortSignal.any([signal, this.#interruption.signal]);
       try {
         await this.#context.ask(async (client) => {
-          using _ = closeAtAbort(client, signal);
+          using _ = closeAtAbort(client, end);
+          end.throwIfAborted();
           // The cursor is older than the list, so no change is missed in between.
           let { next } = await client.watch(this.#prefix, "");
           await this.compare(client);
+          this.#isConnected = true;
           waitMs = retryMsMin;
-          while (!signal.aborted) {
+          while (!end.aborted) {
             const answer = await client.watch(this.#prefix, next);
             next = answer.next;
             for (const record of answer.files) this.#note(record);
             if (answer.missed) await this.compare(client);
             else if (answer.digest !== undefined) this.#digest = answer.digest;
             // All files of a change have to be known before a plan, so that moved files are recognized.
+            const hasNews = answer.files.length > 0 || this.#isReceiving;
             this.#isReceiving = answer.files.length > 0 && answer.digest === undefined;
-            if (answer.files.length > 0 && !this.#isReceiving) this.#alarm.ring();
+            if (hasNews && !this.#isReceiving) this.#alarm.ring();
           }
         });
       } catch (error) {
-        if (signal.aborted) return;
+        this.#isConnected = false;
+        if (end.aborted) continue;
         onFailure(error);
         await delay(waitMs, undefined, { signal }).catch(() => {});
         waitMs = Math.min(2 * waitMs, retryMsMax);
@@ -128,36 +167,55 @@ export class MirroredRing {
   }
 
   async #compareAll(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {
-    const missing = new Set(this.#state.files.keys());
+    const missing = new Set(this.#state.names());
     for await (const record of client.list(this.#prefix, { tombstones: true })) {
       const name = this.#localName(record);
       missing.delete(name);
       const synced = this.#state.find(name);
       if (isWhole && synced !== undefined && record.stamp < synced.stamp) {
         // No server has the newer version any more: all were restored from a backup. So the newer file wins.
-        this.#state.forget(name);
+        this.#forget(name);
       }
       this.#note(record);
     }
     if (!isWhole) return;
-    for (const name of missing) {
-      // The tombstone was dropped (`ring gc`); or the versions are, too, or this is another ring.
-      const newest = await newestVersion(client, this.nameInRing(name));
+    // The tombstones were dropped (`ring gc`); or the versions are, too, or this is another ring.
+    for await (const { name, newest } of this.#newestVersions(client, missing)) {
       const { stamp = "" } = this.#state.find(name) ?? {};
       if (newest !== undefined && newest.stamp >= stamp) {
         this.changed.set(name, { ...newest, deleted: true });
-      } else this.#state.forget(name);
+      } else this.#forget(name);
     }
+  }
+
+  /** Forgets that both sides had a file: the ring has lost it. */
+  #forget(name: string): void {
+    this.#state.forget(name);
+    this.lost.add(name);
   }
 
   /** Reads the newest records of files that others have changed. */
   async refresh(names: Iterable<string>): Promise<void> {
     await this.#context.ask(async (client) => {
-      for (const name of names) {
-        const record = await newestVersion(client, this.nameInRing(name));
-        if (record !== undefined) this.#note(record);
+      for await (const { newest } of this.#newestVersions(client, names)) {
+        if (newest !== undefined) this.#note(newest);
       }
     });
+  }
+
+  async *#newestVersions(
+    client: RingClient,
+    names: Iterable<string>,
+  ): AsyncGenerator<{ name: string; newest: FileRecord | undefined }, void, void> {
+    const all = [...names];
+    for (let start = 0; start < all.length; start += askedAtOnceMax) {
+      yield* await Promise.all(
+        all.slice(start, start + askedAtOnceMax).map(async (name) => ({
+          name,
+          newest: await newestVersion(client, this.nameInRing(name)),
+        })),
+      );
+    }
   }
 
   #localName({ name }: Pick<FileRecord, "name">): string {

@@ -6,13 +6,16 @@
  *
  * 1. If only one side has changed a file, the other side gets the change.
  * 2. A changed file wins over a deletion.
- * 3. Of two changed files the one with the newer date wins. The ring keeps the other one as a version.
+ * 3. Of two changed files the one with the newer date wins. The ring keeps the other one as a version. An empty file of the
+ *    folder never wins: a power failure leaves such files.
  * 4. A server that was away knows only older records. They change nothing.
+ * 5. The executable bit goes with the content. If the contents are equal, the side that has changed the bit wins.
  *
  * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
  * and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories that test them.
  */
-import type { FileRecord } from "../../ring/file_record.ts";
+import { factOf } from "../../protocol/facts.ts";
+import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable } from "../../ring/request.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 
@@ -20,9 +23,17 @@ import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 export interface Entry {
   readonly name: string;
   /** The file in the folder. `modified` is its date, in milliseconds since 1970. */
-  readonly local?: { readonly sha256: string; readonly modified: number } | undefined;
+  readonly local?: {
+    readonly sha256: string;
+    readonly modified: number;
+    readonly isExecutable?: boolean;
+  } | undefined;
   /** The file when both sides were equal last; without a hash, it was deleted then. */
-  readonly synced?: { readonly sha256?: string; readonly stamp: Stamp } | undefined;
+  readonly synced?: {
+    readonly sha256?: string;
+    readonly stamp: Stamp;
+    readonly isExecutable?: boolean;
+  } | undefined;
   /** The newest record of the ring, which may be a tombstone; absent if the ring has none. */
   readonly remote?: FileRecord | undefined;
 }
@@ -35,6 +46,9 @@ export type RingStep =
     readonly name: string;
     readonly sha256: string;
     readonly replaces: Replaceable;
+    readonly isExecutable: boolean;
+    /** A file of the ring with this content, so that it is not sent: this one, or one that the same plan removes. */
+    readonly from?: string;
     /** The file of the ring that loses a conflict. */
     readonly loser?: FileRecord;
   }
@@ -73,6 +87,9 @@ export interface NoteStep {
   readonly record: FileRecord;
 }
 
+export type Put = Extract<RingStep, { type: "put" }>;
+export type Get = Extract<FolderStep, { type: "get" }>;
+export type Erase = Extract<FolderStep, { type: "erase" }>;
 export type Step = RingStep | FolderStep | NoteStep;
 
 /** The steps for some names. */
@@ -100,7 +117,7 @@ export function planMirror(entries: Iterable<Entry>, { leftCount }: { leftCount:
   const held = gone.length >= heldMin && leftCount === 0 ? gone : [];
   const isHeld = new Set<Step>(held);
   return {
-    ring: [...put, ...remove.filter((step) => !isHeld.has(step))],
+    ring: [...withMoves(put, remove), ...remove.filter((step) => !isHeld.has(step))],
     folder: [...withMoves(get, erase), ...erase],
     notes: note,
     held: held.map(({ name }) => name),
@@ -111,13 +128,28 @@ export function planMirror(entries: Iterable<Entry>, { leftCount }: { leftCount:
 function decideStep({ name, local, synced, remote }: Entry): Step | undefined {
   const here = local?.sha256;
   const there = remote === undefined || remote.deleted ? undefined : remote;
+  const isExecutableHere = local?.isExecutable === true;
+  const wasExecutable = synced?.isExecutable === true;
+  const replaces = there?.stamp ?? "";
+  const put = {
+    type: "put",
+    name,
+    sha256: here ?? "",
+    replaces,
+    isExecutable: isExecutableHere,
+  } as const;
   if (here === there?.sha256) {
+    const isBehind = synced !== undefined && synced.stamp > (remote?.stamp ?? "");
+    if (remote === undefined || isBehind) return undefined;
+    if (there !== undefined && isExecutable(there) !== isExecutableHere) {
+      return isExecutableHere === wasExecutable
+        ? { type: "get", name, sha256: here, record: there }
+        : { ...put, from: name };
+    }
     const isNoted = synced === undefined
       ? there === undefined
-      : synced.stamp === remote?.stamp && synced.sha256 === here;
-    const isBehind = synced !== undefined && synced.stamp > (remote?.stamp ?? "");
-    if (remote === undefined || isNoted || isBehind) return undefined;
-    return { type: "note", name, record: remote };
+      : synced.stamp === remote.stamp && synced.sha256 === here;
+    return isNoted ? undefined : { type: "note", name, record: remote };
   }
   const hasChangedHere = here !== synced?.sha256;
   const hasChangedThere = synced === undefined
@@ -134,9 +166,9 @@ function decideStep({ name, local, synced, remote }: Entry): Step | undefined {
       ? { type: "get", name, record: there }
       : { type: "remove", name, sha256: there.sha256, replaces: there.stamp };
   }
-  const put = { type: "put", name, sha256: here, replaces: there?.stamp ?? "" } as const;
   if (there === undefined || !hasChangedThere) return put;
-  const isNewer = (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
+  const isNewer = here !== emptySha256 &&
+    (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
   return isNewer
     ? { ...put, loser: there }
     : { type: "get", name, sha256: here, record: there, keep: true };
@@ -147,14 +179,20 @@ function isForgotten(remote: FileRecord, { sha256, stamp }: NonNullable<Entry["s
   return remote.deleted === true && remote.stamp === stamp && sha256 !== undefined;
 }
 
-type Get = Extract<FolderStep, { type: "get" }>;
-type Erase = Extract<FolderStep, { type: "erase" }>;
+/** Whether a file of the ring has the executable bit. */
+export function isExecutable(record: Pick<FileRecord, "more">): boolean {
+  return factOf(record, "executable") === true;
+}
 
-/** Moves files whose content the plan would erase at one place, and download at another. */
-function withMoves(gets: readonly Get[], erasures: readonly Erase[]): readonly Get[] {
-  const erased = Map.groupBy(erasures, ({ sha256 }) => sha256);
-  return gets.map((step) => {
-    const from = erased.get(step.record.sha256)?.pop()?.name;
+/** Moves files whose content the plan would delete at one place, and transfer to another. */
+function withMoves<Transfer extends Put | Get>(
+  transfers: readonly Transfer[],
+  deletions: readonly { readonly name: string; readonly sha256: string }[],
+): readonly Transfer[] {
+  const byContent = Map.groupBy(deletions.toReversed(), ({ sha256 }) => sha256);
+  return transfers.map((step) => {
+    const sha256 = step.type === "put" ? step.sha256 : step.record.sha256;
+    const from = step.from ?? byContent.get(sha256)?.pop()?.name;
     return from === undefined ? step : { ...step, from };
   });
 }

@@ -6,18 +6,19 @@ import { extname } from "node:path";
 import type { KeptFile } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { storedContentType } from "../../protocol/content_type.ts";
-import { originOf } from "../../protocol/origin.ts";
-import type { FileAnswer } from "../../ring/request.ts";
+import { withFacts } from "../../protocol/facts.ts";
+import { factsBesideOrigin, originOf } from "../../protocol/origin.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile } from "../../ring/request.ts";
 import { type Changed, changeFiles, deletionOf, type FileChange } from "../client/change.ts";
 import type { ClientContext } from "../client/client_context.ts";
-import { linesOf } from "../client/move_command.ts";
 import { putPacks } from "../client/packs.ts";
 import { UploadLimit, type UploadTask } from "../client/put.ts";
 import { optional } from "../flags/parse_flags.ts";
 import { numberText, sizeText } from "../output.ts";
-import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
-import type { RingStep } from "./plan.ts";
-import { type Contents, FileChangedError, inParallel, upload } from "./transfers.ts";
+import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
+import type { Put, RingStep } from "./plan.ts";
+import { FileChangedError, inParallel, upload } from "./transfers.ts";
 
 /** The log shows this for a change that has won over another one. */
 export const conflictText = ": conflict in ";
@@ -25,6 +26,14 @@ export const conflictText = ": conflict in ";
 /** A change of the ring, and the steps that it carries out. */
 interface PlannedChange extends FileChange {
   readonly steps: readonly RingStep[];
+}
+
+/** One command in the log of the ring, while it is carried out. */
+interface Command {
+  readonly context: ClientContext;
+  readonly contents: Contents;
+  /** The errors of the files that could not be changed. */
+  readonly failed: Map<string, unknown>;
 }
 
 /** Changes the ring as the folder has changed. */
@@ -39,217 +48,236 @@ export class RingChanges {
 
   /** Carries out some steps. Those that fail are planned again. */
   async carryOut(steps: readonly RingStep[], contents: Contents): Promise<void> {
-    if (steps.length === 0) return;
+    const [first, second] = steps;
+    if (first === undefined) return;
     const { path } = this.#parts;
     const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
     const names = conflicts.map(({ name }) => name).join(", ");
-    const what = `mirror ${path}${names && conflictText}${names}`;
-    const context = this.#parts.context.another(what);
-    const failed = new Map<string, unknown>();
-    const isAlone = steps.length === 1;
-    const changes = await this.#prepare(steps, { context, contents, isAlone, failed });
-    const [first] = changes;
+    const context = this.#parts.context.another(`mirror ${path}${names && conflictText}${names}`);
+    const command = { context, contents, failed: new Map<string, unknown>() };
+    const count = { put: 0, remove: 0 };
     const done = ({ steps }: PlannedChange, answer: Changed) => {
-      for (const step of steps) this.#noteChanged(step, { answer, contents, isAlone });
+      for (const step of steps) {
+        count[step.type]++;
+        this.#noteChanged(step, { answer, contents });
+      }
     };
     const fail = ({ steps }: PlannedChange, error: unknown) => {
-      for (const { name } of steps) failed.set(name, error);
+      for (const { name } of steps) command.failed.set(name, error);
     };
-    if (isAlone && first !== undefined) {
-      await context.ask(first.alone).then(
-        (answer) => done(first, answer),
-        (error) => fail(first, error),
+    // Only the list of a change can name facts, or a content that the ring has.
+    const needsList = first.type === "put" && (first.isExecutable || first.from !== undefined);
+    if (second === undefined && !needsList) {
+      const change = this.#changeOf(first, contents);
+      await context.ask(change.alone).then(
+        (answer) => done(change, answer),
+        (error) => fail(change, error),
       );
-    } else await changeFiles(context, changes, { done, fail });
+    } else await changeFiles(context, await this.#prepare(steps, command), { done, fail });
     context.reportPrivate();
-    await this.#reconsider(failed);
-    if (isAlone) return;
-    const isDone = (step: RingStep) => !failed.has(step.name);
-    const [put, deleted] = (["put", "remove"] as const).map((type) =>
-      numberText(steps.filter((step) => step.type === type && isDone(step)).length)
-    );
-    context.print(
-      `${path}: ${put} put, ${deleted} deleted in the ring; to take this back: ring undo ${context.commandId}`,
-    );
+    if (count.put + count.remove > 1) {
+      context.print(
+        `${path}: ${numberText(count.put)} put, ${numberText(count.remove)} deleted in the ring; ` +
+          `to take this back: ring undo ${context.commandId}`,
+      );
+    }
+    await this.#reconsider(steps, command.failed);
   }
 
   /** Notes a step that the ring has carried out, and prints it. */
   #noteChanged(
     step: RingStep,
-    { answer: { stamp = "" }, contents, isAlone }: {
-      readonly answer: Changed;
-      readonly contents: Contents;
-      readonly isAlone: boolean;
-    },
+    { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents },
   ): void {
     const { context, ring } = this.#parts;
-    const { name, type } = step;
-    const print = (line: string) => isAlone ? context.print(line) : context.printFile(line);
-    const record = { name: ring.nameInRing(name), stamp, size: 0, contentType: "" };
-    if (type === "remove") {
-      this.#books.noteEqual(name, { ...record, sha256: "", deleted: true }, undefined);
-      return print(`deleted ${name} in the ring`);
+    const { name } = step;
+    ring.noteOwnChange();
+    if (step.type === "remove") {
+      this.#books.noteEqual(name, { stamp });
+      return context.print(`deleted ${name} in the ring`);
     }
     const content = contents.get(name);
     if (content === undefined) return;
-    this.#books.noteEqual(name, { ...record, sha256: step.sha256 }, content.facts);
-    this.#books.noteOwn(name, stamp);
-    print(`put ${name} ${sizeText(content.facts.size)}`);
+    this.#books.noteEqual(name, { stamp }, { ...content, isOwn: true });
+    context.print(`put ${name} ${sizeText(content.facts.size)}`);
+    if (step.from === undefined) this.#books.shareBlocks(name, content);
     if (step.loser === undefined) return;
     const { by = "somebody else" } = originOf(step.loser);
     context.note(
-      `Conflict in ${name}: yours is newer. That of ${by} is kept: ring versions ${record.name}`,
+      `Conflict in ${name}: yours is newer. That of ${by} is kept: ring versions ${
+        ring.nameInRing(name)
+      }`,
     );
   }
 
   /** Plans files again that could not be changed. */
-  async #reconsider(failed: ReadonlyMap<string, unknown>): Promise<void> {
-    const { folder, ring } = this.#parts;
+  async #reconsider(
+    steps: readonly RingStep[],
+    failed: ReadonlyMap<string, unknown>,
+  ): Promise<void> {
+    const { ring } = this.#parts;
     const changed: string[] = [];
     for (const [name, error] of failed) {
-      folder.changed.set(name, performance.now());
-      if (error instanceof FileChangedError) continue;
       const kind = error instanceof RingError ? error.kind : undefined;
-      if (kind === "conflict" || kind === "notFound") changed.push(name);
+      if (error instanceof FileChangedError) this.#books.planAgain(name);
+      else if (kind === "conflict" || kind === "notFound") changed.push(name);
       else if (kind === "unavailable" || kind === "unknown") throw error;
       else this.#books.postpone(name, error);
     }
     if (changed.length === 0) return;
-    const before = new Map(changed.map((name) => [name, ring.find(name)?.stamp]));
     await ring.refresh(changed);
+    const expected = new Map(steps.map(({ name, replaces }) => [name, replaces]));
+    // If the ring still has the expected version, the reason is another one, such as a lock.
     for (const name of changed) {
-      if (ring.find(name)?.stamp === before.get(name)) this.#books.postpone(name, failed.get(name));
+      const { stamp = "", deleted } = ring.find(name) ?? {};
+      const isAsExpected = (deleted ? "" : stamp) === expected.get(name);
+      if (isAsExpected) this.#books.postpone(name, failed.get(name));
     }
   }
 
-  /** Makes the changes for some steps, and uploads the contents that the ring does not have. */
-  async #prepare(
-    steps: readonly RingStep[],
-    { context, contents, isAlone, failed }: {
-      readonly context: ClientContext;
-      readonly contents: Contents;
-      readonly isAlone: boolean;
-      readonly failed: Map<string, unknown>;
-    },
-  ): Promise<readonly PlannedChange[]> {
-    const moves = isAlone ? [] : await this.#findMoves(steps, context);
-    const moved = new Set(moves.flatMap(({ steps }) => steps));
-    const uploads: PlannedChange[] = [];
-    const deletions: PlannedChange[] = [];
-    for (const step of steps) {
-      if (moved.has(step)) continue;
-      const { name } = step;
-      const item = this.#parts.ring.nameInRing(name);
-      if (step.type === "remove") {
-        const { replaces: stamp } = step;
-        const change = deletionOf({ name: item, stamp, sha256: "", size: 0, contentType: "" });
-        deletions.push({ ...change, steps: [step] });
-        continue;
-      }
-      const { replaces } = step;
-      uploads.push({
-        ...{ name: item, lines: [], steps: [step] },
-        alone: (client) => upload(client, this.#parts, { name, contents, options: { replaces } }),
-      });
+  /** The change for one step. That of a put has no lines yet. */
+  #changeOf(step: RingStep, contents: Contents): PlannedChange {
+    const { name, replaces } = step;
+    const item = this.#parts.ring.nameInRing(name);
+    if (step.type === "remove") {
+      const record = { name: item, stamp: replaces, sha256: "", size: 0, contentType: "" };
+      return { ...deletionOf(record), steps: [step] };
     }
-    if (isAlone) return [...uploads, ...deletions];
-    const prepared: PlannedChange[] = [];
-    const note = (
-      change: PlannedChange,
-      { sha256, contentType, modified }: Pick<FileAnswer, "sha256" | "contentType" | "modified">,
-    ) => {
-      const [step] = change.steps;
-      const { sha256: expected, facts } = contents.get(step?.name ?? "") ?? {};
-      if (step === undefined || facts === undefined || sha256 !== expected) {
-        return void failed.set(step?.name ?? "", new FileChangedError(change.name));
-      }
-      const line = {
-        ...{ name: change.name, replaces: step.replaces, size: facts.size },
-        ...{ ...optional("sha256", sha256), ...optional("contentType", contentType) },
-        ...optional("modified", modified),
-      };
-      prepared.push({ ...change, lines: [line] });
+    return {
+      ...{ name: item, lines: [], steps: [step] },
+      alone: (client) => upload(client, this.#parts, { name, contents, options: { replaces } }),
     };
-    const left = await this.#uploadPacks(context, uploads, { contents, done: note });
-    await inParallel(context, left, async (client, change) => {
-      const [{ name = "" } = {}] = change.steps;
+  }
+
+  /** Makes the changes for some steps, and uploads the contents that the ring does not have. */
+  async #prepare(steps: readonly RingStep[], command: Command): Promise<readonly PlannedChange[]> {
+    const { context, contents } = command;
+    const puts = steps.filter((step) => step.type === "put");
+    const removals = new Map(
+      steps.filter((step) => step.type === "remove").map((step) => [step.name, step]),
+    );
+    const sources = await this.#findSources(puts, context);
+    // The ring accepts only contents that a client with a key has sent.
+    const hasKey = (await context.connectOptions()).secret?.user !== undefined;
+    const staged = await this.#stage(puts.filter((step) => hasKey || !sources.has(step)), command);
+    const moves: PlannedChange[] = [];
+    const others: PlannedChange[] = [];
+    for (const step of puts) {
+      const change = this.#changeOf(step, contents);
+      const source = sources.get(step);
+      const removal = removals.get(step.from ?? "");
+      // A moved file keeps its old name until it has the new one.
+      removals.delete(step.from ?? "");
+      const file = source === undefined ? staged.get(step) : renamed(source, change.name);
+      const size = contents.get(step.name)?.facts.size;
+      if (file === undefined || size === undefined || command.failed.has(step.name)) continue;
+      const line = lineOf(step, { ...file, name: change.name, size });
+      if (removal === undefined) others.push({ ...change, lines: [line] });
+      else {
+        // With `moved`, the ring keeps a private file private.
+        const old = { name: this.#parts.ring.nameInRing(removal.name), replaces: removal.replaces };
+        const lines = [line, source === undefined ? old : { ...old, moved: true as const }];
+        const alone = () => Promise.reject(new FileChangedError(step.name));
+        moves.push({ name: change.name, lines, alone, steps: [step, removal] });
+      }
+    }
+    const deletions = removals.values().map((step) => this.#changeOf(step, contents));
+    return [...moves, ...others, ...deletions];
+  }
+
+  /** Reads the records of the files whose contents get another name, or another executable bit. */
+  async #findSources(
+    steps: readonly Put[],
+    context: ClientContext,
+  ): Promise<ReadonlyMap<Put, FileRecord>> {
+    const sources = new Map<Put, FileRecord>();
+    const wanted = steps.filter(({ from }) => from !== undefined);
+    await inParallel(context, wanted, async (client, step) => {
+      const name = this.#parts.ring.nameInRing(step.from ?? "");
+      const { value: record } = await client.list(name).next();
+      const isSame = record?.name.normalize() === name && record.sha256 === step.sha256;
+      if (isSame) sources.set(step, record);
+    });
+    return sources;
+  }
+
+  /** Uploads contents to the staging area of the ring. */
+  async #stage(
+    steps: readonly Put[],
+    { context, contents, failed }: Command,
+  ): Promise<ReadonlyMap<Put, Described>> {
+    const staged = new Map<Put, Described>();
+    const left = await this.#stagePacks(steps, { context, contents }, (step, kept) => {
+      if (kept.sha256 === step.sha256) staged.set(step, kept);
+      else failed.set(step.name, new FileChangedError(step.name));
+    });
+    await inParallel(context, left, async (client, step) => {
+      const { name } = step;
       try {
-        note(
-          change,
-          await upload(client, this.#parts, { name, contents, options: { beside: true } }),
-        );
+        const options = { beside: true };
+        const { contentType, modified } = await upload(client, this.#parts, {
+          name,
+          contents,
+          options,
+        });
+        staged.set(step, { contentType, modified });
       } catch (error) {
         failed.set(name, error);
       }
     });
-    return [...moves, ...prepared, ...deletions];
+    return staged;
   }
 
   /** Uploads small files together, if the ring supports that, and calls `done` for each. Returns the others. */
-  async #uploadPacks(
-    context: ClientContext,
-    changes: readonly PlannedChange[],
-    { contents, done }: {
-      readonly contents: Contents;
-      readonly done: (change: PlannedChange, kept: KeptFile) => void;
-    },
-  ): Promise<readonly PlannedChange[]> {
-    if (changes.length < 2) return changes;
-    const { folder } = this.#parts;
+  async #stagePacks(
+    steps: readonly Put[],
+    { context, contents }: Omit<Command, "failed">,
+    done: (step: Put, kept: KeptFile) => void,
+  ): Promise<readonly Put[]> {
+    if (steps.length < 2) return steps;
+    const { tree, ring } = this.#parts;
     return await context.ask(async (client) => {
-      if ((await client.status()).packs === undefined) return changes;
-      const tasks = changes.map((change) => {
-        const [{ name = "" } = {}] = change.steps;
-        const size = contents.get(name)?.facts.size ?? 0;
-        return { path: folder.pathOf(name), name: change.name, size, change };
-      });
-      const changeOf = new Map<UploadTask, PlannedChange>(
-        tasks.map((task) => [task, task.change]),
-      );
-      const left = await putPacks(client, tasks, {
+      if ((await client.status()).packs === undefined) return steps;
+      const stepOf = new Map<UploadTask, Put>(steps.map((step) => {
+        const size = contents.get(step.name)?.facts.size ?? 0;
+        return [{ path: tree.pathOf(step.name), name: ring.nameInRing(step.name), size }, step];
+      }));
+      const left = await putPacks(client, [...stepOf.keys()], {
         limit: new UploadLimit(),
         done: (task, kept) => {
-          const change = changeOf.get(task);
-          if (change !== undefined) done(change, kept);
+          const step = stepOf.get(task);
+          if (step !== undefined) done(step, kept);
         },
       });
-      return left.flatMap((task) => changeOf.get(task) ?? []);
+      return left.flatMap((task) => stepOf.get(task) ?? []);
     });
   }
+}
 
-  /** Finds files that have only got another name: their contents are not sent again. */
-  async #findMoves(
-    steps: readonly RingStep[],
-    context: ClientContext,
-  ): Promise<readonly PlannedChange[]> {
-    const { ring } = this.#parts;
-    // The ring accepts only contents that a client with a key has sent.
-    const { secret } = await context.connectOptions();
-    if (secret?.user !== undefined) return [];
-    const removals = Map.groupBy(
-      steps.filter((step) => step.type === "remove"),
-      ({ sha256 }) => sha256,
-    );
-    const pairs = steps.flatMap((step) => {
-      const removal = step.type === "put" && step.replaces === ""
-        ? removals.get(step.sha256)?.pop()
-        : undefined;
-      return removal === undefined ? [] : [{ step, removal }];
-    });
-    const moves: PlannedChange[] = [];
-    await inParallel(context, pairs, async (client, { step, removal }) => {
-      const old = ring.nameInRing(removal.name);
-      const { value: record } = await client.list(old).next();
-      if (record === undefined || record.stamp !== removal.replaces) return;
-      const name = ring.nameInRing(step.name);
-      const isUtf8 = record.contentType.endsWith("utf-8");
-      const contentType = extname(name) === extname(old)
-        ? record.contentType
-        : storedContentType(name, { isUtf8 });
-      const lines = linesOf({ ...record, contentType }, name);
-      const alone = () => Promise.reject(new FileChangedError(step.name));
-      moves.push({ name, lines, alone, steps: [step, removal] });
-    });
-    return moves;
-  }
+/** The fields of a file that the ring has found out, or has stored before. */
+interface Described {
+  readonly contentType?: string | undefined;
+  readonly modified?: number | undefined;
+  readonly more?: string | undefined;
+}
+
+/** The fields of a file of the ring under another name. */
+function renamed(record: FileRecord, name: string): Described {
+  const contentType = extname(name) === extname(record.name)
+    ? record.contentType
+    : storedContentType(name, { isUtf8: record.contentType.endsWith("utf-8") });
+  return { contentType, modified: record.modified, more: factsBesideOrigin(record) };
+}
+
+/** The line for a put in the list of a change. */
+function lineOf(
+  { sha256, replaces, isExecutable }: Put,
+  { name, size, contentType, modified, more }: Described & { name: string; size: number },
+): ListedFile {
+  const facts = withFacts(more, { executable: isExecutable || undefined });
+  return {
+    ...{ name, replaces, sha256, size },
+    ...{ ...optional("contentType", contentType), ...optional("modified", modified) },
+    ...(facts !== "{}" && { more: facts }),
+  };
 }

@@ -3,15 +3,21 @@
  *
  * It is a small database in the folder itself, `.ring/mirror.db`. So it is gone when the folder is gone, as with a disk that
  * is not mounted, and nothing counts as deleted. And it is as old as the files if the folder is restored from a backup.
+ *
+ * Only unsaved changes are in memory: a mirror at rest needs no memory for its files.
  */
-import { DatabaseSync, type StatementSync } from "node:sqlite";
+import { existsSync } from "node:fs";
+import { DatabaseSync, type SQLOutputValue, type StatementSync } from "node:sqlite";
 import type { Stamp } from "../../ring/stamp.ts";
+
+/** How many names are read from the database at a time. */
+const pageNames = 1000;
 
 /** If none of these has changed, the content of a file is the same. The times are in milliseconds since 1970. */
 export interface FileFacts {
   readonly size: number;
   readonly modified: number;
-  /** The change time: programs can set the date of a file, but not this. */
+  /** The change time: programs can set the date of a file, but not this. Deno returns it in whole seconds. */
   readonly changed: number;
 }
 
@@ -20,7 +26,19 @@ export interface SyncedFile {
   readonly sha256: string;
   readonly stamp: Stamp;
   readonly facts: FileFacts;
+  readonly isExecutable: boolean;
+  /** Whether this version was put from this folder. */
+  readonly isOwn: boolean;
 }
+
+/** A file that is deleted on both sides. Its stamp is kept: a server that was away must not bring the file back. */
+interface SyncedDeletion {
+  readonly sha256?: never;
+  readonly stamp: Stamp;
+}
+
+/** The facts about a whole mirror: the digest of the ring, the folder of the ring, and the version of `.ringignore`. */
+type FactName = "digest" | "from" | "rules";
 
 /** Whether a file is unchanged. */
 export function isSameFile(a: FileFacts, b: FileFacts): boolean {
@@ -29,92 +47,132 @@ export function isSameFile(a: FileFacts, b: FileFacts): boolean {
 
 /** The third tree of the planner (`plan.ts`). Changes are on the disk after {@linkcode save}. */
 export class MirrorState {
+  /** Whether the last mirror of this folder was killed, or lost its power. */
+  readonly wasInterrupted: boolean;
   readonly #database: DatabaseSync;
+  readonly #get: StatementSync;
+  readonly #page: StatementSync;
   readonly #put: StatementSync;
   readonly #delete: StatementSync;
-  readonly #files = new Map<string, SyncedFile>();
-  /** The stamps of deleted files: a server that was away must not bring them back. */
-  readonly #deleted = new Map<string, { readonly stamp: Stamp }>();
-  readonly #unsaved = new Set<string>();
+  /** `undefined` stands for a name that was forgotten. */
+  readonly #unsaved = new Map<string, SyncedFile | SyncedDeletion | undefined>();
+  #fileCount: number;
 
   /** Opens the database at a path, or `:memory:`. Throws an error of SQLite if another process has it open. */
   constructor(path: string) {
-    this.#database = new DatabaseSync(path);
-    // A row without a hash is that of a deleted file.
-    this.#database.exec(`
+    // SQLite removes its log when it closes the database.
+    this.wasInterrupted = path !== ":memory:" && existsSync(`${path}-wal`);
+    const database = this.#database = new DatabaseSync(path);
+    // A row with an empty hash is that of a deleted file.
+    database.exec(`
       PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;
+      PRAGMA cache_size = -512;
       CREATE TABLE IF NOT EXISTS files (
         name TEXT PRIMARY KEY, sha256 TEXT, stamp TEXT, size INTEGER, modified INTEGER, changed INTEGER
       ) WITHOUT ROWID;
-      CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT);
-      PRAGMA user_version = 1;`);
-    this.#put = this.#database.prepare("REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?)");
-    this.#delete = this.#database.prepare("DELETE FROM files WHERE name = ?");
-    for (const row of this.#database.prepare("SELECT * FROM files").iterate()) {
-      const [name, stamp, sha256] = [String(row.name), String(row.stamp), String(row.sha256)];
-      if (sha256 === "") this.#deleted.set(name, { stamp });
-      else {
-        const [size, modified, changed] = [row.size, row.modified, row.changed].map(Number);
-        const facts = { size: size ?? 0, modified: modified ?? 0, changed: changed ?? 0 };
-        this.#files.set(name, { sha256, stamp, facts });
-      }
+      CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT);`);
+    if (database.prepare("PRAGMA table_info(files)").all().every(({ name }) => name !== "own")) {
+      database.exec(`
+        BEGIN;
+        ALTER TABLE files ADD executable INTEGER DEFAULT 0; ALTER TABLE files ADD own INTEGER DEFAULT 0;
+        PRAGMA user_version = 2;
+        COMMIT;`);
     }
+    this.#get = database.prepare("SELECT * FROM files WHERE name = ?");
+    this.#page = database.prepare(
+      "SELECT name FROM files WHERE name > ? AND name < ? AND sha256 != '' ORDER BY name LIMIT ?",
+    );
+    this.#put = database.prepare("REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
+    this.#delete = database.prepare("DELETE FROM files WHERE name = ?");
+    const counted = database.prepare("SELECT count(*) AS count FROM files WHERE sha256 != ''");
+    this.#fileCount = Number(counted.get()?.count);
   }
 
-  /** The files that both sides have. */
-  get files(): ReadonlyMap<string, SyncedFile> {
-    return this.#files;
+  /** How many files both sides have. */
+  get fileCount(): number {
+    return this.#fileCount;
   }
 
   /** The file that both sides had under a name, or the stamp of its deletion. */
-  find(name: string): SyncedFile | { readonly sha256?: never; readonly stamp: Stamp } | undefined {
-    return this.#files.get(name) ?? this.#deleted.get(name);
+  find(name: string): SyncedFile | SyncedDeletion | undefined {
+    if (this.#unsaved.has(name)) return this.#unsaved.get(name);
+    const row = this.#get.get(name);
+    return row && decodeRow(row);
+  }
+
+  /** The file that both sides had under a name. */
+  findFile(name: string): SyncedFile | undefined {
+    const found = this.find(name);
+    return found?.sha256 === undefined ? undefined : found;
+  }
+
+  /** The names of the files that both sides have, in no order; with `folder`, only of those below it. */
+  *names(folder = ""): Generator<string, void, void> {
+    const prefix = folder && `${folder}/`;
+    // "0" is the character after the slash.
+    const end = folder === "" ? "\u{10ffff}".repeat(2) : `${folder}0`;
+    for (let after: string | undefined = prefix; after !== undefined;) {
+      const page: string[] = this.#page.all(after, end, pageNames).map(({ name }) => String(name));
+      yield* page.filter((name) => !this.#unsaved.has(name));
+      after = page[pageNames - 1];
+    }
+    for (const [name, synced] of this.#unsaved) {
+      if (synced?.sha256 !== undefined && name.startsWith(prefix)) yield name;
+    }
+  }
+
+  /** Whether both sides have files below a folder. */
+  hasFolder(folder: string): boolean {
+    return !this.names(folder).next().done;
   }
 
   /** Notes that both sides have the same file. */
   noteFile(name: string, file: SyncedFile): void {
-    this.#files.set(name, file);
-    this.#deleted.delete(name);
-    this.#unsaved.add(name);
+    this.#note(name, file);
   }
 
   /** Notes that a file is deleted on both sides. */
   noteDeleted(name: string, stamp: Stamp): void {
-    this.#files.delete(name);
-    this.#deleted.set(name, { stamp });
-    this.#unsaved.add(name);
+    this.#note(name, { stamp });
   }
 
   /** Forgets a name, as if both sides had never been equal. */
   forget(name: string): void {
-    this.#files.delete(name);
-    this.#deleted.delete(name);
-    this.#unsaved.add(name);
+    this.#note(name, undefined);
+  }
+
+  #note(name: string, synced: SyncedFile | SyncedDeletion | undefined): void {
+    if (this.findFile(name) !== undefined) this.#fileCount--;
+    if (synced?.sha256 !== undefined) this.#fileCount++;
+    this.#unsaved.set(name, synced);
   }
 
   /** Reads a fact about the whole folder; empty if it is not known. */
-  fact(name: "digest" | "from"): string {
+  fact(name: FactName): string {
     const row = this.#database.prepare("SELECT value FROM facts WHERE name = ?").get(name);
     return row === undefined ? "" : String(row.value);
   }
 
-  noteFact(name: "digest" | "from", value: string): void {
+  noteFact(name: FactName, value: string): void {
+    if (value === this.fact(name)) return;
     this.#database.prepare("REPLACE INTO facts VALUES (?, ?)").run(name, value);
   }
 
+  /** Writes the changes. If that fails, as on a full disk, they are kept for the next call. */
   save(): void {
     if (this.#unsaved.size === 0) return;
     this.#database.exec("BEGIN");
-    for (const name of this.#unsaved) {
-      const file = this.#files.get(name);
-      const deleted = this.#deleted.get(name);
-      if (file !== undefined) {
-        const { sha256, stamp, facts: { size, modified, changed } } = file;
-        this.#put.run(name, sha256, stamp, size, modified, changed);
-      } else if (deleted !== undefined) this.#put.run(name, "", deleted.stamp, 0, 0, 0);
-      else this.#delete.run(name);
+    try {
+      for (const [name, synced] of this.#unsaved) {
+        if (synced === undefined) this.#delete.run(name);
+        else this.#put.run(name, ...encodeRow(synced));
+      }
+      // The digest is that of a ring with the files of the old state.
+      this.noteFact("digest", "");
+      this.#database.exec("COMMIT");
+    } finally {
+      if (this.#database.isTransaction) this.#database.exec("ROLLBACK");
     }
-    this.#database.exec("COMMIT");
     this.#unsaved.clear();
   }
 
@@ -122,4 +180,22 @@ export class MirrorState {
   close(): void {
     this.#database.close();
   }
+}
+
+function encodeRow(synced: SyncedFile | SyncedDeletion): readonly (string | number)[] {
+  if (synced.sha256 === undefined) return ["", synced.stamp, 0, 0, 0, 0, 0];
+  const { sha256, stamp, facts: { size, modified, changed }, isExecutable, isOwn } = synced;
+  return [sha256, stamp, size, modified, changed, Number(isExecutable), Number(isOwn)];
+}
+
+function decodeRow(row: Record<string, SQLOutputValue>): SyncedFile | SyncedDeletion {
+  const stamp = String(row.stamp);
+  if (row.sha256 === "") return { stamp };
+  return {
+    sha256: String(row.sha256),
+    stamp,
+    facts: { size: Number(row.size), modified: Number(row.modified), changed: Number(row.changed) },
+    isExecutable: row.executable === 1,
+    isOwn: row.own === 1,
+  };
 }

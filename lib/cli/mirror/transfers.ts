@@ -1,29 +1,19 @@
 /** Transfers files between the folder and the ring, several at the same time. */
-import type { RingClient } from "../../client/client.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
+import { Buffer } from "node:buffer";
+import type { PutOptions, RingClient } from "../../client/client.ts";
+import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { FileAnswer } from "../../ring/request.ts";
-import type { Stamp } from "../../ring/stamp.ts";
 import type { ClientContext } from "../client/client_context.ts";
 import { localFailure } from "../errors.ts";
 import { openFile, writeAll } from "../files/read_file.ts";
-import type { MirrorParts } from "./bookkeeping.ts";
-import { exists } from "./mirrored_folder.ts";
-import type { FileFacts } from "./state.ts";
+import type { Contents, MirrorParts } from "./bookkeeping.ts";
+import { exists } from "./local_tree.ts";
 
 /** Larger files are on the disk before they replace others, in bytes. A power failure may damage a smaller one. */
 const syncedBytesMin = 1024 * 1024;
 
 /** How many connections are used at the same time. */
 const connectionsMax = 16;
-
-/** The content of a file in the folder. */
-export interface Content {
-  readonly sha256: string;
-  readonly facts: FileFacts;
-}
-
-/** The contents of the files that change, by their names. */
-export type Contents = ReadonlyMap<string, Content>;
 
 /** A file has changed while it was transferred: it is planned again. */
 export class FileChangedError extends Error {
@@ -37,25 +27,24 @@ export class FileChangedError extends Error {
  */
 export async function upload(
   client: RingClient,
-  { folder, ring }: Pick<MirrorParts, "folder" | "ring">,
+  { tree, ring }: Pick<MirrorParts, "tree" | "ring">,
   { name, contents, options }: {
     readonly name: string;
     readonly contents: Contents;
-    readonly options: {
-      readonly replaces?: string;
-      readonly beside?: boolean;
-      readonly before?: Stamp;
-    };
+    readonly options: Pick<PutOptions, "replaces" | "beside" | "before">;
   },
 ): Promise<FileAnswer> {
-  const path = folder.pathOf(name);
+  const path = tree.pathOf(name);
+  const { sha256, facts } = contents.get(name) ?? {};
   try {
     using source = await openFile(path);
     const { size, body, modified = 0 } = source;
-    const answer = await client.put(ring.nameInRing(name), { size, body, modified, ...options });
-    if (answer.sha256 === contents.get(name)?.sha256) return answer;
+    if (tree.isUnchanged(name, facts)) {
+      const answer = await client.put(ring.nameInRing(name), { size, body, modified, ...options });
+      if (answer.sha256 === sha256) return answer;
+    }
   } catch (error) {
-    throw localFailure(error, `read ${path}`);
+    if (tree.isUnchanged(name, facts)) throw localFailure(error, `read ${path}`);
   }
   throw new FileChangedError(name);
 }
@@ -63,17 +52,25 @@ export async function upload(
 /** Downloads a file. Returns whether it still has this version. */
 export async function download(
   client: RingClient,
-  { name, sha256, size }: FileRecord,
+  { name, sha256 }: FileRecord,
   path: string,
 ): Promise<boolean> {
   let isWhole = false;
+  const { answer, body } = await client.get(name);
   try {
-    const { answer, body } = await client.get(name);
-    using file = await Deno.open(path, { write: true, createNew: true });
-    for await (const chunk of body) await writeAll(file, chunk);
-    if (size >= syncedBytesMin) await file.syncData();
+    if (answer.size <= inlineBytesMax) {
+      Deno.writeFileSync(path, Buffer.concat(await Array.fromAsync(body)));
+    } else {
+      using file = await Deno.open(path, { write: true, createNew: true });
+      for await (const chunk of body) await writeAll(file, chunk);
+      if (answer.size >= syncedBytesMin) await file.syncData();
+    }
     isWhole = answer.sha256 === sha256;
     return isWhole;
+  } catch (error) {
+    // The next request would wait for the rest of the body.
+    client.close();
+    throw error;
   } finally {
     if (!isWhole && exists(path)) Deno.removeSync(path);
   }
@@ -97,5 +94,7 @@ export async function inParallel<Item>(
       });
     }
   };
-  await Promise.all(items.slice(0, connectionsMax).map(work));
+  // After a failure, waits for the other connections: the next plan must not overlap with them.
+  const results = await Promise.allSettled(items.slice(0, connectionsMax).map(work));
+  for (const result of results) if (result.status === "rejected") throw result.reason;
 }

@@ -18,6 +18,7 @@ Deno.test({
       unit,
       'ExecStartPre=/usr/bin/test -e "/home/ada/my files/.ring/mirror.db"\n',
     );
+    assertStringIncludes(unit, "WorkingDirectory=-/home/ada\n");
     const list = mirrorUnit(["a&b"], { ...place, os: "darwin" });
     assertStringIncludes(list, "<string>/home/ada/a&amp;b</string>");
     assertThrows(() => mirrorUnit(["a", "--fro", "photos/"], place), UsageError, "--from");

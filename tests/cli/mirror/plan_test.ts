@@ -10,7 +10,8 @@ import {
   planMirror,
   type Step,
 } from "../../../lib/cli/mirror/plan.ts";
-import type { FileRecord } from "../../../lib/ring/file_record.ts";
+import { withFacts } from "../../../lib/protocol/facts.ts";
+import { emptySha256, type FileRecord } from "../../../lib/ring/file_record.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 
 /** How many histories are played. */
@@ -314,4 +315,37 @@ Deno.test("a renamed file is moved in the other folders, and not downloaded", ()
     ["get", "old"],
     ["erase", false],
   ]);
+});
+
+Deno.test("if only the executable bit differs, the side that has changed it wins", () => {
+  const cases = [
+    // before, in the folder, in the ring
+    [false, true, false, "put"],
+    [true, false, true, "put"],
+    [false, false, true, "get"],
+    [true, true, false, "get"],
+    [false, true, true, "note"],
+    [undefined, true, false, "put"],
+    [undefined, false, true, "get"],
+  ] as const;
+  for (const [before, here, there, expected] of cases) {
+    const more = withFacts(undefined, { executable: there || undefined });
+    const { ring, folder, notes } = planMirror([{
+      name: "a",
+      local: { sha256: "x", modified: 1, isExecutable: here },
+      synced: before === undefined ? undefined : { sha256: "x", stamp: "1", isExecutable: before },
+      remote: { name: "a", stamp: "2", sha256: "x", size: 1, contentType: "", more },
+    }], { leftCount: 1 });
+    const types = [...ring, ...folder, ...notes].map(({ type }) => type);
+    assertEquals(types, [expected], `${[before, here, there]}`);
+  }
+});
+
+Deno.test("an empty file does not win a conflict, even with the newer date", () => {
+  const { ring, folder } = planMirror([{
+    name: "a",
+    local: { sha256: emptySha256, modified: 2 },
+    remote: { name: "a", stamp: "1", sha256: "x", size: 1, contentType: "", modified: 1 },
+  }], { leftCount: 1 });
+  assertEquals([ring, folder.map(({ type }) => type)], [[], ["get"]]);
 });

@@ -1,0 +1,253 @@
+/**
+ * Finds the names that are due: those that have changed on one side, and have come to rest. For each of them, reads what the
+ * planner needs to know.
+ */
+import { foldersOf } from "../../protocol/name.ts";
+import { Turns } from "../../turn.ts";
+import { exclusionLines, readConfidential } from "../files/excluded_files.ts";
+import { hashFile } from "../files/read_file.ts";
+import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
+import { type FoundFile, isMissing } from "./local_tree.ts";
+import { type Entry, heldMin } from "./plan.ts";
+import { type FileFacts, isSameFile, type SyncedFile } from "./state.ts";
+import { TaskQueue } from "./task_queue.ts";
+
+/** How long a file must be unchanged before it is sent, in milliseconds: a known one, and a new one. */
+const restMs = { known: 50, added: 200 };
+
+/** How long a file must be gone before it is deleted in the ring, in milliseconds; and if most files are gone. */
+const goneMs = { some: 2000, most: 10_000 };
+
+/** From this number on, files are changed together. */
+export const togetherMin = 8;
+
+/** Larger files are hashed and transferred on their own, so that others do not wait for them, in bytes. */
+export const apartBytesMin = 4 * 1024 * 1024;
+
+/** The names that are due, and the contents of their files. */
+export interface Due {
+  readonly entries: readonly Entry[];
+  readonly contents: Contents;
+  /** For the planner: 0 if all files of the folder are gone. */
+  readonly leftCount: number;
+  /** The time until more names are due, in milliseconds. */
+  readonly nextMs: number;
+}
+
+/** The result of a look at one name. */
+type Examined =
+  | { readonly type: "due"; readonly entry: Entry; readonly content?: Content }
+  /** The file was deleted in the folder. */
+  | { readonly type: "gone"; readonly entry: Entry }
+  /** The file is not complete or not hashed yet; `ms` is the time until it may be. */
+  | { readonly type: "waits"; readonly ms: number }
+  | { readonly type: "skipped" };
+
+const skipped = { type: "skipped" } as const;
+
+/** The changed names of one mirror. */
+export class DueNames {
+  /** Large files that are being transferred on their own. */
+  readonly apart = new Set<string>();
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+  /** Large files that are being hashed. */
+  readonly #hashing = new Set<string>();
+  readonly #hashQueue = new TaskQueue(1);
+
+  constructor(parts: MirrorParts, books: Bookkeeping) {
+    this.#parts = parts;
+    this.#books = books;
+  }
+
+  /** Collects the names that have come to rest at the time `now`. With `Infinity`, waits for nothing, and collects all. */
+  async collect(now: number): Promise<Due> {
+    const { folder, ring, state } = this.#parts;
+    const entries: Entry[] = [];
+    const gone: Entry[] = [];
+    const contents = new Map<string, Content>();
+    let nextMs = Infinity;
+    /** Whether a file that is not due yet may be a moved one. */
+    let expectsMove = false;
+    const turns = new Turns();
+    for (const name of new Set([...folder.changed.keys(), ...ring.changed.keys()])) {
+      await turns.share();
+      if (this.apart.has(name) || this.#books.isPostponed(name, now)) continue;
+      try {
+        const examined = await this.#examine(name, now);
+        if (examined.type === "gone") gone.push(examined.entry);
+        if (examined.type === "waits") nextMs = Math.min(nextMs, examined.ms);
+        expectsMove ||= this.#hashing.has(name);
+        if (examined.type !== "due") continue;
+        entries.push(examined.entry);
+        if (examined.content !== undefined) contents.set(name, examined.content);
+      } catch (error) {
+        if (isMissing(error)) this.#books.planAgain(name);
+        else this.#books.postpone(name, error);
+      }
+    }
+    // All deletions wait for the last one, so that they are one change.
+    const goneAt = gone.reduce((at, { name }) => Math.max(at, folder.changed.get(name) ?? 0), 0);
+    const isMost = gone.length > 1 && gone.length * 2 > state.fileCount;
+    const leftMs = goneAt + (isMost ? goneMs.most : goneMs.some) - now;
+    if (gone.length === 0 || (leftMs <= 0 && !expectsMove)) {
+      return { entries: [...entries, ...gone], contents, nextMs, leftCount: this.#countLeft(gone) };
+    }
+    if (leftMs > 0) nextMs = Math.min(nextMs, leftMs);
+    return { entries: withoutDeletions(entries, gone), contents, nextMs, leftCount: Infinity };
+  }
+
+  async #examine(name: string, now: number): Promise<Examined> {
+    const { tree, selection, folder, ring, state } = this.#parts;
+    if (ring.isInBucket(name) || selection.reasonForFile(name) !== undefined) {
+      this.#books.settle(name);
+      return skipped;
+    }
+    const last = state.find(name);
+    const synced = last?.sha256 === undefined ? undefined : last;
+    const remote = ring.find(name);
+    if (remote?.deleted && last === undefined && !folder.changed.has(name)) {
+      // The folder has never had this file.
+      this.#books.settle(name);
+      return skipped;
+    }
+    const found = tree.look(name);
+    if (found.type === "file") {
+      const content = await this.#read(name, { found, synced, now });
+      if ("ms" in content) return content;
+      const { sha256, facts, isExecutable } = content;
+      if (sha256 !== synced?.sha256 && sha256 !== remote?.sha256 && this.#isSecret(name, facts)) {
+        folder.changed.delete(name);
+        return skipped;
+      }
+      const local = { sha256, modified: facts.modified, isExecutable };
+      const isDamaged = synced !== undefined && this.#isDamaged(name, { facts, synced });
+      return {
+        type: "due",
+        content,
+        entry: { name, local, remote, synced: isDamaged ? undefined : last },
+      };
+    }
+    const entry = { name, synced: last, remote };
+    // A folder has taken the place of the file, or only the case of its name has changed.
+    const isReplaced = found.type === "folder" || found.type === "spelling";
+    if (synced !== undefined && (found.type === "absent" || (isReplaced && !ring.hasNew(name)))) {
+      return { type: "gone", entry };
+    }
+    if (found.type === "absent") return { type: "due", entry };
+    folder.changed.delete(name);
+    if (remote === undefined || remote.deleted) this.#books.settle(name);
+    // The files in the folder may be about to be deleted.
+    else if (found.type === "folder" && state.names(name).some((file) => ring.changed.has(file))) {
+      return { type: "waits", ms: restMs.added };
+    } else this.#books.noteObstacle(name, found.type);
+    return skipped;
+  }
+
+  /** Finds out the content of a file, unless a program is still writing it. */
+  async #read(
+    name: string,
+    { found, synced, now }: { found: FoundFile; synced: SyncedFile | undefined; now: number },
+  ): Promise<Content | Extract<Examined, { type: "waits" }>> {
+    const { folder } = this.#parts;
+    const { facts, isExecutable = synced?.isExecutable ?? false } = found;
+    const known = this.#books.hashes.get(name) ?? synced;
+    if (known !== undefined && isSameFile(facts, known.facts) && !folder.doubted.has(name)) {
+      return { sha256: known.sha256, facts, isExecutable };
+    }
+    const changedAt = folder.changed.get(name) ?? -Infinity;
+    const ms = changedAt + (synced ? restMs.known : restMs.added) - now;
+    if (ms > 0) return { type: "waits", ms };
+    if (folder.isWriting(name) || this.#hashing.has(name)) return { type: "waits", ms: Infinity };
+    folder.doubted.delete(name);
+    if (facts.size <= apartBytesMin || now === Infinity) {
+      return { sha256: await this.#hash(name, facts), facts, isExecutable };
+    }
+    void this.#hashApart(name, facts);
+    return { type: "waits", ms: Infinity };
+  }
+
+  /** Hashes a file. If it changes meanwhile, it has other facts, and no step is carried out with this hash. */
+  async #hash(name: string, facts: FileFacts): Promise<string> {
+    const { tree } = this.#parts;
+    const sha256 = await hashFile(tree.pathOf(name), facts.size);
+    this.#books.hashes.set(name, { sha256, facts });
+    return sha256;
+  }
+
+  async #hashApart(name: string, facts: FileFacts): Promise<void> {
+    this.#hashing.add(name);
+    try {
+      await this.#hashQueue.run(() => this.#hash(name, facts));
+    } catch (error) {
+      if (!isMissing(error)) this.#books.postpone(name, error);
+    } finally {
+      this.#hashing.delete(name);
+      this.#parts.alarm.ring();
+    }
+  }
+
+  /**
+   * Whether a power failure has damaged a file, so that nobody has saved it as it is: it is shorter with its old date, or
+   * the first comparison after the failure finds it empty.
+   */
+  #isDamaged(name: string, { facts, synced }: { facts: FileFacts; synced: SyncedFile }): boolean {
+    const { state, folder } = this.#parts;
+    if (facts.size >= synced.facts.size) return false;
+    const hasOldDate = facts.modified === synced.facts.modified;
+    const isAfterFailure = state.wasInterrupted && folder.changed.get(name) === -Infinity;
+    // Dates in whole seconds can be the same for two saves.
+    return isAfterFailure
+      ? hasOldDate || facts.size === 0
+      : hasOldDate && facts.modified % 1000 !== 0;
+  }
+
+  /** Whether a file must not be sent, because it contains a private key or the like. */
+  #isSecret(name: string, { size }: FileFacts): boolean {
+    const { tree, selection, notes } = this.#parts;
+    if (selection.isWanted(name)) return false;
+    if (readConfidential(tree.pathOf(name), size).confidential === undefined) return false;
+    for (const line of exclusionLines([{ name, reason: "key" }])) notes.note(line);
+    return true;
+  }
+
+  /**
+   * 0 if no file is left beside those that are gone. Files that have come after the first one was gone do not count, nor do
+   * hidden ones, which `rm -rf *` leaves.
+   */
+  #countLeft(entries: readonly Entry[]): number {
+    const { folder, state } = this.#parts;
+    if (entries.length < heldMin) return state.fileCount - entries.length;
+    const gone = new Set(entries.map(({ name }) => name));
+    const now = performance.now();
+    const goneAt = entries.reduce(
+      (at, { name }) => Math.min(at, folder.changed.get(name) ?? at),
+      now,
+    );
+    // The change time of a file is in whole seconds.
+    const goneSecond = Math.floor((Date.now() - now + Math.max(goneAt, 0)) / 1000) * 1000;
+    const isLeft = (name: string) =>
+      !gone.has(name) && !name.startsWith(".") &&
+      (state.findFile(name)?.facts.changed ?? Infinity) < goneSecond;
+    return state.names().some(isLeft) ? state.fileCount - gone.size : 0;
+  }
+}
+
+/** The entries that need not wait for the deletions in `gone`. Moved files do not wait. */
+function withoutDeletions(entries: readonly Entry[], gone: readonly Entry[]): readonly Entry[] {
+  const added = new Set(
+    entries.flatMap(({ local, synced }) => local?.sha256 === synced?.sha256 ? [] : local?.sha256),
+  );
+  const { moved = [], deleted = [] } = Object.groupBy(
+    gone,
+    ({ synced }) => added.has(synced?.sha256 ?? "") ? "moved" : "deleted",
+  );
+  // Programs such as `git checkout` delete and create files together.
+  if (deleted.length > 0 && entries.length >= togetherMin) return [];
+  // The ring cannot have a file and a folder of the same name.
+  const files = new Set(deleted.map(({ name }) => name));
+  const folders = new Set(deleted.flatMap(({ name }) => foldersOf(name)));
+  const isBlocked = ({ name }: Entry) =>
+    folders.has(name) || foldersOf(name).some((folder) => files.has(folder));
+  return entries.some(isBlocked) ? [] : [...entries, ...moved];
+}
