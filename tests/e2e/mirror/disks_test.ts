@@ -1,0 +1,140 @@
+/** Mirrors on real file systems: full, taken away, without power, and those that share blocks. */
+import { assert, assertEquals } from "@std/assert";
+import { needsMounts, OwnMounts } from "./own_mounts.ts";
+import { getText, listNames, putText } from "../direct_client.ts";
+import { ringCommand } from "../ring_process.ts";
+import { shareRing, testOnMachine } from "../test_on_machine.ts";
+import { MirroredFolder, versionsOf } from "./mirrored_folder.ts";
+
+const testOnRing = shareRing(1);
+
+/** Scripts that mount a file system at the folder `a`. */
+const disks = {
+  small: "mkdir disk a; mount -t tmpfs -o size=3m none disk; mkdir disk/inner; mount --bind disk a",
+  xfs: "mkdir a; truncate -s 320M image; mkfs.xfs -q image; mount -o loop image a",
+  btrfs: "mkdir a; truncate -s 320M image; mkfs.btrfs -q image; mount -o loop image a",
+  exfat: "mkdir a; truncate -s 16M image; mkfs.exfat image; mount -t exfat-fuse -o loop image a",
+};
+
+testOnRing(
+  "on a full disk small files go on, and a disk that is taken away deletes nothing",
+  async (ring) => {
+    const { machine, first } = ring;
+    await using mounts = await OwnMounts.open(machine, disks.small);
+    await putText(first, "large.txt", "large".repeat(1_000_000));
+    await using a = await MirroredFolder.start(machine, "a", {
+      server: first,
+      wrapper: mounts.wrapper,
+    });
+    await a.says(/large\.txt: no space left on device/);
+    await putText(first, "small.txt", "small");
+    await a.says(/got small\.txt/);
+    await a.run("echo here > here.txt");
+    await a.says(/put here\.txt/);
+    await a.run("mount -o remount,size=20m ../disk");
+    await a.says(/got large\.txt/);
+    await a.run("cd ..; umount --lazy a");
+    await putText(first, "meanwhile.txt", "new");
+    await a.says(/a is gone, perhaps with its disk/);
+    assertEquals(await a.run("ls -A"), "");
+    await a.run("cd ..; mount --bind disk a");
+    await a.says(/got meanwhile\.txt/);
+    // Another disk inside the folder takes no part.
+    await a.stop();
+    await a.run("mount -t tmpfs none inner; echo other > inner/other.txt");
+    await a.start(first);
+    await a.says(/Left out inner\/: it is on another disk/);
+    await a.isEqual();
+    assertEquals(await listNames(first), ["here.txt", "large.txt", "meanwhile.txt", "small.txt"]);
+  },
+  await needsMounts(disks.small),
+);
+
+testOnRing("after a power failure, damaged files come back from the ring", async (ring) => {
+  const { machine, first } = ring;
+  await using mounts = await OwnMounts.open(machine, disks.xfs);
+  await putText(first, "old.txt", "old");
+  await putText(first, "saving.txt", "saved");
+  await using a = await MirroredFolder.start(machine, "a", {
+    server: first,
+    wrapper: mounts.wrapper,
+  });
+  await a.isEqual();
+  await a.run("sync -f .; printf mine > mine.txt");
+  await a.says(/put mine\.txt/);
+  await putText(first, "old.txt", "newer");
+  await putText(first, "new.txt", "new");
+  await a.says(/got new\.txt/);
+  await a.stop("SIGKILL");
+  // A program has emptied a file to save it. Then the disk stops: it keeps its journal, and loses the new contents.
+  await a.run(
+    ": > saving.txt; xfs_io -x -c 'shutdown -f' .; cd ..; umount a; mount -o loop image a",
+  );
+  assertEquals(await a.run("cat saving.txt"), "");
+  await a.start(first);
+  await a.isEqual();
+  const texts = { "mine.txt": "mine", "new.txt": "new", "old.txt": "newer", "saving.txt": "saved" };
+  for (const [name, text] of Object.entries(texts)) {
+    assertEquals([await a.run(`cat ${name}`), await getText(first, name)], [text, text]);
+  }
+}, await needsMounts(disks.xfs));
+
+testOnRing("on exFAT, names that differ only by case do not replace each other", async (ring) => {
+  const { machine, first } = ring;
+  await using mounts = await OwnMounts.open(machine, disks.exfat);
+  await using b = await MirroredFolder.start(machine, "b", { server: first });
+  await b.run("mkdir Docs; echo 1 > README; echo 2 > Docs/a.txt; echo 3 > run.sh; chmod +x run.sh");
+  await using a = await MirroredFolder.start(machine, "a", {
+    server: first,
+    wrapper: mounts.wrapper,
+  });
+  await b.until(
+    async () => await a.run("cat README Docs/a.txt run.sh || :") === "1\n2\n3\n",
+    "the files",
+  );
+  b.save({ "readme": "other", "docs/b.txt": "other" });
+  await a.says(/readme stays only in the ring: the disk takes its name for that of another file/);
+  await a.says(/docs\/b\.txt stays only in the ring/);
+  // Dates are whole seconds here, and all files look executable.
+  for (const text of ["4", "5", "6"]) {
+    await a.run(`printf ${text} > run.sh; printf ${text} > README`);
+    await b.gets({ "run.sh": text, "README": text, "readme": "other" });
+  }
+  assertEquals([b.modeOf("run.sh") & 0o100, b.modeOf("README") & 0o100], [0o100, 0]);
+  await a.run("mv Docs/a.txt Docs/between; mv Docs/between Docs/A.txt");
+  await b.gets({ "Docs/A.txt": "2\n", "Docs/a.txt": undefined, "docs/b.txt": "other" });
+}, await needsMounts(disks.exfat));
+
+for (const system of ["btrfs", "xfs"] as const) {
+  testOnMachine(`on ${system}, a large file shares its blocks with the server`, async (machine) => {
+    await using mounts = await OwnMounts.open(machine, disks[system]);
+    const { wrapper } = mounts;
+    const data = ["--data", "a/data"];
+    const server = await machine.startServer(data, { program: [...wrapper, ...ringCommand()] });
+    await using a = await MirroredFolder.start(machine, "a/folder", {
+      server,
+      wrapper,
+      flags: data,
+    });
+    await a.says(/Large files share their blocks/);
+    const sharesBlocks = async (name: string) => {
+      const [hash = ""] = (await a.run(`sha256sum ${name}`)).split(" ");
+      const extents = (path: string) =>
+        a.run(`filefrag -sv ${path} | grep '^ *[0-9]*:' | cut -d: -f3`);
+      const here = await extents(name);
+      return here !== "" && here === await extents(`../data/bodies/${hash.slice(0, 2)}/${hash}`);
+    };
+    const text = "large".repeat(1_000_000);
+    await putText(server, "got.txt", text);
+    await a.says(/got got\.txt/);
+    assert(await sharesBlocks("got.txt"));
+    await a.run("head -c 3M /dev/urandom > put.bin");
+    await a.says(/put put\.bin/);
+    await a.until(() => sharesBlocks("put.bin"), "shared blocks");
+    // A program that writes into the files does not change the server's bodies.
+    await a.run("for name in got.txt put.bin; do printf x | dd of=$name conv=notrunc; done");
+    await a.says(/put got\.txt/);
+    assertEquals((await server.runClient(["--verify"])).code, 0);
+    assert((await versionsOf(server, "got.txt"))[1] === text);
+  }, await needsMounts(disks[system], "filefrag"));
+}

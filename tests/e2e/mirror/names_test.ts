@@ -1,0 +1,144 @@
+/** `ring mirror` sends only the files that it should, and writes only where it may. */
+import { assert, assertEquals } from "@std/assert";
+import { eventually } from "../../eventually.ts";
+import { getText, listNames, putText } from "../direct_client.ts";
+import type { Machine, ServerProcess } from "../ring_process.ts";
+import { shareRing, testOnMachine } from "../test_on_machine.ts";
+import { webUrl } from "../web_front.ts";
+import { MirroredFolder, versionsOf } from "./mirrored_folder.ts";
+
+const testOnRing = shareRing(2);
+
+testOnRing("secrets, links and files of version control stay where they are", async (ring) => {
+  const { machine, first } = ring;
+  await putText(first, "linked/file.txt", "in the ring");
+  await putText(first, "photos/a.txt", "a photo");
+  await putText(first, ".ring/mirror.db", "not the state");
+  await putText(first, "x".repeat(300), "a name that no disk takes");
+  await Deno.mkdir(machine.path("elsewhere"));
+  await Deno.writeTextFile(machine.path("elsewhere/file.txt"), "outside");
+  await Deno.mkdir(machine.path("a"));
+  await Deno.symlink(machine.path("elsewhere"), machine.path("a/linked"));
+  await using a = await MirroredFolder.start(machine, "a", { server: first });
+  await a.gets({ "photos/a.txt": "a photo" });
+  await a.says(/linked\/file\.txt stays only in the ring: a part of its path is a link/);
+  const key = `-----BEGIN PRIVATE KEY-----\n${"A".repeat(64)}\n-----END PRIVATE KEY-----\n`;
+  await Deno.symlink(a.path("photos/a.txt"), a.path("link.txt"));
+  a.save({ ".git/config": "x", ".env": "TOKEN=1", "server.pem": key, "last.txt": "last" });
+  await eventually(async () => await getText(first, "last.txt") === "last");
+  await a.says(/private key/);
+  await a.says(/Left out .*"\.env"/);
+  await a.says(/Cannot read \S+x{300}: file name too long/);
+  assertEquals(
+    await listNames(first),
+    [".ring/mirror.db", "last.txt", "linked/file.txt", "photos/a.txt", "x".repeat(300)],
+  );
+  assertEquals(await versionsOf(first, "linked/file.txt"), ["in the ring"]);
+  assertEquals(a.read("linked/file.txt"), "outside");
+  // New rules count at once.
+  a.save({ ".ringignore": "*.log\n!.htaccess\n", "here.log": "1", ".htaccess": "wanted" });
+  await eventually(async () => await getText(first, ".htaccess") === "wanted");
+  await putText(first, "there.log", "2");
+  await putText(first, "after.txt", "3");
+  await a.gets({ "after.txt": "3", "there.log": undefined });
+  assertEquals(await getText(first, "here.log"), undefined);
+  a.save({ ".ringignore": undefined });
+  await a.gets({ "there.log": "2" });
+  await eventually(async () => await getText(first, "here.log") === "1");
+  // Accents may be encoded in another way in a folder.
+  a.save({ "u\u0308ber.txt": "1" });
+  await eventually(async () => await getText(first, "\u00fcber.txt") === "1");
+  await using photos = await MirroredFolder.start(machine, "p", {
+    server: first,
+    flags: ["--from", "photos/"],
+  });
+  await photos.gets({ "a.txt": "a photo" });
+  photos.save({ "b.txt": "another" });
+  await a.gets({ "photos/b.txt": "another", "u\u0308ber.txt": "1" });
+});
+
+testOnRing("a file may become a folder, and a folder a file", async (ring) => {
+  const { machine, first, second } = ring;
+  await using a = await MirroredFolder.start(machine, "a", { server: first });
+  await using b = await MirroredFolder.start(machine, "b", { server: second });
+  a.save({ "one": "a file", "two/in.txt": "in a folder", "x": "x", "y": "y", "z": "z" });
+  await b.gets({ "one": "a file", "two/in.txt": "in a folder" });
+  a.save({ "one": undefined, "two": undefined });
+  a.save({ "one/in.txt": "now in a folder", "two": "now a file" });
+  await b.gets({ "one/in.txt": "now in a folder", "two": "now a file" });
+  assert(!/ring: /.test(a.output + b.output), a.output + b.output);
+});
+
+/** Starts a server with a secret. Returns it with the flags that name the secret. */
+async function startWithSecret(machine: Machine) {
+  const path = machine.path("ring.secret");
+  await Deno.writeTextFile(path, (await machine.run(["secret"])).stdout, { mode: 0o600 });
+  const flags = ["--secret-file", path];
+  return { server: await machine.startServer(flags), flags };
+}
+
+/** The text that everybody gets over HTTP; `undefined` if the file is private or missing. */
+async function readPublic(server: ServerProcess, name: string): Promise<string | undefined> {
+  const response = await fetch(webUrl(server, name));
+  const text = await response.text();
+  return response.ok ? text : undefined;
+}
+
+testOnMachine(
+  "a private file stays private when it is saved, moved or made executable",
+  async (machine) => {
+    const { server, flags } = await startWithSecret(machine);
+    await using a = new MirroredFolder(machine, "a", { flags });
+    a.save({ "closed/a.txt": "a", "closed/large.txt": "large".repeat(1_000_000) });
+    a.save({ "single.txt": "single", "open.txt": "open" });
+    await a.start(server);
+    await a.isEqual();
+    for (const name of ["closed/", "single.txt"]) {
+      assertEquals((await machine.run(["private", name, ...server.clientFlags, ...flags])).code, 0);
+    }
+    await a.run("echo more >> single.txt; chmod +x single.txt; mv closed renamed");
+    await a.says(/put single\.txt 11 B/);
+    await a.says(/deleted closed\/large\.txt/);
+    await a.says(/deleted closed\/a\.txt/);
+    const names = ["open.txt", "renamed/a.txt", "renamed/large.txt", "single.txt"];
+    const { stdout } = await machine.run(["list", ...server.clientFlags, ...flags]);
+    assertEquals(stdout.trim().split("\n"), names);
+    const texts = await Promise.all(names.map((name) => readPublic(server, name)));
+    assertEquals(texts.map((text) => text?.length), [4, undefined, undefined, undefined]);
+  },
+);
+
+testOnMachine("a mirror with a key has only the folders of the key", async (machine) => {
+  const { server, flags: secretFlags } = await startWithSecret(machine);
+  const flags = [...server.clientFlags, ...secretFlags];
+  const site = new MirroredFolder(machine, "site");
+  site.save({ "photos/a.txt": "a", "docs/b.txt": "b", "other/c.txt": "c" });
+  assertEquals((await machine.run(["sync", "site", ...flags])).code, 0);
+  const added = await machine.run([
+    "key",
+    "add",
+    "ada",
+    "--write",
+    "photos",
+    "--read",
+    "docs",
+    ...flags,
+  ]);
+  const key = machine.path("ada.key");
+  const [, password = ""] = /password (\S+)/.exec(added.stdout) ?? [];
+  await Deno.writeTextFile(key, password, { mode: 0o600 });
+  await using a = await MirroredFolder.start(machine, "a", {
+    server,
+    flags: ["--secret-file", key],
+  });
+  await a.gets({ "photos/a.txt": "a", "docs/b.txt": "b", "other/c.txt": undefined });
+  a.save({ "docs/no.txt": "no" });
+  await a.says(/the key ada may not write "\/docs\/no\.txt"/);
+  assertEquals((await machine.run(["private", "photos/a.txt", ...flags])).code, 0);
+  await Deno.rename(a.path("photos/a.txt"), a.path("photos/new.txt"));
+  await a.says(/deleted photos\/a\.txt in the ring/);
+  assertEquals(await readPublic(server, "docs/b.txt"), "b");
+  assertEquals(await readPublic(server, "photos/new.txt"), undefined);
+  const { stdout } = await machine.run(["list", ...flags]);
+  assertEquals(stdout, "docs/b.txt\nother/c.txt\nphotos/new.txt\n");
+});

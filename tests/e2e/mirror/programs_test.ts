@@ -1,0 +1,67 @@
+/** Real programs change many files in a mirror. */
+import { assertEquals } from "@std/assert";
+import { listNames } from "../direct_client.ts";
+import { shareRing } from "../test_on_machine.ts";
+import { needsProgram } from "../web_front.ts";
+import { countCommands, manyTexts, MirroredFolder, versionsOf } from "./mirrored_folder.ts";
+
+const testOnRing = shareRing(2);
+
+testOnRing("an unpacked archive arrives, and a renamed folder is not sent again", async (ring) => {
+  const { machine, first, second } = ring;
+  await using a = await MirroredFolder.start(machine, "a", { server: first });
+  await using b = await MirroredFolder.start(machine, "b", { server: second });
+  const source = new MirroredFolder(machine, "source");
+  const texts = {
+    ...manyTexts("many", 5000, "text "),
+    "many/large.txt": "large".repeat(1_000_000),
+  };
+  source.save(texts);
+  await source.run("tar cf ../many.tar many");
+  await a.run("tar xf ../many.tar");
+  await b.until(async () => (await listNames(first)).length === 5001, "all files in the ring");
+  await b.gets(texts);
+  await a.stop();
+  const inodeOf = (name: string) => Deno.statSync(b.path(name)).ino;
+  const inodes = [inodeOf("many/7.txt"), inodeOf("many/large.txt")];
+  const before = await countCommands(first);
+  await using watched = await MirroredFolder.start(machine, "a", {
+    server: first,
+    flags: ["--verbose"],
+  });
+  await watched.isEqual();
+  await watched.run("mv many moved");
+  await b.gets({ "many": undefined, "moved/4999.txt": "text 4999" });
+  await watched.says(/5,001 put, 5,001 deleted in the ring/);
+  assertEquals(await countCommands(first), before + 1);
+  const requests = new Set(watched.output.match(/"type":"(PUT|PACK|CHANGE)"/g));
+  assertEquals([...requests], ['"type":"CHANGE"']);
+  assertEquals([inodeOf("moved/7.txt"), inodeOf("moved/large.txt")], inodes);
+});
+
+testOnRing("a checkout of git is one change, and rsync leaves no temporary files", async (ring) => {
+  const { machine, first, second } = ring;
+  await using a = new MirroredFolder(machine, "a");
+  const git = "git -c user.name=Ada -c user.email=ada@example.org -c commit.gpgsign=false";
+  const old = { ...manyTexts("both", 64, "old "), ...manyTexts("old", 64, "gone ") };
+  const fresh = { ...manyTexts("both", 64, "new "), ...manyTexts("new", 64, "added ") };
+  a.save({ ...old, ...manyTexts("same", 64) });
+  await a.run(
+    `git init -qb old; git add .; ${git} commit -qm old; git checkout -qb new; rm -r old`,
+  );
+  a.save(fresh);
+  await a.run(`git add .; ${git} commit -qm new; git checkout -q old`);
+  await a.start(first);
+  await using b = await MirroredFolder.start(machine, "b", { server: second });
+  await b.gets(old);
+  const before = await countCommands(first);
+  await a.run("git checkout -q new");
+  await b.gets({ ...fresh, "old": undefined, ".git": undefined });
+  assertEquals(await countCommands(first), before + 1);
+  const copied = { ...manyTexts("both", 64, "copied "), "both/large.txt": "large".repeat(100_000) };
+  new MirroredFolder(machine, "source").save(copied);
+  await a.run("rsync -a --bwlimit=1000 ../source/both .");
+  await b.gets(copied);
+  assertEquals((await listNames(first)).length, 3 * 64 + 1);
+  assertEquals((await versionsOf(first, "both/large.txt")).length, 1);
+}, needsProgram("git", "rsync"));
