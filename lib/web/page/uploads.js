@@ -1,11 +1,14 @@
 /**
  * Uploads files to the server that the page came from, a few at a time. Shows for each how many servers have stored it.
+ * Many small files are sent together, and have one row in the list.
  */
+import { fileUrl, home, ringUrl } from "./addresses.js";
 import { beginCommand, reasonIn } from "./command.js";
 import { element, find, setText } from "./element.js";
 import { words } from "./file_row.js";
 import { mayWrite } from "./log_in.js";
 import { parallelMax } from "./parallel.js";
+import { encodePack, takePack } from "./upload_packs.js";
 import { UploadTotal } from "./upload_total.js";
 import { formatCount } from "./units.js";
 
@@ -30,7 +33,7 @@ export class Uploads {
   #onDone;
   #countServers;
   #urlOf;
-  /** @type {NamedFile[]} */
+  /** @type {(NamedFile & { isAlone?: boolean })[]} `isAlone` if the file may not be sent in a pack */
   #waiting = [];
   /** @type {Map<XMLHttpRequest, UploadRow>} */
   #underWay = new Map();
@@ -84,7 +87,8 @@ export class Uploads {
     if (note !== "") this.#notes.add(note);
     for (const file of files) {
       this.#names.push(file.name);
-      this.#waiting.push(file);
+      // People who were asked for files send them to another address.
+      this.#waiting.push({ ...file, isAlone: this.#urlOf(file.name) !== fileUrl(file.name) });
     }
     this.#total.add(files.map(({ file }) => file.size), Date.now());
     this.#next();
@@ -104,6 +108,11 @@ export class Uploads {
 
   #next() {
     while (this.#underWay.size < parallelMax) {
+      const pack = takePack(this.#waiting);
+      if (pack.length > 0) {
+        this.#sendPack(pack);
+        continue;
+      }
       const file = this.#waiting.shift();
       if (file === undefined) break;
       this.#send(file);
@@ -116,65 +125,111 @@ export class Uploads {
 
   /** @param {NamedFile} named */
   #send({ name, file }) {
-    const row = new UploadRow(name, file.size, this.#countServers());
-    this.#list.prepend(row.root);
-    this.#bound();
-    const request = new XMLHttpRequest();
-    this.#underWay.set(request, row);
-    request.open("PUT", this.#urlOf(name));
+    const row = this.#addRow(name, file.size);
+    const request = this.#open(row, { method: "PUT", url: this.#urlOf(name) });
     if (file.type !== "") request.setRequestHeader("Content-Type", file.type);
     request.setRequestHeader("X-OC-MTime", `${Math.floor(file.lastModified / 1000)}`);
-    for (const [field, value] of Object.entries(this.#command.headers)) {
-      request.setRequestHeader(field, value);
-    }
-    request.upload.onprogress = ({ loaded, total }) => {
-      this.#total.handleProgress(loaded - row.loaded);
-      row.progress(loaded, total);
-      this.#show();
+    /** @param {string} [reason] why it has failed */
+    const end = (reason) => {
+      if (reason === undefined) {
+        this.#succeed(row, Number(request.getResponseHeader("Ring-Copies") ?? 1));
+      } else row.fail(reason);
+      this.#total.handleEnd(reason === undefined);
+      this.#end(row, request);
     };
-    request.onload = () => this.#handleAnswer(row, request);
-    request.onerror = () => this.#fail(row, request, "the server did not answer");
-    request.onabort = () => this.#fail(row, request, "stopped");
+    request.onload = () => {
+      const { status, responseText } = request;
+      end(status === 201 || status === 204 ? undefined : reasonIn(status, responseText));
+    };
+    request.onerror = () => end("the server did not answer");
+    request.onabort = () => end("stopped");
     request.send(file);
   }
 
   /**
-   * @param {UploadRow} row
-   * @param {XMLHttpRequest} request
+   * Sends small files in one request. Those that fail are sent again one by one, so that each gets a row with its reason.
+   *
+   * @param {readonly NamedFile[]} pack
    */
-  #handleAnswer(row, request) {
-    const { status, responseText } = request;
-    if (status !== 201 && status !== 204) {
-      return this.#fail(row, request, reasonIn(status, responseText));
+  #sendPack(pack) {
+    const size = pack.reduce((sum, { file }) => sum + file.size, 0);
+    const row = this.#addRow(`${pack[0]?.name} and ${pack.length - 1} more`, size);
+    const request = this.#open(row, { method: "POST", url: ringUrl(home, "put") });
+    request.responseType = "json";
+    request.onload = request.onerror = () => {
+      /** @type {{ copies?: number }[]} */
+      const results = request.response?.files ?? [];
+      const copies = results.flatMap(({ copies }) => copies ?? []);
+      const failed = pack.filter((_, index) => results[index]?.copies === undefined);
+      if (failed.length === 0) this.#succeed(row, Math.min(...copies));
+      else row.root.remove();
+      for (const _ of copies) this.#total.handleEnd(true);
+      for (const { file } of failed) this.#total.handleProgress(-file.size);
+      this.#waiting.unshift(...failed.map((file) => ({ ...file, isAlone: true })));
+      this.#end(row, request);
+    };
+    request.onabort = () => {
+      row.fail("stopped");
+      for (const _ of pack) this.#total.handleEnd(false);
+      this.#end(row, request);
+    };
+    request.send(encodePack(pack));
+  }
+
+  /**
+   * @param {string} name
+   * @param {number} size in bytes
+   */
+  #addRow(name, size) {
+    const row = new UploadRow(name, size, this.#countServers());
+    this.#list.prepend(row.root);
+    this.#bound();
+    return row;
+  }
+
+  /**
+   * Opens a request of the command, whose progress the row shows.
+   *
+   * @param {UploadRow} row
+   * @param {{ method: string, url: string }} target
+   */
+  #open(row, { method, url }) {
+    const request = new XMLHttpRequest();
+    this.#underWay.set(request, row);
+    request.open(method, url);
+    for (const [field, value] of Object.entries(this.#command.headers)) {
+      request.setRequestHeader(field, value);
     }
-    row.succeed(Number(request.getResponseHeader("Ring-Copies") ?? 1));
+    request.upload.onprogress = ({ loaded }) => {
+      // The list at the beginning of a pack does not count.
+      const sent = Math.min(loaded, row.size);
+      this.#total.handleProgress(sent - row.loaded);
+      row.progress(sent, row.size);
+      this.#show();
+    };
+    return request;
+  }
+
+  /**
+   * @param {UploadRow} row
+   * @param {number} copies
+   */
+  #succeed(row, copies) {
+    row.succeed(copies);
     setTimeout(() => {
       row.root.remove();
       this.#show();
     }, doneMs);
-    this.#end(row, request, true);
   }
 
   /**
    * @param {UploadRow} row
    * @param {XMLHttpRequest} request
-   * @param {string} reason
    */
-  #fail(row, request, reason) {
-    row.fail(reason);
-    this.#end(row, request, false);
-  }
-
-  /**
-   * @param {UploadRow} row
-   * @param {XMLHttpRequest} request
-   * @param {boolean} isStored
-   */
-  #end(row, request, isStored) {
+  #end(row, request) {
     this.#underWay.delete(request);
     // The rest of a failed file will not be sent: count it as done.
     this.#total.handleProgress(row.size - row.loaded);
-    this.#total.handleEnd(isStored);
     this.#next();
   }
 

@@ -9,6 +9,11 @@ const halfPast = new Date(Date.now() - 3_600_000 - 60_000).toISOString();
 /** The clients that see the names of files, and the servers. */
 const locals = "l- bpst xofk AWRDST v m";
 
+/** The body of a request with many files, here with only one. */
+function packOf(name: string) {
+  return { body: `${JSON.stringify([{ name, size: 3 }])}\nnew` };
+}
+
 const rows: readonly Row[] = [
   [everybody, 200, "GET /_ring/health"],
   [everybody, 503, "GET /_ring/ready"],
@@ -37,6 +42,11 @@ const rows: readonly Row[] = [
   ["l- bpst xofk -----T v m", 404, "GET /_ring/keys/_ring/writer"],
   ["li bpst xofk -----T v m", 405, "PUT /_ring/keys/_ring/new", { body: "new" }],
   ["li bpst xofk -----T v m", 405, "PROPFIND /_ring/keys/"],
+
+  // As for a PUT of each file.
+  ["-- bps- ---- AW--S- - -", '"status":201', "POST /_ring/put", packOf("team/new.txt")],
+  ["-- bps- ---- A----- - -", '"status":201', "POST /_ring/put", packOf("members/new.txt")],
+  ["-- bps- ---- A----- - -", '"status":204', "POST /_ring/put", packOf("_headers")],
 
   // Older versions are for those who may write.
   ["-- bps- ---- A----- - -", 200, "GET /_ring/log.json"],
