@@ -11,7 +11,7 @@ import type { ClientContext, Outcome } from "./client_context.ts";
 /** Ends a command about these files: prints how to undo it and their address, and adds both to the result. */
 export async function showPlace(
   context: ClientContext,
-  { outcome, names, isGone = false, hasChanged = true, hasReplaced = true, deleted = [] }: {
+  { outcome, names, isGone = false, hasChanged = true, hasReplaced = true, deleted = [], known }: {
     readonly outcome: Outcome;
     readonly names: readonly string[];
     /** Whether the files were deleted: then it is the address of the site. */
@@ -21,22 +21,28 @@ export async function showPlace(
     /** Whether files were replaced or deleted. If not, people need not read how to undo it. */
     readonly hasReplaced?: boolean;
     readonly deleted?: readonly FileRecord[];
+    /** The status from before the command. If nothing was replaced, that is enough, and saves a connection. */
+    readonly known?: StatusAnswer;
   },
 ): Promise<Outcome> {
   if (names.length === 0) return outcome;
   const { json } = outcome;
   const kept = context.reportPrivate();
+  const conclude = (status: StatusAnswer, canUndoAll: boolean): Outcome => {
+    const place = urlOf(commonName(names), status);
+    const url = place && isGone ? new URL("/", place).href : place;
+    const undo = hasChanged && canUndoAll ? context.commandId : undefined;
+    context.print(url ?? `in the ring of ${status.address}`);
+    return { ...outcome, json: { ...json, ...kept, undo, url, address: status.address } };
+  };
   try {
+    if (!hasChanged || !hasReplaced) {
+      const status = known ?? await context.ask((client) => client.status());
+      return conclude(status, mayUndo({ status, names, deleted }));
+    }
     return await context.ask(async (client) => {
       const status = await client.status();
-      const place = urlOf(commonName(names), status);
-      const url = place && isGone ? new URL("/", place).href : place;
-      const change = { status, names, deleted };
-      const canUndoAll = hasChanged &&
-        (hasReplaced ? await showUndo(context, client, change) : mayUndo(change));
-      const undo = canUndoAll ? context.commandId : undefined;
-      context.print(url ?? `in the ring of ${status.address}`);
-      return { ...outcome, json: { ...json, ...kept, undo, url, address: status.address } };
+      return conclude(status, await showUndo(context, client, { status, names, deleted }));
     });
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
