@@ -3,7 +3,7 @@ import { Machine, type ServerProcess } from "../../e2e/ring_process.ts";
 import type { Comparison, Row } from "../comparison.ts";
 import { timed } from "../large_file.ts";
 import { startRsync } from "../peers/sync_peers.ts";
-import { writeFiles } from "./sync_folder.ts";
+import { warmUp, writeFiles } from "./sync_folder.ts";
 
 const servers = 3;
 const peer = "rsync and a switched link";
@@ -30,6 +30,7 @@ export const deploy: Comparison = {
     await writeFiles(site);
     const [server] = await machine.startRing(servers);
     if (server === undefined) throw new Error("There is no server");
+    await warmUp(server);
     const ours = await measureSteps(site, {
       deploy: () => sync(server, site),
       rollBack: () => server.runClient(["--undo", "--quiet"]),

@@ -1,5 +1,5 @@
 /** Compares syncs of a folder: `ring sync`, rsync to its daemon, and rclone to a WebDAV server. */
-import { Machine } from "../../e2e/ring_process.ts";
+import { Machine, type ServerProcess } from "../../e2e/ring_process.ts";
 import type { Comparison, Pair, Row } from "../comparison.ts";
 import { timed } from "../large_file.ts";
 import { startRclone, startRsync, type SyncPeer } from "../peers/sync_peers.ts";
@@ -30,16 +30,19 @@ export const syncFolder: Comparison = {
     "the same machine and disk. ring: `ring sync` reads every file to compare its " +
     "hash, and each file is on disk (fsync) before it is acknowledged. rsync: `-a --delete` " +
     "compares size and date, and does not sync the disk. rclone: `rclone sync` to `rclone " +
-    "serve webdav` compares only the size, and does not sync the disk either.",
-  async measure() {
+    "serve webdav` compares only the size, and does not sync the disk either. It " +
+    "takes minutes, and runs only in the first round.",
+  async measure(round) {
     await using machine = await Machine.create();
     const site = machine.path("site");
     await writeFiles(site);
     const server = await machine.startServer();
+    await warmUp(server);
     const ours = await twice(() => server.runClient(["--sync", site, "--quiet"]));
     await server.stop("SIGTERM");
     const pairs = new Map<Row, Pair>();
     for (const [name, start] of [["rsync", startRsync], ["rclone", startRclone]] as const) {
+      if (name === "rclone" && round > 0) continue;
       const theirs = await measurePeer(await start(machine, site));
       for (const [index, row] of rows[name].entries()) {
         pairs.set(row, { ours: ours[index] ?? NaN, theirs: theirs[index] ?? NaN });
@@ -56,6 +59,11 @@ async function measurePeer({ process, command }: SyncPeer): Promise<readonly num
     const { code, stderr } = await new Deno.Command(program, { args }).output();
     return { code, stderr: new TextDecoder().decode(stderr) };
   });
+}
+
+/** Runs the client once: the first time, it is bundled, and Deno analyses the bundle. */
+export async function warmUp(server: ServerProcess): Promise<void> {
+  await timed(() => server.runClient(["--status"]));
 }
 
 /** Runs a command twice, and returns both durations in seconds. */
