@@ -78,9 +78,12 @@ export const tasks: readonly Task[] = [
     finalRequests: ["NEXT"],
     draw(random, size) {
       const gapMs = pick(random, [0, 10, 30, 100]);
-      return drawRing(random, 3 + (size - 1) % 5).map((start, index) =>
-        index === 0 ? start : { ...start, at: pauseMs + (index - 1) * gapMs }
-      );
+      return drawRing(random, 3 + (size - 1) % 5).map((start, index) => ({
+        ...start,
+        ...(index > 0 && { at: pauseMs + (index - 1) * gapMs }),
+        // Often several newcomers wait for the same one.
+        ...(index > 1 && size % 2 === 0 && { previous: "B" }),
+      }));
     },
   },
   {
@@ -105,11 +108,11 @@ export const tasks: readonly Task[] = [
   {
     number: 5,
     title: "Let every message come to an end",
-    goal: "A client writes and reads files, also at a server that is alone. Eight seconds later, " +
+    goal: "A client writes and reads files, also at a server that is alone. Five seconds later, " +
       `no server sends more than ${idleMessagesMax} messages a second to other servers.`,
     hint: "A circle has no end. Write into each message where it began, and stop it there.",
     checks: [checkQuiet],
-    calmMs: 8_000,
+    calmMs: 5_000,
     finalRequests: ["GET"],
     draw(random, size) {
       const ring = drawRing(random, 1 + size % 5);

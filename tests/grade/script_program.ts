@@ -27,7 +27,7 @@ export function gradeScript(
   source: string,
   options: Partial<GradeOptions> = {},
 ): Promise<Result[]> {
-  const defaults = { tasks, seed: "ring", runs: 20, shrinks: true };
+  const defaults = { tasks, seed: "ring", runs: 10, shrinks: true };
   return Array.fromAsync(grade(scriptProgram(source), { ...defaults, ...options }));
 }
 

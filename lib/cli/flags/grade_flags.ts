@@ -4,10 +4,10 @@ import { type FlagTable, helpFlag } from "./parse_flags.ts";
 /** The values of flags that are not given. */
 export const gradeDefaults = {
   seed: "ring",
-  runs: 20,
+  runs: 10,
   memoryBytes: 1024 ** 3,
   /** The time of a program grows with the number of runs. */
-  msPerRun: 15_000,
+  msPerRun: 30_000,
 } as const;
 
 /** The file in the current folder that shows a run. */
