@@ -28,6 +28,8 @@ export interface Film {
   readonly endsAt: number;
   /** In the order of the circle. `diesAt` is after the end for a server that survives. */
   readonly servers: readonly (readonly [name: string, startsAt: number, diesAt: number])[];
+  /** The times in which these servers are cut off from the others. */
+  readonly cuts: readonly (readonly [startsAt: number, endsAt: number, servers: string])[];
   /** `topic` is empty unless the line is about a message or a note. */
   readonly lines: readonly (readonly [at: number, text: string, topic: string])[];
   readonly messages:
@@ -40,6 +42,7 @@ export interface Film {
 const shape: Readonly<Record<keyof Film, string | readonly string[]>> = {
   ...{ title: "string", goal: "string", verdict: "string", endsAt: "number" },
   servers: ["string", "number", "number"],
+  cuts: ["number", "number", "string"],
   lines: ["number", "string", "string"],
   messages: ["string", "string", "string", "number", "number"],
   states: ["number", "string", "string", "string"],
@@ -67,6 +70,8 @@ export function filmOf(failure: Failure & { readonly task: Task }): Film {
     verdict: violation.text,
     endsAt,
     servers: circleOf(starts).map((name) => [name, timeOf("start", name), timeOf("kill", name)]),
+    cuts: events.filter((event) => event.kind === "cut")
+      .map(({ at, ms, servers }) => [at, at + ms, servers.join(", ")]),
     lines: clip(linesOf(failure)).map(({ at, text, topic = "" }) => [at, text, topic]),
     messages: clip(messages).map((
       { from, to, body, sentAt, arrivesAt },

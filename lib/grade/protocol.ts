@@ -41,6 +41,9 @@ export class LimitError extends ProgramError {
 /** How many characters of a wrong answer an error message quotes. */
 const quotedLengthMax = 80;
 
+/** How deeply the lists and objects of an answer may be nested. */
+const depthMax = 500;
+
 /**
  * Reads the answer of a program.
  *
@@ -55,6 +58,12 @@ export function decodeAnswer(line: string): readonly Output[] {
     throw new ProgramError(
       `printed a line that is not JSON: \`${shorten(line)}\`. ` +
         "Stdout is only for answers, each on one line. Print your own notes to stderr.",
+    );
+  }
+  // `JSON.stringify` would overflow the stack. Each level takes at least two characters.
+  if (line.length > 2 * depthMax && isDeeper(answer, depthMax)) {
+    throw new ProgramError(
+      "printed JSON that is nested too deeply. Does a message contain the last one?",
     );
   }
   if (Array.isArray(answer)) return answer.map(decodeOutput);
@@ -75,6 +84,11 @@ function decodeOutput(message: unknown): Output {
     throw wrong('"after" has to be a number of milliseconds, such as 500.');
   }
   return { to, afterMs, body };
+}
+
+function isDeeper(value: unknown, depth: number): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return depth === 0 || Object.values(value).some((inner) => isDeeper(inner, depth - 1));
 }
 
 function isBody(value: unknown): value is Body {

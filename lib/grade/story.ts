@@ -4,11 +4,11 @@ import { shorten } from "./protocol.ts";
 import { type Event, type Exchange, type Message, type Recording, timeText } from "./recording.ts";
 
 /** How many lines a story has at most. */
-export const storyLinesMax = 30;
+export const storyLinesMax = 20;
 
-/** How many characters of a message, of a note, and of the line on which a server failed are shown. */
-const fieldsLengthMax = 64;
-const inputLengthMax = 300;
+/** How many characters of a message or a note are shown: in a line of the story, and anywhere. */
+const storyLengthMax = 80;
+const lengthMax = 400;
 
 /** One event in words. */
 export interface Line {
@@ -48,7 +48,9 @@ export function linesOf({ recording, violation }: Told): readonly Line[] {
 
 /** Tells a run in at most {@linkcode storyLinesMax} lines, each with its time. */
 export function tellStory(told: Told): readonly string[] {
-  const all = linesOf(told);
+  const all = linesOf(told).map((line) =>
+    line.topic === undefined ? line : { ...line, text: shorten(line.text, storyLengthMax) }
+  );
   const lines = all.length <= storyLinesMax ? all : foldTopics(withoutRepeats(all));
   const texts = lines.map(({ at, text }) => `${timeText(at).padStart(7)}  ${text}`);
   const more = (count: number) => `${" ".repeat(9)}(${count} more lines are in the lab)`;
@@ -108,9 +110,9 @@ function tellEvent(event: Event, violation: Violation): Omit<Line, "at"> | undef
     case "loss":
       return tellMessage(event.message, "lost");
     case "note":
-      return { text: `${event.server} prints: ${shorten(event.text)}`, topic: "stderr" };
+      return { text: `${event.server} prints: ${shorten(event.text, lengthMax)}`, topic: "stderr" };
     case "error":
-      return { text: `${event.server} fails on the line ${shorten(event.input, inputLengthMax)}` };
+      return { text: `${event.server} fails on the line ${shorten(event.input, lengthMax)}` };
     case "send":
     case "state":
       return undefined;
@@ -136,6 +138,6 @@ function tellMessage({ from, to, body }: Message, fate?: string): Omit<Line, "at
   const { type, ...others } = body;
   const fields = Object.entries(others).map(([key, value]) => `${key}=${JSON.stringify(value)}`);
   const topic = `${typeText(type)}${fate === undefined ? "" : ` (${fate})`}`;
-  const text = `${from} → ${to}: ${topic} ${shorten(fields.join(" "), fieldsLengthMax)}`;
+  const text = `${from} → ${to}: ${topic} ${shorten(fields.join(" "), lengthMax)}`;
   return { text: text.trimEnd(), topic };
 }

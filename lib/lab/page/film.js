@@ -168,16 +168,28 @@ class Player {
   }
 
   #show() {
-    const { lines, endsAt } = this.#film;
+    const { lines, cuts, endsAt } = this.#film;
+    const cut = cuts.find(([from, until]) => from <= this.#now && this.#now < until);
     const isOver = this.#now >= endsAt && this.#count === lines.length;
     this.#showServers();
     setText(find("centre-title", HTMLElement), isOver ? "Here it breaks" : "");
+    setText(find("centre-text", HTMLElement), cut === undefined ? "" : `Cut off: ${cut[2]}`);
     setText(find("step", HTMLButtonElement), lines[this.#count - 1]?.[1] ?? "");
     setText(find("time", HTMLElement), formatTime(this.#now));
     this.#slider.value = `${this.#now}`;
     this.#entries.forEach((entry, index) =>
       entry.classList.toggle("to-come", index >= this.#count)
     );
+    this.#scrollJournal();
+  }
+
+  /** Keeps the current line in view. `scrollIntoView` would also scroll the page. */
+  #scrollJournal() {
+    const journal = find("journal", HTMLElement);
+    const frame = journal.getBoundingClientRect();
+    const entry = this.#entries[this.#count - 1]?.getBoundingClientRect() ?? frame;
+    if (entry.top >= frame.top && entry.bottom <= frame.bottom) return;
+    journal.scrollTop += entry.top - frame.top - frame.height / 2;
   }
 
   #showServers() {
