@@ -4,13 +4,14 @@
  * `deno task bench [--rounds N] [--only NAME]`: prints the figures of ring first, as medians of three rounds. Then it
  * prints the table of the README, which compares ring with other programs, as medians of five rounds; `--only peers`
  * prints only this table. `--only` may be repeated. `huge-file` writes 10 GiB, `huge-upload` 30 GiB, `links` waits
- * for slow links, `s3` fills a bucket, `mount` reads from one, and `many-files` stores 200,000 files. These six run only
- * if `--only` names them.
+ * for slow links, `s3` fills a bucket, `mount` reads from one, `many-files` stores 200,000 files, and `grade` needs four
+ * languages. These run only if `--only` names them.
  */
 import { parseArgs } from "@std/cli";
 import { compare } from "./compare.ts";
 import { comparisons } from "./compare/comparisons.ts";
 import { measureForming } from "./forming.ts";
+import { measureGrade } from "./grade.ts";
 import { measureHeal } from "./heal.ts";
 import { measureHttp } from "./http.ts";
 import { measureHugeFile } from "./huge_file.ts";
@@ -33,6 +34,7 @@ export type Figures = ReadonlyMap<string, number>;
 /** All measurements, by their names for `--only`. */
 const measurements: ReadonlyMap<string, () => Promise<Figures>> = new Map([
   ["forming", measureForming],
+  ["grade", measureGrade],
   ["requests", measureRequests],
   ["kill", measureKill],
   ["in-flight", measureInFlight],
@@ -51,7 +53,7 @@ const measurements: ReadonlyMap<string, () => Promise<Figures>> = new Map([
 
 /** Measurements that take minutes, and run only if `--only` names them. */
 const onDemand: ReadonlySet<string> = new Set([
-  ...["huge-file", "huge-upload", "links", "s3", "mount", "many-files"],
+  ...["huge-file", "huge-upload", "links", "s3", "mount", "many-files", "grade"],
 ]);
 
 /** All comparisons. */

@@ -389,9 +389,11 @@ export function ringCommand(command = "server"): readonly string[] {
   const executable = Deno.env.get("RING_EXECUTABLE");
   if (executable !== undefined) return [resolve(executable)];
   // As in `lib/build/program.sh`.
-  const needsAll = /^(server|lab|upgrade|help|-h|--?help)$/.test(command);
+  const needsAll = /^(server|lab|grade|upgrade|help|-h|--?help)$/.test(command);
   const bundle = ringBundle(needsAll ? "ring" : "client");
-  return [Deno.execPath(), "run", "--quiet", "--no-config", ...runtimeFlags(), bundle];
+  // As in `lib/build/network.sh`.
+  const flags = [...runtimeFlags(), ...(command === "grade" ? ["--allow-run"] : [])];
+  return [Deno.execPath(), "run", "--quiet", "--no-config", ...flags, bundle];
 }
 
 /** Sends a signal to a process. Does nothing if the process has already ended. */

@@ -1,4 +1,5 @@
 /** Runs a JavaScript program that is built on the template inside the test's process, which is many times as fast. */
+import { gradeDefaults } from "../../lib/cli/flags/grade_flags.ts";
 import { grade, type GradeOptions, type Result } from "../../lib/grade/grade.ts";
 import { decodeAnswer, ProgramError } from "../../lib/grade/protocol.ts";
 import type { Instance, Program } from "../../lib/grade/run.ts";
@@ -6,6 +7,9 @@ import { tasks } from "../../lib/grade/tasks.ts";
 import solution from "./solutions/node.js" with { type: "text" };
 
 export { solution };
+
+const { seed, runs } = gradeDefaults;
+const defaults = { tasks, seed, runs, shrinks: true };
 
 /** A program whose instances are closures. */
 export function scriptProgram(source: string): Program {
@@ -27,8 +31,18 @@ export function gradeScript(
   source: string,
   options: Partial<GradeOptions> = {},
 ): Promise<Result[]> {
-  const defaults = { tasks, seed: "ring", runs: 10, shrinks: true };
   return Array.fromAsync(grade(scriptProgram(source), { ...defaults, ...options }));
+}
+
+/** Grades a program up to its first broken task, and returns the result of that task. */
+export async function firstBroken(
+  source: string,
+  options: Partial<GradeOptions> = {},
+): Promise<Extract<Result, { verdict: "broken" }>> {
+  for await (const result of grade(scriptProgram(source), { ...defaults, ...options })) {
+    if (result.verdict === "broken") return result;
+  }
+  throw new Error("All tasks hold.");
 }
 
 /** Replaces a text that occurs exactly once. */
@@ -48,7 +62,7 @@ function start(main: Function): Instance {
     on: (_event: string, listener: typeof onData) => onData = listener,
   };
   const stdout = { write: (text: string) => printed = text };
-  main({ stdin, stdout }, { error: (text: string) => notes.push(text) });
+  main({ stdin, stdout }, { error: (...words: string[]) => notes.push(words.join(" ")) });
   return {
     ask(line) {
       try {

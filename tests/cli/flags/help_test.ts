@@ -54,6 +54,7 @@ for (
     "move",
     "service",
     "lab",
+    "grade",
     ...shortCommands,
   ]
 ) {

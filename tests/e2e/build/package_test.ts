@@ -67,6 +67,13 @@ testOnMachine("the npm package installs a ring that runs in any folder", async (
     assertEquals(await Promise.all([first.stop("SIGTERM"), second.stop("SIGINT")]), [0, 0]);
   });
 
+  await t.step("as a grader, with its templates and its lab", async () => {
+    await machine.run(["grade", "--template", "javascript"], { program });
+    const { code, stdout } = await machine.run(["grade", "node.js"], { program });
+    assertEquals([code, /BROKEN in run 1[^]*ring-lab.html/.test(stdout)], [1, true]);
+    assertStringIncludes(await Deno.readTextFile(machine.path("ring-lab.html")), 'data-film="run=');
+  });
+
   await t.step("and is removed completely by npm", async () => {
     await runNpm(machine, ["uninstall", "ring-server"]);
     assertEquals([...Deno.readDirSync(machine.path("npm/bin"))], []);

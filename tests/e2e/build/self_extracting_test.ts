@@ -233,6 +233,9 @@ testHead(
       env: { XDG_CACHE_HOME: cache },
     });
     assertEquals(flags.slice(0, 2), ["--allow-net", "--allow-run"]);
+    const mayRun = async (...args: string[]) =>
+      (await start(ring, { args, env: { XDG_CACHE_HOME: cache } })).args.includes("--allow-run");
+    assertEquals([await mayRun("grade"), await mayRun("server", "--data", "grade")], [true, false]);
     // A server takes the flags from variables, too.
     const serverNetOf = async (env: Record<string, string>, command = "server") =>
       (await start(ring, { args: [command], env: { XDG_CACHE_HOME: cache, ...env } })).args[1];
