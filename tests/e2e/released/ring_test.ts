@@ -118,6 +118,24 @@ testReleases(
   },
 );
 
+testReleases(
+  "a folder of small files is deployed right after a released server has joined",
+  async (machine, then) => {
+    await Deno.mkdir(machine.path("site"));
+    const names = Array.from({ length: 20 }, (_, index) => `${index}.txt`);
+    for (const name of names) await Deno.writeTextFile(machine.path("site", name), name);
+    const now = await machine.startServer();
+    const older = await machine.startServer(["--prev-port", "4043"], then);
+    await waitForRing([now, older]);
+    const synced = await now.runClient(["--sync", "site"]);
+    assertEquals(synced.code, 0, synced.stderr);
+    assertEquals(synced.stdout.match(/, 2 copies$/gm)?.length, names.length, synced.stdout);
+    const { stdout } = await older.runClient(["--list"], then);
+    assertEquals(stdout.trimEnd().split("\n"), names.toSorted());
+    await waitForSameFiles([now, older]);
+  },
+);
+
 testReleases("a ring is upgraded one server after the other", async (machine, { program }) => {
   const servers = [await machine.startServer([], { program })];
   for (const port of [4043, 4044]) {
