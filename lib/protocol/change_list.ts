@@ -39,6 +39,7 @@ import { encodeMore, factsBytesMax, withFacts } from "./facts.ts";
 import { isLongerThan } from "./name.ts";
 import { originOf } from "./origin.ts";
 import { ProtocolError } from "./protocol_error.ts";
+import { SharedTexts } from "./shared_texts.ts";
 
 /** Facts about a preview: a change that is not made yet. */
 export interface PreviewFacts {
@@ -61,9 +62,6 @@ export const listedFilesMax = 100_000;
 
 /** About how many bytes of a list are decoded at a time. */
 const pieceBytes = 64 * 1024;
-
-/** How many different stamps and content types of a list are remembered while it is decoded. */
-const sharedTextsMax = 256;
 
 const lineEnd = "\n".charCodeAt(0);
 
@@ -142,8 +140,7 @@ export class ListDecoder {
   #rest: Uint8Array[] = [];
   #lines = 0;
   #files = 0;
-  /** Texts that many lines have. Sharing them saves a third of the memory of a list. */
-  readonly #texts = new Map<string, string>();
+  readonly #texts = new SharedTexts();
 
   /** Decodes the lines that end in the next chunk, some at a time: all at once would block the event loop. */
   *decode(chunk: Uint8Array): Generator<ListedFile> {
@@ -171,18 +168,10 @@ export class ListDecoder {
         throw new ProtocolError(413, `Cannot change more than ${listedFilesMax} files at once`);
       }
       const file = { ...readLine(parseLine(line, number), `line ${number}`) };
-      if (file.replaces !== undefined) file.replaces = this.#share(file.replaces);
-      if (file.contentType !== undefined) file.contentType = this.#share(file.contentType);
+      if (file.replaces !== undefined) file.replaces = this.#texts.share(file.replaces);
+      if (file.contentType !== undefined) file.contentType = this.#texts.share(file.contentType);
       yield file;
     }
-  }
-
-  #share(text: string): string {
-    const known = this.#texts.get(text);
-    if (known !== undefined) return known;
-    if (this.#texts.size === sharedTextsMax) this.#texts.clear();
-    this.#texts.set(text, text);
-    return text;
   }
 }
 

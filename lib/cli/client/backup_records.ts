@@ -1,5 +1,6 @@
 /** The records of a ring that belong into a backup, and its lines for them. `ring backup` and the way back use them. */
 import type { RingClient } from "../../client/client.ts";
+import { collectFiles } from "../../client/files_limit.ts";
 import { accessFolder, isOwnFile } from "../../protocol/name.ts";
 import { factsBesideOrigin } from "../../protocol/origin.ts";
 import { copiedFolders } from "../../protocol/own_files.ts";
@@ -26,7 +27,7 @@ export async function listRecords(
   prefix: string,
   places?: Set<string>,
 ): Promise<readonly FileRecord[]> {
-  const records = await Array.fromAsync(client.list(prefix, places && { places }));
+  const records = await collectFiles(client.list(prefix, places && { places }));
   for (const folder of copiedFolders) {
     for await (const record of client.list(folder + prefix)) records.push(record);
   }

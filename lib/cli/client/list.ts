@@ -1,5 +1,6 @@
 /** `ring list`: lists the files of the ring, or their locks. */
 import type { RingClient } from "../../client/client.ts";
+import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts";
 import { lockFolder, quoteText } from "../../protocol/name.ts";
@@ -156,6 +157,7 @@ export async function expandNames(
       : listAt(client, { prefix, at, places: found });
     for await (const record of records) {
       files.push({ name: record.name, path: record.name.slice(prefix.length), record });
+      assertFewEnough(files.length);
     }
     for (const place of found ?? []) places?.add(place.slice(prefix.length));
     if (files.length > before) continue;

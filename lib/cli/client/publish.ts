@@ -1,4 +1,5 @@
 /** `ring publish`: makes a preview live. Also prints the address of a new preview, for `ring sync --preview`. */
+import { collectFiles } from "../../client/files_limit.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { exitCode } from "../errors.ts";
@@ -21,7 +22,7 @@ export async function publishPreview(
   const { sha256, facts, files } = await context.ask((client) => client.preview(id));
   const { folder = "", files: localFiles = files.length } = facts;
   const status = await context.ask((client) => client.status());
-  const records = await context.ask((client) => Array.fromAsync(client.list(folder)));
+  const records = await context.ask((client) => collectFiles(client.list(folder)));
   let gone = new Set(files.filter(({ sha256 }) => sha256 === undefined).map(({ name }) => name));
   const deleted = records.filter(({ name }) => gone.has(name));
   const known = { deleted, ringFiles: records.length, localFiles, status };

@@ -15,9 +15,11 @@ import { factsBesideOrigin } from "../../protocol/origin.ts";
 import { kindOf } from "../../protocol/own_files.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
+import { forEachInTurns } from "../../turn.ts";
 import {
   assertChanged,
   ChangedError,
+  copiedFilesMax,
   deletionOf,
   ResourceError,
   type Resources,
@@ -67,7 +69,7 @@ export class FolderCopy {
       what: `${isMove ? "move" : "copy"} ${from}/ to ${to}/`,
       ...(isMove && { beforeSteps: () => this.#beginMove(copying) }),
     });
-    for (const [name, stamp] of result.stamps) this.#replaceable?.set(name, stamp);
+    await forEachInTurns(result.stamps, ([name, stamp]) => this.#replaceable?.set(name, stamp));
     assertChanged(result);
     if (isMove) this.#resources.noteRemoved(from);
   }
@@ -109,15 +111,17 @@ export class FolderCopy {
       sha256: emptySha256,
       size: 0,
     });
-    const parts = isDeep ? this.#resources.partsOf(from) : await this.#resources.ownFiles(from);
+    const parts = isDeep
+      ? this.#resources.partsOf(from, copiedFilesMax)
+      : await this.#resources.ownFiles(from);
     const moved: FileChange[] = [];
     for await (const record of parts) {
       const name = nameOfCopy(record.name, copying);
       const isCopied = kindOf(name)?.isCopied !== false && name !== markerFolder + to;
       if (isCopied) add(name, contentOf(record, name));
-      moved.push({ ...deletionOf(record), ...(isCopied && { moved: true }) });
+      if (isMove) moved.push({ ...deletionOf(record), ...(isCopied && { moved: true }) });
     }
-    if (isMove) { for (const change of moved) files.push(change); }
+    for (const change of moved) files.push(change);
     if (!isRepeated) {
       for (const record of there.values()) {
         if (this.#mayReplace(record)) files.push(deletionOf(record));
@@ -134,7 +138,7 @@ export class FolderCopy {
   /** Everything that is at the destination now, by name: a file, or what is in a folder. */
   async #filesAt({ to, replaces }: FolderCopying): Promise<Map<string, ClientFile>> {
     const file = await this.#resources.file(to);
-    const records = await Array.fromAsync(this.#resources.partsOf(to));
+    const records = await Array.fromAsync(this.#resources.partsOf(to, copiedFilesMax));
     if (file !== undefined) records.push(file);
     const replaceable = replaces === "" ? [] : records;
     this.#replaceable ??= new Map(replaceable.map(({ name, stamp }) => [name, stamp]));
