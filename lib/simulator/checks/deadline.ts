@@ -225,8 +225,8 @@ function assertDetour(world: World, server: Server, { ask, askedAt, answer }: An
 function assertRefusal(world: World, server: Server, answering: Answering): void {
   const { ask, askedAt, answer, knew, process } = answering;
   if (ask.type === "GET" || answer.status === 503 || answer.status === 404) return;
-  // During a pause it is unknown whether a server learned of the others before the request or after it.
-  if (process.disturbedAt >= askedAt) return;
+  // A request waits in a paused or slow server, which may learn of other servers before it handles the request.
+  if (process.isSlow || process.disturbedAt >= askedAt) return;
   assertCheck(
     knew.live.size >= world.minCopies,
     "refusals",
