@@ -90,9 +90,12 @@ export const languages: readonly Language[] = [
     file: "node.go",
     template: goTemplate,
     async prepare(path, { output, signal }) {
-      const [directory, executable] = [dirname(path), join(output, "node")];
-      const sources = await exists(join(directory, "go.mod")) ? "." : `./${basename(path)}`;
-      await runTool({ words: ["go", "build", "-o", executable, sources], directory }, signal);
+      const executable = join(output, "node");
+      const isModule = await exists(join(dirname(path), "go.mod"));
+      // `go` gives a meaning to names such as `ada_test.go`, so a single file gets a harmless one.
+      if (!isModule) await Deno.copyFile(path, join(output, "node.go"));
+      const words = ["go", "build", "-o", executable, isModule ? "." : "node.go"];
+      await runTool({ words, directory: isModule ? dirname(path) : output }, signal);
       return [executable];
     },
   },
@@ -107,19 +110,21 @@ export async function prepareProgram(given: string, workplace: Workplace): Promi
   try {
     return await prepareFile(given, workplace);
   } catch (error) {
-    if (!(error instanceof Deno.errors.PermissionDenied)) throw error;
-    throw new SetupError("There is no permission to read it.");
+    // For example a broken link, or a missing permission. The other programs of a class go on.
+    if (!(error instanceof Error && "code" in error)) throw error;
+    throw new SetupError(`It cannot be read: ${error.message.replace(/ \(os error.*/s, "")}.`);
   }
 }
 
 async function prepareFile(given: string, workplace: Workplace): Promise<Command> {
-  const isFolder = (await Deno.stat(given)).isDirectory;
-  const path = resolve(isFolder ? await findProgram(given) : given);
+  const { isDirectory, isFile } = await Deno.stat(given);
+  if (!isDirectory && !isFile) throw new SetupError("It is neither a file nor a folder.");
+  const path = resolve(isDirectory ? await findProgram(given) : given);
   const directory = dirname(path);
   const language = languages.find(({ file }) => extname(file) === extname(path).toLowerCase());
   if (language !== undefined) return { words: await language.prepare(path, workplace), directory };
   const isExecutable = (((await Deno.stat(path)).mode ?? 0) & 0o111) !== 0;
-  if (isExecutable) return { words: [path], directory };
+  if (isExecutable) return { words: [`./${basename(path)}`], directory };
   const endings = languages.map(({ file }) => extname(file)).join(", ");
   throw new SetupError(`The file is not executable, and its name ends in none of ${endings}.`);
 }

@@ -55,10 +55,10 @@ export function decodeAnswer(line: string): readonly Output[] {
     answer = JSON.parse(line);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw new ProgramError(
-      `printed a line that is not JSON: \`${shorten(line)}\`. ` +
-        "Stdout is only for answers, each on one line. Print your own notes to stderr.",
-    );
+    const advice = /^\[.*[:,[] ?-?(NaN|Infinity)\b/.test(line)
+      ? "JSON has no NaN and no Infinity."
+      : "Stdout is only for answers, each on one line. Print your own notes to stderr.";
+    throw new ProgramError(`printed a line that is not JSON: \`${shorten(line)}\`. ${advice}`);
   }
   // `JSON.stringify` would overflow the stack. Each level takes at least two characters.
   if (line.length > 2 * depthMax && isDeeper(answer, depthMax)) {

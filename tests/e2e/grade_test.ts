@@ -45,7 +45,7 @@ for (const { name, file } of languages) {
 
       // As an editor on Windows saves it, and under the name of a student.
       const path = fileURLToPath(new URL(`../grade/solutions/${file}`, import.meta.url));
-      const copy = file.replace(/^node/i, "Zoë Smith");
+      const copy = file.replace(/^node/i, "Zoë Smith_test");
       const text = await Deno.readTextFile(path);
       await Deno.writeTextFile(machine.path(copy), `\ufeff${text.replaceAll("\n", "\r\n")}`);
       const last = await machine.run(["grade", copy, "--runs", "2"]);
@@ -89,18 +89,9 @@ testOnMachine("a class gets a line for each student, in a table or as JSON", asy
     "dan.sh": "#!/bin/sh\nread -r line; printf '\\033[2Jhello\\n'",
     "eva.txt": "",
   });
-  const args = [
-    "grade",
-    "ada",
-    "bob.js",
-    "cem",
-    "dan.sh",
-    "eva.txt",
-    "--task",
-    "1,2",
-    "--seed",
-    "s",
-  ];
+  await Deno.symlink("nowhere", machine.path("fay.py"));
+  const names = ["ada", "bob.js", "cem", "dan.sh", "eva.txt", "fay.py"];
+  const args = ["grade", ...names, "--task", "1,2", "--seed", "s"];
   const table = await machine.run(args);
   assertEquals([table.code, table.stderr], [1, ""]);
   assertEquals(table.stdout.split("\n").map((line) => line.slice(0, 80)), [
@@ -110,6 +101,7 @@ testOnMachine("a class gets a line for each student, in a table or as JSON", asy
     "cem      -  -    0/2  The folder has none of node, node.py, node.js, Node.java, ",
     "dan.sh   X  X    0/2  1: A printed a line that is not JSON: `\\u{1b}[2Jhello`. St",
     "eva.txt  -  -    0/2  The file is not executable, and its name ends in none of .",
+    "fay.py   -  -    0/2  It cannot be read: No such file or directory.",
     "",
   ]);
 

@@ -112,6 +112,7 @@ for (
   const [line, expected] of [
     ["got PUT", "Print your own notes to stderr."],
     ["[{'to': 'A'}]", "not JSON: `[{'to': 'A'}]`"],
+    ['[{"to": "A", "n": -Infinity}]', "JSON has no NaN and no Infinity."],
     ["null", "print [] if there are none"],
     ['{"to":"A"}', "which is not a list"],
     ["[[]]", "A message is an object"],

@@ -125,9 +125,9 @@ async function readSubmissions(
   }
   if (command.length > 0) throw usage("Name either files, or one command after --");
   for (const path of paths) {
-    await Deno.stat(path).catch((cause) => {
+    await Deno.lstat(path).catch((cause) => {
       if (!(cause instanceof Deno.errors.NotFound)) throw localFailure(cause, `read ${path}`);
-      const hint = path === first.name && others.length > 0
+      const hint = path === first.name && !path.includes(".") && others.length > 0
         ? `; for a command, write: ring grade -- ${paths.join(" ")}`
         : "";
       throw usage(`There is no file or folder ${JSON.stringify(path)}${hint}`);
