@@ -3,7 +3,6 @@ import { configureLog, jsonLine, logger, logsJson } from "../../log.ts";
 import { type Credentials, dayOf } from "../../protocol/credentials.ts";
 import { printable, quoteText } from "../../protocol/name.ts";
 import type { Secret } from "../../protocol/secret.ts";
-import { isServerName } from "../../protocol/server_name.ts";
 import { type Address, isLoopback, parseAddress } from "../../ring/address.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../server/options.ts";
 import { startServer } from "../../server/server.ts";
@@ -19,7 +18,6 @@ import {
   type TlsFiles,
 } from "../files/credential_files.ts";
 import { readTextFile } from "../files/read_file.ts";
-import { isLoopback as isLoopbackHost } from "../flags/flag_value.ts";
 import { helpText } from "../flags/help.ts";
 import { optional } from "../flags/parse_flags.ts";
 import {
@@ -31,6 +29,7 @@ import {
 import { readVariable, variableOf } from "../flags/variables.ts";
 import { makeInvitation } from "../invitation.ts";
 import { OutputClosedError, type Painter, painterFor, printLine, printText } from "../output.ts";
+import { hostNameAt } from "./host_name.ts";
 import { findRingSecret, type RingSecret } from "./ring_secret.ts";
 import { sandboxed } from "./sandbox.ts";
 import { ipDefaults, savePort, secretPathIn } from "./server_folder.ts";
@@ -144,17 +143,6 @@ async function startWith(
   const server = await startAt(ip, options);
   for (const { secret, folder } of made) output.printSecret(secret, { folder, server });
   return server;
-}
-
-/**
- * The name of this machine without its domain, for a server that listens on `ip`. `undefined` on a loopback address: all
- * servers of such a ring are on one machine, so its name tells nothing.
- */
-function hostNameAt(ip: string): string | undefined {
-  const { state } = Deno.permissions.querySync({ name: "sys", kind: "hostname" });
-  if (isLoopbackHost(ip) || state !== "granted") return undefined;
-  const [name = ""] = Deno.hostname().split(".");
-  return isServerName(name) && name !== "localhost" ? name : undefined;
 }
 
 function openAccessLog(path: string | undefined): AccessLog | undefined {

@@ -133,11 +133,17 @@ export class FileList {
     });
     addEventListener("scroll", () => this.#handleScroll(), { passive: true });
     addEventListener("resize", () => this.#renderRows());
+    // A panel can make the list narrower.
+    new ResizeObserver(() => setTimeout(() => this.#renderRows())).observe(
+      find("files-foot", HTMLElement),
+    );
     setInterval(() => this.#renderRows(), ageMs);
   }
 
   /** Whether this user was asked for files, and sees none. */
   isForAdding = false;
+  /** Whether this user is not logged in, and so sees private folders as empty. */
+  needsLogin = false;
   /** Whether this page can read files. It cannot if they have a port of their own. */
   areReadable = true;
 
@@ -467,6 +473,8 @@ export class FileList {
     const { at = 0, undo } = this.#emptied ?? {};
     const words = this.isForAdding
       ? forAdders
+      : this.needsLogin && this.isEmpty && this.folder !== ""
+      ? forVisitors
       : describeEmpty(this.#folder, undo === undefined ? "" : formatPast(at));
     setText(title, words.title);
     setText(text, words.text);
@@ -616,6 +624,12 @@ function replaceRows(body, rows) {
 const forAdders = {
   title: "Add your files here",
   text: "They go to the person who has sent you this link. The link does not show what was added.",
+};
+
+/** The text for a folder that may be private. */
+const forVisitors = {
+  title: "No public files here",
+  text: "If this folder is private, log in, or open your link again.",
 };
 
 /**

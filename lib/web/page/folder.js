@@ -154,7 +154,7 @@ export class Folder {
       }
       this.#isStarting = false;
       const entries = this.search === ""
-        ? readFolder(this, signal)
+        ? readFolder(this, { signal, onAccess: (isPrivate) => this.isPrivate = isPrivate })
         : readFiles({ search: this.search, prefix: this.name }, signal);
       for await (const entry of entries) {
         if (entry === "pause") {
@@ -281,10 +281,11 @@ async function readStart(name, asked) {
  * Reads the entries of a folder, at present or at a past time. Yields `"pause"` after each page of the list.
  *
  * @param {{ name: string, at?: number | undefined }} folder
- * @param {AbortSignal} signal
+ * @param {{ signal: AbortSignal, onAccess: (isPrivate: boolean) => void }} options `onAccess` gets who can read the
+ *   folder at present
  * @returns {AsyncGenerator<Entry | "pause">}
  */
-async function* readFolder({ name: folder, at }, signal) {
+async function* readFolder({ name: folder, at }, { signal, onAccess }) {
   const path = at === undefined
     ? "folder.json"
     : `at/${new Date(at).toISOString()}/${encodeName(folder)}`;
@@ -292,7 +293,8 @@ async function* readFolder({ name: folder, at }, signal) {
   /** @type {string | undefined} */
   let after = "";
   while (after !== undefined) {
-    const { entries, next } = await read(path, { ...place, after }, signal);
+    const { entries, next, isPrivate = false } = await read(path, { ...place, after }, signal);
+    if (at === undefined) onAccess(isPrivate);
     for (const { type: _, name, modified, bytes, isMore, ...entry } of entries) {
       const size = bytes === undefined || isMore ? {} : { size: bytes };
       yield { ...size, ...entry, isMore, name: folder + name, modified: Date.parse(modified) };

@@ -346,6 +346,7 @@ function handleMembers(members, previous) {
   showElsewhere();
   files.areReadable = !hasOwnPort(ring.status);
   files.isForAdding = isAdder(ring.status);
+  files.needsLogin = ring.status?.needsLogin === true;
   showRights(ring, files);
   loginMenu.show(ring);
   showWhere();

@@ -96,6 +96,10 @@ export class Panel {
   /** Keeps the focus in the panel while it covers the page. */
   #cover() {
     const isCovered = this.isOpen && narrow.matches;
+    setAttributes(this.#root, {
+      ...{ role: isCovered && "dialog", "aria-modal": isCovered && "true" },
+      "aria-label": isCovered && this.#title,
+    });
     for (const id of ["top", "state", "view"]) {
       setAttributes(find(id, HTMLElement), { inert: isCovered });
     }

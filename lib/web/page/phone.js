@@ -35,7 +35,7 @@ export function reachWarning() {
   const { hostname } = location;
   if (!/^(127\.[\d.]+|\[::1\]|(.+\.)?localhost)$/.test(hostname)) return [];
   const text = `Other devices cannot reach ${hostname}. ` +
-    "Start the server with --ip and an address of this computer, and open the page there.";
+    "Open the page at an address of this computer in your network: the server needs it as --ip.";
   return [element("p", { class: "small bad" }, text)];
 }
 

@@ -351,7 +351,7 @@ function describeCalm({ servers, files, bytes, uploads = 0, isReader, now }, mem
     return { title, ...because(`Each file is safe as soon as it is on all ${members.length}`) };
   }
   if (files === 0 && isEqual) {
-    return { title: `${everyServer(members.length)} ready`, ...because("No files yet") };
+    return { title: `${everyServer(members.length)} ready`, ...because("No files") };
   }
   if (found.has("differs")) {
     const title = `${count}, not yet equal`;

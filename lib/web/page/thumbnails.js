@@ -58,7 +58,7 @@ export class Thumbnails {
       }, startMs);
     } else {
       this.#keep(key, made);
-      target.src = made;
+      if (made !== "") target.src = made;
     }
   }
 

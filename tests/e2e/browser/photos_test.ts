@@ -80,6 +80,11 @@ Deno.test({
       await owner.page.keyboard.press("Escape");
       return link ?? "";
     };
+    await owner.waitForText("#access", "public");
+    await owner.page.click("#share");
+    await owner.page.getByRole("switch", { name: "Keep this folder private" }).check();
+    await owner.waitForText("#access", "private");
+    await owner.page.keyboard.press("Escape");
     const [look, add] = [await share("Oma", "read"), await share("Family", "add")];
 
     await using reader = await WatchedPage.open(browser, look);
@@ -105,8 +110,10 @@ Deno.test({
     await owner.page.locator("#sharing-name:focus").waitFor();
     await owner.page.keyboard.type("Tom\n");
     const link = await owner.page.textContent("dialog[open] .line code") ?? "";
+    await reader.page.setViewportSize({ width: 1024, height: 768 });
     await reader.page.goto(link);
     await reader.waitForText("#panel h2", "1 (2).png");
+    await reader.assertAccessible();
     await reader.waitForCount("#files-body tr", 1);
     assertEquals(await reader.page.isVisible("#panel [aria-label='Delete']"), false);
     reader.assertNoComplaint();
@@ -114,6 +121,8 @@ Deno.test({
     await owner.waitForText("dialog[open] [role=status]", "The share with Tom has ended.");
     await reader.page.goto(link);
     await reader.waitForText("h1", "This link has expired");
+    await reader.page.goto(`${origin}/_ring/#/files/trip/`);
+    await reader.waitForText("#files-empty", "If this folder is private, log in");
   },
 });
 

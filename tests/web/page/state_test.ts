@@ -102,7 +102,7 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
   ],
   "there are no files": [
     { servers: servers(3), files: 0, now },
-    ...["calm", "All 3 servers are ready", "No files yet."] as const,
+    ...["calm", "All 3 servers are ready", "No files."] as const,
   ],
   "no server has answered yet": [{ servers: [] }, "calm", "Asking the servers…", ""],
   "files are on their way": [

@@ -1,0 +1,14 @@
+/** The name of a server without `--name`. */
+import { isServerName } from "../../protocol/server_name.ts";
+import { isLoopback } from "../flags/flag_value.ts";
+
+/**
+ * The name of this machine without its domain, for a server that listens on `ip`. `undefined` on a loopback address: all
+ * servers of such a ring are on one machine, so its name tells nothing.
+ */
+export function hostNameAt(ip: string): string | undefined {
+  const { state } = Deno.permissions.querySync({ name: "sys", kind: "hostname" });
+  if (isLoopback(ip) || state !== "granted") return undefined;
+  const [name = ""] = Deno.hostname().split(".");
+  return isServerName(name) && name !== "localhost" ? name : undefined;
+}
