@@ -4,7 +4,7 @@
  */
 
 import { isIp } from "./members.js";
-import { encodeName } from "./names.js";
+import { encodeName, lastPart } from "./names.js";
 
 /** The URL of the root folder at the server that the page came from, for example `http://127.0.1.1:8043/`. */
 export const home = new URL("../", import.meta.url).href;
@@ -58,4 +58,20 @@ export function hasOwnPort({ web, sites: [site] = [] } = {}) {
  */
 export function fileUrl(name) {
   return home + encodeName(name);
+}
+
+/**
+ * Attributes of a link that saves a file instead of showing it.
+ *
+ * @param {string} name
+ */
+export function downloadAttributes(name) {
+  return {
+    href: fileUrl(name),
+    download: lastPart(name),
+    // If the files are at another port, the browser ignores `download` and opens the file: in a new tab, not in place
+    // of the page.
+    target: "_blank",
+    rel: "noopener",
+  };
 }

@@ -1,10 +1,10 @@
 /** Downloads: one file as it is, several as one archive, which the browser makes. */
-import { fileUrl } from "./addresses.js";
+import { downloadZip } from "client-zip";
+import { downloadAttributes, fileUrl } from "./addresses.js";
 import { element } from "./element.js";
 import { ReadError, readFiles } from "./folder.js";
-import { loadOnDemand } from "./load_on_demand.js";
 import { logIn } from "./log_in.js";
-import { commonFolder, lastPart } from "./names.js";
+import { commonFolder } from "./names.js";
 import { inParallel } from "./parallel.js";
 import { formatCount, formatSize } from "./units.js";
 
@@ -99,7 +99,6 @@ export class Download {
     // Loads the first file alone: if the page cannot read files, the console then shows one error, not many.
     if (first !== undefined) await load(first);
     await inParallel(others, load);
-    const { downloadZip } = await loadOnDemand();
     const archive = await downloadZip(files.flatMap(({ name, modified }) => {
       const body = bodies.get(name);
       return body === undefined ? [] : [{ name, lastModified: new Date(modified), input: body }];
@@ -135,22 +134,6 @@ async function filesIn(entries) {
     }
   }
   return files;
-}
-
-/**
- * Attributes of a link that saves a file instead of showing it.
- *
- * @param {string} name
- */
-export function downloadAttributes(name) {
-  return {
-    href: fileUrl(name),
-    download: lastPart(name),
-    // If the files are at another port, the browser ignores `download` and opens the file: in a new tab, not in place
-    // of the page.
-    target: "_blank",
-    rel: "noopener",
-  };
 }
 
 /**

@@ -1,7 +1,6 @@
 /** The panel of a file: its preview, its address, and buttons for actions. */
-import { fileUrl, hasOwnPort, publicUrl } from "./addresses.js";
+import { downloadAttributes, fileUrl, hasOwnPort, publicUrl } from "./addresses.js";
 import { copyLine } from "./copy_line.js";
-import { downloadAttributes } from "./download.js";
 import { element } from "./element.js";
 import { ReadError, readFiles } from "./folder.js";
 import { icon } from "./icon.js";

@@ -1,5 +1,5 @@
 /** One entry of the list of files: a row of the table, or a tile. */
-import { downloadAttributes } from "./download.js";
+import { downloadAttributes } from "./addresses.js";
 import { element } from "./element.js";
 import { isFilm, isFolder } from "./file_kind.js";
 import { fileIcon, icon } from "./icon.js";

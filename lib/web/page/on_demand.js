@@ -2,7 +2,7 @@
  * Parts of the page that only some users need. They are in a script of their own, so that the page opens faster:
  * {@linkcode loadOnDemand} in `load_on_demand.js` loads it.
  */
-export { downloadZip } from "client-zip";
+export { Download } from "./download.js";
 export { takeInbox } from "./inbox_dialog.js";
 export { Notifications } from "./notifications.js";
 export { showPhoneCode } from "./phone.js";

@@ -8,7 +8,6 @@ import { announce } from "./announcer.js";
 import { Circle, keyOf } from "./circle.js";
 import { noteClock, restoreAll, undoCommand } from "./command.js";
 import { deleteFiles } from "./deletion.js";
-import { Download } from "./download.js";
 import { Deploys } from "./deploys.js";
 import { startDropZone } from "./drop_zone.js";
 import { chooseFiles, placeFiles, withDates } from "./dropped.js";
@@ -72,7 +71,8 @@ let checksShownFrom = -Infinity;
 startTheme(find("theme", HTMLButtonElement));
 const toast = new Toast(announce);
 const selection = new Selection(announce);
-const download = new Download(toast);
+/** @type {import("./download.js").Download | undefined} absent before the first download */
+let downloads;
 const files = new FileList(selection, {
   firstList,
   onDelete: remove,
@@ -144,7 +144,7 @@ const loginMenu = new LoginMenu(() => {
   files.load();
   history.load();
 });
-const state = new StateView(find("state", HTMLElement), { save: () => download.startAll() });
+const state = new StateView(find("state", HTMLElement), { save: () => download() });
 const picture = new Circle(find("picture", HTMLElement), {
   ...{ width: 348, radius: 104, radiusMany: 126, size: 15, labelsMax: 8, isTerse: true },
 });
@@ -160,7 +160,7 @@ const hops = new Hops((travel) => {
 });
 
 find("selection-download", HTMLButtonElement).addEventListener("click", () => {
-  download.start(selection.entries);
+  download(selection.entries);
 });
 find("selection-delete", HTMLButtonElement).addEventListener(
   "click",
@@ -183,7 +183,7 @@ find("use-phone", HTMLButtonElement).addEventListener("click", async () => {
 find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
 find("download-all", HTMLButtonElement).addEventListener(
   "click",
-  () => download.start(files.shown),
+  () => download(files.shown),
 );
 startDropZone((chosen) => addFiles(chosen, files));
 openInbox(ringUrl(home));
@@ -232,6 +232,14 @@ async function loadServerParts() {
     // The server did not answer, which the top of the page says.
     if (!(error instanceof TypeError)) throw error;
   }
+}
+
+/** @param {readonly import("./folder.js").Entry[]} [entries] the files and folders to download; all if absent */
+async function download(entries) {
+  const parts = await loadOnDemand().catch(() => undefined);
+  if (parts === undefined) return toast.show("Not downloaded: the server did not answer.");
+  downloads ??= new parts.Download(toast);
+  await (entries === undefined ? downloads.startAll() : downloads.start(entries));
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Photos and films in full size, one after the other: with buttons, arrow keys or a swipe. */
-import { downloadAttributes } from "./download.js";
+import { downloadAttributes } from "./addresses.js";
 import { element, find, setAttributes, setText } from "./element.js";
 import { isFilm } from "./file_kind.js";
 import { lastPart } from "./names.js";
