@@ -141,6 +141,7 @@ const filePanel = new FilePanel(panel, ring, {
   onBringBack: async (name, version) => showDone(await bringBack(name, version)),
 });
 const loginMenu = new LoginMenu(() => {
+  ring.handleLogin();
   files.load();
   history.load();
 });

@@ -166,6 +166,13 @@ export class Ring {
     this.#streams.follow([home]);
   }
 
+  /** Listens again after a login: a stream from before has no events about private files. */
+  handleLogin() {
+    // Reads the files again when the new stream is open.
+    this.#isOwnHeard = undefined;
+    this.#streams.reopen(home);
+  }
+
   /** Whether the page does not ask the servers, because it is hidden. */
   get isAsleep() {
     return this.#streams.isAsleep;

@@ -88,6 +88,13 @@ export class Streams {
     }
   }
 
+  /** @param {string} web the server whose stream is replaced by a new one */
+  reopen(web) {
+    if (this.#isAsleep) return;
+    this.#streams.get(web)?.close();
+    this.#streams.get(web)?.open();
+  }
+
   /**
    * Ends the streams that have been silent for too long. Uses the time of day, because other clocks stand still while
    * this device sleeps.
