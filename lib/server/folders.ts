@@ -18,13 +18,7 @@ import { mountsMax } from "../protocol/messages.ts";
 import { decodeMount, mountedFolderOf, mountFolder } from "../protocol/mount.ts";
 import { isOwnFile } from "../protocol/name.ts";
 import { placeOf } from "../protocol/own_files.ts";
-import {
-  type FileRecord,
-  inlineBytesMax,
-  modifiedAt,
-  ownFolder,
-  pageRecordsMax,
-} from "../ring/file_record.ts";
+import { type FileRecord, inlineBytesMax, modifiedAt, ownFolder } from "../ring/file_record.ts";
 import type { ClientAnswer } from "../ring/request.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { FileRequest } from "../ring/step.ts";
@@ -51,6 +45,9 @@ import { UploadSlots } from "./upload_slots.ts";
 
 /** How many bytes of small objects are kept in memory, of all mounted folders. */
 const keptBytesMax = 24 * 1024 * 1024;
+
+/** How many records are read at a time while a list skips tombstones, if the store cannot search. */
+const scannedRecordsMax = 256;
 
 /** How often a page of a list is read at most while many files change. */
 const listTriesMax = 3;
@@ -323,13 +320,12 @@ export class RingFiles implements ServedFolder {
     let after: string | undefined = query.after ?? "";
     for (let step = 0; after !== undefined && files.length < limit; step++) {
       if (turns.isOver) await turns.share();
-      const rest: SearchOptions & ListQuery = {
-        ...{ text: "", prefix, after },
-        limit: Math.max(limit - files.length, Math.min(4 ** step, pageRecordsMax)),
-      };
+      const rest: SearchOptions = { text: "", prefix, after, limit: limit - files.length };
+      const scanned = step === 0 ? limit : Math.min(4 ** step, scannedRecordsMax);
       // A search skips tombstones without decoding them, but takes longer if there are none.
       const page = driver.read((store) =>
-        (step === 0 ? undefined : store.search(rest)) ?? scanStep(store, rest)
+        (step === 0 ? undefined : store.search(rest)) ??
+          scanStep(store, { ...rest, limit: scanned })
       );
       files.push(...shownIn(page.files, query));
       after = page.next;
