@@ -5,12 +5,12 @@ import type { ClientContext } from "../client/client_context.ts";
 import { localFailure } from "../errors.ts";
 import type { Alarm } from "./alarm.ts";
 import type { FolderWriter } from "./folder_writer.ts";
+import type { LocalBodies } from "./local_bodies.ts";
 import { type LocalTree, type Obstacle, obstacles, parentOf } from "./local_tree.ts";
 import type { MirroredFolder } from "./mirrored_folder.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { Notes } from "./notes.ts";
 import type { Selection } from "./selection.ts";
-import type { SharedBlocks } from "./shared_blocks.ts";
 import type { MirrorState, SyncedFile } from "./state.ts";
 
 /**
@@ -29,7 +29,7 @@ export interface MirrorParts {
   readonly selection: Selection;
   readonly folder: MirroredFolder;
   readonly writer: FolderWriter;
-  readonly blocks: SharedBlocks;
+  readonly bodies: LocalBodies;
   readonly ring: MirroredRing;
   readonly state: MirrorState;
   readonly notes: Notes;
@@ -82,9 +82,9 @@ export class Bookkeeping {
 
   /** Lets a server on the same disk share the blocks of a file that the ring has got. Does not wait for that. */
   shareBlocks(name: string, { sha256, facts: { size } }: Content): void {
-    const { blocks, tree, notes } = this.#parts;
-    if (!blocks.isUsed) return;
-    blocks.shareFile(tree.pathOf(name), { sha256, size }).catch((error) => {
+    const { bodies, tree, notes } = this.#parts;
+    if (!bodies.sharesBlocks) return;
+    bodies.shareFile(tree.pathOf(name), { sha256, size }).catch((error) => {
       notes.noteFailure(name, localFailure(error, `share the blocks of ${name} with the server`));
     });
   }

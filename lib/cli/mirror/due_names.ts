@@ -2,7 +2,7 @@
  * Finds the names that are due: those that have changed on one side, and have come to rest. For each of them, reads what the
  * planner needs to know.
  */
-import { foldersOf } from "../../protocol/name.ts";
+import { foldersOf, nameError } from "../../protocol/name.ts";
 import { Turns } from "../../turn.ts";
 import { exclusionLines, readConfidential } from "../files/excluded_files.ts";
 import { hashFile } from "../files/read_file.ts";
@@ -77,7 +77,7 @@ export class DueNames {
         const examined = await this.#examine(name, now);
         if (examined.type === "gone") gone.push(examined.entry);
         if (examined.type === "waits") nextMs = Math.min(nextMs, examined.ms);
-        expectsMove ||= this.#hashing.has(name);
+        expectsMove ||= this.#hashing.has(name) && state.findFile(name) === undefined;
         if (examined.type !== "due") continue;
         entries.push(examined.entry);
         if (examined.content !== undefined) contents.set(name, examined.content);
@@ -98,7 +98,7 @@ export class DueNames {
   }
 
   async #examine(name: string, now: number): Promise<Examined> {
-    const { tree, selection, folder, ring, state } = this.#parts;
+    const { tree, selection, folder, ring, state, notes } = this.#parts;
     if (ring.isInBucket(name) || selection.reasonForFile(name) !== undefined) {
       this.#books.settle(name);
       return skipped;
@@ -113,6 +113,12 @@ export class DueNames {
     }
     const found = tree.look(name);
     if (found.type === "file") {
+      const invalid = synced === undefined ? nameError(ring.nameInRing(name)) : undefined;
+      if (invalid !== undefined) {
+        notes.note(invalid);
+        this.#books.settle(name);
+        return skipped;
+      }
       const content = await this.#read(name, { found, synced, now });
       if ("ms" in content) return content;
       const { sha256, facts, isExecutable } = content;
@@ -151,25 +157,28 @@ export class DueNames {
   ): Promise<Content | Extract<Examined, { type: "waits" }>> {
     const { folder } = this.#parts;
     const { facts, isExecutable = synced?.isExecutable ?? false } = found;
-    const known = this.#books.hashes.get(name) ?? synced;
-    if (known !== undefined && isSameFile(facts, known.facts) && !folder.doubted.has(name)) {
-      return { sha256: known.sha256, facts, isExecutable };
+    const isHashed = (known: { facts: FileFacts }) =>
+      isSameFile(facts, known.facts) && !folder.doubted.has(name);
+    const hashed = this.#books.hashes.get(name);
+    if (hashed === undefined && synced !== undefined && isHashed(synced)) {
+      return { sha256: synced.sha256, facts, isExecutable };
+    }
+    if (folder.isWriting(name) || this.#hashing.has(name)) return { type: "waits", ms: Infinity };
+    const known = hashed !== undefined && isHashed(hashed) ? hashed.sha256 : undefined;
+    if (known === undefined && facts.size > apartBytesMin && now < Infinity) {
+      void this.#hashApart(name, facts);
+      return { type: "waits", ms: Infinity };
     }
     const changedAt = folder.changed.get(name) ?? -Infinity;
     const ms = changedAt + (synced ? restMs.known : restMs.added) - now;
     if (ms > 0) return { type: "waits", ms };
-    if (folder.isWriting(name) || this.#hashing.has(name)) return { type: "waits", ms: Infinity };
-    folder.doubted.delete(name);
-    if (facts.size <= apartBytesMin || now === Infinity) {
-      return { sha256: await this.#hash(name, facts), facts, isExecutable };
-    }
-    void this.#hashApart(name, facts);
-    return { type: "waits", ms: Infinity };
+    return { sha256: known ?? await this.#hash(name, facts), facts, isExecutable };
   }
 
   /** Hashes a file. If it changes meanwhile, it has other facts, and no step is carried out with this hash. */
   async #hash(name: string, facts: FileFacts): Promise<string> {
-    const { tree } = this.#parts;
+    const { tree, folder } = this.#parts;
+    folder.doubted.delete(name);
     const sha256 = await hashFile(tree.pathOf(name), facts.size);
     this.#books.hashes.set(name, { sha256, facts });
     return sha256;

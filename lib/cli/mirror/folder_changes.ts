@@ -100,7 +100,7 @@ export class FolderChanges {
     { name, record, from }: Get,
     contents: Contents,
   ): Promise<FileFacts | undefined> {
-    const { writer, blocks } = this.#parts;
+    const { writer, bodies } = this.#parts;
     const path = writer.newTemporaryPath();
     try {
       const source = contents.get(from ?? "");
@@ -108,7 +108,7 @@ export class FolderChanges {
         writer.take(from, { facts: source.facts, path });
       const obstacle = writer.makeFolders(name);
       if (obstacle !== undefined) return void this.#books.noteObstacle(name, obstacle);
-      const isThere = isMoved || await blocks.copyBody(record, path) ||
+      const isThere = isMoved || await bodies.copyBody(record, path) ||
         await download(client, record, path);
       if (!isThere) return undefined;
       const facts = writer.place(record, { name, path, replaces: contents.get(name)?.facts });

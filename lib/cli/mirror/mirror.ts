@@ -25,7 +25,7 @@ const togetherMsMax = 10_000;
 const apartAtOnceMax = 4;
 
 /** How often the mirror looks at the folder without an event, in milliseconds: while files wait, and at rest. */
-const lookMs = { busy: 1000, atRest: 10_000 };
+const lookMs = { busy: 1000, atRest: 30_000 };
 
 /** The pause after a failure, in milliseconds. */
 const retryMs = 1000;

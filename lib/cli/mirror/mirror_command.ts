@@ -15,6 +15,7 @@ import { isServerFolder } from "../server/server_folder.ts";
 import { Alarm } from "./alarm.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { FolderWriter, makeOwnFolder, prepareDisk } from "./folder_writer.ts";
+import { LocalBodies } from "./local_bodies.ts";
 import { exists, LocalTree } from "./local_tree.ts";
 import { Mirror } from "./mirror.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
@@ -22,7 +23,6 @@ import { MirroredRing } from "./mirrored_ring.ts";
 import { Notes } from "./notes.ts";
 import type { FolderStep, RingStep } from "./plan.ts";
 import { Selection } from "./selection.ts";
-import { SharedBlocks } from "./shared_blocks.ts";
 import { MirrorState } from "./state.ts";
 
 /** How long another server may take to say which version it has, in milliseconds. */
@@ -159,14 +159,13 @@ function openMirror(
   const selection = new Selection({ tree, state, ring });
   const folder = opened.use(new MirroredFolder({ tree, selection, state, notes, alarm }));
   const writer = new FolderWriter(tree);
-  const blocks = new SharedBlocks(root, { data });
-  if (blocks.isUsed) context.remark("Large files share their blocks with the server on this disk");
-  else if (data !== undefined) {
-    context.note(`Large files are stored twice: ${data} and ${path} are not on one btrfs or XFS`);
+  const bodies = new LocalBodies(root, { data });
+  if (bodies.sharesBlocks) {
+    context.remark("Large files share their blocks with the server on this disk");
   }
   const stack = opened.move();
   return {
-    ...{ context, path, tree, selection, folder, writer, blocks, ring, state, notes, alarm },
+    ...{ context, path, tree, selection, folder, writer, bodies, ring, state, notes, alarm },
     [Symbol.dispose]: () => stack.dispose(),
   };
 }

@@ -124,7 +124,7 @@ export class MirroredFolder implements Disposable {
   async #listen(root: string): Promise<void> {
     try {
       this.#watcher = Deno.watchFs(root);
-      for await (const event of this.#watcher) this.#handleEvent(event);
+      while (!await this.#readEvents(this.#watcher));
     } catch (error) {
       this.#watcher = undefined;
       this.requireScan();
@@ -135,6 +135,20 @@ export class MirroredFolder implements Disposable {
         `The system cannot watch all folders in ${root}, so changes are noticed after half a minute` +
           (isLimit ? "; to change this, raise fs.inotify.max_user_watches" : ""),
       );
+    }
+  }
+
+  /** Handles events. Returns whether the watcher is closed; otherwise it has more. */
+  async #readEvents(watcher: Deno.FsWatcher): Promise<boolean> {
+    try {
+      for await (const event of watcher) this.#handleEvent(event);
+      return true;
+    } catch (error) {
+      // Deno cannot report a name that is not UTF-8. The scan finds it, and tells the user.
+      if (!(error instanceof TypeError && error.message.includes("UTF-8"))) throw error;
+      this.requireScan();
+      this.#options.alarm.ring();
+      return false;
     }
   }
 

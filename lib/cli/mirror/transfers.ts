@@ -12,6 +12,9 @@ import { exists } from "./local_tree.ts";
 /** Larger files are on the disk before they replace others, in bytes. A power failure may damage a smaller one. */
 const syncedBytesMin = 1024 * 1024;
 
+/** How many bytes are written at a time. With encryption, 16 KiB arrive at a time, and each write needs another thread. */
+const writtenBytes = 1024 * 1024;
+
 /** How many connections are used at the same time. */
 const connectionsMax = 16;
 
@@ -62,7 +65,7 @@ export async function download(
       Deno.writeFileSync(path, Buffer.concat(await Array.fromAsync(body)));
     } else {
       using file = await Deno.open(path, { write: true, createNew: true });
-      for await (const chunk of body) await writeAll(file, chunk);
+      for await (const piece of joined(body)) await writeAll(file, piece);
       if (answer.size >= syncedBytesMin) await file.syncData();
     }
     isWhole = answer.sha256 === sha256;
@@ -74,6 +77,22 @@ export async function download(
   } finally {
     if (!isWhole && exists(path)) Deno.removeSync(path);
   }
+}
+
+/** Joins chunks to pieces of `writtenBytes`. All pieces use the same buffer. */
+async function* joined(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  const buffer = new Uint8Array(writtenBytes);
+  let filled = 0;
+  for await (let chunk of chunks) {
+    while (chunk.length > 0) {
+      const part = chunk.subarray(0, writtenBytes - filled);
+      buffer.set(part, filled);
+      chunk = chunk.subarray(part.length);
+      filled = (filled + part.length) % writtenBytes;
+      if (filled === 0) yield buffer;
+    }
+  }
+  yield buffer.subarray(0, filled);
 }
 
 /** Calls `act` for all items, several at the same time, each with a connection that nobody else uses. */

@@ -34,8 +34,8 @@ testOnRing(
   async (ring) => {
     const { machine, first, second } = ring;
     await using a = await MirroredFolder.start(machine, "a", { server: first });
-    await using b = await MirroredFolder.start(machine, "b", { server: second });
-    const large = "0123456789".repeat(4_000_000);
+    await using b = await MirroredFolder.start(machine, "b", { server: second, isFar: true });
+    const large = "0123456789".repeat(2_000_000);
     const hasEntries = (path: string) => [...Deno.readDirSync(path)].length > 0;
     await Promise.all([a.isEqual(), b.isEqual()]);
     await b.stop();

@@ -1,6 +1,6 @@
 /** Folders with a process of `ring mirror`, for tests and measurements. */
 import { assert } from "@std/assert";
-import { dirname } from "node:path";
+import { dirname, relative } from "node:path";
 import { RingClient } from "../../../lib/client/client.ts";
 import { eventually } from "../../eventually.ts";
 import { type Machine, ringCommand, sendSignal, type ServerProcess } from "../ring_process.ts";
@@ -13,6 +13,8 @@ export interface MirrorOptions {
   readonly flags?: readonly string[];
   /** A command that runs the program, such as `env`. */
   readonly wrapper?: readonly string[];
+  /** Starts it in another folder, so that it does not find the data of the servers, as on another machine. */
+  readonly isFar?: boolean;
 }
 
 /** A folder, and the process that keeps it equal with a ring. */
@@ -42,12 +44,14 @@ export class MirroredFolder implements AsyncDisposable {
 
   /** Starts the process, and waits until it has reached the ring. */
   async start(server: ServerProcess): Promise<void> {
-    const { flags = [], wrapper = [] } = this.options;
+    const { flags = [], wrapper = [], isFar = false } = this.options;
+    const cwd = this.machine.path(isFar ? "far" : "");
+    await Deno.mkdir(cwd, { recursive: true });
     const [program = "", ...words] = [...wrapper, ...ringCommand("mirror")];
     this.#output = "";
     this.#child = new Deno.Command(program, {
-      args: [...words, "mirror", this.name, ...server.clientFlags, ...flags],
-      ...{ cwd: this.machine.directory, stdin: "null", stdout: "piped", stderr: "piped" },
+      args: [...words, "mirror", relative(cwd, this.path("")), ...server.clientFlags, ...flags],
+      ...{ cwd, stdin: "null", stdout: "piped", stderr: "piped" },
     }).spawn();
     const { stdout, stderr } = this.#child;
     const read = async (stream: ReadableStream<Uint8Array<ArrayBuffer>>) => {

@@ -35,6 +35,10 @@ testOnRing("secrets, links and files of version control stay where they are", as
   );
   assertEquals(await versionsOf(first, "linked/file.txt"), ["in the ring"]);
   assertEquals(a.read("linked/file.txt"), "outside");
+  await a.run(`echo 1 > "$(printf 'caf\\351')"; echo 2 > "$(printf 'a\\tb')"`);
+  await a.says(/its name is not UTF-8/);
+  await a.says(/"a\\tb": it has a control character/);
+  assert(!/cannot watch/.test(a.output), a.output);
   // New rules count at once.
   a.save({ ".ringignore": "*.log\n!.htaccess\n", "here.log": "1", ".htaccess": "wanted" });
   await eventually(async () => await getText(first, ".htaccess") === "wanted");
