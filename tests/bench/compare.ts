@@ -29,16 +29,19 @@ export async function compare(
   await installMissing(programs);
   const loadBefore = loadAverage();
   const courses = [...comparisons].map(([name, comparison]) => prepare(name, comparison, rounds));
-  for (let round = 0; round < rounds; round++) {
+  const played = Math.max(...courses.map((course) => course.rounds));
+  for (let round = 0; round < played; round++) {
     for (const course of courses) {
       if (round >= course.rounds || course.missing !== undefined) continue;
-      console.error(`${new Date().toISOString()} round ${round + 1} of ${rounds}: ${course.name}`);
+      console.error(`${new Date().toISOString()} round ${round + 1} of ${played}: ${course.name}`);
       await measureOnce(course, round);
     }
   }
   const load = `load average ${loadBefore} before, ${loadAverage()} after`;
   print(courses, [
-    `Each figure is the median of ${rounds} rounds. The ratio is ring to peer.`,
+    `${
+      played > 1 ? `Each figure is the median of ${played} rounds. ` : ""
+    }The ratio is ring to peer.`,
     `${describeMachine()}; ${load}.`,
     `Peers: ${await describeVersions(programs)}.`,
   ]);
@@ -75,7 +78,9 @@ function print(courses: readonly Course[], sentences: readonly string[]): void {
   console.log(formatTable(findings));
   console.log(`\n${sentences.join(" ")}\n\nWhat exactly was compared:\n`);
   for (const { name, comparison, rounds } of courses) {
-    const fewer = comparison.roundsMax === undefined ? "" : ` ${rounds} rounds, as it takes long.`;
+    const fewer = comparison.roundsMax === undefined
+      ? ""
+      : ` ${rounds > 1 ? `${rounds} rounds` : "One round"}, as it takes long.`;
     console.log(`- \`${name}\`: ${comparison.fairness}${fewer}`);
   }
   console.error("\nEach round, ours and the peer's:");

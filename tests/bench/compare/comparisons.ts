@@ -7,6 +7,7 @@ import { getHttp } from "./get_http.ts";
 import { getThree } from "./get_three.ts";
 import { kill } from "./kill.ts";
 import { manyFiles } from "./many_files.ts";
+import { mirror } from "./mirror.ts";
 import { putHttp } from "./put_http.ts";
 import { putLarge } from "./put_large.ts";
 import { putPipelined } from "./put_pipelined.ts";
@@ -28,4 +29,5 @@ export const comparisons: ReadonlyMap<string, Comparison> = new Map([
   ["many-files", manyFiles],
   ["sync-folder", syncFolder],
   ["deploy", deploy],
+  ["mirror", mirror],
 ]);

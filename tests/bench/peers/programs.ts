@@ -17,6 +17,7 @@ const programs: ReadonlyMap<string, Program> = new Map([
   ["serf", { package: "serf", versionArgs: ["--version"] }],
   ["rsync", { package: "rsync", versionArgs: ["--version"] }],
   ["rclone", { package: "rclone", versionArgs: ["version"] }],
+  ["syncthing", { package: "syncthing", versionArgs: ["--version"] }],
   ["wrk", { package: "wrk", versionArgs: ["--version"] }],
 ]);
 

@@ -1,0 +1,163 @@
+/** `ring mirror` beside Syncthing: two machines with the same folder of 10,000 files. */
+import { randomBytes } from "node:crypto";
+import { pause } from "../../chaos/pause.ts";
+import { MirroredFolder } from "../../e2e/mirror/mirrored_folder.ts";
+import { residentMiB } from "../../e2e/process_cost.ts";
+import { Machine, ringCommand, waitForRing } from "../../e2e/ring_process.ts";
+import { eventually } from "../../eventually.ts";
+import { type Comparison, inTurn, type Pair, type Row } from "../comparison.ts";
+import { SyncthingDevice } from "../peers/syncthing.ts";
+import { median } from "../statistics.ts";
+
+const filesCount = 10_000;
+
+/** The sizes of the saved files in bytes, and how often each is saved. */
+const saves = { small: { bytes: 1024, count: 5 }, large: { bytes: 100_000_000, count: 3 } };
+
+/** How long the programs rest before they are measured, and while they are, in milliseconds. */
+const restMs = { before: 60_000, measured: 30_000 };
+
+/** The longest wait for a program, in milliseconds. */
+const withinMs = 300_000;
+
+/** The variables that the start script of `ring` sets (`lib/build/run.sh`). */
+const wrapper = ["env", "MALLOC_ARENA_MAX=2", "MALLOC_TRIM_THRESHOLD_=131072"];
+
+const peer = "Syncthing";
+const rows = {
+  small: { work: "a save of 1 KiB is in the other folder", peer, unit: "ms" },
+  large: { work: "a save of 100 MB is in the other folder", peer, unit: "ms" },
+  first: { work: "first comparison of 10,000 equal files", peer, unit: "ms" },
+  memory: { work: "memory of a mirror at rest", peer, unit: "MiB" },
+  cpu: { work: "CPU time of a mirror at rest", peer, unit: "ms a minute" },
+  allMemory: { work: "memory of a mirror and a server at rest", peer, unit: "MiB" },
+  allCpu: { work: "CPU time of a mirror and a server at rest", peer, unit: "ms a minute" },
+} as const satisfies Record<string, Row>;
+
+/** The times of one program, in milliseconds, and its processes on the second machine, which go on running. */
+interface Run {
+  readonly first: number;
+  readonly small: number;
+  readonly large: number;
+  readonly pids: readonly number[];
+}
+
+export const mirror: Comparison = {
+  rows: Object.values(rows),
+  fairness:
+    "Two folders with 10,000 files of 1 KiB. Each has a mirror and a server with a secret, or a device of " +
+    "Syncthing; both encrypt. A mirror copies large files from the disk of its own server. " +
+    "Syncthing waits 1 s for more changes, its minimum, and not 10 s; it runs without " +
+    "its monitor process, discovery and relays. The first comparison lasts from the start of the second " +
+    "mirror or device until it reports that both sides are equal. Saves are medians of 5 and 3 new files " +
+    "with random bytes. Rest is measured for 30 s, a minute after the last save.",
+  programs: ["syncthing"],
+  roundsMax: 1,
+  async measure(round) {
+    await using machine = await Machine.create();
+    await using running = new AsyncDisposableStack();
+    const { ours, theirs } = await inTurn(
+      round,
+      () => runRing(machine, running),
+      () => runSyncthing(machine, running),
+    );
+    await pause(restMs.before);
+    const [[client, server], [device]] = await Promise.all([
+      Promise.all(ours.pids.map(measureRest)),
+      Promise.all(theirs.pids.map(measureRest)),
+    ]);
+    if (!client || !server || !device) throw new Error("A process is missing");
+    return new Map<Row, Pair>([
+      [rows.small, { ours: ours.small, theirs: theirs.small }],
+      [rows.large, { ours: ours.large, theirs: theirs.large }],
+      [rows.first, { ours: ours.first, theirs: theirs.first }],
+      [rows.memory, { ours: client.memory, theirs: device.memory }],
+      [rows.cpu, { ours: client.cpu, theirs: device.cpu }],
+      [rows.allMemory, { ours: client.memory + server.memory, theirs: device.memory }],
+      [rows.allCpu, { ours: client.cpu + server.cpu, theirs: device.cpu }],
+    ]);
+  },
+};
+
+async function runRing(machine: Machine, running: AsyncDisposableStack): Promise<Run> {
+  const secret = machine.path("ring.secret");
+  await Deno.writeTextFile(secret, (await machine.run(["secret"])).stdout, { mode: 0o600 });
+  const flags = ["--secret-file", secret];
+  const program = [...wrapper, ...ringCommand()];
+  // Each mirror knows only the data of its own server, as on two machines.
+  const [near, far] = [["--data", "one", ...flags], ["--data", "two", ...flags]];
+  const one = await machine.startServer(near, { program });
+  const two = await machine.startServer(["--prev-port", `${one.port}`, ...far], { program });
+  await waitForRing([one, two]);
+  const a = running.use(new MirroredFolder(machine, "ring-a", { flags: near, wrapper }));
+  const b = running.use(new MirroredFolder(machine, "ring-b", { flags: far, wrapper }));
+  writeFiles(a.path(""));
+  await a.start(one);
+  await a.isEqual();
+  writeFiles(b.path(""));
+  const began = performance.now();
+  await b.start(two);
+  await b.says(/10,000 files, equal with the ring/);
+  const first = performance.now() - began;
+  return { first, ...await measureSaves(a.path(""), b.path("")), pids: [b.pid, two.pid] };
+}
+
+async function runSyncthing(machine: Machine, running: AsyncDisposableStack): Promise<Run> {
+  const [a, b] = await SyncthingDevice.pair(machine, ["syncthing-a", "syncthing-b"]);
+  const [from, to] = [machine.path(a.folder), machine.path(b.folder)];
+  writeFiles(from);
+  running.use(await a.start());
+  await eventually(() => a.isComplete(filesCount), { withinMs });
+  writeFiles(to);
+  const began = performance.now();
+  const { pid } = running.use(await b.start());
+  await eventually(() => b.isComplete(filesCount, a), { withinMs });
+  const first = performance.now() - began;
+  return { first, ...await measureSaves(from, to), pids: [pid] };
+}
+
+/** Writes the same files each time, with the same dates. */
+function writeFiles(folder: string): void {
+  for (let index = 0; index < filesCount; index++) {
+    const parent = `${folder}/${Math.floor(index / 100)}`;
+    if (index % 100 === 0) Deno.mkdirSync(parent, { recursive: true });
+    Deno.writeTextFileSync(`${parent}/${index}.txt`, `${index} `.repeat(1024).slice(0, 1024));
+    Deno.utimeSync(`${parent}/${index}.txt`, 1_700_000_000, 1_700_000_000);
+  }
+}
+
+/** Saves new files in one folder. Returns the median times from the end of a save until the other folder has the file. */
+async function measureSaves(from: string, to: string): Promise<Pick<Run, "small" | "large">> {
+  const measure = async ({ bytes, count }: { bytes: number; count: number }) => {
+    const times: number[] = [];
+    for (let index = 0; index < count; index++) {
+      const [name, content] = [`${bytes}-${index}.bin`, randomBytes(bytes)];
+      await Deno.writeFile(`${from}/${name}`, content);
+      const began = performance.now();
+      while (!await Deno.stat(`${to}/${name}`).then(() => true, () => false)) {
+        if (performance.now() - began > withinMs) throw new Error(`${name} has not arrived`);
+        await pause(5);
+      }
+      times.push(performance.now() - began);
+      if (!content.equals(await Deno.readFile(`${to}/${name}`))) throw new Error(`${name} differs`);
+    }
+    return median(times);
+  };
+  return { small: await measure(saves.small), large: await measure(saves.large) };
+}
+
+/** Returns the resident memory of a process in MiB, and its CPU time in milliseconds a minute. */
+async function measureRest(pid: number): Promise<{ memory: number; cpu: number }> {
+  const before = await cpuMs(pid);
+  await pause(restMs.measured);
+  const cpu = (await cpuMs(pid) - before) * 60_000 / restMs.measured;
+  return { cpu, memory: await residentMiB(pid, "VmRSS") };
+}
+
+/** The CPU time of the threads of a process, in milliseconds. The ticks in `/proc/PID/stat` are too coarse for rest. */
+async function cpuMs(pid: number): Promise<number> {
+  const args = ["-c", `cat /proc/${pid}/task/*/schedstat`];
+  const { stdout } = await new Deno.Command("sh", { args }).output();
+  const lines = new TextDecoder().decode(stdout).trim().split("\n");
+  return lines.reduce((sum, line) => sum + Number.parseInt(line), 0) / 1e6;
+}
