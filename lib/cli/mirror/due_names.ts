@@ -90,7 +90,7 @@ export class DueNames {
     const goneAt = gone.reduce((at, { name }) => Math.max(at, folder.changed.get(name) ?? 0), 0);
     const isMost = gone.length > 1 && gone.length * 2 > state.fileCount;
     const leftMs = goneAt + (isMost ? goneMs.most : goneMs.some) - now;
-    if (gone.length === 0 || (leftMs <= 0 && !expectsMove)) {
+    if (gone.length === 0 || (leftMs <= 0 && !expectsMove && !folder.hasEvents)) {
       return { entries: [...entries, ...gone], contents, nextMs, leftCount: this.#countLeft(gone) };
     }
     if (leftMs > 0) nextMs = Math.min(nextMs, leftMs);
@@ -169,8 +169,10 @@ export class DueNames {
       void this.#hashApart(name, facts);
       return { type: "waits", ms: Infinity };
     }
-    const changedAt = folder.changed.get(name) ?? -Infinity;
-    const ms = changedAt + (synced ? restMs.known : restMs.added) - now;
+    // A file in a new folder may have no events. Then only its date shows that it was just written.
+    const ageMs = Math.abs(Date.now() - facts.modified);
+    const restedMs = Math.min(now - (folder.changed.get(name) ?? -Infinity), ageMs);
+    const ms = now === Infinity ? 0 : (synced ? restMs.known : restMs.added) - restedMs;
     if (ms > 0) return { type: "waits", ms };
     return { sha256: known ?? await this.#hash(name, facts), facts, isExecutable };
   }

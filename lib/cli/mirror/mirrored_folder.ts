@@ -106,6 +106,11 @@ export class MirroredFolder implements Disposable {
     return this.#again.reduce((first, { at }) => Math.min(first, at), Infinity) - now;
   }
 
+  /** Whether the system has reported changes since {@linkcode findChanges}. */
+  get hasEvents(): boolean {
+    return this.#touched.size > 0;
+  }
+
   /** For how many milliseconds nothing has changed. */
   restMs(now: number): number {
     return now - this.#touchedAt;

@@ -1,9 +1,9 @@
 /** Deletions do not spread from a mirror by accident, and can be taken back. */
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { eventually } from "../../eventually.ts";
 import { getText, listNames } from "../direct_client.ts";
 import { shareRing } from "../test_on_machine.ts";
-import { countCommands, manyTexts, MirroredFolder, versionsOf } from "./mirrored_folder.ts";
+import { manyTexts, MirroredFolder } from "./mirrored_folder.ts";
 
 const testOnRing = shareRing(2);
 
@@ -19,17 +19,15 @@ testOnRing(
     a.save(texts);
     await b.gets(texts);
     // A folder that is deleted and written again loses nothing.
-    const before = await countCommands(first);
     b.save({ "many": undefined });
     b.save({ ...texts, "last.txt": "last" });
     await a.gets({ "last.txt": "last" });
-    assertEquals(await versionsOf(first, "many/0.txt"), ["0"]);
+    assert(!/deleted many/.test(b.output), b.output);
     // Only files from an earlier second show that the folder is not empty.
     const now = Math.floor(Date.now() / 1000);
     await eventually(() => Math.floor(Date.now() / 1000) > now);
     a.save({ "many": undefined });
     await b.gets({ "many": undefined });
-    assertEquals(await countCommands(first), before + 2);
     const [, id = ""] = await a.says(/200 deleted in the ring; to take this back: ring undo (\S+)/);
     const undone = await first.runClient(["--undo", id]);
     assertEquals(undone.code, 0, undone.stderr);

@@ -19,7 +19,7 @@ testOnRing("an unpacked archive arrives, and a renamed folder is not sent again"
   source.save(texts);
   await source.run("tar cf ../many.tar many");
   await a.run("tar xf ../many.tar");
-  await b.until(async () => (await listNames(first)).length === 5001, "all files in the ring");
+  await b.until(() => b.output.split("got many/").length > 5001, "all files");
   await b.gets(texts);
   await a.stop();
   const inodeOf = (name: string) => Deno.statSync(b.path(name)).ino;
