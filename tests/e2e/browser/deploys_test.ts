@@ -38,7 +38,7 @@ Deno.test({
         await page.keyboard.press("Enter");
         await waitForFile(`${second}/docs/index.html`, "new");
         await watched.waitForText("#toast-text", "The preview of docs/ is live on all servers");
-        await watched.waitForText("#live li", "put docs/index.html");
+        await watched.waitForText("#live li", "added docs/index.html");
         await watched.waitForCount("#previews li", 0);
         await page.click("#live button:text('Undo')");
         await page.click("#question-confirm");

@@ -24,7 +24,7 @@ Deno.test({
       await drop(page, [machine.path("a file.txt")]);
       for (const origin of origins) await waitForFile(`${origin}/a%20file.txt`, "dropped");
       await page.waitForSelector("#uploads-list .stored >> text=on 3 of 3 servers");
-      await waitForHistory(watched, "put a file.txt");
+      await waitForHistory(watched, "added a file.txt");
 
       await page.hover("tr[data-name='a file.txt']");
       await page.click("button[aria-label='Delete a file.txt']");
