@@ -115,12 +115,26 @@ export class Child {
   }
 }
 
+type GroupMemory = ReadonlyMap<number, number> | undefined;
+
+/** Programs that are graded at the same time share a measurement, as `ps` costs as much as a hundred lines. */
+let lastMeasurement: { readonly at: number; readonly memory: Promise<GroupMemory> } | undefined;
+const measurementAgeMsMax = 400;
+
 /**
  * Measures the resident memory of all process groups, in bytes by their IDs. Returns `undefined` if `ps` is not installed.
  *
  * A limit of the kernel, such as `ulimit -v`, would count the address space. Java, Go and Node reserve gigabytes of it.
  */
-export async function measureMemory(): Promise<ReadonlyMap<number, number> | undefined> {
+export function measureMemory(): Promise<GroupMemory> {
+  const now = performance.now();
+  if (lastMeasurement === undefined || now - lastMeasurement.at > measurementAgeMsMax) {
+    lastMeasurement = { at: now, memory: runPs() };
+  }
+  return lastMeasurement.memory;
+}
+
+async function runPs(): Promise<GroupMemory> {
   const ps = new Deno.Command("ps", { args: ["-A", "-o", "pgid=", "-o", "rss="] });
   try {
     const table = new TextDecoder().decode((await ps.output()).stdout);
