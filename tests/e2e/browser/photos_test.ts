@@ -156,7 +156,8 @@ Deno.test({
       await page.click("#toast-action");
       await waitForFile(`${origins[2]}/1.txt`, "1.txt");
 
-      // A file can also be dragged onto a folder.
+      // A file can also be dragged onto a folder. The rows move until the restored files are listed.
+      await watched.waitForCount("#files-body tr", 4);
       await page.dragAndDrop("#files-body a[title='3.txt']", "#files-body a[title='best']");
       await waitForFile(`${origins[2]}/best/3.txt`, "3.txt");
 
