@@ -19,7 +19,6 @@ import { forEachInTurns } from "../../turn.ts";
 import {
   assertChanged,
   ChangedError,
-  copiedFilesMax,
   deletionOf,
   ResourceError,
   type Resources,
@@ -111,9 +110,7 @@ export class FolderCopy {
       sha256: emptySha256,
       size: 0,
     });
-    const parts = isDeep
-      ? this.#resources.partsOf(from, copiedFilesMax)
-      : await this.#resources.ownFiles(from);
+    const parts = isDeep ? this.#resources.partsOf(from) : await this.#resources.ownFiles(from);
     const moved: FileChange[] = [];
     for await (const record of parts) {
       const name = nameOfCopy(record.name, copying);
@@ -138,7 +135,7 @@ export class FolderCopy {
   /** Everything that is at the destination now, by name: a file, or what is in a folder. */
   async #filesAt({ to, replaces }: FolderCopying): Promise<Map<string, ClientFile>> {
     const file = await this.#resources.file(to);
-    const records = await Array.fromAsync(this.#resources.partsOf(to, copiedFilesMax));
+    const records = await Array.fromAsync(this.#resources.partsOf(to));
     if (file !== undefined) records.push(file);
     const replaceable = replaces === "" ? [] : records;
     this.#replaceable ??= new Map(replaceable.map(({ name, stamp }) => [name, stamp]));

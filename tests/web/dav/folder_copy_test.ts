@@ -127,22 +127,17 @@ testWithNet("a folder with a million files is refused before all of them are rea
   await using site = await openSite({}, { "a/0": "" });
   const { backend, port } = site;
   const record = backend.put("a/0", "");
-  let [read, end] = [0, 2_000_000];
+  let read = 0;
   backend.list = ({ prefix = "", after = "", limit }) => {
     const start = after === "" ? 1_000_000 : Number(after.slice(2)) + 1;
-    const length = prefix === "a/" ? Math.min(limit, end - start) : 0;
+    const length = prefix === "a/" ? Math.min(limit, 2_000_000 - start) : 0;
     read += length;
     return Promise.resolve(
       Array.from({ length }, (_, n) => ({ ...record, name: `a/${start + n}` })),
     );
   };
-  const url = `http://127.0.0.1:${port}/a/`;
-  const response = await fetch(url, { method: "DELETE" });
+  const response = await fetch(`http://127.0.0.1:${port}/a/`, { method: "DELETE" });
   assertMatch(await response.text(), /more than 100,000 files: .*ring delete/);
   assertEquals([response.status, backend.look("a/0")], [403, record]);
   assert(read < 110_000, `${read} files were read`);
-  end = 1_050_001;
-  const moved = await fetch(url, { method: "MOVE", headers: { Destination: "/b/" } });
-  assertMatch(await moved.text(), /more than 50,000 files: .*ring move/);
-  assertEquals([moved.status, backend.look("a/0")], [403, record]);
 });
