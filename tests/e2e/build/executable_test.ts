@@ -284,6 +284,7 @@ Deno.test(
     const program = await Deno.readTextFile(ringBundle("client"));
     const imported = [...program.matchAll(/\bimport\("([^"]+)"\)/g)].map(([, path]) => path);
     assertEquals(imported.sort(), [
+      "./lib/cli/grade/grade_command.ts",
       "./lib/cli/server/lab_command.ts",
       "./lib/cli/server/server_command.ts",
       "./lib/cli/server/upgrade_command.ts",
