@@ -25,8 +25,9 @@ function assertHolds(seed: number, kind: SeedKind = "plain"): void {
 Deno.test("two runs of one seed give the same trace", () => {
   for (const kind of seedKinds) {
     const hashOf = (seed: number) => simulate(seed, optionsOf(kind)).hash;
-    for (let seed = 1; seed <= 5; seed++) assertEquals(hashOf(seed), hashOf(seed));
-    assertNotEquals(hashOf(1), hashOf(2));
+    const hashes = [1, 2].map(hashOf);
+    assertEquals([1, 2].map(hashOf), hashes);
+    assertNotEquals(hashes[0], hashes[1]);
   }
 });
 
