@@ -36,7 +36,12 @@ import { type Stamp, stampMillis } from "../ring/stamp.ts";
 import { utcText } from "../ring/utc_text.ts";
 import type { Answered, BodyReader, LogPage, Store } from "../storage/store.ts";
 import { compareName } from "../storage/store_rules.ts";
-import { compareStamps, formatLogCursor, hasVersions } from "../storage/version_rules.ts";
+import {
+  compareStamps,
+  formatLogCursor,
+  hasVersions,
+  readLogCursor,
+} from "../storage/version_rules.ts";
 import { type FileBackend, findRecord } from "./backend.ts";
 import { folderOf } from "./folder.ts";
 import { nameForms, receiveFile, sourceOf } from "./file_request.ts";
@@ -59,6 +64,12 @@ const readRecordsMax = 100;
  * one page of a plan.
  */
 const readEntriesMax = pageRecordsMax / 2;
+
+/**
+ * After so many reads without a record, a page of the log ends. Older releases left the entries of dropped versions in the
+ * log, hundreds of thousands for one file, and it takes a while to remove them.
+ */
+const emptyReadsMax = 100;
 
 /** How many files are planned at a time: each may have 100 versions. */
 const plannedAtOnce = 32;
@@ -166,11 +177,15 @@ export class History {
   /** Lists the commands, the newest first. A command that is still running may be listed again on the next page. */
   async log({ before, limit = logCommandsMax }: LogRequest): Promise<LogAnswer> {
     const commands = new CommandList(Math.min(Math.max(1, limit), logCommandsMax));
-    let count = 0;
+    let [count, emptyReads] = [0, 0];
     let last: Stamp | undefined;
     /** Where the next page begins: after this record, the first command follows that is not on this page. */
     let next: Stamp | undefined;
-    reading: for await (const { records: page } of this.#pages(before)) {
+    reading: for await (const { records: page, next: cursor } of this.#pages(before)) {
+      if (page.length === 0 && cursor !== undefined && ++emptyReads >= emptyReadsMax) {
+        next ??= readLogCursor(cursor).stamp;
+        break;
+      }
       for (const record of page) {
         const isListed = commands.add(record);
         if (!isListed) next ??= last;

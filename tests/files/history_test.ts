@@ -3,7 +3,7 @@ import { History } from "../../lib/files/history.ts";
 import { encodeMore, type Origin } from "../../lib/protocol/origin.ts";
 import { purgedFolder } from "../../lib/ring/file_record.ts";
 import type { LoggedCommand, PlanAnswer, PlannedStep } from "../../lib/ring/request.ts";
-import { stampMillis } from "../../lib/ring/stamp.ts";
+import { stampLast, stampMillis } from "../../lib/ring/stamp.ts";
 import { MemoryStore, type MemoryStoreOptions } from "../../lib/storage/memory_store.ts";
 import fc from "../property.ts";
 import { inline, stampAt, tombstone } from "../storage/sample.ts";
@@ -506,4 +506,17 @@ Deno.test("a large command that loses its own versions does not end the history 
     steps.filter(({ lost }) => lost).map(({ item }) => item),
     lost.map(({ item }) => item).sort(),
   );
+});
+
+Deno.test("a page of the log ends early among entries of dropped versions, and the next one goes on", async () => {
+  const past = new Past();
+  past.write("old.txt", "old");
+  const { store } = past;
+  const read = store.history.bind(store);
+  let left = 150;
+  store.history = (options) => left-- > 0 ? { records: [], next: `${stampLast} a` } : read(options);
+  const first = await past.history.log({});
+  assertEquals([first.commands, first.next], [[], stampLast]);
+  const second = await past.history.log({ before: stampLast });
+  assertEquals([second.commands.length, second.next], [1, undefined]);
 });
