@@ -110,11 +110,12 @@ Deno.test({
       wake.resolve();
       return [];
     };
-    await sender.write(body);
+    // Not awaited here: the timer could fire meanwhile, in time.
+    const writing = sender.write(body);
     // Blocks the event loop until the timer of the core is late.
     const until = performance.now() + checkIntervalDefaultMs + 2 * lateMsMax;
     while (performance.now() < until);
-    await Promise.all([reading, wake.promise]);
+    await Promise.all([writing, reading, wake.promise]);
     assertEquals(inputs, ["read", "wake"]);
     accepted.close();
     sender.close();
