@@ -12,7 +12,8 @@ import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { FileRecord } from "../ring/file_record.ts";
 import { isSha256 } from "./body.ts";
 import { ifRoom } from "./disk_error.ts";
-import { type FoundRow, readSound, recordOf, RecordTable, storedIn } from "./record_table.ts";
+import { decodeRecord, hashColumn, readSound, RecordQuery } from "./record_row.ts";
+import { type FoundRow, RecordTable, storedIn } from "./record_table.ts";
 import { type ScanOptions, StoreDamagedError } from "./store.ts";
 import { type BucketRange, compareName, keptBody, placeOf } from "./store_rules.ts";
 import type { Transactions } from "./write_ahead_log.ts";
@@ -20,8 +21,9 @@ import type { Transactions } from "./write_ahead_log.ts";
 /** How many records are moved in one transaction, which takes some milliseconds. */
 const stepRecords = 64;
 
-/** Records of format 4 had no dates. */
-const columns = "*, NULL AS modified, NULL AS more";
+/** The columns of a `RecordRow`. Records of format 4 had no ids, dates or `more`. */
+const columns =
+  `NULL, name, place, stamp, ${hashColumn}, size, content_type, deleted, NULL, checksum, NULL`;
 
 /** Renames the tables of format 4. Called in the transaction that changes the format of the database. */
 export function renameOldTables(database: DatabaseSync): void {
@@ -183,9 +185,9 @@ export class ConvertedRecords extends RecordTable {
 
 /** The records and small bodies that have not been moved yet. */
 class OldRecords {
-  readonly #look: StatementSync;
+  readonly #look: RecordQuery;
   readonly #first: StatementSync;
-  readonly #scan: StatementSync;
+  readonly #scan: RecordQuery;
   readonly #bucket: StatementSync;
   readonly #remove: StatementSync;
   readonly #findByBody: StatementSync;
@@ -196,14 +198,17 @@ class OldRecords {
   #sorted: { readonly bucket: number; readonly names: readonly PlacedName[] } | undefined;
 
   constructor(database: DatabaseSync) {
-    this.#look = database.prepare(`SELECT ${columns} FROM former_records WHERE name = ?`);
+    this.#look = new RecordQuery(database, `SELECT ${columns} FROM former_records WHERE name = ?`);
     this.#first = database.prepare("SELECT name FROM former_records ORDER BY name LIMIT ?");
     // Like `scanQuery` in `record_table.ts`.
-    this.#scan = database.prepare(`
+    this.#scan = new RecordQuery(
+      database,
+      `
       SELECT ${columns} FROM former_records
       WHERE name >= max(?1, ?2) AND name < ?2 || CAST(x'FF' AS TEXT) AND name <> ?1
         AND deleted <= ?3
-      ORDER BY name LIMIT ?4 OFFSET ?5`);
+      ORDER BY name LIMIT ?4 OFFSET ?5`,
+    );
     this.#bucket = database.prepare(
       "SELECT name FROM former_records INDEXED BY records_by_bucket WHERE place = ?",
     );
@@ -216,17 +221,16 @@ class OldRecords {
       "SELECT rowid AS id, sha256, bytes FROM former_bodies WHERE rowid > ? ORDER BY rowid LIMIT 1",
     );
     this.#removeBody = database.prepare("DELETE FROM former_bodies WHERE sha256 = ?");
-    for (const read of [this.#look, this.#scan]) read.setReadBigInts(true);
   }
 
   look(name: string): FileRecord | undefined {
-    return recordOf(this.#look.get(name));
+    return decodeRecord(this.#look.get(name));
   }
 
   scan({ prefix = "", after = "", limit, tombstones }: ScanOptions): FileRecord[] {
     const read = (offset: number) =>
       this.#scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
-    return readSound(limit, read, recordOf);
+    return readSound(limit, read, decodeRecord);
   }
 
   /** Reads records of a bucket in the order of their places. */

@@ -1,20 +1,30 @@
 /**
  * The records of a store on disk and their small bodies: the tables `records` and `dormant`.
  *
- * Each row has a checksum. SQLite has none of its own, and would return a row with a flipped bit as it is. If that bit
- * is in the stamp, the record could look newer than all others, and replace them on every server. A damaged row is
- * ignored. It is replaced when its name is written, and removed by the next scrub.
+ * Each row has a checksum (`record_row.ts`). A damaged row is ignored. It is replaced when its name is written, and
+ * removed by the next scrub.
  *
  * If several records have the same small body, only one row stores it. When that record is replaced, the body moves to
  * the row of another one.
  */
 import { hash } from "node:crypto";
-import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from "node:sqlite";
-import { crc32 } from "node:zlib";
+import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
 import { assert } from "../ring/assert.ts";
 import { type FileRecord, pageRecordsMax } from "../ring/file_record.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import { isSha256, sha256Of } from "./body.ts";
+import {
+  columnNames,
+  columns,
+  damagedOf,
+  type DamagedRow,
+  decodeRecord,
+  readSound,
+  RecordQuery,
+  storedOf,
+  type StoredRecord,
+  valuesOf,
+} from "./record_row.ts";
 import {
   type ScanOptions,
   type SearchOptions,
@@ -33,16 +43,10 @@ import {
   RecordTotals,
 } from "./store_rules.ts";
 
+export { checksumOf, type StoredRecord } from "./record_row.ts";
+
 /** A row as `node:sqlite` returns it; `undefined` if the query found none. */
 export type Row = Record<string, SQLOutputValue> | undefined;
-
-/** A record and its row. */
-export interface StoredRecord {
-  readonly record: FileRecord;
-  readonly id: bigint;
-  readonly place: number;
-  readonly holdsBody: boolean;
-}
 
 /** The row of a name, whose record may be damaged. */
 export type FoundRow = StoredRecord | DamagedRow;
@@ -53,13 +57,6 @@ export type FoundRow = StoredRecord | DamagedRow;
  */
 export type Kept = "copy" | "row";
 
-/** A row whose checksum is wrong. */
-export interface DamagedRow {
-  readonly id: bigint;
-  /** May be damaged too. */
-  readonly name: string;
-}
-
 /** Rows in the order of their names. */
 export interface RecordPage {
   readonly records: readonly StoredRecord[];
@@ -69,11 +66,6 @@ export interface RecordPage {
 
 /** For how many bodies the row is remembered: those of two pages of records. */
 const bodyRowsMax = 2 * pageRecordsMax;
-
-/** The columns of a record, and whether its row holds its body. */
-export const columns = `
-  id, name, place, stamp, sha256, size, content_type, deleted, modified, checksum,
-  CAST(more AS TEXT) AS more, body IS NOT NULL AS holds_body`;
 
 /**
  * Selects the names after ?1 that are not before the prefix ?2, without the names of versions. `max` combines the lower
@@ -180,15 +172,15 @@ const indexes = ["records_by_name", "records_by_place", "records_by_hash", "dele
 
 /** Reads and writes records. Every write needs a transaction of the caller. */
 export class RecordTable {
-  readonly #find: StatementSync;
+  readonly #find: RecordQuery;
   readonly #isInRow: StatementSync;
-  readonly #scan: StatementSync;
+  readonly #scan: RecordQuery;
   readonly #count: StatementSync;
   readonly #lastName: StatementSync;
-  readonly #search: StatementSync;
-  readonly #places: StatementSync;
-  readonly #tombstones: StatementSync;
-  readonly #page: StatementSync;
+  readonly #search: RecordQuery;
+  readonly #places: RecordQuery;
+  readonly #tombstones: RecordQuery;
+  readonly #page: RecordQuery;
   readonly #insert: StatementSync;
   readonly #update: StatementSync;
   readonly #updateWithBody: StatementSync;
@@ -213,17 +205,17 @@ export class RecordTable {
   readonly #bodyRows = new Map<string, bigint>();
 
   constructor(database: DatabaseSync) {
-    this.#find = database.prepare(`SELECT ${columns} FROM records WHERE name = ?`);
+    this.#find = new RecordQuery(database, `SELECT ${columns} FROM records WHERE name = ?`);
     this.#isInRow = database.prepare(
       "SELECT 1 FROM records WHERE id = ? AND name = ? AND stamp = ?",
     );
-    this.#scan = database.prepare(scanQuery);
+    this.#scan = new RecordQuery(database, scanQuery);
     this.#count = database.prepare(countQuery);
     this.#lastName = database.prepare(lastNameQuery);
-    this.#search = database.prepare(searchQuery);
-    this.#places = database.prepare(placesQuery);
-    this.#tombstones = database.prepare(tombstonesQuery);
-    this.#page = database.prepare(pageQuery);
+    this.#search = new RecordQuery(database, searchQuery);
+    this.#places = new RecordQuery(database, placesQuery);
+    this.#tombstones = new RecordQuery(database, tombstonesQuery);
+    this.#page = new RecordQuery(database, pageQuery);
     this.#insert = database.prepare(insertStatement);
     this.#update = database.prepare(`UPDATE records SET ${changes} WHERE id = ?1`);
     this.#updateWithBody = database.prepare(
@@ -256,9 +248,7 @@ export class RecordTable {
       UPDATE server SET files = ?, bytes = ?, digest = ?, buckets = ?, highest_stamp = ?,
         version_bytes = ?, versions_from = ?`);
     // A damaged integer may be too large for a JavaScript number.
-    const lists = [this.#scan, this.#search, this.#places, this.#tombstones, this.#page];
-    const reads = [this.#find, ...lists, this.#heir];
-    for (const read of reads) read.setReadBigInts(true);
+    this.#heir.setReadBigInts(true);
   }
 
   /** Reads a record. */
@@ -284,7 +274,7 @@ export class RecordTable {
     assert(Number.isInteger(limit) && limit > 0, `a scan is limited to ${limit} records`);
     const read = (offset: number) =>
       this.#scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
-    return readSound(limit, read, recordOf);
+    return readSound(limit, read, decodeRecord);
   }
 
   /** See {@linkcode Store.count}. */
@@ -298,9 +288,10 @@ export class RecordTable {
     const count = Math.min(limit, foundFiles);
     const end = this.#lastName.get(after, prefix)?.name ?? null;
     const rows = this.#search.all(after, prefix, text, end, count);
-    const last = rows.length === count ? rows.at(-1)?.name : end;
+    const [, lastName] = rows.at(-1) ?? [];
+    const last = rows.length === count ? lastName : end;
     return {
-      files: rows.flatMap((row) => recordOf(row) ?? []),
+      files: rows.flatMap((row) => decodeRecord(row) ?? []),
       ...(typeof last === "string" && { next: last }),
     };
   }
@@ -551,92 +542,15 @@ function stampOf(bytes: unknown): Stamp | undefined {
   return bytes.toHex().replace(/^(.{12})(.{4})/, "$1-$2-");
 }
 
-/** Decodes the record in a row; `undefined` if there is no row, or its checksum is wrong. */
+/** Decodes the record in a row with named columns; `undefined` if there is no row, or its checksum is wrong. */
 export function recordOf(row: Row): FileRecord | undefined {
-  const { name, stamp, sha256: hash, size, content_type: contentType, deleted } = row ?? {};
-  if (typeof name !== "string" || typeof stamp !== "string") return undefined;
-  if (!(hash instanceof Uint8Array) || typeof size !== "bigint") return undefined;
-  if (typeof contentType !== "string") return undefined;
-  const { modified, more } = row ?? {};
-  if (modified !== null && typeof modified !== "bigint") return undefined;
-  const date = modified === null ? {} : { modified: Number(modified) };
-  const rest = typeof more === "string" ? { more } : {};
-  const file = { name, stamp, sha256: hash.toHex(), size: Number(size), contentType, ...date };
-  const record: FileRecord = deleted === 0n
-    ? { ...file, ...rest }
-    : { ...file, deleted: true, ...rest };
-  const isRight = deleted === BigInt(stateOf(record, Number(row?.place))) &&
-    row?.checksum === BigInt(checksumOf(record, Number(row?.place)));
-  return isRight ? record : undefined;
-}
-
-/**
- * Reads the first `limit` undamaged records. `read` returns `limit` rows from an offset on. Further rows replace the
- * damaged ones, so a page is shorter than `limit` only if it is the last.
- */
-export function readSound<Found = FileRecord>(
-  limit: number,
-  read: (offset: number) => Row[],
-  decode: (row: Row) => Found | undefined,
-): Found[] {
-  const found: Found[] = [];
-  for (let offset = 0;; offset += limit) {
-    const rows = read(offset);
-    for (const row of rows) {
-      const record = decode(row);
-      if (record !== undefined && found.push(record) === limit) return found;
-    }
-    if (rows.length < limit) return found;
-  }
-}
-
-/** The CRC-32 of all fields of a record, and of its place. */
-export function checksumOf(record: FileRecord, place: number): number {
-  const { name, stamp, sha256, size, contentType, modified, more } = record;
-  // If these fields are absent, the checksum is the same as in earlier formats, which did not have them.
-  const date = modified === undefined ? "" : `\0${modified}`;
-  const rest = more === undefined ? "" : `\0${more}`;
-  const state = stateOf(record, place);
-  return crc32(
-    `${name}\0${stamp}\0${sha256}\0${size}\0${contentType}\0${state}\0${place}${date}${rest}`,
-  );
-}
-
-/**
- * The column `deleted`: 1 for a tombstone, 2 for a version of a tombstone, and 0 for a file. Versions have negative
- * places.
- */
-function stateOf({ deleted }: FileRecord, place: number): 0 | 1 | 2 {
-  if (!deleted) return 0;
-  return place < 0 ? 2 : 1;
-}
-
-/** The columns of a record after its name and place, in the order of the statements. */
-export function valuesOf(record: FileRecord, place: number): SQLInputValue[] {
-  const { stamp, sha256, size, contentType, modified, more } = record;
-  return [
-    ...[stamp, Uint8Array.fromHex(sha256), size, contentType, stateOf(record, place)],
-    ...[modified ?? null, checksumOf(record, place), more ?? null],
-  ];
+  const sha256 = row?.sha256 instanceof Uint8Array ? row.sha256.toHex() : null;
+  return decodeRecord(columnNames.map((name) => name === "sha256" ? sha256 : row?.[name] ?? null));
 }
 
 /** Returns the record in a row, or `undefined` if it is damaged. */
 export function storedIn(found: FoundRow | undefined): StoredRecord | undefined {
   return found !== undefined && "record" in found ? found : undefined;
-}
-
-function damagedOf(row: Row): DamagedRow {
-  const { id, name } = row ?? {};
-  assert(typeof id === "bigint", "a row has an id");
-  return { id, name: String(name) };
-}
-
-/** Decodes the record in a row, as {@linkcode recordOf} does, and returns it with its id and place. */
-export function storedOf(row: Row): StoredRecord | undefined {
-  const record = recordOf(row);
-  const { id, place, holds_body: holdsBody } = row ?? {};
-  if (record === undefined || typeof id !== "bigint") return undefined;
-  return { record, id, place: Number(place), holdsBody: holdsBody === 1n };
 }
 
 /** @throws {StoreDamagedError} If there is no text in the column. */

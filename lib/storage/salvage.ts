@@ -22,6 +22,7 @@ import { sha256Of } from "./body.ts";
 import { ifFound, makeDirectory, syncDirectory } from "./data_directory.ts";
 import { DatabasePages, type Value } from "./database_pages.ts";
 import { LargeBodies } from "./large_bodies.ts";
+import { columnNames as recordColumns } from "./record_row.ts";
 import {
   DormantTable,
   recordOf,
@@ -227,12 +228,6 @@ class Salvager {
   }
 }
 
-/** The columns of the table `records`. */
-const recordColumns = [
-  ...["id", "name", "place", "stamp", "sha256", "size", "content_type", "deleted", "modified"],
-  ...["checksum", "more", "body"],
-];
-
 /** The columns of the table `records` in format 4 (`format_4.ts`). */
 const oldRecordColumns = [
   ...["name", "stamp", "sha256", "size", "content_type", "deleted", "place", "checksum"],
@@ -244,7 +239,7 @@ function recordIn(row: readonly Value[]): Pick<StoredRecord, "record" | "place">
   const columns = row.length === oldRecordColumns.length ? oldRecordColumns : recordColumns;
   const values = Object.fromEntries(columns.map((name, i) => [name, row[i] ?? null]));
   const more = values.more instanceof Uint8Array ? new TextDecoder().decode(values.more) : null;
-  const record = recordOf({ modified: null, ...values, more });
+  const record = recordOf({ ...values, more });
   return record === undefined ? undefined : { record, place: Number(values.place) };
 }
 

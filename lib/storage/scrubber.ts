@@ -13,7 +13,8 @@ import type { FileRecord } from "../ring/file_record.ts";
 import { sha256Of } from "./body.ts";
 import { attempt } from "./disk_error.ts";
 import type { LargeBodies } from "./large_bodies.ts";
-import type { RecordPage, RecordTable, StoredRecord } from "./record_table.ts";
+import type { StoredRecord } from "./record_row.ts";
+import type { RecordPage, RecordTable } from "./record_table.ts";
 import type { ScrubResult } from "./store.ts";
 import {
   compareName,
