@@ -1,7 +1,6 @@
 /**
- * Remembers the hashes of local files, so that a sync need not read them again: those of small ones that have no secrets,
- * and of large ones that were equal to a file of the ring. Also remembers which tags a bucket has given to files that it
- * encrypts.
+ * Remembers the hashes of large local files that were equal to a file of the ring, so that a sync need not read them
+ * again. Also remembers which tags a bucket has given to files that it encrypts.
  *
  * The user's cache folder has a file with a line for each: the identity of the local file, and the hash that it had. The
  * identity includes the change time, which is new after every write. Programs can set the date of a file, but not its
@@ -29,22 +28,16 @@ export class KnownFiles {
   readonly #path: string | undefined;
   readonly #now: () => number;
   #lines: Set<string> | undefined;
-  /** The hashes of small files by their identities. */
-  #hashes: Map<string, string> | undefined;
-  /** Lines that are not written yet, and the bytes of all that this command has added. */
-  #added: string[] = [];
-  #addedBytes = 0;
 
   /** `folder` is the user's cache folder, if there is one; `now` returns the time in milliseconds since 1970. */
   constructor(folder: string | undefined, { now = Date.now }: { now?: () => number } = {}) {
-    this.#path = folder && `${folder}/ring/known-files`;
+    this.#path = folder ? `${folder}/ring/known-files` : undefined;
     this.#now = now;
   }
 
   /** Finds the cache folder by the environment of this process. */
   static ofUser(): KnownFiles {
-    const home = Deno.env.get("HOME");
-    return new KnownFiles(Deno.env.get("XDG_CACHE_HOME") || (home && `${home}/.cache`));
+    return new KnownFiles(userCacheFolder());
   }
 
   /**
@@ -58,38 +51,8 @@ export class KnownFiles {
     this.#lines ??= new Set(this.#read());
     if (this.#lines.has(line)) return true;
     if (await hash() !== expected) return false;
-    if (this.#isSettled(info)) this.#add(line);
+    if (isSettled(info, this.#now())) this.#add(line);
     return true;
-  }
-
-  /** The SHA-256 of a small file, if it is known. */
-  hashOf(info: Deno.FileInfo): string | undefined {
-    if (this.#hashes === undefined) {
-      this.#hashes = new Map();
-      for (const line of this.#read()) {
-        const end = line.lastIndexOf(" ");
-        this.#hashes.set(line.slice(0, end), line.slice(end + 1));
-      }
-    }
-    return this.#hashes.get(identityOf(info));
-  }
-
-  /** Remembers the SHA-256 of a small file, after the next {@linkcode save}. */
-  noteHash(info: Deno.FileInfo, sha256: string): void {
-    if (!this.#isSettled(info) || this.#addedBytes > cacheBytesMax / 2) return;
-    const line = `${identityOf(info)} ${sha256}`;
-    this.#added.push(line);
-    this.#addedBytes += line.length + 1;
-  }
-
-  /** Writes the hashes of small files to the cache. */
-  save(): void {
-    if (this.#added.length > 0) this.#add(this.#added.join("\n"));
-    this.#added = [];
-  }
-
-  #isSettled({ ctime }: Deno.FileInfo): boolean {
-    return ctime !== null && ctime.getTime() < this.#now() - settledMs;
   }
 
   /**
@@ -136,7 +99,18 @@ export class KnownFiles {
   }
 }
 
+/** The user's cache folder, by the environment of this process; empty if there is none. */
+export function userCacheFolder(): string {
+  const home = Deno.env.get("HOME");
+  return Deno.env.get("XDG_CACHE_HOME") || (home ? `${home}/.cache` : "");
+}
+
+/** Whether every write after the time `now` gives a file another identity. */
+export function isSettled({ ctime }: Deno.FileInfo, now: number): boolean {
+  return ctime !== null && ctime.getTime() < now - settledMs;
+}
+
 /** The identity of a file with its present content: any write changes it. */
-function identityOf({ dev, ino, size, mtime, ctime }: Deno.FileInfo): string {
+export function identityOf({ dev, ino, size, mtime, ctime }: Deno.FileInfo): string {
   return `${dev} ${ino} ${size} ${mtime?.getTime()} ${ctime?.getTime()}`;
 }

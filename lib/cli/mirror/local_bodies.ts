@@ -9,7 +9,7 @@
  *
  * Each copy is checked by its hash before it is used.
  */
-import { statfsSync } from "node:fs";
+import process from "node:process";
 import { dirname } from "node:path";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { syncDirectory } from "../../storage/data_directory.ts";
@@ -132,7 +132,8 @@ function findServers(): readonly string[] {
 function sharingDiskOf(folder: string): string | undefined {
   if (Deno.build.os !== "linux") return undefined;
   // The subvolumes of btrfs have different device numbers, and share blocks all the same.
-  const { type, blocks } = statfsSync(folder);
+  // An import of `node:fs` would make every client start 20 ms later.
+  const { type, blocks } = process.getBuiltinModule("node:fs").statfsSync(folder);
   return sharingTypes.includes(type >>> 0) ? `${type} ${blocks}` : undefined;
 }
 

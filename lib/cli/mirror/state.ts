@@ -6,9 +6,9 @@
  *
  * Only unsaved changes are in memory: a mirror at rest needs no memory for its files.
  */
-import { existsSync } from "node:fs";
 import { DatabaseSync, type SQLOutputValue, type StatementSync } from "node:sqlite";
 import type { Stamp } from "../../ring/stamp.ts";
+import { ifFound } from "../../storage/data_directory.ts";
 
 /** How many names are read from the database at a time. */
 const pageNames = 1000;
@@ -61,7 +61,8 @@ export class MirrorState {
   /** Opens the database at a path, or `:memory:`. Throws an error of SQLite if another process has it open. */
   constructor(path: string) {
     // SQLite removes its log when it closes the database.
-    this.wasInterrupted = path !== ":memory:" && existsSync(`${path}-wal`);
+    this.wasInterrupted = path !== ":memory:" &&
+      ifFound(() => Deno.statSync(`${path}-wal`)) !== undefined;
     const database = this.#database = new DatabaseSync(path);
     // A row with an empty hash is that of a deleted file.
     database.exec(`

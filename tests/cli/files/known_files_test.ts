@@ -63,26 +63,6 @@ testScene("a file that was just written is hashed again, as it may still change"
   assertEquals(scene.hashes, 2);
 });
 
-testScene("the hash of a small file is known until the file changes", (scene) => {
-  const open = (laterMs = 60_000) =>
-    new KnownFiles(scene.cache, { now: () => Date.now() + laterMs });
-  const note = (sha256: string, laterMs?: number) => {
-    const known = open(laterMs);
-    known.noteHash(Deno.statSync(scene.path), sha256);
-    known.save();
-  };
-  scene.write("a");
-  // The file may still change in the same second.
-  note("1", 0);
-  assertEquals(open().hashOf(Deno.statSync(scene.path)), undefined);
-  note("2");
-  assertEquals(open().hashOf(Deno.statSync(scene.path)), "2");
-  const { ctime } = Deno.statSync(scene.path);
-  do scene.write("b"); while (Deno.statSync(scene.path).ctime?.getTime() === ctime?.getTime());
-  assertEquals(open().hashOf(Deno.statSync(scene.path)), undefined);
-  return Promise.resolve();
-});
-
 testScene("a damaged cache, or one that cannot be written, only costs time", async (scene) => {
   scene.write("a");
   await scene.hasText("a");

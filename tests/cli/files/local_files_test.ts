@@ -2,7 +2,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { generateKeyPairSync, hash } from "node:crypto";
 import { dirname } from "node:path";
 import { describeFailure } from "../../../lib/cli/failure.ts";
-import { KnownFiles } from "../../../lib/cli/files/known_files.ts";
+import { KnownHashes } from "../../../lib/cli/files/known_hashes.ts";
 import { findLocalFiles } from "../../../lib/cli/files/local_files.ts";
 import { LocalError, UsageError } from "../../../lib/cli/errors.ts";
 import { openFile } from "../../../lib/cli/files/read_file.ts";
@@ -421,7 +421,10 @@ testInDirectory("findLocalFiles() reads a known file only after a change", async
   await Deno.writeTextFile(`${folder}/a.txt`, "a");
   await Deno.writeTextFile(`${folder}/notes`, privateKey);
   const find = async (all = false) => {
-    const known = new KnownFiles(`${directory}/cache`, { now: () => Date.now() + 60_000 });
+    const known = new KnownHashes(folder, {
+      cache: `${directory}/cache`,
+      now: () => Date.now() + 60_000,
+    });
     const { files, excluded } = await findLocalFiles([folder], { known, all });
     return {
       hashes: files.map(({ sha256 }) => sha256),
@@ -432,7 +435,7 @@ testInDirectory("findLocalFiles() reads a known file only after a change", async
   assertEquals(await find(true), { hashes: [text, key], excluded: [] });
   // The key is found again: it was not remembered as harmless.
   assertEquals(await find(), { hashes: [text], excluded: ["notes"] });
-  const cache = `${directory}/cache/ring/known-files`;
+  const cache = `${directory}/cache/ring/known-hashes/${hash("sha256", folder, "hex")}`;
   const lines = await Deno.readTextFile(cache);
   await Deno.writeTextFile(cache, lines.replace(`${text}`, "known"));
   assertEquals(await find(), { hashes: ["known"], excluded: ["notes"] });
