@@ -1,7 +1,12 @@
 import { createHash } from "node:crypto";
 import { assert, assertEquals } from "@std/assert";
 import { encodeList } from "../../lib/protocol/change_list.ts";
-import { besideFolder, changeName, emptySha256 } from "../../lib/ring/file_record.ts";
+import {
+  besideFolder,
+  changeListType,
+  changeName,
+  emptySha256,
+} from "../../lib/ring/file_record.ts";
 import { checkIntervalDefaultMs, lateMsMax } from "../../lib/ring/membership/failure_detector.ts";
 import type { FileRequest } from "../../lib/ring/step.ts";
 import { BodyTransfers } from "../../lib/server/body_transfers.ts";
@@ -13,6 +18,7 @@ import { StoreFailedError } from "../../lib/storage/store.ts";
 import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import { Activity, Refusals } from "../../lib/load/activity.ts";
 import { collectRecordsMax } from "../../lib/ring/repair/tombstone_gc.ts";
+import { eventually } from "../eventually.ts";
 import { countCalls, longestTurn } from "../longest_turn.ts";
 import { sha256Of, tombstone } from "../storage/sample.ts";
 import { needs } from "../permission.ts";
@@ -319,4 +325,26 @@ Deno.test("close() answers all waiting requests", async () => {
   assertEquals(await driver.repair(["a"]), undefined);
   assertEquals(await driver.repair(["a"]), undefined);
   assertEquals((await driver.collect()).status, 504);
+});
+
+Deno.test("Driver compares the list of a change as soon as it has the list", async () => {
+  await using fixture = new Fixture();
+  const { driver, store } = fixture;
+  const compared: string[] = [];
+  const look = store.look.bind(store);
+  store.look = (name) => {
+    if (!name.startsWith("_ring/")) compared.push(name);
+    return look(name);
+  };
+  const stage = async (name: string, contentType: string) => {
+    const body = encodeList([{ name, replaces: "", sha256: emptySha256, size: 0 }]);
+    const list = { sha256: sha256Of(body), size: body.length };
+    const item = besideFolder + list.sha256;
+    await driver.request({ type: "PUT", item, ...list, contentType, body });
+    return list;
+  };
+  await stage("of a preview", "application/octet-stream");
+  await stage("of a change", changeListType);
+  await eventually(() => compared.length > 0);
+  assertEquals(compared, ["of a change"]);
 });
