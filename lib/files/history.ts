@@ -250,15 +250,10 @@ export class History {
    * The steps that undo a command. Without an ID, it is the last command from this IP address that has changed
    * something and is not undone yet. So repeated undos go further back.
    */
-  async planUndo({ undo, after, lost, ageMs }: UndoRequest, client: string): Promise<PlanAnswer> {
+  async planUndo(request: UndoRequest, client: string): Promise<PlanAnswer> {
+    const { undo, after, lost } = request;
     if (after !== "") return await this.#planUndoOf({ id: undo, before: after }, { lost });
-    const begunAt = ageMs === undefined
-      ? commandTime(undo) - clockSkewMs
-      : Date.now() - ageMs - transitMsMax;
-    // Nothing that was replaced since then is missing.
-    if (lost && undo !== "" && this.keptFrom < begunAt) {
-      return new PlanPage().answer({ command: undo });
-    }
+    if (this.isNoneLost(request)) return new PlanPage().answer({ command: undo });
     const lack = await this.findLack();
     if (lack !== undefined) return refused(409, lack);
     if (undo === "") {
@@ -286,6 +281,15 @@ export class History {
     if (second === undefined) return await this.#planUndoOf(only, { lost });
     const ids = found.slice(0, 5).map(({ id }) => id).join(", ");
     return refused(409, `Several commands begin with ${undo}: ${ids}`);
+  }
+
+  /** Whether a client asks for the lost files of a command, and no version has been dropped since that began. */
+  isNoneLost({ undo, after, lost, ageMs }: UndoRequest): boolean {
+    if (!lost || undo === "" || after !== "") return false;
+    const begunAt = ageMs === undefined
+      ? commandTime(undo) - clockSkewMs
+      : Date.now() - ageMs - transitMsMax;
+    return this.keptFrom < begunAt;
   }
 
   /** With `lost`, the plan has only steps that are `lost`. */

@@ -160,6 +160,10 @@ export class MemoryStore implements Store {
     return false;
   }
 
+  get keepsAllReplaced(): boolean {
+    return true;
+  }
+
   get unfinishedChange(): undefined {
     return undefined;
   }

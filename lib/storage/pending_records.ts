@@ -40,6 +40,11 @@ export class PendingRecords {
     return this.#records.size;
   }
 
+  /** The bytes of all files. */
+  get bytes(): number {
+    return this.#records.values().reduce((sum, { size }) => sum + size, 0);
+  }
+
   get(name: string): FileRecord | undefined {
     return this.#records.get(name);
   }

@@ -19,7 +19,14 @@
  *
  * A clock that was set ahead does not make versions older: see `ExpiryClock`.
  */
-import { besideFolder, type FileRecord, ownFolder, purgedFolder } from "../ring/file_record.ts";
+import {
+  besideFolder,
+  type FileRecord,
+  moreBytesMax,
+  nameBytesMax,
+  ownFolder,
+  purgedFolder,
+} from "../ring/file_record.ts";
 import { stampMillis } from "../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import type { EndedVersion } from "./store.ts";
@@ -327,6 +334,13 @@ export function bytesOfVersion(
   const textBytes = 2 * bytesOfName(fileNameOf(name) ?? name) + more.length;
   return rowBytes + size + Math.max(0, textBytes - usualTextBytes);
 }
+
+/** The most room that a version takes without its body, in bytes. */
+export const versionRowBytesMax: number = bytesOfVersion({
+  size: 0,
+  name: "n".repeat(nameBytesMax),
+  more: "m".repeat(moreBytesMax),
+});
 
 /** About how many bytes a name takes in an index. */
 export function bytesOfName(name: string): number {

@@ -399,3 +399,23 @@ testInDirectory("DiskStore.search() finds the same files as a scan", (directory)
     }
   });
 });
+
+for (const [bytesMax, isCertain] of [[100_000_000, true], [400_000, false]] as const) {
+  testInDirectory(
+    `DiskStore with a quota of ${bytesMax} bytes says early whether a change loses no version`,
+    async (directory) => {
+      const store = openDiskStore(directory, { quota: { bytesMax } });
+      const names = Array.from({ length: 300 }, (_, i) => `${i}`);
+      const [stamp, body] = [Date.now(), bytesOf(1000, 2)];
+      store.write(names.map((name) => inline(name, { stamp, body: bytesOf(1000, 1) })));
+      putBeside(store, body);
+      store.write([changeOf(names.map((name) => recordOf(name, { stamp: stamp + 1, body })))]);
+      assertEquals(store.keepsAllReplaced, isCertain);
+      while (store.place());
+      const areKept = names.every((name) => store.versions({ name, limit: 1 }).length === 1);
+      assertEquals(areKept, isCertain);
+      await store.sync();
+      store.close();
+    },
+  );
+}
