@@ -105,8 +105,8 @@ async function copyChecked(
     // A copy has the permissions of its source.
     if (mode !== null && Deno.statSync(path).mode !== mode) Deno.chmodSync(path, mode & 0o777);
     using file = await Deno.open(path);
-    await file.sync();
-    isWhole = await hashFile(path) === sha256;
+    const [found] = await Promise.all([hashFile(path), file.sync()]);
+    isWhole = found === sha256;
   } catch (error) {
     if (!isMissing(error)) throw error;
   } finally {
