@@ -53,8 +53,11 @@ export class Pulls {
   handleGiving({ disk, name, process }: Server, { to, sequence }: Page): void {
     const asker = this.#askers.get(`${disk.id} ${to} ${sequence}`);
     const known = process?.members.find(({ id }) => id === to);
+    // A server that is cut off calls itself dead. The other one may still count it as live, and so sends it all writes.
+    const isKnown = (asker: Member, known: Member) =>
+      isLive(asker) ? compareMember(known, asker) >= 0 : known.incarnation >= asker.incarnation;
     assertCheck(
-      asker === undefined || known !== undefined && compareMember(known, asker) >= 0,
+      asker === undefined || known !== undefined && isKnown(asker, known),
       "pulls",
       () =>
         `${name} sends a page to ${this.#nameOf(to)}, but does not know its record: ` +
