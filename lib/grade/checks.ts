@@ -1,6 +1,6 @@
 /** The checks of a recorded run. Each finds the first violation of one rule, and describes it for the student. */
 import { circleOf } from "./plan.ts";
-import { type ProgramError, type Request, shorten } from "./protocol.ts";
+import { type ProgramError, type Request, shorten, typeText } from "./protocol.ts";
 import { type Exchange, type Moment, type Recording, timeText } from "./recording.ts";
 import { answerMsMax } from "./run.ts";
 
@@ -193,11 +193,6 @@ export function requestText(request: Request): string {
   return request.type === "GET"
     ? `GET ${request.name}`
     : `PUT ${request.name} ${quote(request.text)}`;
-}
-
-/** Formats the field `type` of a student's message. */
-export function typeText(type: unknown): string {
-  return typeof type === "string" ? shorten(type, 30) : "(no type)";
 }
 
 /** Formats the text of a file. */

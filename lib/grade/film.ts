@@ -2,10 +2,10 @@
  * A film: a run that breaks a rule, as the lab shows it. A link contains the whole film after `#run=`, as compressed JSON in
  * base64url. So it opens without the student's program. This module also runs in browsers.
  */
-import { quote, typeText } from "./checks.ts";
+import { quote } from "./checks.ts";
 import type { Failure } from "./grade.ts";
 import { circleOf } from "./plan.ts";
-import { shorten } from "./protocol.ts";
+import { shorten, typeText } from "./protocol.ts";
 import { linesOf } from "./story.ts";
 import type { Task } from "./tasks.ts";
 

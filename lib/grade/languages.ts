@@ -95,7 +95,13 @@ export const languages: readonly Language[] = [
       // `go` gives a meaning to names such as `ada_test.go`, so a single file gets a harmless one.
       if (!isModule) await Deno.copyFile(path, join(output, "node.go"));
       const words = ["go", "build", "-o", executable, isModule ? "." : "node.go"];
-      await runTool({ words, directory: isModule ? dirname(path) : output }, signal);
+      try {
+        await runTool({ words, directory: isModule ? dirname(path) : output }, signal);
+      } catch (error) {
+        if (isModule || !(error instanceof SetupError)) throw error;
+        const rename = (line: string) => line.replaceAll("./node.go:", () => `${basename(path)}:`);
+        throw new SetupError(rename(error.message), error.details.map(rename));
+      }
       return [executable];
     },
   },

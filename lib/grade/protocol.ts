@@ -99,3 +99,8 @@ function isBody(value: unknown): value is Body {
 export function shorten(text: string, lengthMax = quotedLengthMax): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 }
+
+/** Formats the field `type` of a student's message. */
+export function typeText(type: unknown): string {
+  return typeof type === "string" ? shorten(type, 30) : "(no type)";
+}

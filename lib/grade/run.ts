@@ -10,7 +10,7 @@
 import { EventQueue } from "../simulator/event_queue.ts";
 import { Random } from "../simulator/random.ts";
 import { type Ask, fileNamesOf, type Plan, serverNames, type Step } from "./plan.ts";
-import { type Output, ProgramError, type Request, shorten } from "./protocol.ts";
+import { type Output, ProgramError, type Request, shorten, typeText } from "./protocol.ts";
 import type { Event, Exchange, Moment, Recording } from "./recording.ts";
 
 /** The delays of messages between servers, in milliseconds: the range, and the delay in a plan without a seed. */
@@ -300,7 +300,7 @@ class Run {
       );
     }
     const line = JSON.stringify({ from: server.name, ...body });
-    this.#count(server, line);
+    this.#count(server, { ...output, line });
     if (to === server.name) {
       this.#queue.push(this.#now + Math.max(1, Math.round(afterMs)), () => {
         if (this.#servers.has(to)) this.#inputs.push({ server, line });
@@ -334,13 +334,16 @@ class Run {
   }
 
   /** Counts a message, and stops servers that flood the network. */
-  #count(server: Server, line: string): void {
+  #count(server: Server, { to, afterMs, body, line }: Output & { readonly line: string }): void {
     const second = Math.floor(this.#now / 1000);
     if (server.rate.second !== second) server.rate = { second, count: 0 };
     if (++server.rate.count > messagesPerSecondMax) {
+      const advice = to === server.name
+        ? `The last was the timer ${typeText(body["type"])}, after ${afterMs} ms. ` +
+          'A timer that repeats needs a longer "after", in milliseconds, such as 500.'
+        : `The last was ${typeText(body["type"])}. Does it multiply, or go round without end?`;
       throw new ProgramError(
-        `sent more than ${messagesPerSecondMax} messages in one second. ` +
-          "Does a message multiply, or does the server send one to itself without end?",
+        `sent more than ${messagesPerSecondMax} messages in one second. ${advice}`,
       );
     }
     this.#totals.characters += line.length;

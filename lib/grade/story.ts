@@ -1,6 +1,6 @@
 /** Tells a run that breaks a rule, in a few lines. */
-import { quote, requestText, typeText, type Violation } from "./checks.ts";
-import { shorten } from "./protocol.ts";
+import { quote, requestText, type Violation } from "./checks.ts";
+import { shorten, typeText } from "./protocol.ts";
 import { type Event, type Exchange, type Message, type Recording, timeText } from "./recording.ts";
 
 /** How many lines a story has at most. */

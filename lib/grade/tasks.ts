@@ -131,6 +131,7 @@ export const tasks: readonly Task[] = [
     finalRequests: ["GET"],
     draw(random, size) {
       const ring = drawRing(random, serverCount(size));
+      if (size === sizeMax) return [...ring, ...drawRewrites(random, ring)];
       return [...ring, ...drawAsks(random, { ring, count: 2 + size, withinMs: 50 * size })];
     },
   },
@@ -163,9 +164,10 @@ export const tasks: readonly Task[] = [
     goal: "One server dies while a client writes and reads. The others still answer, by the rule " +
       "of task 6. Five seconds later, NEXT leads round the live servers, and they are as quiet " +
       "as in task 5.",
-    hint: "Nobody announces a death. Use a timer to ask the next server regularly whether it is " +
-      "alive, and know in advance which server comes after it. A file that was on its way to " +
-      "the dead server has to be sent again.",
+    hint: "Nobody announces a death. Use a timer to ask other servers regularly whether they are " +
+      "alive. A file that was on its way to the dead server has to be sent again. From here on, " +
+      "it is easiest if every server knows all servers and their order, even if that means " +
+      "rewriting your join.",
     checks: [checkReads, checkCircle, checkQuiet],
     calmMs: 5_000,
     finalRequests: ["NEXT", "GET"],
@@ -270,6 +272,18 @@ function drawAsks(
       request: isPut ? drawPut(random, { name, number: index + 1 }) : { type: "GET", name },
     };
   });
+}
+
+/** Writes one file so often that a counter gets two digits: as texts, "10" comes before "9". Reads it after each write. */
+function drawRewrites(random: Random, ring: readonly Start[]): readonly Ask[] {
+  const [name] = fileNames;
+  const ask = (request: Request): Ask => ({
+    ...{ kind: "ask", at: formedAt(ring), client: "client1" },
+    server: pick(random, ring).server,
+    request,
+  });
+  return Array.from({ length: 12 }, (_, index) => drawPut(random, { name, number: index + 1 }))
+    .flatMap((put) => [ask(put), ask({ type: "GET", name })]);
 }
 
 /** A time soon after one of these requests, when its messages may still be on their way. */

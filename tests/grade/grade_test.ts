@@ -89,3 +89,14 @@ Deno.test("a film has no states if asking for them changes the run", async () =>
   assert((await firstBroken(template)).states.length > 0);
   assertEquals((await firstBroken(counting)).states, []);
 });
+
+Deno.test("a program that compares versions as texts breaks task 6, whatever the seed", async () => {
+  const source = edit(solution, [
+    ": file.number > old.number",
+    ": `${file.number}` > `${old.number}`",
+  ]);
+  for (const seed of ["a", "b", "c"]) {
+    const { task, violation } = await firstBroken(source, { seed, shrinks: false });
+    assertEquals([task.number, violation.rule], [6, "reads"]);
+  }
+});

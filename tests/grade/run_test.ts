@@ -96,6 +96,7 @@ for (
     [[{ to: "client1" }, { to: "client1" }], "which already has its answer"],
     [[{ to: "B", type: "PASS" }], "B answered client1, which had asked A."],
     [Array(501).fill({ to: "B" }), "more than 500 messages in one second"],
+    [Array(501).fill({ to: "A", type: "TICK", after: 1 }), "the timer TICK, after 1 ms"],
     [Array(300).fill({ to: "B", text: "x".repeat(70_000) }), "or 20 MB, in one run"],
   ] as const
 ) {

@@ -13,7 +13,11 @@ const defaults = { tasks, seed, runs, shrinks: true };
 
 /** A program whose instances are closures. */
 export function scriptProgram(source: string): Program {
-  const main = new Function("process", "console", source);
+  // Leaves out the loop that reads stdin.
+  const main = new Function(
+    "console",
+    source.replace(/^import\("node:fs"\)[^]*/m, "return answer;"),
+  );
   const all: Instance[] = [];
   let taken = 0;
   return {
@@ -54,19 +58,13 @@ export function edit(source: string, [from, to]: readonly [string, string]): str
 
 // deno-lint-ignore ban-types
 function start(main: Function): Instance {
-  let onData = (_text: string) => {};
-  let printed = "";
   const notes: string[] = [];
-  const stdin = {
-    setEncoding: () => stdin,
-    on: (_event: string, listener: typeof onData) => onData = listener,
-  };
-  const stdout = { write: (text: string) => printed = text };
-  main({ stdin, stdout }, { error: (...words: string[]) => notes.push(words.join(" ")) });
+  const answer = main({ error: (...words: string[]) => notes.push(words.join(" ")) });
   return {
     ask(line) {
+      let printed: string;
       try {
-        onData(`${line}\n`);
+        printed = answer(line);
       } catch (error) {
         throw new ProgramError(`crashed: ${error}`);
       }

@@ -64,7 +64,11 @@ Node.java, node.go or an executable named node.
         help: `stop a program after this time (${gradeDefaults.msPerRun / 1000}s times --runs)`,
       },
       { name: "memory", value: "SIZE", help: "stop a program if one server uses more (1GiB)" },
-      { name: "jobs", value: "N", help: "grade this many programs at once (cores + 1, at most 8)" },
+      {
+        name: "jobs",
+        value: "N",
+        help: "grade this many programs at once (2 × cores + 1, at most 8)",
+      },
       {
         name: "lab",
         value: "URL",

@@ -42,7 +42,7 @@ async function gradeAll(
   const settings = readSettings(given, interruption.signal);
   const links = new LabLinks(readLabAddress(given.value("lab")));
   const jobs = given.value("jobs")?.wholeNumber({ min: 1, max: 256 }) ??
-    Math.min(navigator.hardwareConcurrency + 1, jobsDefaultMax);
+    Math.min(2 * navigator.hardwareConcurrency + 1, jobsDefaultMax);
   const isClass = submissions.length > 1 || given.has("line") || given.has("json");
   assertMayRun();
   if ((isClass || given.has("memory")) && await measureMemory() === undefined) {

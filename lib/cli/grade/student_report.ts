@@ -14,6 +14,11 @@ const indent = "    ";
 const columns = 86;
 const titleWidth = widthOf(tasks.map(({ title }) => title));
 
+/** The hint of a task is about its idea, and a request without an answer often has a smaller cause. */
+const unansweredHint =
+  "Which message was the server waiting for before it would answer? Look whether it was sent, " +
+  "to whom, and with which type.";
+
 /** Prints the goal of each task. */
 export function printTasks(chosen: readonly Task[]): void {
   for (const task of chosen) {
@@ -44,7 +49,8 @@ export async function printResult(
   printBlock(tellStory(result));
   printParagraph(`What went wrong: ${violation.text}\n`);
   printBlock(violation.error?.details ?? []);
-  if (isAboutTask) printParagraph(`A hint: ${task.hint}\n`);
+  const hint = violation.rule === "answers" ? `${unansweredHint} ${task.hint}` : task.hint;
+  if (isAboutTask) printParagraph(`A hint: ${hint}\n`);
   const link = await links.shortLinkTo(filmOf(result));
   if (link !== undefined) printLine(`${indent}Watch it step by step: ${link}\n`);
 }
@@ -52,7 +58,7 @@ export async function printResult(
 /** Prints how many tasks hold. */
 export function printSummary({ holding, played }: { holding: number; played: number }): void {
   if (holding === tasks.length) {
-    printLine("\nAll ten tasks hold. Well done! For rarer cases, add --runs 200 --seed other.");
+    printLine("\nAll ten tasks hold. Well done! For rarer cases, add --runs 100 --seed other.");
   } else if (played > 1) printLine(`\n${holding} of ${played} tasks hold.`);
 }
 

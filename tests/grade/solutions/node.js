@@ -126,14 +126,21 @@ function send(to, fields = {}) {
 }
 
 let server;
-let unread = "";
-process.stdin.setEncoding("utf8").on("data", (text) => {
-  const lines = (unread + text).split("\n");
-  unread = lines.pop();
-  for (const line of lines) {
-    const message = JSON.parse(line);
-    if (message.type === "START") server = new Server(message.me, message.previous);
-    server.handle(message);
-    process.stdout.write(JSON.stringify(outbox.splice(0)) + "\n");
+
+function answer(line) {
+  const message = JSON.parse(line);
+  if (message.type === "START") server = new Server(message.me, message.previous);
+  server.handle(message);
+  return JSON.stringify(outbox.splice(0)) + "\n";
+}
+
+import("node:fs").then(({ readSync, writeSync }) => {
+  const [buffer, decoder] = [new Uint8Array(65536), new TextDecoder()];
+  let unread = "";
+  for (let count; (count = readSync(0, buffer)) > 0;) {
+    unread += decoder.decode(buffer.subarray(0, count), { stream: true });
+    const lines = unread.split("\n");
+    unread = lines.pop();
+    for (const line of lines) writeSync(1, answer(line));
   }
 });
