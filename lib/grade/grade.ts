@@ -27,6 +27,9 @@ const restartLines = 500;
 /** How many more plans are shrunk after the first that fails, as they may lead to a shorter run. */
 const rivalsMax = 4;
 
+/** A plan with so few steps needs no rival: two servers start, one request writes, and one reads. */
+const shortStepsMax = 4;
+
 /** A run that breaks a rule. */
 export interface Failure {
   readonly plan: Plan;
@@ -141,6 +144,7 @@ class TaskGrader {
     const fails = (plan: Plan) => this.#breaksAgain(plan, found.violation);
     let shortest = await shrink(found.plan, fails);
     for (let rival = run + 1; rival <= run + rivalsMax; rival++) {
+      if (shortest.steps.length <= shortStepsMax) break;
       const plan = drawPlan(this.#task, { seed, run: rival });
       const shrunk = await fails(plan) ? await shrink(plan, fails) : shortest;
       if (shrunk.steps.length < shortest.steps.length) shortest = shrunk;
