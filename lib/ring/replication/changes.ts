@@ -34,6 +34,12 @@ const underWayMsMax = 2 * writeMovingMsMax;
  */
 const claimMsMax = 4000;
 
+/**
+ * How many times as long as a conditional write a change waits before its next claim. With the same pause, a change that
+ * cannot go on could overtake each claim of a write at the same server.
+ */
+const pauseFactor = 2;
+
 /** A change that is not answered yet. */
 interface Change {
   readonly ask: Extract<FileRequest, { type: "CHANGE" }>;
@@ -132,7 +138,8 @@ export class Changes {
       if (!mustWait && isSame) return this.#send(change, claim);
       clock.observe(greatest);
       change.error = busyError;
-      this.dueAt = effects.now.monotonic + pauseMs(this.#parts, { tries: change.tries, tookMs });
+      const ms = pauseMs(this.#parts, { tries: change.tries, tookMs });
+      this.dueAt = effects.now.monotonic + pauseFactor * ms;
     });
   }
 
