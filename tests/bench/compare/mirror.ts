@@ -23,10 +23,16 @@ const withinMs = 300_000;
 /** The variables that the start script of `ring` sets (`lib/build/run.sh`). */
 const wrapper = ["env", "MALLOC_ARENA_MAX=2", "MALLOC_TRIM_THRESHOLD_=131072"];
 
+/** How long Syncthing waits for more changes, in seconds: by default, and at least. */
+const delays = { usual: 10, least: 1 };
+
 const peer = "Syncthing";
+const tuned = `Syncthing, delay of ${delays.least} s`;
 const rows = {
-  small: { work: "a save of 1 KiB is in the other folder", peer, unit: "ms" },
-  large: { work: "a save of 100 MB is in the other folder", peer, unit: "ms" },
+  usualSmall: { work: "a save of 1 KiB is in the other folder", peer, unit: "ms" },
+  small: { work: "a save of 1 KiB is in the other folder", peer: tuned, unit: "ms" },
+  usualLarge: { work: "a save of 100 MB is in the other folder", peer, unit: "ms" },
+  large: { work: "a save of 100 MB is in the other folder", peer: tuned, unit: "ms" },
   first: { work: "first comparison of 10,000 equal files", peer, unit: "ms" },
   memory: { work: "memory of a mirror at rest", peer, unit: "MiB" },
   cpu: { work: "CPU time of a mirror at rest", peer, unit: "ms a minute" },
@@ -47,10 +53,10 @@ export const mirror: Comparison = {
   fairness:
     "Two folders with 10,000 files of 1 KiB. Each has a mirror and a server with a secret, or a device of " +
     "Syncthing; both encrypt. A mirror copies large files from the disk of its own server. " +
-    "Syncthing waits 1 s for more changes, its minimum, and not 10 s; it runs without " +
+    "Saves are measured with both Syncthing's default delay for more changes, 10 s, and its least. It runs without " +
     "its monitor process, discovery and relays. The first comparison lasts from the start of the second " +
     "mirror or device until it reports that both sides are equal. Saves are medians of 5 and 3 new files " +
-    "with random bytes. Rest is measured for 30 s, a minute after the last save.",
+    "with random bytes. Rest is measured for 30 s, at least a minute after the last save.",
   programs: ["syncthing"],
   roundsMax: 1,
   async measure(round) {
@@ -59,9 +65,9 @@ export const mirror: Comparison = {
     const { ours, theirs } = await inTurn(
       round,
       () => runRing(machine, running),
-      () => runSyncthing(machine, running),
+      () => runSyncthing(machine, { running, delaySeconds: delays.least }),
     );
-    await pause(restMs.before);
+    const [usual] = await Promise.all([runUsualSyncthing(), pause(restMs.before)]);
     const [[client, server], [device]] = await Promise.all([
       Promise.all(ours.pids.map(measureRest)),
       Promise.all(theirs.pids.map(measureRest)),
@@ -70,6 +76,8 @@ export const mirror: Comparison = {
     return new Map<Row, Pair>([
       [rows.small, { ours: ours.small, theirs: theirs.small }],
       [rows.large, { ours: ours.large, theirs: theirs.large }],
+      [rows.usualSmall, { ours: ours.small, theirs: usual.small }],
+      [rows.usualLarge, { ours: ours.large, theirs: usual.large }],
       [rows.first, { ours: ours.first, theirs: theirs.first }],
       [rows.memory, { ours: client.memory, theirs: device.memory }],
       [rows.cpu, { ours: client.cpu, theirs: device.cpu }],
@@ -102,8 +110,17 @@ async function runRing(machine: Machine, running: AsyncDisposableStack): Promise
   return { first, ...await measureSaves(a.path(""), b.path("")), pids: [b.pid, two.pid] };
 }
 
-async function runSyncthing(machine: Machine, running: AsyncDisposableStack): Promise<Run> {
-  const [a, b] = await SyncthingDevice.pair(machine, ["syncthing-a", "syncthing-b"]);
+async function runUsualSyncthing(): Promise<Run> {
+  await using machine = await Machine.create();
+  await using running = new AsyncDisposableStack();
+  return await runSyncthing(machine, { running, delaySeconds: delays.usual });
+}
+
+async function runSyncthing(
+  machine: Machine,
+  { running, ...delay }: { running: AsyncDisposableStack; delaySeconds: number },
+): Promise<Run> {
+  const [a, b] = await SyncthingDevice.pair(machine, ["syncthing-a", "syncthing-b"], delay);
   const [from, to] = [machine.path(a.folder), machine.path(b.folder)];
   writeFiles(from);
   running.use(await a.start());

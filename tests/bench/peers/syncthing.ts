@@ -14,10 +14,11 @@ export class SyncthingDevice {
     readonly ports: { readonly sync: number; readonly api: number },
   ) {}
 
-  /** Makes the keys and the configurations of two devices that know each other. */
+  /** Makes the keys and the configurations of two devices that know each other. Changes wait for `delaySeconds`. */
   static async pair(
     machine: Machine,
     folders: readonly [string, string],
+    { delaySeconds }: { readonly delaySeconds: number },
   ): Promise<readonly [SyncthingDevice, SyncthingDevice]> {
     const ports = [...freePorts(machine.ip, 4)];
     const make = async (folder: string) => {
@@ -34,7 +35,7 @@ export class SyncthingDevice {
     for (const device of devices) {
       await Deno.mkdir(machine.path(device.folder, ".stfolder"), { recursive: true });
       const path = machine.path(`${device.folder}.home`, "config.xml");
-      await Deno.writeTextFile(path, device.#configuration(devices));
+      await Deno.writeTextFile(path, device.#configuration(devices, delaySeconds));
     }
     return devices;
   }
@@ -65,15 +66,15 @@ export class SyncthingDevice {
     return response.ok ? JSON.parse(text) : {};
   }
 
-  /** The defaults, except: everything is off that would connect to others, and changes wait 1 s instead of 10. */
-  #configuration(devices: readonly SyncthingDevice[]): string {
+  /** The defaults, except that everything is off that would connect to others. */
+  #configuration(devices: readonly SyncthingDevice[], delaySeconds: number): string {
     const { ip } = this.machine;
     const known = devices.map(({ id, ports }) =>
       `<device id="${id}"><address>tcp://${ip}:${ports.sync}</address></device>`
     );
     return `<configuration version="36">
   <folder id="shared" path="${this.machine.path(this.folder)}" type="sendreceive"
-    rescanIntervalS="3600" fsWatcherEnabled="true" fsWatcherDelayS="1">
+    rescanIntervalS="3600" fsWatcherEnabled="true" fsWatcherDelayS="${delaySeconds}">
     ${devices.map(({ id }) => `<device id="${id}"></device>`).join("")}
   </folder>
   ${known.join("\n  ")}
