@@ -553,3 +553,20 @@ testWithNet("many large uploads at the same time all arrive", () =>
     assertEquals(new Set(statuses), new Set([201]));
     assertEquals(await namesIn(mounted, "films/", 1), names);
   }));
+
+testWithNet(
+  "one POST /_ring/put stores files in a bucket and in the ring",
+  () =>
+    withMount(async ({ ask, store }) => {
+      const list = [{ name: "films/a.txt", size: 1 }, { name: "b.txt", size: 2 }];
+      const { text } = await ask("/_ring/put", {
+        method: "POST",
+        body: `${JSON.stringify(list)}\n122`,
+      });
+      const statuses = JSON.parse(text).files.map(({ status }: { status: number }) => status);
+      assertEquals(statuses, [201, 201]);
+      const read = async (path: string) => (await ask(path, { server: 1 })).text;
+      assertEquals([await read("/films/a.txt"), await read("/b.txt")], ["1", "22"]);
+      assertEquals((await clientOf(store)({ method: "GET", target: "/films/a.txt" })).text, "1");
+    }),
+);

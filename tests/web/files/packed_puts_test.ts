@@ -61,3 +61,20 @@ Deno.test({
     }
   },
 });
+
+Deno.test({
+  name: "with a domain, POST /_ring/put stores a file where its PUT does",
+  ...needs("net"),
+  async fn() {
+    await using site = await openSite({ domains: [{ name: "a.example", folder: "a/" }] });
+    for (const host of ["a.example", "127.0.0.1"]) {
+      const headers = { "Host": host };
+      const put = await site.ask({ method: "PUT", target: "/x.txt", headers, body: "1" });
+      const body = `${JSON.stringify([{ name: "y.txt", size: 1 }])}\n2`;
+      const { text } = await site.ask({ method: "POST", target: "/_ring/put", headers, body });
+      assertEquals([put.status, JSON.parse(text).files[0].status], [201, 201]);
+    }
+    const stored = site.backend.asked.filter(({ type }) => type === "PUT").map(({ item }) => item);
+    assertEquals(stored, ["a/x.txt", "a/y.txt", "x.txt", "y.txt"]);
+  },
+});
