@@ -2,6 +2,7 @@
  * A film: a run that breaks a rule, as the lab shows it. A link contains the whole film after `#run=`, as compressed JSON in
  * base64url. So it opens without the student's program. This module also runs in browsers.
  */
+import { packText, unpackText } from "../lab/link_text.ts";
 import { quote } from "./checks.ts";
 import type { Failure } from "./grade.ts";
 import { circleOf } from "./plan.ts";
@@ -91,9 +92,7 @@ function clip<Row>(rows: readonly Row[]): readonly Row[] {
 
 /** Encodes a film as the fragment of a link, without the `#`. */
 export async function encodeFilm(film: Film): Promise<string> {
-  const json = new Blob([JSON.stringify(film)]).stream();
-  const packed = await new Response(json.pipeThrough(new CompressionStream("deflate"))).bytes();
-  return filmPrefix + version + packed.toBase64({ alphabet: "base64url", omitPadding: true });
+  return filmPrefix + version + await packText(JSON.stringify(film));
 }
 
 /**
@@ -105,28 +104,20 @@ export async function decodeFilm(fragment: string): Promise<Film> {
   if (!fragment.startsWith(filmPrefix + version)) {
     throw new FilmError("This link was made by another version of ring grade than this lab.");
   }
-  const damaged = "This link is damaged. Perhaps only a part of it was copied.";
-  const film = await unpack(fragment.slice((filmPrefix + version).length)).catch((cause) => {
-    throw new FilmError(damaged, { cause });
-  });
+  const json = await unpackText(fragment.slice((filmPrefix + version).length), bytesMax);
+  const film = typeof json === "string" ? undefined : parseJson(json.text);
   if (isFilm(film)) return film;
-  throw new FilmError(damaged);
+  throw new FilmError("This link is damaged. Perhaps only a part of it was copied.");
 }
 
-async function unpack(base64url: string): Promise<unknown> {
-  // Older browsers have no `Uint8Array.fromBase64`.
-  const binary = atob(base64url.replaceAll("-", "+").replaceAll("_", "/"));
-  const packed = new Blob([Uint8Array.from(binary, (letter) => letter.charCodeAt(0))]).stream();
-  let bytes = 0;
-  const limit = new TransformStream<Uint8Array, Uint8Array>({
-    transform(chunk, controller) {
-      bytes += chunk.length;
-      if (bytes > bytesMax) throw new RangeError("The film is too large.");
-      controller.enqueue(chunk);
-    },
-  });
-  const json = packed.pipeThrough(new DecompressionStream("deflate")).pipeThrough(limit);
-  return await new Response(json).json();
+/** Returns `undefined` for a text that is not JSON. */
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
 }
 
 function isFilm(value: unknown): value is Film {

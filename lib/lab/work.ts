@@ -3,6 +3,7 @@
  * `#work=`, then that JSON, compressed with zlib, in base64url.
  */
 import { LinkError, readLink } from "./experiment.ts";
+import { packText, unpackText } from "./link_text.ts";
 
 /** The work on one lesson. */
 export interface LessonWork {
@@ -86,11 +87,7 @@ export function decodeWork(json: string): Work {
 
 /** Writes the part after `#` of the link that hands work in. */
 export async function writeWorkLink(work: Work): Promise<string> {
-  const packed = new Blob([encodeWork(work)]).stream()
-    .pipeThrough(new CompressionStream("deflate"));
-  const bytes = new Uint8Array(await new Response(packed).arrayBuffer());
-  const base64 = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
-  return workPrefix + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+  return workPrefix + await packText(encodeWork(work));
 }
 
 /**
@@ -101,33 +98,14 @@ export async function writeWorkLink(work: Work): Promise<string> {
 export async function readWorkLink(text: string): Promise<Work> {
   // Mail programs break long links into lines, and take the full stop after a link for a part of it.
   const letters = text.slice(workPrefix.length).replace(/%0A|%0D|%20|\s|[.,;)]+$/gi, "");
-  const work = decodeWork(await inflate(letters.replaceAll("-", "+").replaceAll("_", "/")));
+  const json = await unpackText(letters, jsonBytesMax);
+  if (json === "damaged") throw damaged();
+  if (json === "tooLong") throw new LinkError(`It contains more than ${jsonBytesMax / 1e6} MB`);
+  const work = decodeWork(json.text);
   if (work.lessons.length > lessonsMax || work.experiments.length > experimentsMax) {
     throw new LinkError(`It has more than ${lessonsMax} lessons or ${experimentsMax} experiments`);
   }
   return work;
-}
-
-async function inflate(base64: string): Promise<string> {
-  const chunks: Uint8Array<ArrayBuffer>[] = [];
-  try {
-    const packed = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
-    const reader = new Blob([packed]).stream().pipeThrough(new DecompressionStream("deflate"))
-      .getReader();
-    let size = 0;
-    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
-      chunks.push(chunk.value);
-      size += chunk.value.length;
-      if (size <= jsonBytesMax) continue;
-      await reader.cancel();
-      throw new LinkError(`It contains more than ${jsonBytesMax / 1e6} MB`);
-    }
-  } catch (error) {
-    // The first is thrown for bad base64, the second for bad zlib data.
-    if (error instanceof DOMException || error instanceof TypeError) throw damaged();
-    throw error;
-  }
-  return await new Blob(chunks).text();
 }
 
 function parseJson(json: string): unknown {
