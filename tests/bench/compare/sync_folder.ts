@@ -27,8 +27,8 @@ export const syncFolder: Comparison = {
   roundsMax: 3,
   fairness:
     "The same folder, from the start of the command to its end, to one server of each, on " +
-    "the same machine and disk. ring: `ring sync` reads every file to compare its " +
-    "hash, and each file is on disk (fsync) before it is acknowledged. rsync: `-a --delete` " +
+    "the same machine and disk. ring: `ring sync` compares the hash of every file, which it " +
+    "remembers while the file is unchanged, and each file is on disk (fsync) before it is acknowledged. rsync: `-a --delete` " +
     "compares size and date, and does not sync the disk. rclone: `rclone sync` to `rclone " +
     "serve webdav` compares only the size, and does not sync the disk either. It " +
     "takes minutes, and runs only in the first round.",
