@@ -2,9 +2,9 @@
  * A film: a run that breaks a rule, as the lab shows it. A link contains the whole film after `#run=`, as compressed JSON in
  * base64url. So it opens without the student's program. This module also runs in browsers.
  */
-import { packText, unpackText } from "../lab/link_text.ts";
 import { quote } from "./checks.ts";
 import type { Failure } from "./grade.ts";
+import { packText, unpackText } from "./link_text.ts";
 import { circleOf } from "./plan.ts";
 import { shorten, typeText } from "./protocol.ts";
 import { linesOf } from "./story.ts";

@@ -2,8 +2,8 @@
  * A student's work: answers, solutions and own experiments. The browser keeps it as JSON, and a link hands it in:
  * `#work=`, then that JSON, compressed with zlib, in base64url.
  */
+import { packText, unpackText } from "../grade/link_text.ts";
 import { LinkError, readLink } from "./experiment.ts";
-import { packText, unpackText } from "./link_text.ts";
 
 /** The work on one lesson. */
 export interface LessonWork {
