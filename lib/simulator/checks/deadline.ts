@@ -192,7 +192,8 @@ export function assertService(world: World, server: Server, answering: Answering
   const isRefused = answer.status === 503 &&
     (!process.isAlive || !hasEnough || world.isMistimed || isDamaged);
   // If a server has died or joined, it may have replaced the record before: the outcome is unknown.
-  const isContested = "replaces" in ask && world.previouslyDisturbedAt >= askedAt - joinMsMax;
+  const isContested = "replaces" in ask &&
+    (joined > 0 || world.previouslyDisturbedAt >= askedAt - joinMsMax);
   const isUnknown = answer.status === 504 && (!hasEnough || isContested);
   assertCheck(
     answer.status < 500 || isRefused || isUnknown,
