@@ -68,6 +68,8 @@ export class History {
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #loading;
   #collectMs = collectMsMin;
+  /** When the request for `#commands` was sent. The answer to an earlier request may arrive later. */
+  #askedAt = 0;
 
   /**
    * @param {import("./ring.js").Ring} ring
@@ -116,7 +118,8 @@ export class History {
     const startedAt = performance.now();
     const page = await readLog();
     this.#collectMs = Math.max(collectMsMin, collectFactor * (performance.now() - startedAt));
-    if (page !== undefined) {
+    if (page !== undefined && startedAt >= this.#askedAt) {
+      this.#askedAt = startedAt;
       this.#commands = page.commands;
       this.#next = page.next ?? "";
       this.keptFrom = Date.parse(page.keptFrom);

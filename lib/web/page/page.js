@@ -410,6 +410,8 @@ async function remove(names) {
   const { part, rest } = readRoute();
   if (part === "files" && names.includes(rest)) location.replace(fileRoute(parentOf(rest)));
   showDone(done);
+  // Loads it at once: if these were the last files, the empty list says when they were deleted, and offers Undo.
+  history.load();
 }
 
 /** @param {Awaited<ReturnType<typeof moveSelected>>} moved */

@@ -21,6 +21,7 @@ Deno.test({
     await using watched = await WatchedPage.open(browser, `${origin}/_ring/`);
     const { page } = watched;
     await watched.waitForText("#state h1", "1 server");
+    await watched.waitForText("#files-empty", "Drop your first files here");
     await watched.assertAccessible();
     await drop(page, [machine.path("a.html")]);
     await page.waitForSelector("#login-dialog[open]");
@@ -37,7 +38,8 @@ Deno.test({
     assertEquals(await (await fetch(`${origin}/a.html`)).text(), "<h1>a</h1>");
     await page.hover("#files-body tr");
     await page.click("#files-body button[aria-label^='Delete']");
-    await watched.waitForText("#files-empty", "Drop your first files here");
+    await watched.waitForText("#files-empty", "All files were deleted");
+    await page.waitForSelector("#files-undo");
     assertEquals(await page.evaluate("document.cookie"), "", "scripts do not get the session");
 
     await page.click("#who summary");

@@ -43,7 +43,7 @@ Deno.test({
       await opened.waitForFunction("document.title === 'opened'");
       assertEquals(opened.url(), `${root}a%3Ab%20%231.html`);
       await page.click("#panel button[aria-label='Delete']");
-      await watched.waitForText("#files-empty", "Drop your first files here");
+      await watched.waitForText("#files-empty", "All files were deleted");
     }
     await page.goto(`${root}_ring/login`);
     await page.getByRole("button", { name: "Log out" }).click();
