@@ -46,6 +46,14 @@ export async function eventually<T>(
 }
 
 /**
+ * Whether the other side has reset a connection. If that happens just after it was opened, `Deno.connect` throws
+ * `NotConnected`: it cannot read the remote address any more.
+ */
+export function isReset(error: unknown): boolean {
+  return error instanceof Deno.errors.ConnectionReset || error instanceof Deno.errors.NotConnected;
+}
+
+/**
  * Waits until connections are refused. Deno closes a listening socket a moment after `close()`, and until then the system
  * accepts connections to it.
  */
@@ -56,7 +64,7 @@ export async function untilRefused(connect: () => Promise<Disposable>): Promise<
       return false;
     } catch (error) {
       if (error instanceof Deno.errors.ConnectionRefused) return true;
-      if (error instanceof Deno.errors.ConnectionReset) return false;
+      if (isReset(error)) return false;
       throw error;
     }
   }, { what: "the port to be closed" });

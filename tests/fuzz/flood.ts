@@ -1,5 +1,6 @@
 /** The campaign with a flood of connections: more than the limit of open files of a server. */
 import { parseAddress } from "../../lib/ring/address.ts";
+import { isReset } from "../eventually.ts";
 import type { CampaignOptions } from "./campaign.ts";
 import { besiege } from "./siege.ts";
 import type { Target } from "./target.ts";
@@ -56,15 +57,15 @@ async function wave(target: Target, count: number): Promise<number> {
   }
 }
 
-/** Opens a connection; returns `undefined` if the server's queue of new connections is full. */
+/** Opens a connection; returns `undefined` if the server has no room for it. */
 async function connect(port: number): Promise<Deno.TcpConn | undefined> {
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), 200);
   try {
     return await Deno.connect({ hostname: "127.0.0.1", port, signal: timeout.signal });
   } catch (error) {
-    const isRefused = error instanceof Deno.errors.ConnectionRefused ||
-      error instanceof Deno.errors.ConnectionReset || timeout.signal.aborted;
+    const isRefused = error instanceof Deno.errors.ConnectionRefused || isReset(error) ||
+      timeout.signal.aborted;
     if (isRefused) return undefined;
     throw error;
   } finally {

@@ -1,5 +1,6 @@
 /** The campaign against the web fronts: malformed requests, and clients that stop in the middle. */
 import { Random } from "../../lib/simulator/random.ts";
+import { isReset } from "../eventually.ts";
 import type { CampaignOptions } from "./campaign.ts";
 import { bytesOfText, hostileRequests } from "./http_requests.ts";
 import { holdOpen } from "./http_idlers.ts";
@@ -127,7 +128,7 @@ async function send(connection: Deno.TcpConn, bytes: Uint8Array): Promise<void> 
     await connection.closeWrite();
   } catch (error) {
     const isClosed = error instanceof Deno.errors.BrokenPipe ||
-      error instanceof Deno.errors.ConnectionReset || error instanceof Deno.errors.NotConnected ||
+      isReset(error) ||
       error instanceof Deno.errors.BadResource || error instanceof Deno.errors.Interrupted;
     if (!isClosed) throw error;
   }

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { eventually } from "../eventually.ts";
+import { eventually, isReset } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { ask, HttpConnection } from "../web/exchange.ts";
 import { ServerChild } from "./child.ts";
@@ -59,8 +59,7 @@ async function unlessReset<T>(opening: Promise<T>): Promise<T | undefined> {
   try {
     return await opening;
   } catch (error) {
-    const { ConnectionRefused, ConnectionReset } = Deno.errors;
-    if (error instanceof ConnectionReset || error instanceof ConnectionRefused) return undefined;
+    if (isReset(error) || error instanceof Deno.errors.ConnectionRefused) return undefined;
     throw error;
   }
 }
