@@ -81,6 +81,13 @@ testOnMachine("only the first broken task is told at length", async (machine) =>
   );
 }, needsProgram("node"));
 
+testOnMachine("a request without an answer gets a hint of its own", async (machine) => {
+  await writeFiles(machine, { "a.sh": "#!/bin/sh\nwhile read -r line; do echo []; done\n" });
+  const { code, stdout } = await machine.run(["grade", "a.sh"]);
+  assertEquals(code, 1);
+  assertMatch(stdout, /has waited 10 seconds[^]*A hint: Which message was the server waiting for/);
+});
+
 testOnMachine("a class gets a line for each student, in a table or as JSON", async (machine) => {
   await writeFiles(machine, {
     "ada/node.js": solution,
@@ -168,12 +175,16 @@ testOnMachine("mistakes on the command line get one sentence", async (machine) =
   assertEquals(await Deno.readTextFile(machine.path("node.py")), "mine");
 });
 
-testOnMachine("the errors of a compiler are shown", async (machine) => {
-  await writeFiles(machine, { "node.go": "package main\n\nfunc main() { missing() }\n" });
-  const { code, stderr } = await machine.run(["grade", "node.go"]);
-  assertEquals(code, 1);
-  assertMatch(stderr, /^ring: Cannot start node.go. go failed: .*node.go:3:.* undefined: missing/);
-}, needsProgram("gofmt"));
+testOnMachine(
+  "the errors of a compiler are shown with the name of the student's file",
+  async (machine) => {
+    await writeFiles(machine, { "ada.go": "package main\n\nfunc main() { missing() }\n" });
+    const { code, stderr } = await machine.run(["grade", "ada.go"]);
+    assertEquals(code, 1);
+    assertMatch(stderr, /^ring: Cannot start ada.go. go failed: ada.go:3:.* undefined: missing/);
+  },
+  needsProgram("gofmt"),
+);
 
 testOnMachine(
   "a build with the fixed permissions of a server names the way out",

@@ -2,6 +2,8 @@
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { History } from "../../lib/files/history.ts";
+import { commandId } from "../../lib/protocol/command_id.ts";
+import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import { testWithNet } from "../permission.ts";
 import { replaceMethod } from "./double.ts";
 import { Ring } from "./ring.ts";
@@ -33,3 +35,23 @@ testWithNet("the newest commands are read once while nothing changes", async () 
     client.close();
   }
 });
+
+testWithNet(
+  "a client learns that no version is lost while records are still put in place",
+  async () => {
+    // A store that is less than a second old is not certain that it has all versions since a command began.
+    using _old = replaceMethod(History.prototype, "isNoneLost", () => () => true);
+    await using ring = await Ring.start();
+    const command = commandId(Date.now());
+    const options = { timeoutMs: 10_000, command: { command } };
+    const client = await RingClient.connect(ring.server().address, options);
+    try {
+      // The records are never in place: a server that waits for them refuses the request.
+      using _placing = replaceMethod(MemoryStore.prototype, "place", () => () => true);
+      await client.put("a", { size: 1, body: new Uint8Array(1) });
+      assertEquals(await client.findLost(command), []);
+    } finally {
+      client.close();
+    }
+  },
+);
