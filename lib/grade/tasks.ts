@@ -77,12 +77,13 @@ export const tasks: readonly Task[] = [
     calmMs: 3_000,
     finalRequests: ["NEXT"],
     draw(random, size) {
-      const gapMs = pick(random, [0, 10, 30, 100]);
+      // In every second run, several newcomers ask B before it has joined.
+      const isCrowded = size % 2 === 0;
+      const gapMs = isCrowded ? 0 : pick(random, [0, 10, 30, 100]);
       return drawRing(random, 3 + (size - 1) % 5).map((start, index) => ({
         ...start,
         ...(index > 0 && { at: pauseMs + (index - 1) * gapMs }),
-        // Often several newcomers wait for the same one.
-        ...(index > 1 && size % 2 === 0 && { previous: "B" }),
+        ...(index > 1 && isCrowded && { previous: "B" }),
       }));
     },
   },

@@ -124,7 +124,7 @@ export const bugs: readonly Bug[] = [
   bug("breaks no ties", [9, "agree"], [wins, "file.number > old.number"]),
   bug("remembers only one waiting client", [9, "answers"], [
     "const id = ++this.count;",
-    "const id = 1;",
+    "const id = ++this.count; this.writes = {};",
   ]),
   bug("never asks a dead server again", [10, "agree"], [askDead, ""]),
   bug("exchanges no files after a cut", [10, "agree"], noRepair),
