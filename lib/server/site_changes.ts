@@ -21,7 +21,7 @@ import {
   sendChange,
   type StoredNames,
 } from "../files/change.ts";
-import { receiveFile, sourceOf } from "../files/file_request.ts";
+import { isFile, receiveFile, sourceOf } from "../files/file_request.ts";
 import { isPurgedSince } from "../files/history.ts";
 import { type ChangeCounter, currentRequester } from "../load/client_changes.ts";
 import { logger } from "../log.ts";
@@ -49,6 +49,7 @@ import type {
   FileAnswer,
   ListedFile,
   PackAnswer,
+  PackedFacts,
   PackRequest,
   RefusedFile,
   Replaceable,
@@ -327,7 +328,7 @@ export class SiteChanges {
       return { type, status: 409, error };
     }
     const packed: PackedFile[] = [];
-    const facts: { sha256: string; contentType: string; modified: number }[] = [];
+    const facts: PackedFacts[] = [];
     let at = 0;
     for (const { item: name, size, modified = Date.now() } of files) {
       const refusal = bucketRefusal(backend, name) ?? backend.putRefusal(name, size);
@@ -336,7 +337,13 @@ export class SiteChanges {
       const file = { name, size, modified };
       const { sha256, contentType, ...put } = await receiveFile(backend, file, sourceOf(body));
       packed.push({ sha256, size, body });
-      facts.push({ sha256, contentType, modified: put.modified ?? modified });
+      const isNew = !isFile({ store: this.#names, underWay: [] }, name);
+      facts.push({
+        sha256,
+        contentType,
+        modified: put.modified ?? modified,
+        ...(isNew && { isNew }),
+      });
     }
     const body = encodePack(packed);
     const [sha256, size] = [sha256Of(body), body.length];

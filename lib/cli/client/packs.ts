@@ -8,7 +8,8 @@ import type { KeptFile, RingClient, SmallFile } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { readSmallFile } from "../files/read_file.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
-import type { UploadLimit, UploadTask } from "./put.ts";
+import type { UploadTask } from "./put.ts";
+import type { UploadLimit } from "./upload_limit.ts";
 
 /** How many packs are sent at the same time at most, over one connection. */
 const packsMax = 8;

@@ -119,7 +119,7 @@ testReleases(
 );
 
 testReleases(
-  "a folder of small files is deployed right after a released server has joined",
+  "small files are deployed and put right after a released server has joined",
   async (machine, then) => {
     await Deno.mkdir(machine.path("site"));
     const names = Array.from({ length: 20 }, (_, index) => `${index}.txt`);
@@ -132,6 +132,10 @@ testReleases(
     assertEquals(synced.stdout.match(/, 2 copies$/gm)?.length, names.length, synced.stdout);
     const { stdout } = await older.runClient(["--list"], then);
     assertEquals(stdout.trimEnd().split("\n"), names.toSorted());
+    const named = Array.from({ length: 70 }, (_, index) => `${index}.css`);
+    for (const name of named) await Deno.writeTextFile(machine.path(name), name);
+    const put = await now.runClient(["--put", ...named]);
+    assertEquals(put.stdout.match(/, 2 copies$/gm)?.length, named.length, put.stderr);
     await waitForSameFiles([now, older]);
   },
 );

@@ -1,0 +1,52 @@
+/** Decides how many uploads run at the same time. */
+
+/** How many uploads run at the same time at first, and at most. Each has its own connection. */
+export const uploadsAtFirst = 8;
+export const uploadsMax = 32;
+
+/** An upload that takes less time allows one more, and one that takes more time halves the number; in milliseconds. */
+const quickMs = 3000;
+const slowMs = 6000;
+/** The rate at which a large file may take longer, in bytes per millisecond (1 Mbit/s). */
+const expectedRate = 125;
+
+/**
+ * Limits how many uploads run at the same time, by how long they take.
+ *
+ * A server stores small files together, so more uploads at the same time are faster. On a slow link they only make each
+ * other slower, until they time out.
+ */
+export class UploadLimit {
+  #max = uploadsAtFirst;
+  #running = 0;
+  readonly #waiting: (() => void)[] = [];
+
+  /** How many uploads may run now. */
+  get max(): number {
+    return this.#max;
+  }
+
+  /** Resolves when another upload may begin. */
+  async begin(): Promise<void> {
+    if (this.#running < this.#max) this.#running++;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+  }
+
+  /** Ends an upload that took `ms` milliseconds; without an argument, nothing was uploaded. */
+  end(uploaded?: { readonly size: number; readonly ms: number }): void {
+    this.#running--;
+    if (uploaded !== undefined) this.#adjust(uploaded);
+    while (this.#running < this.#max) {
+      const next = this.#waiting.shift();
+      if (next === undefined) return;
+      this.#running++;
+      next();
+    }
+  }
+
+  #adjust({ size, ms }: { readonly size: number; readonly ms: number }): void {
+    const delayMs = ms - size / expectedRate;
+    if (delayMs <= quickMs) this.#max = Math.min(uploadsMax, this.#max + 1);
+    else if (delayMs > slowMs) this.#max = Math.max(1, Math.floor(this.#max / 2));
+  }
+}
