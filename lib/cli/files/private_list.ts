@@ -46,17 +46,23 @@ export async function writePrivateList(
 
 /**
  * Finds the private parts of a folder or a file that is uploaded, relative to it: empty if all of it is private. The list
- * may be in a folder above it.
+ * may be in a folder above it. `lists` has the lists that were read already, by their folders, and gets the new ones.
  *
  * @throws {LocalError} If a list cannot be read.
  */
-export async function findPrivate(path: string, isFolder: boolean): Promise<readonly string[]> {
+export async function findPrivate(
+  path: string,
+  isFolder: boolean,
+  { lists = new Map() }: { readonly lists?: Map<string, readonly string[]> } = {},
+): Promise<readonly string[]> {
   const found: string[] = [];
   const whole = resolve(path);
   for (let folder = isFolder ? whole : resolve(whole, "..");; folder = resolve(folder, "..")) {
+    const places = lists.get(folder) ?? await readPlaces(join(folder, privateListName));
+    lists.set(folder, places);
     const inside = relative(folder, whole).split(sep).join("/");
     const name = (inside === "" || !isFolder ? inside : `${inside}/`).normalize();
-    for (const place of await readPlaces(join(folder, privateListName))) {
+    for (const place of places) {
       if (isWithin(name, place)) return [""];
       if (isFolder && place.startsWith(name)) found.push(place.slice(name.length));
     }
