@@ -6,6 +6,7 @@ run() {
     # Some shells have variables that cannot be removed, such as UID.
     case $name in @ENVIRONMENT@) ;; *) unset "$name" 2>/dev/null || : ;; esac
   done
-  # By default, glibc keeps freed memory for each thread, and up to 64 MB more after large blocks were freed.
-  exec env MALLOC_ARENA_MAX=2 MALLOC_TRIM_THRESHOLD_=131072 "$@"
+  # By default, glibc keeps freed memory for each thread, and up to 64 MB more after large blocks were freed. Even
+  # with two arenas, the 40 MB in which Deno parses the program at its first start may never be used again.
+  exec env MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072 "$@"
 }

@@ -7,8 +7,11 @@ import { ControlGroup, needsControlGroups } from "../control_group.ts";
 import { ringCommand } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
 
-/** Less than the 256 MB in the manual: a busy machine collects garbage later, and the system needs some, too. */
-const memoryMiB = 192;
+/**
+ * Less than the 256 MB in the manual, as the system needs some, too. The server's peak is between 170 and 190 MiB,
+ * depending on when it collects garbage.
+ */
+const memoryMiB = 224;
 
 /** A move of so many files is the largest change: it puts and deletes each of them. */
 const filesCount = listedFilesMax / 2;
@@ -22,7 +25,9 @@ testOnMachine(
       Deno.writeTextFileSync(machine.path("site", `${number}.txt`), `${number}`);
     }
     await using group = await ControlGroup.open({ memoryMiB });
-    const program = group.within(await startedLikeRing(ringCommand()));
+    // The first start after an installation takes the most memory: Deno has not parsed the program yet.
+    const first = [`DENO_DIR=${machine.path("deno_dir")}`, ...ringCommand()];
+    const program = group.within(await startedLikeRing(first));
     const server = await machine.startServer([], { program });
     for (const command of [["sync", "site/", "--to", "a/", "--yes"], ["move", "a/", "b/"]]) {
       const { code, stderr } = await machine.run([...command, "--ip", machine.ip]);

@@ -21,7 +21,7 @@ const restMs = { before: 60_000, measured: 30_000 };
 const withinMs = 300_000;
 
 /** The variables that the start script of `ring` sets (`lib/build/run.sh`). */
-const wrapper = ["env", "MALLOC_ARENA_MAX=2", "MALLOC_TRIM_THRESHOLD_=131072"];
+const wrapper = ["env", "MALLOC_ARENA_MAX=1", "MALLOC_TRIM_THRESHOLD_=131072"];
 
 /** How long Syncthing waits for more changes, in seconds: by default, and at least. */
 const delays = { usual: 10, least: 1 };
