@@ -338,12 +338,7 @@ export class SiteChanges {
       const { sha256, contentType, ...put } = await receiveFile(backend, file, sourceOf(body));
       packed.push({ sha256, size, body });
       const isNew = !isFile({ store: this.#names, underWay: [] }, name);
-      facts.push({
-        sha256,
-        contentType,
-        modified: put.modified ?? modified,
-        ...(isNew && { isNew }),
-      });
+      facts.push({ sha256, contentType, modified: put.modified ?? modified, isNew });
     }
     const body = encodePack(packed);
     const [sha256, size] = [sha256Of(body), body.length];

@@ -57,3 +57,19 @@ testOnMachine("a private file stays private when many named files replace it", a
     await (await fetch(webUrl(server, name))).text() === name;
   assertEquals([await isPublic("7.txt"), await isPublic("8.txt")], [false, true]);
 });
+
+testOnMachine("many named files are put only if the key allows it", async (machine) => {
+  const path = machine.path("ring.secret");
+  await Deno.writeTextFile(path, (await machine.run(["secret"])).stdout, { mode: 0o600 });
+  const flags = ["--secret-file", path];
+  const server = await prepare(machine, { existing: "7.txt", flags });
+  const cases = [["ada", "photos/", 0, "old"], ["bob", "/", names.length, "7.txt"]] as const;
+  for (const [user, folder, count, text] of cases) {
+    const words = ["key", "add", user, "--write", folder];
+    const key = await machine.run([...words, ...server.clientFlags, ...flags]);
+    const env = { RING_SECRET: /^password (.*)$/m.exec(key.stdout)?.[1] ?? "" };
+    const { stdout } = await machine.run(["put", ...names, ...server.clientFlags], { env });
+    assertEquals(stdout.match(/^put /gm)?.length ?? 0, count);
+    assertEquals((await server.runClient(["--get", "7.txt", ...flags])).stdout, text);
+  }
+});

@@ -46,7 +46,7 @@ export async function writePrivateList(
 
 /**
  * Finds the private parts of a folder or a file that is uploaded, relative to it: empty if all of it is private. The list
- * may be in a folder above it. `lists` has the lists that were read already, by their folders, and gets the new ones.
+ * may be in a folder above it. `lists` caches the lists by their folders.
  *
  * @throws {LocalError} If a list cannot be read.
  */

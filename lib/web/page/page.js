@@ -410,7 +410,7 @@ async function remove(names) {
   const { part, rest } = readRoute();
   if (part === "files" && names.includes(rest)) location.replace(fileRoute(parentOf(rest)));
   showDone(done);
-  // Loads it at once: if these were the last files, the empty list says when they were deleted, and offers Undo.
+  // Reloads the history now: an empty list needs it to show the time of the deletion, and Undo.
   history.load();
 }
 
