@@ -38,8 +38,8 @@ export interface RunOptions {
   readonly stdin?: string | Uint8Array<ArrayBuffer>;
   /** Environment variables in addition to those of the test. */
   readonly env?: Readonly<Record<string, string>>;
-  /** When this promise resolves, the command receives SIGINT. */
-  readonly until?: Promise<void>;
+  /** The command receives SIGINT when this promise resolves, or when its stdout matches this pattern. */
+  readonly until?: Promise<void> | RegExp;
   /** Whether stdout is closed early, as by `| head`. */
   readonly isUnread?: boolean;
   /** The program to run instead of {@linkcode ringCommand}, for example an older version. */
@@ -138,10 +138,12 @@ export class Machine implements AsyncDisposable {
       program,
     });
     const timer = setTimeout(() => sendSignal(child, "SIGKILL"), runMsMax);
-    until?.then(() => sendSignal(child, "SIGINT"));
+    if (until instanceof Promise) until.then(() => sendSignal(child, "SIGINT"));
     try {
       const fed = stdin === undefined ? undefined : feed(child, stdin);
-      const { code, stdout, stderr } = await (isUnread ? unread(child) : child.output());
+      const { code, stdout, stderr } = until instanceof RegExp
+        ? await interruptAt(child, until)
+        : await (isUnread ? unread(child) : child.output());
       await fed;
       return { code, stdout: decode(stdout), stderr: decode(stderr), bytes: stdout };
     } finally {
@@ -186,10 +188,24 @@ export class Machine implements AsyncDisposable {
   }
 }
 
+type Output = Pick<Deno.CommandOutput, "code" | "stdout" | "stderr">;
+
+/** Sends SIGINT to a process once its stdout matches `pattern`, and waits until it ends. */
+async function interruptAt(child: Deno.ChildProcess, pattern: RegExp): Promise<Output> {
+  let text = "";
+  const [{ code }, stderr] = await Promise.all([
+    child.status,
+    new Response(child.stderr).bytes(),
+    readText(child.stdout, (more) => {
+      if (!pattern.test(text) && pattern.test(text + more)) sendSignal(child, "SIGINT");
+      text += more;
+    }),
+  ]);
+  return { code, stdout: new TextEncoder().encode(text), stderr };
+}
+
 /** Closes the stdout of a process early, and waits until it ends. */
-async function unread(
-  child: Deno.ChildProcess,
-): Promise<Pick<Deno.CommandOutput, "code" | "stdout" | "stderr">> {
+async function unread(child: Deno.ChildProcess): Promise<Output> {
   await child.stdout.cancel();
   const [{ code }, stderr] = await Promise.all([
     child.status,

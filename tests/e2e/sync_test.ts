@@ -379,8 +379,8 @@ testOnRing(
   "--watch uploads a film when it is complete, and other files meanwhile",
   async ({ machine, first: server }) => {
     await save(machine, { "index.html": "old", "old.mp4": "old" });
-    const { promise: until, resolve: stop } = Promise.withResolvers<void>();
-    const watching = server.runClient(["--sync", "site", "--watch"], { until });
+    // The ring has the film a moment before the command says so.
+    const watching = server.runClient(["--sync", "site", "--watch"], { until: /put film\.mp4/ });
     const two = "index.html old.mp4";
     await eventually(async () => await names(server) === two, { what: "the first sync" });
     {
@@ -394,12 +394,9 @@ testOnRing(
       assertEquals(await getText(server, "old.mp4"), "old");
       await film.write(new Uint8Array(1000));
     }
-    const isThere = async () => (await getText(server, "film.mp4"))?.length === 2000;
-    await eventually(isThere, { what: "the film" });
+    assertEquals((await watching).code, 130);
+    assertEquals((await getText(server, "film.mp4"))?.length, 2000);
     assertEquals((await getText(server, "old.mp4"))?.length, 1000);
-    stop();
-    const { stdout } = await watching;
-    assertEquals(stdout.match(/put film\.mp4/g)?.length, 1);
   },
 );
 
