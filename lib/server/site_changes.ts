@@ -319,6 +319,11 @@ export class SiteChanges {
     return record === undefined || record.deleted ? "" : record.stamp;
   }
 
+  /** Whether the ring has no file of this name yet. */
+  isNew(name: string): boolean {
+    return !isFile({ store: this.#names, underWay: [] }, name);
+  }
+
   /** Uploads many small files to the staging area; `bytes` has their bodies, one after the other. */
   async keepPack({ files }: PackRequest, bytes: Uint8Array): Promise<PackAnswer> {
     const { backend, driver } = this.#options;
@@ -337,7 +342,7 @@ export class SiteChanges {
       const file = { name, size, modified };
       const { sha256, contentType, ...put } = await receiveFile(backend, file, sourceOf(body));
       packed.push({ sha256, size, body });
-      const isNew = !isFile({ store: this.#names, underWay: [] }, name);
+      const isNew = this.isNew(name);
       facts.push({ sha256, contentType, modified: put.modified ?? modified, isNew });
     }
     const body = encodePack(packed);
@@ -366,7 +371,7 @@ export class SiteChanges {
     const { answer } = await this.#options.backend.request({
       ...{ type: "PUT", item: name, sha256, size, contentType },
     });
-    return { ...answer, type: "KEEP", item, sha256, contentType };
+    return { ...answer, type: "KEEP", item, sha256, contentType, isNew: this.isNew(item) };
   }
 
   /**
