@@ -1,4 +1,5 @@
 /** The campaign with a flood of connections: more than the limit of open files of a server. */
+import { connectTcp } from "../../lib/protocol/opening.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
 import { isReset } from "../eventually.ts";
 import type { CampaignOptions } from "./campaign.ts";
@@ -62,7 +63,7 @@ async function connect(port: number): Promise<Deno.TcpConn | undefined> {
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), 200);
   try {
-    return await Deno.connect({ hostname: "127.0.0.1", port, signal: timeout.signal });
+    return await connectTcp({ host: "127.0.0.1", port, signal: timeout.signal });
   } catch (error) {
     const isRefused = error instanceof Deno.errors.ConnectionRefused || isReset(error) ||
       timeout.signal.aborted;

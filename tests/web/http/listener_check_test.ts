@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { EventEmitter } from "node:events";
 import type { Server } from "node:http";
+import { connectTcp } from "../../../lib/protocol/opening.ts";
 import { ListenerCheck } from "../../../lib/web/http/listener_check.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
@@ -21,7 +22,7 @@ class DeafServer extends EventEmitter implements Disposable {
       const patience = new AbortController();
       const timer = setTimeout(() => patience.abort(), 300);
       try {
-        server.#waiting.push(await Deno.connect({ hostname, port, signal: patience.signal }));
+        server.#waiting.push(await connectTcp({ host: hostname, port, signal: patience.signal }));
       } catch (error) {
         if (!patience.signal.aborted) throw error;
         isFull = true;
