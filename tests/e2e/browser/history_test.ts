@@ -1,5 +1,5 @@
 /** The history on the page: look at older versions, restore files, and undo changes. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { needsBrowser } from "./browser.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 
@@ -78,5 +78,32 @@ Deno.test({
       await page.click("#look-back button");
       await watched.waitForText("#toast-text", "Nothing has changed since");
       watched.assertNoComplaint();
+    }),
+});
+
+Deno.test({
+  name: "the history ignores an answer that arrives after a newer one",
+  ...needsBrowser(),
+  fn: () =>
+    withRealScene(async ({ origins: [first = ""], watched }) => {
+      const { page } = watched;
+      const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      await page.click("#tabs a:text('History')");
+      await page.route("**/log.json", async (route) => {
+        const response = await route.fetch();
+        held.resolve();
+        await released.promise;
+        await route.fulfill({ response, headers: { "x-late": "yes" } });
+      }, { times: 1 });
+      await put(`${first}/a.txt`, "a");
+      await held.promise;
+      await put(`${first}/b.txt`, "b");
+      await watched.waitForText("#history-list", "b.txt");
+
+      const late = page.waitForResponse((response) => "x-late" in response.headers());
+      released.resolve();
+      await (await late).finished();
+      await page.evaluate("new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn)))");
+      assertStringIncludes(await page.innerText("#history-list"), "b.txt");
     }),
 });
