@@ -13,7 +13,8 @@ export class Alarm {
   async sleep(ms: number): Promise<void> {
     if (!this.#isDue) {
       const { promise, resolve } = Promise.withResolvers<void>();
-      const timer = setTimeout(resolve, ms);
+      // The runtime prints a warning for a negative delay.
+      const timer = setTimeout(resolve, Math.max(ms, 0));
       this.#wake = resolve;
       await promise;
       clearTimeout(timer);

@@ -137,6 +137,8 @@ export class Mirror {
   async #carryOut({ entries, contents, leftCount }: Due): Promise<void> {
     const { ring, folder, state } = this.#parts;
     const plan = planMirror(entries, { leftCount });
+    // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
+    if (await this.#ringChanges.putRenamed(plan.ring, contents)) return;
     for (const { name, record } of plan.notes) {
       const content = contents.get(name);
       const before = state.findFile(name);

@@ -49,6 +49,11 @@ export type RingStep =
     readonly isExecutable: boolean;
     /** A file of the ring with this content, so that it is not sent: this one, or one that the same plan removes. */
     readonly from?: string;
+    /**
+     * Without `from`: another name that had this content when both sides were equal last, and has lost it in the folder.
+     * The file was renamed, but the ring cannot move it, as one side has a newer file or a tombstone at that name.
+     */
+    readonly oldName?: string;
     /** The file of the ring that loses a conflict. */
     readonly loser?: FileRecord;
   }
@@ -106,7 +111,8 @@ export const heldMin = 10;
 
 /** Plans the steps for some names. `leftCount` is the number of files that the folder still has, with all other names. */
 export function planMirror(entries: Iterable<Entry>, { leftCount }: { leftCount: number }): Plan {
-  const steps = [...entries].flatMap((entry) => decideStep(entry) ?? []);
+  const all = [...entries];
+  const steps = all.flatMap((entry) => decideStep(entry) ?? []);
   const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(
     steps,
     ({ type }) => type,
@@ -117,7 +123,10 @@ export function planMirror(entries: Iterable<Entry>, { leftCount }: { leftCount:
   const held = gone.length >= heldMin && leftCount === 0 ? gone : [];
   const isHeld = new Set<Step>(held);
   return {
-    ring: [...withMoves(put, remove), ...remove.filter((step) => !isHeld.has(step))],
+    ring: [
+      ...withOldNames(withMoves(put, remove), all),
+      ...remove.filter((step) => !isHeld.has(step)),
+    ],
     folder: [...withMoves(get, erase), ...erase],
     notes: note,
     held: held.map(({ name }) => name),
@@ -194,5 +203,17 @@ function withMoves<Transfer extends Put | Get>(
     const sha256 = step.type === "put" ? step.sha256 : step.record.sha256;
     const from = step.from ?? byContent.get(sha256)?.pop()?.name;
     return from === undefined ? step : { ...step, from };
+  });
+}
+
+/** Adds the old name to each renamed file that the ring cannot move. Empty files are all equal, and get none. */
+function withOldNames(puts: readonly Put[], entries: readonly Entry[]): readonly Put[] {
+  const oldNames = new Map<string, string>();
+  for (const { name, local, synced: { sha256 = emptySha256 } = {} } of entries) {
+    if (sha256 !== emptySha256 && sha256 !== local?.sha256) oldNames.set(sha256, name);
+  }
+  return puts.map((step) => {
+    const oldName = step.from === undefined ? oldNames.get(step.sha256) : undefined;
+    return oldName === undefined ? step : { ...step, oldName };
   });
 }

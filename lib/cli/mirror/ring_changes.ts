@@ -3,14 +3,20 @@
  * and then all files change at one moment.
  */
 import { extname } from "node:path";
-import type { KeptFile } from "../../client/client.ts";
+import type { KeptFile, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { storedContentType } from "../../protocol/content_type.ts";
 import { withFacts } from "../../protocol/facts.ts";
 import { factsBesideOrigin, originOf } from "../../protocol/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
-import { type Changed, changeFiles, deletionOf, type FileChange } from "../client/change.ts";
+import {
+  type Changed,
+  changeFiles,
+  changeInTurn,
+  deletionOf,
+  type FileChange,
+} from "../client/change.ts";
 import type { ClientContext } from "../client/client_context.ts";
 import { putPacks } from "../client/packs.ts";
 import type { UploadTask } from "../client/put.ts";
@@ -47,8 +53,33 @@ export class RingChanges {
     this.#books = books;
   }
 
+  /**
+   * Puts the renamed files that the ring cannot move, unless their old names are public. Each gets a PUT of its own that
+   * names the source, so the server keeps it private. Returns whether there were such files.
+   */
+  async putRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
+    const { context, ring } = this.#parts;
+    const puts = steps.filter((step) => step.type === "put");
+    const hidden: Put[] = [];
+    await inParallel(context, puts.filter(({ oldName }) => oldName), async (client, step) => {
+      if (!await isPublic(client, ring.nameInRing(step.oldName ?? ""))) hidden.push(step);
+    });
+    if (hidden.length === 0) return false;
+    // Moves come first: a renamed private folder becomes private itself only if it has no other files yet.
+    const moves = puts.filter(({ from }) => from !== undefined);
+    const left = new Set(moves.map(({ from }) => from));
+    const removals = steps.filter(({ type, name }) => type === "remove" && left.has(name));
+    await this.carryOut([...moves, ...removals], contents);
+    await this.carryOut(hidden, contents, { areRenamed: true });
+    return true;
+  }
+
   /** Carries out some steps. Those that fail are planned again. */
-  async carryOut(steps: readonly RingStep[], contents: Contents): Promise<void> {
+  async carryOut(
+    steps: readonly RingStep[],
+    contents: Contents,
+    { areRenamed = false } = {},
+  ): Promise<void> {
     const [first, second] = steps;
     if (first === undefined) return;
     const { path } = this.#parts;
@@ -68,7 +99,11 @@ export class RingChanges {
     };
     // Only the list of a change can name facts, or a content that the ring has.
     const needsList = first.type === "put" && (first.isExecutable || first.from !== undefined);
-    if (second === undefined && !needsList) {
+    if (areRenamed) {
+      const changes = steps.map((step) => this.#changeOf(step, contents));
+      await changeInTurn(context, changes, { done, fail });
+      for (const step of steps) if (step.type === "put") this.#finishRenamed(step, command);
+    } else if (second === undefined && !needsList) {
       const change = this.#changeOf(first, contents);
       await context.ask(change.alone).then(
         (answer) => done(change, answer),
@@ -83,6 +118,18 @@ export class RingChanges {
       );
     }
     await this.#reconsider(steps, command.failed);
+  }
+
+  /** Handles the result of the PUT of a renamed file. */
+  #finishRenamed({ name, oldName = name, isExecutable }: Put, { failed }: Command): void {
+    // The old name waits, too, so that the next plan still finds it.
+    if (failed.has(name)) return void failed.set(oldName, failed.get(name));
+    const { state } = this.#parts;
+    const synced = state.findFile(name);
+    if (!isExecutable || synced === undefined) return;
+    // A PUT cannot set the executable bit. The next plan does.
+    state.noteFile(name, { ...synced, isExecutable: false });
+    this.#books.planAgain(name);
   }
 
   /** Notes a step that the ring has carried out, and prints it. */
@@ -144,9 +191,11 @@ export class RingChanges {
       const record = { name: item, stamp: replaces, sha256: "", size: 0, contentType: "" };
       return { ...deletionOf(record), steps: [step] };
     }
+    const source = step.oldName && this.#parts.ring.nameInRing(step.oldName);
+    const options = { replaces, ...optional("source", source) };
     return {
       ...{ name: item, lines: [], steps: [step] },
-      alone: (client) => upload(client, this.#parts, { name, contents, options: { replaces } }),
+      alone: (client) => upload(client, this.#parts, { name, contents, options }),
     };
   }
 
@@ -253,6 +302,14 @@ export class RingChanges {
       return left.flatMap((task) => stepOf.get(task) ?? []);
     });
   }
+}
+
+/** Whether the ring has a file of this name that everybody may read. */
+async function isPublic(client: RingClient, name: string): Promise<boolean> {
+  const places = new Set<string>();
+  const { value: record } = await client.list(name, { places }).next();
+  return record?.name.normalize() === name &&
+    !places.values().some((place) => name.startsWith(place.normalize()));
 }
 
 /** The fields of a file that the ring has found out, or has stored before. */

@@ -34,7 +34,7 @@ export async function upload(
   { name, contents, options }: {
     readonly name: string;
     readonly contents: Contents;
-    readonly options: Pick<PutOptions, "replaces" | "beside" | "before">;
+    readonly options: Pick<PutOptions, "replaces" | "beside" | "before" | "source">;
   },
 ): Promise<FileAnswer> {
   const path = tree.pathOf(name);

@@ -317,6 +317,23 @@ Deno.test("a renamed file is moved in the other folders, and not downloaded", ()
   ]);
 });
 
+Deno.test("a renamed file has its old name in the plan, unless the ring can move it", () => {
+  const old = { name: "old", sha256: "x", size: 1, contentType: "", stamp: "1" };
+  const cases: readonly (readonly [Partial<Entry>, string | undefined])[] = [
+    [{ remote: old }, undefined],
+    [{ remote: old, local: { sha256: "x", modified: 1 } }, undefined],
+    [{ remote: old, local: { sha256: "next", modified: 2 } }, "old"],
+    [{ remote: { ...old, stamp: "2" } }, "old"],
+    [{ remote: { ...old, stamp: "2", sha256: "", deleted: true } }, "old"],
+  ];
+  for (const [entry, expected] of cases) {
+    const renamed = { name: "new", local: { sha256: "x", modified: 1 } };
+    const plan = planMirror([renamed, { name: "old", synced: old, ...entry }], { leftCount: 1 });
+    const [step] = plan.ring;
+    assertEquals(step?.type === "put" && step.oldName, expected, JSON.stringify(entry));
+  }
+});
+
 Deno.test("if only the executable bit differs, the side that has changed it wins", () => {
   const cases = [
     // before, in the folder, in the ring

@@ -112,6 +112,51 @@ testOnMachine(
   },
 );
 
+testOnMachine(
+  "a renamed file stays private, even if its old name has changed too",
+  async (machine) => {
+    const { server, flags } = await startWithSecret(machine);
+    const ring = async (...words: readonly string[]) => {
+      const args = [...words, ...server.clientFlags, ...flags];
+      const { code, stderr } = await machine.run(args, { stdin: "theirs" });
+      assertEquals(code, 0, stderr);
+    };
+    await using a = new MirroredFolder(machine, "a", { flags });
+    const names = ["closed", "changed", "deleted", "rotated", "gone/file", "open"];
+    a.save(Object.fromEntries(names.map((name) => [name, name])));
+    a.save({ "pay/same": "same", "pay/edited": "edited" });
+    await a.run("chmod +x changed");
+    await a.start(server);
+    await a.isEqual();
+    await a.stop();
+    for (const name of [...names.slice(0, 4), "gone/", "pay/"]) await ring("private", name);
+    for (const name of ["changed", "open", "pay/edited"]) await ring("put", "-", "--as", name);
+    await ring("delete", "deleted", "gone/", "--yes");
+    for (const name of names) await Deno.rename(a.path(name), a.path(newName(name)));
+    await a.run("mv pay paid");
+    a.save({ "rotated": "the next one" });
+    await a.start(server);
+    await a.isEqual();
+    await ring("put", "-", "--as", "paid/later");
+    for (const name of ["same", "edited", "later"]) {
+      assertEquals(await readPublic(server, `paid/${name}`), undefined, name);
+    }
+
+    const texts = await Promise.all(names.map((name) => readPublic(server, newName(name))));
+    assertEquals(texts.filter((text) => text !== undefined), ["open"]);
+    await using b = await MirroredFolder.start(machine, "b", { server, flags });
+    await b.gets(Object.fromEntries(names.map((name) => [newName(name), name])));
+    for (const folder of [a, b]) {
+      await folder.gets({ "changed": "theirs", "rotated": "the next one", "deleted": undefined });
+      await folder.until(() => (folder.modeOf("changed.old") & 0o100) !== 0, "the executable bit");
+    }
+
+    function newName(name: string): string {
+      return `${name.replace("/", "-")}.old`;
+    }
+  },
+);
+
 testOnMachine("a mirror with a key has only the folders of the key", async (machine) => {
   const { server, flags: secretFlags } = await startWithSecret(machine);
   const flags = [...server.clientFlags, ...secretFlags];
@@ -131,6 +176,7 @@ testOnMachine("a mirror with a key has only the folders of the key", async (mach
   const key = machine.path("ada.key");
   const [, password = ""] = /password (\S+)/.exec(added.stdout) ?? [];
   await Deno.writeTextFile(key, password, { mode: 0o600 });
+  assertEquals((await machine.run(["private", "photos/a.txt", ...flags])).code, 0);
   await using a = await MirroredFolder.start(machine, "a", {
     server,
     flags: ["--secret-file", key],
@@ -138,7 +184,6 @@ testOnMachine("a mirror with a key has only the folders of the key", async (mach
   await a.gets({ "photos/a.txt": "a", "docs/b.txt": "b", "other/c.txt": undefined });
   a.save({ "docs/no.txt": "no" });
   await a.says(/the key ada may not write "\/docs\/no\.txt"/);
-  assertEquals((await machine.run(["private", "photos/a.txt", ...flags])).code, 0);
   await Deno.rename(a.path("photos/a.txt"), a.path("photos/new.txt"));
   await a.says(/deleted photos\/a\.txt in the ring/);
   assertEquals(await readPublic(server, "docs/b.txt"), "b");
