@@ -3,7 +3,13 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { generateKeyPairSync } from "node:crypto";
 import { eventually } from "../eventually.ts";
 import { getText, listNames, putText } from "./direct_client.ts";
-import { type Machine, type ServerProcess, withoutPlace } from "./ring_process.ts";
+import { haltingBytes, HaltingLink } from "./halting_link.ts";
+import {
+  type CommandResult,
+  type Machine,
+  type ServerProcess,
+  withoutPlace,
+} from "./ring_process.ts";
 import { webUrl } from "./web_front.ts";
 import { shareRing, testOnMachine } from "./test_on_machine.ts";
 
@@ -27,6 +33,20 @@ async function sync(server: ServerProcess, ...flags: readonly string[]): Promise
   const { code, stdout, stderr } = await server.runClient(["--sync", "site", ...flags]);
   assertEquals(code, 0, stderr);
   return withoutPlace(stdout);
+}
+
+/** Syncs `site` with one more large file, and calls `act` during the upload of that file. */
+async function syncAround(
+  { machine, server }: { machine: Machine; server: ServerProcess },
+  act: () => Promise<unknown>,
+): Promise<CommandResult> {
+  await Deno.writeFile(machine.path("site/large"), new Uint8Array(2 * haltingBytes));
+  using link = await HaltingLink.open(server);
+  const syncing = machine.run(["client", "--sync", "site", ...link.clientFlags]);
+  await eventually(() => link.isHalted, { what: "the upload" });
+  await act();
+  link.resume();
+  return await syncing;
 }
 
 async function names(server: ServerProcess): Promise<string> {
@@ -214,12 +234,11 @@ testOnRing(
     await save(machine, { a: "1", b: "2", late: "old" });
     await sync(server);
     await save(machine, { late: undefined });
-    await Deno.writeFile(machine.path("site/large"), new Uint8Array(50_000_000));
-    const syncing = sync(server);
-    const uploads = machine.path("ring-data", `${server.port}`, "bodies/tmp");
-    await eventually(() => [...Deno.readDirSync(uploads)].length > 0, { what: "the upload" });
-    await save(machine, { late: "new" });
-    await syncing;
+    const { code, stderr } = await syncAround(
+      { machine, server },
+      () => save(machine, { late: "new" }),
+    );
+    assertEquals([code, await getText(server, "late")], [0, "old"], stderr);
     await sync(server);
     assertEquals(await getText(server, "late"), "new");
   },
@@ -231,13 +250,10 @@ testOnRing(
     await save(machine, { a: "1", b: "2", "index.html": "old" });
     await sync(first);
     await save(machine, { "index.html": "ours" });
-    await Deno.writeFile(machine.path("site/large"), new Uint8Array(0));
-    await Deno.truncate(machine.path("site/large"), 150_000_000);
-    const syncing = first.runClient(["--sync", "site"]);
-    const uploads = machine.path("ring-data", `${first.port}`, "bodies/tmp");
-    await eventually(() => [...Deno.readDirSync(uploads)].length > 0, { what: "the upload" });
-    await putText(second, "index.html", "theirs");
-    const { code, stderr } = await syncing;
+    const { code, stderr } = await syncAround(
+      { machine, server: first },
+      () => putText(second, "index.html", "theirs"),
+    );
     const note = 'Somebody else has changed files in the meantime: "index.html": comparing again';
     assertEquals([code, stderr], [0, `ring: ${note}\n`]);
     assertEquals(await getText(second, "index.html"), "ours");
