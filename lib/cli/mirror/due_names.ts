@@ -28,6 +28,8 @@ export const apartBytesMin = 4 * 1024 * 1024;
 export interface Due {
   readonly entries: readonly Entry[];
   readonly contents: Contents;
+  /** For the planner: the changed names that are not due yet. Files that are due may have had these names. */
+  readonly waiting: readonly Entry[];
   /** For the planner: 0 if all files of the folder are gone. */
   readonly leftCount: number;
   /** The time until more names are due, in milliseconds. */
@@ -40,7 +42,7 @@ type Examined =
   /** The file was deleted in the folder. */
   | { readonly type: "gone"; readonly entry: Entry }
   /** The file is not complete or not hashed yet; `ms` is the time until it may be. */
-  | { readonly type: "waits"; readonly ms: number }
+  | { readonly type: "waits"; readonly ms: number; readonly facts?: FileFacts }
   | { readonly type: "skipped" };
 
 const skipped = { type: "skipped" } as const;
@@ -63,8 +65,11 @@ export class DueNames {
   /** Collects the names that have come to rest at the time `now`. With `Infinity`, waits for nothing, and collects all. */
   async collect(now: number): Promise<Due> {
     const { folder, ring, state } = this.#parts;
-    const entries: Entry[] = [];
+    const due: Entry[] = [];
     const gone: Entry[] = [];
+    const waiting: Entry[] = [];
+    /** The sizes and dates of the files that wait. */
+    const awaited = new Set<string>();
     const contents = new Map<string, Content>();
     let nextMs = Infinity;
     /** Whether a file that is not due yet may be a moved one. */
@@ -72,29 +77,42 @@ export class DueNames {
     const turns = new Turns();
     for (const name of new Set([...folder.changed.keys(), ...ring.changed.keys()])) {
       await turns.share();
-      if (this.apart.has(name) || this.#books.isPostponed(name, now)) continue;
+      if (this.apart.has(name) || this.#books.isPostponed(name, now)) {
+        waiting.push({ name, synced: state.findFile(name) });
+        continue;
+      }
       try {
         const examined = await this.#examine(name, now);
         if (examined.type === "gone") gone.push(examined.entry);
-        if (examined.type === "waits") nextMs = Math.min(nextMs, examined.ms);
+        if (examined.type === "waits") {
+          nextMs = Math.min(nextMs, examined.ms);
+          waiting.push({ name, synced: state.findFile(name) });
+          if (examined.facts !== undefined) awaited.add(sizeAndDate(examined.facts));
+        }
         expectsMove ||= this.#hashing.has(name) && state.findFile(name) === undefined;
         if (examined.type !== "due") continue;
-        entries.push(examined.entry);
+        due.push(examined.entry);
         if (examined.content !== undefined) contents.set(name, examined.content);
       } catch (error) {
         if (isMissing(error)) this.#books.planAgain(name);
         else this.#books.postpone(name, error);
       }
     }
+    // After `mv log log.1`, a new `log` waits for `log.1`: only the state of `log` shows that `log.1` was renamed.
+    const entries = awaited.size === 0 ? due : due.filter(({ name }) => {
+      const facts = state.findFile(name)?.facts;
+      return facts === undefined || !awaited.has(sizeAndDate(facts));
+    });
+    const found = { contents, waiting };
     // All deletions wait for the last one, so that they are one change.
     const goneAt = gone.reduce((at, { name }) => Math.max(at, folder.changed.get(name) ?? 0), 0);
     const isMost = gone.length > 1 && gone.length * 2 > state.fileCount;
     const leftMs = goneAt + (isMost ? goneMs.most : goneMs.some) - now;
     if (gone.length === 0 || (leftMs <= 0 && !expectsMove && !folder.hasEvents)) {
-      return { entries: [...entries, ...gone], contents, nextMs, leftCount: this.#countLeft(gone) };
+      return { ...found, entries: [...entries, ...gone], nextMs, leftCount: this.#countLeft(gone) };
     }
     if (leftMs > 0) nextMs = Math.min(nextMs, leftMs);
-    return { entries: withoutDeletions(entries, gone), contents, nextMs, leftCount: Infinity };
+    return { ...found, entries: withoutDeletions(entries, gone), nextMs, leftCount: Infinity };
   }
 
   async #examine(name: string, now: number): Promise<Examined> {
@@ -120,7 +138,7 @@ export class DueNames {
         return skipped;
       }
       const content = await this.#read(name, { found, synced, now });
-      if ("ms" in content) return content;
+      if ("ms" in content) return { ...content, facts: found.facts };
       const { sha256, facts, isExecutable } = content;
       if (sha256 !== synced?.sha256 && sha256 !== remote?.sha256 && this.#isSecret(name, facts)) {
         folder.changed.delete(name);
@@ -242,6 +260,11 @@ export class DueNames {
       (state.findFile(name)?.facts.changed ?? Infinity) < goneSecond;
     return state.names().some(isLeft) ? state.fileCount - gone.size : 0;
   }
+}
+
+/** The facts that a file keeps when it is renamed. */
+function sizeAndDate({ size, modified }: FileFacts): string {
+  return `${size} ${modified}`;
 }
 
 /** The entries that need not wait for the deletions in `gone`. Moved files do not wait. */

@@ -134,9 +134,9 @@ export class Mirror {
     this.#isEqualTold = true;
   }
 
-  async #carryOut({ entries, contents, leftCount }: Due): Promise<void> {
+  async #carryOut({ entries, contents, waiting, leftCount }: Due): Promise<void> {
     const { ring, folder, state } = this.#parts;
-    const plan = planMirror(entries, { leftCount });
+    const plan = planMirror(entries, { leftCount, waiting });
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.putRenamed(plan.ring, contents)) return;
     for (const { name, record } of plan.notes) {

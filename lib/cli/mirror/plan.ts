@@ -109,8 +109,14 @@ export interface Plan {
 /** If at least so many files are gone, and none is left, nobody has wanted to delete them. */
 export const heldMin = 10;
 
-/** Plans the steps for some names. `leftCount` is the number of files that the folder still has, with all other names. */
-export function planMirror(entries: Iterable<Entry>, { leftCount }: { leftCount: number }): Plan {
+/**
+ * Plans the steps for some names. `leftCount` is the number of files that the folder still has, with all other names.
+ * The names in `waiting` have changed, too, but get no steps yet.
+ */
+export function planMirror(
+  entries: Iterable<Entry>,
+  { leftCount, waiting = [] }: { leftCount: number; waiting?: readonly Entry[] },
+): Plan {
   const all = [...entries];
   const steps = all.flatMap((entry) => decideStep(entry) ?? []);
   const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(
@@ -124,7 +130,7 @@ export function planMirror(entries: Iterable<Entry>, { leftCount }: { leftCount:
   const isHeld = new Set<Step>(held);
   return {
     ring: [
-      ...withOldNames(withMoves(put, remove), all),
+      ...withOldNames(withMoves(put, remove), [...waiting, ...all]),
       ...remove.filter((step) => !isHeld.has(step)),
     ],
     folder: [...withMoves(get, erase), ...erase],

@@ -157,6 +157,28 @@ testOnMachine(
   },
 );
 
+testOnMachine("a private log stays private when it is rotated", async (machine) => {
+  const { server, flags } = await startWithSecret(machine);
+  await using a = new MirroredFolder(machine, "a", { flags });
+  const texts = { "small": "small", "large": "large".repeat(1_000_000), "open": "open" };
+  a.save(texts);
+  await a.start(server);
+  await a.isEqual();
+  for (const name of Object.keys(texts)) {
+    assertEquals((await machine.run(["private", name, ...server.clientFlags, ...flags])).code, 0);
+  }
+  // The new logs are due before the renamed ones, except for the one that a program keeps open.
+  await a.run("for log in small large; do mv $log $log.1; echo next > $log; done");
+  await a.says(/put small\.1/);
+  await a.says(/put large\.1/);
+  Deno.renameSync(a.path("open"), a.path("open.1"));
+  using _open = Deno.createSync(a.path("open"));
+  await a.says(/put open\.1/);
+  for (const name of Object.keys(texts)) {
+    assertEquals((await readPublic(server, `${name}.1`))?.length, undefined, name);
+  }
+});
+
 testOnMachine("a mirror with a key has only the folders of the key", async (machine) => {
   const { server, flags: secretFlags } = await startWithSecret(machine);
   const flags = [...server.clientFlags, ...secretFlags];
