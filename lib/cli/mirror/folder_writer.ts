@@ -110,7 +110,7 @@ export class FolderWriter {
     const target = this.#tree.pathOf(name);
     // A file that only its owner could read stays so.
     this.#setMode(path, { record, like: replaces === undefined ? path : target });
-    const { size, modified: date } = factsOf(Deno.lstatSync(path));
+    const facts = factsOf(Deno.lstatSync(path));
     if (replaces !== undefined) {
       const old = this.newTemporaryPath();
       try {
@@ -122,8 +122,14 @@ export class FolderWriter {
       this.#keepReplaced(old, { record, facts: replaces });
     }
     Deno.renameSync(path, target);
-    // Only the change time is read now: a program may have written into the file already.
-    return { size, modified: date, changed: factsOf(Deno.lstatSync(target)).changed };
+    try {
+      // Only the change time is read now: a program may have written into the file already.
+      return { ...facts, changed: factsOf(Deno.lstatSync(target)).changed };
+    } catch (error) {
+      // A program has moved or deleted the file already. The file counts as placed, so that it does not come back.
+      if (isMissing(error)) return facts;
+      throw error;
+    }
   }
 
   /** Gives a file the executable bit of a record, if it still has these facts. Returns its new facts. */
