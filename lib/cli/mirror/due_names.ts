@@ -28,8 +28,8 @@ export const apartBytesMin = 4 * 1024 * 1024;
 export interface Due {
   readonly entries: readonly Entry[];
   readonly contents: Contents;
-  /** For the planner: the changed names that are not due yet. Files that are due may have had these names. */
-  readonly waiting: readonly Entry[];
+  /** The changed names that are not due yet. Files that are due may have had these names. */
+  readonly waiting: readonly string[];
   /** For the planner: 0 if all files of the folder are gone. */
   readonly leftCount: number;
   /** The time until more names are due, in milliseconds. */
@@ -67,7 +67,7 @@ export class DueNames {
     const { folder, ring, state } = this.#parts;
     const due: Entry[] = [];
     const gone: Entry[] = [];
-    const waiting: Entry[] = [];
+    const waiting: string[] = [];
     /** The sizes and dates of the files that wait. */
     const awaited = new Set<string>();
     const contents = new Map<string, Content>();
@@ -78,7 +78,7 @@ export class DueNames {
     for (const name of new Set([...folder.changed.keys(), ...ring.changed.keys()])) {
       await turns.share();
       if (this.apart.has(name) || this.#books.isPostponed(name, now)) {
-        waiting.push({ name, synced: state.findFile(name) });
+        waiting.push(name);
         continue;
       }
       try {
@@ -86,7 +86,7 @@ export class DueNames {
         if (examined.type === "gone") gone.push(examined.entry);
         if (examined.type === "waits") {
           nextMs = Math.min(nextMs, examined.ms);
-          waiting.push({ name, synced: state.findFile(name) });
+          waiting.push(name);
           if (examined.facts !== undefined) awaited.add(sizeAndDate(examined.facts));
         }
         expectsMove ||= this.#hashing.has(name) && state.findFile(name) === undefined;

@@ -136,7 +136,10 @@ export class Mirror {
 
   async #carryOut({ entries, contents, waiting, leftCount }: Due): Promise<void> {
     const { ring, folder, state } = this.#parts;
-    const plan = planMirror(entries, { leftCount, waiting });
+    const plan = planMirror(entries, {
+      leftCount,
+      waiting: waiting.map((name) => ({ name, synced: state.findFile(name) })),
+    });
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.putRenamed(plan.ring, contents)) return;
     for (const { name, record } of plan.notes) {
