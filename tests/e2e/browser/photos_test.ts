@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
+import { eventually } from "../../eventually.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { WatchedPage } from "./watched_page.ts";
 import { commandId } from "../../../lib/protocol/command_id.ts";
@@ -153,12 +154,20 @@ Deno.test({
       await page.focus("#toast-action");
       await waitForFile(`${origins[2]}/best/2.txt`, "2.txt");
       await waitForFile(`${origins[2]}/1.txt`, undefined);
+      await watched.waitForCount("#files-body tr", 2);
       await page.click("#toast-action");
       await waitForFile(`${origins[2]}/1.txt`, "1.txt");
 
       // A file can also be dragged onto a folder. The rows move until the restored files are listed.
       await watched.waitForCount("#files-body tr", 4);
-      await page.dragAndDrop("#files-body a[title='3.txt']", "#files-body a[title='best']");
+      await page.evaluate(
+        "addEventListener('drop', (event) => isDropped = event.defaultPrevented)",
+      );
+      // This mouse moves only once, so the drop is lost if the page replaces a row at that moment.
+      await eventually(async () => {
+        await page.dragAndDrop("#files-body a[title='3.txt']", "#files-body a[title='best']");
+        return await page.evaluate("globalThis.isDropped === true");
+      }, { what: "the drop" });
       await waitForFile(`${origins[2]}/best/3.txt`, "3.txt");
 
       await page.click("#tabs a:text('History')");
