@@ -18,6 +18,9 @@ const restMs = { known: 50, added: 200 };
 /** How long a file must be gone before it is deleted in the ring, in milliseconds; and if most files are gone. */
 const goneMs = { some: 2000, most: 10_000 };
 
+/** How long a changed file waits for its event, if the ring has reported its name first, in milliseconds. */
+const eventMsMax = 5000;
+
 /** From this number on, files are changed together. */
 export const togetherMin = 8;
 
@@ -130,6 +133,12 @@ export class DueNames {
       return skipped;
     }
     const found = tree.look(name);
+    const isChanged = synced !== undefined &&
+      (found.type !== "file" || !isSameFile(found.facts, synced.facts));
+    // The event of this change has not arrived yet, and may show a rename. The event replaces this later time.
+    if (isChanged && !folder.changed.has(name)) {
+      folder.changed.set(name, performance.now() + eventMsMax);
+    }
     if (found.type === "file") {
       const invalid = synced === undefined ? nameError(ring.nameInRing(name)) : undefined;
       if (invalid !== undefined) {

@@ -54,8 +54,8 @@ export class RingChanges {
   }
 
   /**
-   * Puts the renamed files that the ring cannot move, unless their old names are public. Each gets a PUT of its own that
-   * names the source, so the server keeps it private. Returns whether there were such files.
+   * Puts the renamed files that the ring cannot move, unless their old names are public. Each PUT names the old name as
+   * its source, so the server keeps it private. Returns whether there were such files.
    */
   async putRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
     const { context, ring } = this.#parts;

@@ -179,6 +179,28 @@ testOnMachine("a private log stays private when it is rotated", async (machine) 
   }
 });
 
+testOnMachine(
+  "a file stays private if it is closed and rotated while the mirror sleeps",
+  async (machine) => {
+    const { server, flags } = await startWithSecret(machine);
+    await using a = new MirroredFolder(machine, "a", { flags });
+    const names = ["a", "b", "c", "d", "e", "f", "g", "h"];
+    for (const name of names) a.save({ [name]: name });
+    await a.start(server);
+    await a.isEqual();
+    for (const name of names) {
+      a.signal("SIGSTOP");
+      assertEquals((await machine.run(["private", name, ...server.clientFlags, ...flags])).code, 0);
+      // Many other events come first, so the mirror often gets the record of the ring before the event of the rename.
+      for (let count = 0; count < 900; count++) a.save({ "other~": "" });
+      await a.run(`mv ${name} ${name}.1; echo next > ${name}; touch -d '1 second ago' ${name}`);
+      a.signal("SIGCONT");
+      await a.says(new RegExp(`put ${name}\\.1`));
+      assertEquals(await readPublic(server, `${name}.1`), undefined, name);
+    }
+  },
+);
+
 testOnMachine("a mirror with a key has only the folders of the key", async (machine) => {
   const { server, flags: secretFlags } = await startWithSecret(machine);
   const flags = [...server.clientFlags, ...secretFlags];
@@ -212,4 +234,7 @@ testOnMachine("a mirror with a key has only the folders of the key", async (mach
   assertEquals(await readPublic(server, "photos/new.txt"), undefined);
   const { stdout } = await machine.run(["list", ...flags]);
   assertEquals(stdout, "docs/b.txt\nother/c.txt\nphotos/new.txt\n");
+  await a.run("mv photos/new.txt photos/rotated.txt; echo next > photos/new.txt");
+  await a.says(/put photos\/rotated\.txt/);
+  assertEquals(await readPublic(server, "photos/rotated.txt"), undefined);
 });
