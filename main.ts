@@ -2,8 +2,12 @@
 import type { ExitCode } from "./lib/cli/errors.ts";
 import { asksFor, reportFailure } from "./lib/cli/failure.ts";
 
-/** Imports only the module of that command: without the server's modules, a client starts faster. */
-async function main([command, ...args]: readonly string[]): Promise<ExitCode> {
+/**
+ * Runs the command with these words, and returns its exit code. Imports only the module of that command: without the
+ * server's modules, a client starts faster.
+ */
+export async function main(words: readonly string[]): Promise<ExitCode> {
+  const [command, ...args] = words;
   switch (command) {
     case "server":
       return await (await import("./lib/cli/server/server_command.ts")).runServer(args);
@@ -34,7 +38,7 @@ async function main([command, ...args]: readonly string[]): Promise<ExitCode> {
     case "grade":
       return await (await import("./lib/cli/grade/grade_command.ts")).runGrade(args);
     default:
-      return await (await import("./lib/cli/ring_command.ts")).runRing(Deno.args);
+      return await (await import("./lib/cli/ring_command.ts")).runRing(words);
   }
 }
 

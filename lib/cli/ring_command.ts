@@ -13,7 +13,7 @@ import { printLine, printText } from "./output.ts";
 export const version: string = config.version;
 
 /** The commands besides those of the client, with the words of other programs for them. */
-const commands = [
+export const commands = [
   {
     name: "server",
     synonyms: ["serve", "start", "run", "up"],

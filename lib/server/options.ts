@@ -5,6 +5,7 @@ import type { Secret } from "../protocol/secret.ts";
 import type { Member } from "../ring/membership/member.ts";
 import type { NotifyOptions } from "./notifier.ts";
 import type { AuthorityOptions } from "./site_certificate.ts";
+import type { Store } from "../storage/store.ts";
 import type { AccessLog } from "../web/http/access_log.ts";
 import type { WebOptions } from "../web/web_options.ts";
 
@@ -68,6 +69,8 @@ export interface ServerOptions {
   readonly onWeb?: (url: string) => void;
   /** Called with the URL of the ring's page, if that has a port of its own. */
   readonly onPage?: (url: string) => void;
+  /** Called with the open store. Only tests use this, to look at all records and versions. */
+  readonly onStore?: (store: Store) => void;
 }
 
 /** A running server. */
