@@ -19,12 +19,14 @@ declare module "node:sqlite" {
 /** The values of {@linkcode columns}. In a damaged row, each may have any type. */
 export type RecordRow = readonly SQLOutputValue[];
 
-/** A record and its row. */
+/**
+ * A record and its row. Whether the row holds the body is left out on purpose: that changes when another row is
+ * removed, so `RecordTable` looks it up each time.
+ */
 export interface StoredRecord {
   readonly record: FileRecord;
   readonly id: bigint;
   readonly place: number;
-  readonly holdsBody: boolean;
 }
 
 /** A row whose checksum is wrong. */
@@ -43,10 +45,10 @@ export const columnNames: readonly string[] = [
 /** Selects the hash in hexadecimal digits: a text is quicker to return than bytes. */
 export const hashColumn = "iif(typeof(sha256) = 'blob', lower(hex(sha256)), NULL)";
 
-/** The columns of a record, and whether its row holds its body. */
+/** The columns of a record. */
 export const columns = `
   id, name, place, stamp, ${hashColumn}, size, content_type, deleted, modified, checksum,
-  CAST(more AS TEXT), body IS NOT NULL`;
+  CAST(more AS TEXT)`;
 
 /** A query that selects {@linkcode columns}. Its rows are arrays, as objects take three times as long to read. */
 export class RecordQuery {
@@ -98,7 +100,7 @@ type Writable<Value> = { -readonly [Key in keyof Value]: Value[Key] };
 export function storedOf(row: RecordRow | undefined): StoredRecord | undefined {
   const [record, id] = [decodeRecord(row), row?.[0]];
   if (row === undefined || record === undefined || typeof id !== "bigint") return undefined;
-  return { record, id, place: Number(row[2]), holdsBody: row.at(-1) === 1n };
+  return { record, id, place: Number(row[2]) };
 }
 
 /** The id and the name in a row whose checksum is wrong. */

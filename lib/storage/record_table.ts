@@ -195,6 +195,8 @@ export class RecordTable {
   readonly #body: StatementSync;
   readonly #bodyOfRow: StatementSync;
   readonly #bodyIfInRow: StatementSync;
+  readonly #holdsBody: StatementSync;
+  readonly #isOnlyHolder: StatementSync;
   readonly #heir: StatementSync;
   readonly #moveBody: StatementSync;
   readonly #restoreBody: StatementSync;
@@ -232,6 +234,8 @@ export class RecordTable {
     this.#body = database.prepare(`SELECT body ${holder}`);
     this.#bodyOfRow = database.prepare("SELECT body FROM records WHERE id = ?1");
     this.#bodyIfInRow = database.prepare("SELECT body FROM records WHERE id = ?1 AND sha256 = ?2");
+    this.#holdsBody = database.prepare("SELECT 1 FROM records WHERE id = ? AND body IS NOT NULL");
+    this.#isOnlyHolder = database.prepare(`SELECT min(id = ?2) AS isOnly ${holder}`);
     this.#heir = database.prepare(heirQuery);
     this.#moveBody = database.prepare(`
       UPDATE records SET body = (SELECT body FROM records WHERE id = ?1)
@@ -344,7 +348,7 @@ export class RecordTable {
     const previous = storedIn(found);
     const place = previous?.place ?? placeOf(name);
     const isSameBody = previous?.record.sha256 === sha256;
-    if (previous?.holdsBody && !isSameBody && kept === undefined) this.passBodyOn(previous);
+    if (previous !== undefined && !isSameBody && kept !== "row") this.passBodyOn(previous);
     const isNewBody = body !== undefined && keptBody(record) !== undefined && !this.hasBody(sha256);
     const stored = isNewBody ? body : null;
     if (previous === undefined) {
@@ -459,9 +463,19 @@ export class RecordTable {
     );
   }
 
-  /** Copies the body that a row holds to the row of another record with the same hash, if there is one. */
+  /** Whether a row holds its body now. */
+  holdsBody({ id }: StoredRecord): boolean {
+    return this.#holdsBody.get(id) !== undefined;
+  }
+
+  /**
+   * Prepares a row for being removed or overwritten. If no other row holds its body, copies the body to the row of
+   * another record with the same hash, if there is one.
+   */
   passBodyOn({ id, record }: StoredRecord): void {
-    const heir = this.#heir.get(Uint8Array.fromHex(record.sha256), id)?.id;
+    const hash = Uint8Array.fromHex(record.sha256);
+    if (this.#isOnlyHolder.get(hash, id)?.isOnly !== 1) return;
+    const heir = this.#heir.get(hash, id)?.id;
     if (heir !== undefined) this.#moveBody.run(id, heir);
   }
 

@@ -19,6 +19,7 @@ import { testChanges } from "./change_suite.ts";
 import { testDamage } from "./damage_suite.ts";
 import { testModel } from "./model_suite.ts";
 import { testQuota } from "./quota_suite.ts";
+import { testSharedBodies } from "./shared_body_suite.ts";
 import { testVersions } from "./version_suite.ts";
 import {
   bytesOf,
@@ -358,6 +359,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
   testQuota(test);
   testBuckets(test);
   testVersions(test);
+  testSharedBodies(name, { open, ignore });
   testChanges(test);
   testDamage(test);
 }
