@@ -6,7 +6,8 @@
  * above all that its server has made or seen, whatever the wall clock does.
  *
  * A server sends a write before it has stored it. So it first saves a ceiling: a stamp above all that it has made, and
- * above those that it has seen but could not store. After a crash its stamps begin above the ceiling.
+ * above those that it has seen but could not store. After a crash its stamps begin above the ceiling. Stamps are also
+ * the dates of versions, so a server that starts waits until its clock has passed the ceiling (`startDelayMs`).
  *
  * Source: Kulkarni et al., "Logical Physical Clocks", 2014.
  */
@@ -26,8 +27,14 @@ const counterMax = 0xffff;
 /** The number of characters before the server's id: the time, a dash, and the counter. */
 const timeDigits = 17;
 
-/** How far the ceiling is ahead of the wall clock, in milliseconds: it is saved once in this time. */
-export const ceilingMs = 10_000;
+/** How far a new ceiling is above the stamp, in milliseconds: it is saved once in this time. */
+export const ceilingMs = 1000;
+
+/**
+ * How far the ceiling is ahead of the wall clock at most, unless a stamp is further ahead, in milliseconds. Older
+ * releases always saved it so far ahead.
+ */
+export const ceilingAheadMsMax = 10_000;
 
 /** Whether `text` has the form of a stamp. */
 export function isStamp(text: string): boolean {
@@ -42,6 +49,15 @@ export function stampMillis(stamp: Stamp): number {
 /** The server that made this stamp. */
 export function stampOwner(stamp: Stamp): MemberId {
   return stamp.slice(timeDigits + 1);
+}
+
+/**
+ * How long a server waits before it starts, so that its first stamps are not dated ahead, in milliseconds. `highest` is
+ * the highest stamp that it has stored, or the ceiling. If that is further ahead than `ceilingMs`, a clock is wrong, and
+ * the server does not wait for the rest.
+ */
+export function startDelayMs(highest: Stamp, wall: number): number {
+  return Math.max(0, Math.min(stampMillis(highest) - wall, ceilingMs));
 }
 
 /** Makes one server's stamps. */
@@ -104,12 +120,14 @@ export class StampClock {
   }
 
   /**
-   * Sets the ceiling relative to the wall clock, not to the stamp: otherwise each restart would push the stamps further
-   * ahead.
+   * Sets the ceiling above the stamp, which may follow a faster clock of another server. The limit relative to the wall
+   * clock keeps many restarts from pushing the stamps further and further ahead.
    */
   #raiseCeiling(stamp: Stamp, wall: number): void {
     if (stamp < this.#ceiling) return;
-    this.#ceiling = this.#format(Math.max(stampMillis(stamp) + 1, wall + ceilingMs));
+    const millis = stampMillis(stamp);
+    const wanted = Math.min(Math.max(millis, wall) + ceilingMs, wall + ceilingAheadMsMax);
+    this.#ceiling = this.#format(Math.max(millis + 1, wanted));
   }
 
   #format(millis: number): Stamp {

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { isStamp, StampClock, stampMillis, stampZero } from "../../lib/ring/stamp.ts";
+import { isStamp, StampClock, stampMillis, stampZero, startDelayMs } from "../../lib/ring/stamp.ts";
 import fc from "../property.ts";
 import { idOf, stampAt } from "./sample.ts";
 
@@ -149,15 +149,15 @@ Deno.test("after a restart, stamps above the saved ceiling are above all earlier
   }));
 });
 
-Deno.test("the ceiling never falls, and normally rises at most once in 10 s", () => {
+Deno.test("the ceiling never falls, and normally rises at most once a second", () => {
   const clock = new StampClock(self, stampZero);
   const ceilings: string[] = [];
-  for (let wall = 1000; wall < 60_000; wall += 100) {
+  for (let wall = 1000; wall < 6000; wall += 100) {
     clock.next(wall);
     if (clock.ceiling !== ceilings.at(-1)) ceilings.push(clock.ceiling);
   }
   assertAscending(ceilings);
-  assertEquals(ceilings.map(stampMillis), [11_000, 21_000, 31_000, 41_000, 51_000, 61_000]);
+  assertEquals(ceilings.map(stampMillis), [2000, 3000, 4000, 5000, 6000]);
 });
 
 Deno.test("observe() does not change the ceiling: the stamp of another server is stored with its record", () => {
@@ -190,10 +190,11 @@ Deno.test("forgo() of a stamp that is not above the latest one changes nothing",
   assertEquals(clock.next(0), `${stamp.slice(0, 13)}0001-${self}`);
 });
 
-Deno.test("the ceiling is 10 s ahead of the wall clock, or just above a stamp that is further ahead", () => {
+Deno.test("the ceiling is 1 s above the stamp, but at most 10 s ahead of the wall clock, or just above the stamp", () => {
   const cases: readonly [stampMs: number, ceilingMs: number][] = [
-    [4_000, 15_000],
-    [14_000, 15_000],
+    [4_000, 6_000],
+    [8_000, 9_000],
+    [14_500, 15_000],
     [15_000, 15_001],
     [90_000, 90_001],
   ];
@@ -223,4 +224,21 @@ Deno.test("isStamp() is true for stamps only", () => {
   assert(isStamp(stampAt(1)));
   const bad = ["", stampAt(1).toUpperCase(), `${stampAt(1)}0`, ` ${stampAt(1)}`, "0-0-0"];
   for (const text of bad) assert(!isStamp(text), text);
+});
+
+Deno.test("a server that waits at its start dates no stamp ahead, however soon it is restarted", () => {
+  fc.assert(fc.property(fc.array(fc.nat(3000), { maxLength: 50 }), (pausesMs) => {
+    let [highest, wall] = [stampZero, 1_767_225_600_000];
+    for (const pauseMs of pausesMs) {
+      wall += startDelayMs(highest, wall);
+      const clock = new StampClock(self, highest);
+      assertEquals(stampMillis(clock.next(wall)), wall);
+      highest = clock.ceiling;
+      wall += pauseMs;
+    }
+  }));
+});
+
+Deno.test("a server whose clock was set back waits only for a second at its start", () => {
+  assertEquals(startDelayMs(stampAt(3_600_000), 5000), 1000);
 });
