@@ -14,6 +14,7 @@ import { logCommandsMax, logNamesMax, logRecordsMax } from "../protocol/history_
 import { commandTime } from "../protocol/command_id.ts";
 import { factOf } from "../protocol/facts.ts";
 import { factsBesideOrigin, type Origin, originOf } from "../protocol/origin.ts";
+import { isLoopback } from "../ring/address.ts";
 import {
   describeFile,
   type FileRecord,
@@ -491,7 +492,7 @@ export class History {
       const [, undone] = undoPattern.exec(what) ?? [];
       if (undone !== undefined) {
         if (!undoneIds.has(id)) undoneIds.add(undone);
-      } else if (by === client) {
+      } else if (by !== undefined && isSameMachine(by, client)) {
         const counts = !undoneIds.has(id) || await this.#isPartlyUndone({ id, before });
         if (counts) yield { id, before, what };
       }
@@ -513,6 +514,11 @@ export class History {
       }
     }
   }
+}
+
+/** Whether two clients are on one machine. Its servers may have different loopback addresses, and log their own. */
+function isSameMachine(a: string, b: string): boolean {
+  return a === b || (isLoopback(a) && isLoopback(b));
 }
 
 /** Explains how to take back a command that has no steps for an undo; `undefined` for all others. */
