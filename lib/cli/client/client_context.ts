@@ -5,6 +5,7 @@ import { BusyError, RingError } from "../../client/ring_error.ts";
 import { printable } from "../../protocol/name.ts";
 import { commandId } from "../../protocol/command_id.ts";
 import { shortenWhat } from "../../protocol/origin.ts";
+import { standInsOf } from "../../protocol/stand_ins.ts";
 import { type Address, portDefault } from "../../ring/address.ts";
 import type { InCommand } from "../../ring/request.ts";
 import type { ExitCode } from "../errors.ts";
@@ -88,6 +89,30 @@ export class ClientContext {
   /** Uses the servers at these addresses from now on, all of one ring: if one fails, another one answers. */
   useServers(addresses: readonly Address[]): void {
     this.#options = { ...this.#options, addresses: [...new Set(addresses)] };
+  }
+
+  /**
+   * Uses another server from now on if the server is full and lacks files: it cannot answer requests about older
+   * versions then. Stays with the full server if no other one answers.
+   */
+  async useStandIn(): Promise<void> {
+    const status = await this.ask((client) => client.status());
+    const addresses = standInsOf(status);
+    if (addresses.length === 0) return;
+    const options = await this.connectOptions();
+    try {
+      const client = await connectToFirst(addresses, {
+        connect: (address, signal) => RingClient.connect(address, { ...options, signal }),
+        delayMs: nextServerMs,
+      });
+      client.close();
+      this.remark(`${status.address} is full and lacks files, using ${client.address}`);
+      this.useServers([client.address]);
+      this.#answering = client.address;
+    } catch (error) {
+      if (!(error instanceof RingError)) throw error;
+      this.remark(`${status.address} is full and lacks files. ${error.message}`);
+    }
   }
 
   /** Notes a file or a folder that was made private, for {@linkcode reportPrivate}. */
