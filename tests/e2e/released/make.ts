@@ -1,8 +1,8 @@
 /**
- * Makes an archive of this folder from the commit of a release: its program as one file, and the data that two of its
- * servers wrote.
+ * Makes an archive of this folder from the commit of a release: its program as one file, the data that two of its
+ * servers wrote, and a household (`household.ts`).
  *
- *     deno run -A tests/e2e/released/make.ts 298c1a5
+ *     deno run -A tests/e2e/released/make.ts b001c4b7
  *
  * The archive of a release is never made again, as the tests would then run with other data.
  */
@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { webUrl } from "../web_front.ts";
 import { encodeName } from "./asking.ts";
+import { makeHousehold } from "./household.ts";
 import { programIn, releasedIp } from "./release.ts";
 
 /** Returns a text of this size. A body above 64 KiB is stored in a separate file. */
@@ -103,11 +104,12 @@ async function make(commit: string): Promise<void> {
     source,
   );
   await writeData(machine);
+  await makeHousehold(machine, programIn(machine));
   const archive = fileURLToPath(new URL(`${commit}.tar.gz`, import.meta.url));
   // A server without the file `reserve`, which has random bytes, writes a new one.
   await run(
     "tar",
-    ["--exclude=reserve", "-czf", archive, "ring.js", "ring-data"],
+    ["--exclude=reserve", "-czf", archive, "ring.js", "ring-data", "household"],
     machine.directory,
   );
   console.log(`Wrote ${archive}, ${(await Deno.stat(archive)).size} bytes.`);

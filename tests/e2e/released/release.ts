@@ -2,7 +2,8 @@
  * Released versions, whose programs and data have to work with this one.
  *
  * The archive of a release has its program as one file, `ring.js`, and `ring-data/`, which two of its servers wrote.
- * `make.ts` made them, and lists the files in them.
+ * `make.ts` made them, and lists the files in them. From b001c4b7 on, it also has a ring with private and public things
+ * (`household.ts`).
  *
  * To run only these tests: `deno test -A tests/e2e/released/`. To run an old program by hand:
  *
@@ -15,7 +16,10 @@ import type { Machine } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 
 /** The commits of the releases. */
-export const releases = ["298c1a5", "10f4301", "1cb40d3"] as const;
+export const releases = ["298c1a5", "10f4301", "1cb40d3", "b001c4b7"] as const;
+
+/** The releases that change files one by one, so that a ring with one of them cannot undo a command. */
+export const releasesWithoutUndo: readonly Release[] = ["298c1a5", "10f4301", "1cb40d3"];
 
 /** One of {@linkcode releases}. */
 type Release = typeof releases[number];
@@ -34,9 +38,9 @@ export interface Released {
 export function testReleases(
   name: string,
   body: (machine: Machine, released: Released) => Promise<void>,
-  options?: { ignore?: boolean },
+  { only = releases, ...options }: { only?: readonly Release[]; ignore?: boolean } = {},
 ): void {
-  for (const release of releases) {
+  for (const release of only) {
     testOnMachine(`${name} (${release})`, async (machine) => {
       await unpackProgram(machine, release);
       await body(machine, { release, program: programIn(machine) });
@@ -66,7 +70,8 @@ export function programIn(machine: Machine): readonly string[] {
   return [Deno.execPath(), "run", "--quiet", ...flags, machine.path("ring.js")];
 }
 
-async function unpack(
+/** Unpacks a file or folder of the archive of a release into a directory. */
+export async function unpack(
   name: string,
   { directory, release }: { directory: string; release: string },
 ): Promise<void> {

@@ -6,7 +6,7 @@ import { sampleBytes, sha256 } from "../sample.ts";
 import { putOverWeb, webUrl } from "../web_front.ts";
 import { Authority, needsOpenssl } from "../../tls/authority.ts";
 import { encodeName, fetchStatus, waitForSameFiles } from "./asking.ts";
-import { testReleases } from "./release.ts";
+import { releasesWithoutUndo, testReleases } from "./release.ts";
 
 /** Bodies above 64 KiB are sent separately. */
 const bodies: ReadonlyMap<string, Uint8Array<ArrayBuffer>> = new Map([
@@ -93,6 +93,7 @@ testReleases(
       assertEquals([got.stdout, got.stderr], [name, ""]);
     }
     const undo = await second.runClient(["--undo", ...flags]);
+    if (!releasesWithoutUndo.includes(then.release)) return assertEquals(undo.code, 0, undo.stderr);
     // A server of release 1cb40d3 records its own commands.
     assertMatch(undo.stderr, /^ring: .*a server of an older version is in the ring/i);
   },
@@ -116,6 +117,7 @@ testReleases(
     assertEquals((await now.runClient(["--undo", id, "--yes"])).code, 0);
     assertEquals((await now.runClient(["--list"])).stdout, "after\n");
   },
+  { only: releasesWithoutUndo },
 );
 
 testReleases(

@@ -1,0 +1,98 @@
+/** Today's program opens the private and public things of a release as they were (`household.ts`). */
+import { assertEquals, assertMatch } from "@std/assert";
+import { runtimeFlags } from "../../../lib/build/permissions.ts";
+import { MirroredFolder } from "../mirror/mirrored_folder.ts";
+import { ringBundle } from "../ring_bundle.ts";
+import type { Machine } from "../ring_process.ts";
+import { testOnMachine } from "../test_on_machine.ts";
+import { type Answers, Household, type Notes } from "./household.ts";
+import { unpack } from "./release.ts";
+
+const release = "b001c4b7";
+
+testHousehold(
+  "every private file of a release stays private, and every public one public",
+  async (home, notes) => {
+    assertAnswers(await home.answers(notes), notes.opened);
+    await home.server.stop("SIGKILL");
+    const { machine, program } = home;
+    const again = await Household.start(machine, { data: "household/data", program });
+    assertAnswers(await again.answers(notes), notes.opened);
+    await again.goOn(notes);
+    assertAnswers(await again.answers(notes), notes.continued);
+  },
+);
+
+testHousehold(
+  "a backup of a release is restored into a new ring with the same readers",
+  async (home, notes) => {
+    await home.run("restore", "/", "--from", "household/backup");
+    assertAnswers(await home.answers(notes), notes.restored);
+  },
+  { data: "empty" },
+);
+
+testHousehold("a backup of a release is continued, and restored", async (home, notes) => {
+  await home.put("photos/a.jpg", "changed");
+  assertMatch(await home.run("backup", "household/backup"), /: 1 new or changed .* 0 deleted/);
+  await home.put("photos/a.jpg");
+  await home.run("backup", "household/backup");
+  await home.server.stop("SIGKILL");
+  const empty = await Household.start(home.machine, { data: "empty", program: home.program });
+  await empty.run("restore", "/", "--from", "household/backup");
+  assertAnswers(await empty.answers(notes), notes.restored);
+});
+
+testHousehold("a mirror of a release goes on from its state", async (home, notes) => {
+  const flags = ["--from", "shared/", "--secret-file", "household/secret"];
+  await using mirror = new MirroredFolder(home.machine, "household/mirror", { flags });
+  // Without its state, the mirror would bring both deleted files back.
+  mirror.save({ "a.txt": undefined, "own/d.txt": "new" });
+  await home.send({ method: "DELETE", target: "/shared/b.txt" });
+  await mirror.start(home.server);
+  await mirror.gets({ "b.txt": undefined, "own/c.txt": "shared/own/c.txt" });
+  await mirror.until(
+    async () => await home.run("list", "shared/") === "shared/own/c.txt\nshared/own/d.txt\n",
+    "the changes of the folder",
+  );
+  const answers = await home.answers({ ...notes, names: ["shared/own/c.txt", "shared/own/d.txt"] });
+  assertEquals(answers["GET /shared/own/c.txt"], notes.opened["GET /shared/own/c.txt"]);
+  assertEquals(answers["GET /shared/own/d.txt"]?.stranger, 401);
+});
+
+/** Declares a test with today's server on the data of the household, or on another data folder. */
+function testHousehold(
+  name: string,
+  body: (home: Household, notes: Notes) => Promise<void>,
+  { data = "household/data" } = {},
+): void {
+  testOnMachine(`${name} (${release})`, async (machine) => {
+    await unpack("household", { directory: machine.directory, release });
+    const notes: Notes = JSON.parse(await Deno.readTextFile(machine.path("household/notes.json")));
+    const program = await programAt(machine, notes.madeAt + 60_000);
+    await body(await Household.start(machine, { data, program }), notes);
+  });
+}
+
+/** Today's program with a clock that is set to `time` now: previews, deleted assets, versions and links expire. */
+async function programAt(machine: Machine, time: number): Promise<readonly string[]> {
+  const clock = machine.path("clock.js");
+  await Deno.writeTextFile(
+    clock,
+    `const { now } = Date; Date.now = () => now() + ${time - Date.now()};`,
+  );
+  const flags = ["--quiet", "--no-config", ...runtimeFlags(), "--preload", clock];
+  return [Deno.execPath(), "run", ...flags, ringBundle("ring")];
+}
+
+/** Fails with one line for each answer that differs from the recorded one. */
+function assertAnswers(now: Answers, then: Answers): void {
+  const differences = Object.entries(then).flatMap(([question, answers]) =>
+    Object.entries(answers)
+      .filter(([visitor, answer]) => now[question]?.[visitor] !== answer)
+      .map(([visitor, answer]) =>
+        `${question}, ${visitor}: ${now[question]?.[visitor]} instead of ${answer}`
+      )
+  );
+  assertEquals(differences, []);
+}
