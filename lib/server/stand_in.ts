@@ -40,12 +40,13 @@ export class RemoteStandIn implements StandIn {
 
   async versions(item: string) {
     const records: FileRecord[] = [];
-    for (let before: string | undefined;;) {
+    let before: string | undefined;
+    do {
       const page = await this.#ask({ type: "VERSIONS", item, ...(before && { before }) });
       records.push(...page.records);
-      if (page.next === undefined) return records;
       before = page.next;
-    }
+    } while (before !== undefined);
+    return records;
   }
 
   plan(ask: Ask<"plan">) {

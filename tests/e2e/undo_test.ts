@@ -216,8 +216,12 @@ testOnMachine("undo waits until the server has finished a large change", async (
   const busy = { type: "ERROR", status: 503, error: "Try again", busy: true } as const;
   const steps = [{ item: "a", replaces: "" as const }];
   const plans: ClientAnswer[] = [busy, busy, { type: "PLAN", status: 200, steps }];
+  const status: ClientAnswer = {
+    ...{ type: "STATUS", status: 200, version: "test", id: "a".repeat(32), address: "127.0.0.1:1" },
+    ...{ members: [], files: 0, bytes: 0, digest: "0".repeat(64) },
+  };
   const script = answering(({ type }) =>
-    (type === "PLAN" ? plans.shift() : undefined) ??
+    (type === "PLAN" ? plans.shift() : type === "STATUS" ? status : undefined) ??
       { type: "LOG", status: 200, commands: [], keptFrom: 0 }
   );
   await withServer(script, async (address) => {
