@@ -1,5 +1,7 @@
 /** Older versions at a server that is full, and so lacks files. */
 import { assert, assertEquals } from "@std/assert";
+import { ClientContext } from "../../lib/cli/client/client_context.ts";
+import { deleteFiles } from "../../lib/cli/client/delete.ts";
 import { RingClient } from "../../lib/client/client.ts";
 import { commandId } from "../../lib/protocol/command_id.ts";
 import { Secret } from "../../lib/protocol/secret.ts";
@@ -88,6 +90,26 @@ for (const last of ["undo", "restore"]) {
     assertEquals(await sizes(), restored);
   });
 }
+
+test("a command that writes at a full server tells how to undo it", async (stack) => {
+  const { full } = await startFull(stack);
+  const context = new ClientContext({
+    ...{ addresses: [full.address], timeoutMs: 20_000, json: true, quiet: true, verbose: false },
+  });
+  const { json } = await deleteFiles(context, { type: "delete", names: ["same"], yes: true });
+  assertEquals(json.undo, context.commandId);
+});
+
+test("an undo finds the last command of a machine at another loopback address", async (stack) => {
+  const ring = stack.use(await Ring.start());
+  const second = await startServer({ ip: "127.0.0.2", port: 0, previous: ring.server().address });
+  ring.servers.push(second);
+  await untilAlive(second.address, 2);
+  await stack.use(await ring.connect(0)).put("earlier", bytesOf(1));
+  await stack.use(await ring.connect(1)).put("last", bytesOf(1));
+  const plan = await stack.use(await ring.connect(0)).ask({ type: "PLAN", undo: "", after: "" });
+  assertEquals(plan.type === "PLAN" && plan.steps.map(({ item }) => item), ["last"]);
+});
 
 /** Sends a request under `/_ring/` with the ring's secret. */
 function ask(web: string | undefined, path: string, method = "GET"): Promise<Response> {

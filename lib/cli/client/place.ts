@@ -2,6 +2,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { BusyError, RingError } from "../../client/ring_error.ts";
 import { encodeReference } from "../../protocol/name.ts";
+import { standInsOf } from "../../protocol/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { bytesOfVersion } from "../../storage/version_rules.ts";
@@ -84,7 +85,8 @@ async function showUndo(
     context.print(`to take this back, with the ring's secret: ring undo ${commandId}`);
     return true;
   }
-  const lost = await findLost(client, commandId);
+  // A full server that lacks files cannot tell what is lost. Its stand-in, which would do the undo, has more room.
+  const lost = standInsOf(change.status).length > 0 ? [] : await findLost(client, commandId);
   if (lost.length === 0) {
     context.print(`to take this back: ring undo ${commandId}`);
     return true;
