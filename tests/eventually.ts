@@ -1,4 +1,8 @@
 /** Waits for a condition with a deadline, so that tests never sleep for a fixed time. */
+import { setTimeout } from "node:timers";
+
+/** The real clock, even while a test has replaced `performance.now`. */
+const now = performance.now.bind(performance);
 
 /** The default deadline in milliseconds: much longer than anything should take. */
 const withinDefaultMs = 60_000;
@@ -32,11 +36,11 @@ export async function eventually<T>(
   probe: () => T | NotYet | Promise<T | NotYet>,
   { withinMs = withinDefaultMs, what = "the condition" }: EventuallyOptions = {},
 ): Promise<T> {
-  const start = performance.now();
+  const start = now();
   while (true) {
     const result = await probe();
     if (result !== undefined && result !== false) return result;
-    const waitedMs = performance.now() - start;
+    const waitedMs = now() - start;
     if (waitedMs > withinMs) {
       throw new Error(`Timed out after ${withinMs} ms while waiting for ${what}`);
     }

@@ -6,6 +6,7 @@ import { Dialler } from "../../lib/server/dialler.ts";
 import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
+import { TestClock } from "../test_clock.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
 import { type Behaviour, FakeSource } from "./fake_source.ts";
 
@@ -268,8 +269,9 @@ Deno.test({
   name: "a record does not wait for an upload that does not begin, nor when the server stops",
   ...net,
   fn: async () => {
+    using clock = new TestClock();
     await using started = start();
-    await started.wait("one");
+    await clock.advanceDuring(started.wait("one"));
     const arrival = started.wait("two");
     started.transfers.close();
     await arrival;

@@ -9,10 +9,10 @@ import { startServer } from "../../lib/server/server.ts";
 import { listenersMax } from "../../lib/web/status/event_stream.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
+import { TestClock } from "../test_clock.ts";
 import { bytesOf } from "../storage/sample.ts";
 import { encodeRequest } from "../web/exchange.ts";
 import { Client } from "./crowd.ts";
-import { replaceMethod } from "./double.ts";
 import { refused } from "./metric.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 import { Wire } from "./wire.ts";
@@ -254,11 +254,14 @@ for (const { what, ms, begin, ...options } of silences) {
     name: `the ring's port closes the connection of a client that ${what}, and serves others`,
     ...needs("net"),
     fn: async () => {
+      using clock = new TestClock();
       await using ring = await Ring.start({ server: { ...webPort, ...options } });
       using silent = await begin(ring);
       // The answer to this request proves that the server has read everything before it.
       assertEquals(await refused(ring, "silence"), 0);
-      using _ = putClockAhead(() => ms);
+      clock.advance(ms);
+      // A check that comes late decides nothing: the next one does.
+      clock.advance(1000);
       using bystander = await ring.connect();
       await silent.untilClosed();
       assertEquals((await bystander.ask({ type: "STATUS" })).status, 200);
@@ -272,36 +275,22 @@ Deno.test({
     "the ring's port closes the connection of a client that sends one byte a second, and serves others",
   ...needs("net"),
   fn: async () => {
+    using clock = new TestClock();
     await using ring = await Ring.start({ server: webPort });
     using dripping = await ring.connect();
     await dripping.send({ type: "PUT", item: "drips", size: 10_000 });
-    let aheadMs = 0;
-    using _ = putClockAhead(() => aheadMs);
     let isClosed = false;
     void dripping.untilClosed().then(() => isClosed = true);
-    await eventually(async () => {
+    await clock.advanceUntil(async () => {
       // A byte a second, by the server's clock; the server may close the connection at any moment.
       await dripping.sendBytes(bytesOf(1)).catch(() => {});
-      aheadMs += 1000;
       return isClosed;
-    }, { what: "the end", withinMs: 3_600_000 });
+    }, { what: "the end" });
     using bystander = await ring.connect();
     assertEquals((await bystander.ask({ type: "STATUS" })).status, 200);
     assertEquals(await refused(ring, "silence"), 1);
   },
 });
-
-/** Sets the clock of this process ahead until it is disposed of. */
-function putClockAhead(ms: () => number): Disposable {
-  return replaceMethod(
-    Performance.prototype,
-    "now",
-    (now) =>
-      function (this: Performance) {
-        return now.call(this) + ms();
-      },
-  );
-}
 
 /** Whether a client has got an answer, and was not refused. */
 function isAnswer(bytes: Uint8Array): boolean {

@@ -8,6 +8,7 @@ import { connectingBytesMax, Peers } from "../../lib/server/peers.ts";
 import { Refusals } from "../../lib/load/activity.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
+import { TestClock } from "../test_clock.ts";
 import { memberMessages } from "../protocol/sample.ts";
 import { replaceMethod } from "./double.ts";
 import { ip } from "./ring.ts";
@@ -262,12 +263,13 @@ Deno.test({
   name: "Peers closes a connection without an answer, and connects again for the next message",
   ...needs("net"),
   fn: async () => {
+    using clock = new TestClock();
     using server = listen();
     using started = startPeers();
     started.peers.send(server.address, insert);
     const mute = await server.accept();
     await mute.receive();
-    await untilClosed(mute);
+    await clock.advanceDuring(untilClosed(mute));
     started.peers.send(server.address, ack(1));
     const next = await server.accept();
     assertEquals(await receiveHops(next, 1), [1]);

@@ -2,6 +2,7 @@
  * A client that can break the protocol: it sends raw bytes, reads only when told to, and can stop at any
  * point. It decodes answers, and reads every body to its end.
  */
+import { clearTimeout, setTimeout } from "node:timers";
 import { FrameConnection } from "../../lib/protocol/connection.ts";
 import { decodeAnswer } from "../../lib/protocol/messages.ts";
 import { encodeFrame, type JsonObject } from "../../lib/protocol/frame.ts";

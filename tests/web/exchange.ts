@@ -2,6 +2,7 @@
  * Exchanges: sends requests as bytes over a socket, and reads the answers. No HTTP client is involved, so tests can
  * send invalid requests, and see everything that the server sends.
  */
+import { clearTimeout, setTimeout } from "node:timers";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 

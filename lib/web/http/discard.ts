@@ -6,7 +6,6 @@
  * 9112, section 9.6). nginx calls this a lingering close.
  */
 import type { Readable } from "node:stream";
-import { setTimeout } from "node:timers";
 
 /** The most bytes that are discarded: more than the largest file that is accepted by default. */
 export const discardedBytesMax = 4 * 1024 ** 3;

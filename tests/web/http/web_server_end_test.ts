@@ -4,6 +4,7 @@ import { Admission, connectionsDefault } from "../../../lib/load/admission.ts";
 import { stepBytes } from "../../../lib/protocol/stall.ts";
 import { eventually, untilRefused } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
+import { TestClock } from "../../test_clock.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { needsOpenssl } from "../../tls/authority.ts";
 import { encodeRequest, HttpConnection } from "../exchange.ts";
@@ -44,11 +45,12 @@ Deno.test({
   ...needs("net"),
   fn: async () => {
     const { promise: gate, resolve: open } = Promise.withResolvers<void>();
+    using clock = new TestClock();
     await using fixture = await Fixture.open(async (request) => {
       if (request.url === "/large") return { body: new Uint8Array(32 * 1024 * 1024) };
       if (request.url === "/waiting") await gate;
       return await echo(request);
-    }, { stallMs: 1500 });
+    }, { headMs: 3_600_000 });
     const { traffic } = fixture;
     using idle = await fixture.connect();
     using waiting = await fixture.connect();
@@ -62,13 +64,13 @@ Deno.test({
     using deaf = await fixture.connect();
     await deaf.send(encodeRequest({ target: "/large" }));
     await eventually(() => traffic.connections === 6, { what: "all connections" });
+    await eventually(() => fixture.web.underWay >= 4, { what: "the requests" });
     let sent = 0;
-    await eventually(async () => {
+    await clock.advanceUntil(async () => {
       await slow.send("x".repeat(stepBytes));
       sent += stepBytes;
       // The server closes this connection at some time.
       await dripping.send("x").catch(() => {});
-      await new Promise((resolve) => setTimeout(resolve, 100));
       return traffic.connections === 3;
     }, { what: "three of them to be closed" });
     assertEquals(traffic.refusals.counts.get("silence"), 3);
@@ -81,6 +83,9 @@ Deno.test({
   },
 });
 
+/** The timeout for stalled transfers comes before all others. */
+const stallsFirst = { stallMs: 3000, idleMs: 3_600_000 };
+
 const answeredEarly: [string, string][] = [
   ["a GET", "GET / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nabc"],
   ["a GET in chunks", "GET / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"],
@@ -91,11 +96,12 @@ for (const [what, bytes] of answeredEarly) {
     name: `the server does not wait for the rest of ${what} that was answered before its body`,
     ...needs("net"),
     fn: async () => {
-      await using fixture = await Fixture.open(() => ({ body: "early" }), { stallMs: 100 });
+      using clock = new TestClock();
+      await using fixture = await Fixture.open(() => ({ body: "early" }), stallsFirst);
       using connection = await fixture.connect();
       await connection.send(bytes);
       assertEquals((await connection.receive()).text, "early");
-      await eventually(() => fixture.traffic.connections === 0, { what: "the end" });
+      await clock.advanceUntil(() => fixture.traffic.connections === 0, { what: "the end" });
       assert(await connection.isEnded());
     },
   });
@@ -105,11 +111,12 @@ Deno.test({
   name: "a body that drips in after the reply does not keep the connection open",
   ...needs("net"),
   fn: async () => {
-    await using fixture = await Fixture.open(() => ({ status: 401 }), { stallMs: 100 });
+    using clock = new TestClock();
+    await using fixture = await Fixture.open(() => ({ status: 401 }), stallsFirst);
     using connection = await fixture.connect();
     await connection.send("PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 60000\r\n\r\n");
     assertEquals((await connection.receive()).status, 401);
-    await eventually(async () => {
+    await clock.advanceUntil(async () => {
       // The server may close the connection at any moment.
       await connection.send("x").catch(() => {});
       return fixture.traffic.connections === 0;

@@ -1,7 +1,9 @@
 import { connect } from "node:net";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { discardSilenceMs } from "../../../lib/web/http/discard.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
+import { TestClock } from "../../test_clock.ts";
 import { needsOpenssl } from "../../tls/authority.ts";
 import { encodeRequest } from "../exchange.ts";
 import { echo, echoAfter, Fixture } from "../web_server_fixture.ts";
@@ -102,6 +104,7 @@ for (const [what, bytes, status] of invalidRequests) {
     name: `a request with ${what} is answered with ${status}, and its connection is closed`,
     ...needs("net"),
     fn: async () => {
+      using clock = new TestClock();
       await using fixture = await Fixture.open(echo);
       using connection = await fixture.connect();
       await connection.send(bytes);
@@ -112,6 +115,8 @@ for (const [what, bytes, status] of invalidRequests) {
       assertEquals(answer.header("cache-control"), "no-store");
       const age = Date.now() - Date.parse(answer.header("date") ?? "");
       assert(age > -1000 && age < 60_000, `it is dated ${answer.header("date")}`);
+      // The server waits for the rest of a body that may still come.
+      clock.advance(discardSilenceMs);
       assert(await connection.isEnded());
       using other = await fixture.connect();
       assertEquals((await other.ask({ target: "/" })).status, 200);
