@@ -17,7 +17,7 @@ import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
 
 /** How often to check, and how long a connection may take to be accepted, in milliseconds. */
 const checkIntervalMs = 1000;
-const acceptMsMax = 2000;
+const acceptMsDefault = 2000;
 /** The longest pause between two checks while nobody connects, in intervals: a power of two. */
 const quietLooksMax = 32;
 /** The same after `doubt()`: when to check, and how long a connection may take, in milliseconds. */
@@ -37,6 +37,8 @@ export interface ListenerCheckOptions {
   readonly onShortage: () => void;
   /** How often to check, in milliseconds. */
   readonly intervalMs?: number;
+  /** How long a connection may take to be accepted, in milliseconds. */
+  readonly acceptMs?: number;
   /** Whether this machine has an IP address. Tests replace it. */
   readonly hasAddress?: (ip: string) => boolean;
 }
@@ -105,7 +107,7 @@ export class ListenerCheck {
     const isWorking = this.#hasAccepted || this.#options.isFull();
     this.#hasAccepted = false;
     if (isWorking) this.#quietLooks = 0;
-    else if (isCheckDue(++this.#quietLooks)) this.#begin(acceptMsMax);
+    else if (isCheckDue(++this.#quietLooks)) this.#begin(this.#options.acceptMs ?? acceptMsDefault);
   }
 
   #begin(waitMs: number): void {

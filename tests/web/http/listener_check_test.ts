@@ -8,6 +8,9 @@ import { needs } from "../../permission.ts";
 
 const hostname = "127.0.0.1";
 
+/** Short times for a {@linkcode DeafServer}: it would not accept a connection after a longer time either. */
+const soon = { intervalMs: 10, acceptMs: 50 };
+
 /** A server that listens, and accepts no connection. The queue of the operating system is full. */
 class DeafServer extends EventEmitter implements Disposable {
   readonly listening = true;
@@ -58,7 +61,7 @@ Deno.test({
       server: server as unknown as Server,
       isFull: () => false,
       onShortage: () => shortages++,
-      intervalMs: 10,
+      ...soon,
     });
     await eventually(() => server.listened > 0, { what: "the server to listen again" });
     await check.close();
@@ -76,7 +79,7 @@ Deno.test({
       server: server as unknown as Server,
       isFull: () => false,
       onShortage: () => events.push("shortage"),
-      intervalMs: 10,
+      ...soon,
       hasAddress: () => {
         events.push(`look, listened ${server.listened} times`);
         return events.length > 2;
@@ -104,7 +107,7 @@ Deno.test({
         return false;
       },
       onShortage: () => {},
-      intervalMs: 10,
+      ...soon,
     });
     await eventually(() => checks === 2, { what: "the first check to end" });
     await check.close();
