@@ -41,6 +41,8 @@ export interface OrderOptions extends AccountOptions {
   readonly siteKey: KeyObject;
   /** The identifier of the certificate that it replaces (RFC 9773): such orders may be exempt from limits. */
   readonly replaces?: string | undefined;
+  /** The pause between two polls if the authority names none, in milliseconds; a second if absent. */
+  readonly pollMs?: number | undefined;
 }
 
 /**
@@ -49,17 +51,18 @@ export interface OrderOptions extends AccountOptions {
  * @throws {AcmeError} if the authority does not issue it; names the host name that failed, if one did.
  */
 export async function orderCertificate(options: OrderOptions): Promise<string> {
-  const { names, siteKey, signal } = options;
+  const { names, siteKey, signal, pollMs = pollMsDefault } = options;
+  const polling = { signal, pollMs };
   using account = await Account.open(options);
   const { location, text } = await postOrder(account, options);
   const order = readObject(text, location);
-  for (const url of textsIn(order.authorizations)) await authorize(account, url, signal);
+  for (const url of textsIn(order.authorizations)) await authorize(account, url, polling);
   const request = makeSigningRequest(siteKey, names);
   const csr = request.toBase64({ alphabet: "base64url", omitPadding: true });
-  await waitUntil(account, location, { signal, isReady: ({ status }) => status !== "pending" });
+  await waitUntil(account, location, { ...polling, isReady: ({ status }) => status !== "pending" });
   await account.post(String(order.finalize), { csr });
   const done = await waitUntil(account, location, {
-    signal,
+    ...polling,
     isReady: ({ status }) => status === "valid",
   });
   return (await account.post(String(done.certificate))).text;
@@ -81,7 +84,7 @@ async function postOrder(account: Account, { names, replaces }: OrderOptions): P
 }
 
 /** Accepts the HTTP-01 challenge for one host name, and waits until the authority has checked it. */
-async function authorize(account: Account, url: string, signal: AbortSignal): Promise<void> {
+async function authorize(account: Account, url: string, polling: Polling): Promise<void> {
   const authorization = readObject((await account.post(url)).text, url);
   if (authorization.status === "valid") return;
   // The authority may return an old order, whose authorization has failed before.
@@ -92,7 +95,13 @@ async function authorize(account: Account, url: string, signal: AbortSignal): Pr
     throw new AcmeError(`The certificate authority offers no HTTP challenge for ${host}`, { host });
   }
   await account.post(String(challenge.url), {});
-  await waitUntil(account, url, { signal, isReady: ({ status }) => status === "valid" });
+  await waitUntil(account, url, { ...polling, isReady: ({ status }) => status === "valid" });
+}
+
+/** When to stop polling, and the pause between two polls in milliseconds. */
+interface Polling {
+  readonly signal: AbortSignal;
+  readonly pollMs: number;
 }
 
 type Resource = Readonly<Record<string, unknown>>;
@@ -101,10 +110,10 @@ type Resource = Readonly<Record<string, unknown>>;
 async function waitUntil(
   account: Account,
   url: string,
-  { signal, isReady }: { signal: AbortSignal; isReady: (resource: Resource) => boolean },
+  { signal, pollMs, isReady }: Polling & { isReady: (resource: Resource) => boolean },
 ): Promise<Resource> {
   for (;;) {
-    const { text, retryAfterMs = pollMsDefault } = await account.post(url);
+    const { text, retryAfterMs = pollMs } = await account.post(url);
     const resource = readObject(text, url);
     if (isReady(resource)) return resource;
     if (failedStates.has(resource.status)) throw failureOf(resource);

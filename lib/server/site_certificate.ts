@@ -75,6 +75,8 @@ export interface AuthorityOptions {
   readonly contact?: string;
   readonly lookMs?: number;
   readonly patienceMs?: number;
+  /** The pause between two polls of an order, in milliseconds. */
+  readonly pollMs?: number;
 }
 
 /** Dependencies and settings of {@linkcode SiteCertificate}. */
@@ -324,10 +326,10 @@ export class SiteCertificate {
     if (account === undefined || site === undefined) throw new Error("There is no secret");
     const signal = AbortSignal.any([this.#abort.signal, AbortSignal.timeout(orderMsMax)]);
     log.info(`Orders a certificate for ${names.join(", ")}`);
-    const { directory, authority, contact } = this.#options;
+    const { directory, authority, contact, pollMs } = this.#options;
     const record = this.#options.backend.look(this.#fileName);
     const certificate = await orderCertificate({
-      ...{ directory, authority, contact, names, signal },
+      ...{ directory, authority, contact, pollMs, names, signal },
       key: account,
       siteKey: createPrivateKey(site),
       replaces: old && renewalIdOf(parse(old)),

@@ -9,7 +9,7 @@ import { freePort } from "../free_port.ts";
 import { testWithNet } from "../permission.ts";
 import { Authority, needsOpenssl } from "../tls/authority.ts";
 import { type FakeAnswer, FakeAuthority } from "./fake_authority.ts";
-import { needsPebble, Pebble } from "./pebble.ts";
+import { needsPebble, Pebble, pollMs } from "./pebble.ts";
 
 const ip = "127.0.0.1";
 const key = deriveKey(new Uint8Array(32).fill(1));
@@ -37,7 +37,7 @@ Deno.test({
     const options = { key, directory: pebble.url, authority: pebble.authority, signal, siteKey };
     const contact = "mailto:ada@example.org";
     const [own = "", ...others] = pemBlocks(
-      await orderCertificate({ ...options, names, contact }),
+      await orderCertificate({ ...options, pollMs, names, contact }),
       "CERTIFICATE",
     );
     assertEquals(others.length > 0, true);
@@ -58,7 +58,7 @@ Deno.test({
     await using _server = answerChallenges(httpPort, { isWrong: true });
     const options = { key, directory: pebble.url, authority: pebble.authority, signal, siteKey };
     const error = await assertRejects(
-      () => orderCertificate({ ...options, names: ["example.org"] }),
+      () => orderCertificate({ ...options, pollMs, names: ["example.org"] }),
       AcmeError,
       "did not find this ring at http://example.org/",
     );

@@ -12,6 +12,12 @@ export const needsPebble: { ignore: boolean } = {
   ignore: needsOpenssl.ignore || needsProgram("pebble").ignore,
 };
 
+/** How long the issued certificates are valid. */
+export const certificateDays = 90;
+
+/** The pause between two polls of an order, in milliseconds. Pebble checks a host name at once. */
+export const pollMs = 50;
+
 /** How to start Pebble. */
 export interface PebbleOptions {
   /** The address that Pebble listens on; also the address of every host name, unless `leadsTo` is another one. */
@@ -21,8 +27,6 @@ export interface PebbleOptions {
   readonly httpPort: number;
   /** The percentage of nonces that are rejected. */
   readonly refused?: number;
-  /** How long the issued certificates are valid, in seconds. */
-  readonly lasts?: number;
 }
 
 /** A running authority. */
@@ -42,7 +46,7 @@ export class Pebble implements AsyncDisposable {
   }
 
   static async start(options: PebbleOptions): Promise<Pebble> {
-    const { ip, leadsTo = ip, httpPort, refused = 5, lasts = 90 * 86_400 } = options;
+    const { ip, leadsTo = ip, httpPort, refused = 5 } = options;
     const own = await Authority.create("ACME test CA");
     await own.issue("acme", { hosts: [`IP:${ip}`] });
     const [port, managementPort, dnsPort, dnsManagementPort] = Array.from(
@@ -59,7 +63,7 @@ export class Pebble implements AsyncDisposable {
           privateKey: own.path("acme.key"),
           httpPort,
           tlsPort: 1,
-          certificateValidityPeriod: lasts,
+          certificateValidityPeriod: certificateDays * 86_400,
         },
       }),
     );

@@ -4,7 +4,7 @@ import type { Credentials } from "../../lib/protocol/credentials.ts";
 import { Secret } from "../../lib/protocol/secret.ts";
 import { SiteCertificate, type SiteCertificateOptions } from "../../lib/server/site_certificate.ts";
 import { FakeAuthority } from "../acme/fake_authority.ts";
-import { needsPebble, Pebble } from "../acme/pebble.ts";
+import { needsPebble, Pebble, pollMs } from "../acme/pebble.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free_port.ts";
 import { testWithNet } from "../permission.ts";
@@ -23,7 +23,7 @@ class Server implements AsyncDisposable {
   ) {
     this.certificate = new SiteCertificate({
       ...{ names: ["example.org"], secret: new Secret(Secret.generate()), self: backend.id },
-      ...{ folder: undefined, backend, lookMs: 1, patienceMs: 0 },
+      ...{ folder: undefined, backend, lookMs: 1, patienceMs: 0, pollMs },
       driver: {
         node: { circle: [{ id: backend.id }] },
         fail: (error) => {

@@ -4,9 +4,10 @@ import { connect } from "node:tls";
 import { Secret } from "../../lib/protocol/secret.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { needsPebble, Pebble } from "../acme/pebble.ts";
+import { certificateDays, needsPebble, Pebble, pollMs } from "../acme/pebble.ts";
 import { eventually } from "../eventually.ts";
 import { freePort } from "../free_port.ts";
+import { replaceMethod } from "./double.ts";
 import { untilAlive } from "./ring.ts";
 import { Wire } from "./wire.ts";
 
@@ -22,14 +23,13 @@ class Site implements AsyncDisposable {
   private constructor(readonly pebble: Pebble, readonly port: number) {}
 
   /** The authority checks the server at `asked`. */
-  static async open(asked: string, lasts?: number): Promise<Site> {
+  static async open(asked: string): Promise<Site> {
     const port = freePort("127.0.0.1");
     const pebble = await Pebble.start({
       ip: "127.0.0.1",
       leadsTo: asked,
       httpPort: port,
       refused: 15,
-      ...(lasts === undefined ? {} : { lasts }),
     });
     const site = new Site(pebble, port);
     site.#held.use(pebble);
@@ -53,6 +53,7 @@ class Site implements AsyncDisposable {
         directory: this.pebble.url,
         authority: this.pebble.authority,
         lookMs: 50,
+        pollMs,
         patienceMs: isPatient ? 3_600_000 : 0,
       },
       ...more,
@@ -166,9 +167,11 @@ Deno.test({
   name: "a certificate is renewed when two thirds of its life are over",
   ...needsPebble,
   fn: async () => {
-    await using site = await Site.open("127.0.0.1", 9);
+    await using site = await Site.open("127.0.0.1");
     const server = await site.start("127.0.0.1");
     const first = await trustedOf(server, site);
+    const aheadMs = (certificateDays * 2 / 3 + 2) * 86_400_000;
+    using _ = replaceMethod(Date, "now", (now) => () => now() + aheadMs);
     assertNotEquals(await trustedOf(server, site, first), first);
   },
 });
