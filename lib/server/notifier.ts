@@ -39,6 +39,8 @@ export interface NotifyOptions {
   readonly settleMs?: number;
   /** The pauses between the attempts to send a message, in milliseconds. */
   readonly pausesMs?: readonly number[];
+  /** The clock for these times, in milliseconds; `performance.now()` if absent. */
+  readonly now?: () => number;
 }
 
 const lookMsDefault = 1000;
@@ -93,7 +95,7 @@ export class Notifier {
   readonly #resources: Resources;
   readonly #watch: NewsWatch;
   readonly #abort = new AbortController();
-  readonly #begunAt = performance.now();
+  readonly #begunAt: number;
   #stop: (() => void) | undefined;
   #working: Promise<void> | undefined;
   #read: { readonly stamp: Stamp | undefined; readonly notices: Notices } | undefined;
@@ -110,6 +112,11 @@ export class Notifier {
     this.#options = options;
     this.#resources = new Resources(options.backend);
     this.#watch = new NewsWatch(options.notify);
+    this.#begunAt = this.#now();
+  }
+
+  #now(): number {
+    return this.#options.notify?.now?.() ?? performance.now();
   }
 
   start(): void {
@@ -131,7 +138,7 @@ export class Notifier {
         ...{ id, status, name: name === undefined ? address : `${name} (${address})` },
         ...(full === undefined ? {} : { full }),
       })),
-      performance.now(),
+      this.#now(),
     );
     if (this.#working !== undefined || !backend.isCurrent || backend.isStopping) return;
     this.#working = this.#work()
@@ -145,7 +152,7 @@ export class Notifier {
     const { self, notify } = this.#options;
     const stored = await this.#readNotices();
     const isListed = stored.senders.includes(self);
-    const isDue = performance.now() >= this.#saveAt;
+    const isDue = this.#now() >= this.#saveAt;
     if (isListed !== (notify !== undefined) && isDue) return await this.#save(this.#unsaved ?? {});
     if (notify === undefined) {
       if (!isListed) this.#stop?.();
@@ -157,7 +164,7 @@ export class Notifier {
     if (!this.#isTested) return await this.#test(notify);
 
     const notices = { ...stored, ...this.#unsaved };
-    const now = performance.now();
+    const now = this.#now();
     const rank = this.#rankAmong(stored.senders);
     const { news, told } = rank === 0
       ? this.#watch.look(notices.told, { now, date: Date.now() })
@@ -211,7 +218,7 @@ export class Notifier {
     { url: text, pausesMs = pausesMsDefault }: NotifyOptions,
     states: readonly State[],
   ): Promise<"sent" | "later" | "failed"> {
-    if (performance.now() < this.#sendAt) return "later";
+    if (this.#now() < this.#sendAt) return "later";
     const { address, page } = this.#options;
     const url = new URL(text);
     const what = states.map(({ title }) => title).join("; ");
@@ -231,7 +238,7 @@ export class Notifier {
         // A user who has just started the server may still look at its log.
         if (!this.#isTested && this.#failures === 1) log.warn(text);
         else log.debug(text);
-        this.#sendAt = performance.now() + pauseMs;
+        this.#sendAt = this.#now() + pauseMs;
         return "later";
       }
       log.warn(`Cannot send to ${url.host} (--notify): ${reason}. The message was: ${what}`);
@@ -269,7 +276,7 @@ export class Notifier {
     } catch (error) {
       log.debug(() => `Cannot store which news were sent: ${String(error)}`);
       this.#unsaved = change;
-      this.#saveAt = performance.now() + saveAgainMs;
+      this.#saveAt = this.#now() + saveAgainMs;
     }
   }
 }

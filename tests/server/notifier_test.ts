@@ -212,7 +212,14 @@ Deno.test({
   ...needs("read", "write", "net", "env", "run", "sys"),
   fn: async () => {
     await using webhook = new FakeWebhook();
-    const notify = { url: webhook.url, lookMs: 50, settleMs: 2_000 };
+    // The notifier's clock runs only after both servers have changed, however long that takes.
+    let [nowMs, isTimePassing] = [0, false];
+    const notify = { url: webhook.url, lookMs: 50, now: () => nowMs += isTimePassing ? 5000 : 0 };
+    const untilMessage = async (count: number) => {
+      isTimePassing = true;
+      await eventually(() => webhook.texts.length >= count, { what: `message ${count}` });
+      isTimePassing = false;
+    };
     await using ring = await Ring.start({ server: { notify, checkIntervalMs: 200 } });
     const { address: previous } = ring.server();
     await using first = await ServerChild.start({ previous });
@@ -228,11 +235,13 @@ Deno.test({
     const children = [first, second];
     for (const { pid } of children) Deno.kill(pid, "SIGSTOP");
     try {
-      await eventually(() => webhook.texts.length > 0, { what: "a message" });
+      await untilAll("dead");
+      await untilMessage(1);
     } finally {
       for (const { pid } of children) Deno.kill(pid, "SIGCONT");
     }
-    await eventually(() => webhook.texts.length > 1, { what: "another message" });
+    await untilAll("alive");
+    await untilMessage(2);
     const [gone = "", back = ""] = webhook.texts;
     assertMatch(gone, /^2 of 3 servers do not answer\n/);
     for (const { address } of children) {
