@@ -26,8 +26,7 @@ import {
 /** The region of stores that have none, and the first that is tried. */
 const regionDefault = "us-east-1";
 
-/** The first pause before a request is repeated, and the longest, in milliseconds. Each is twice as long as the one before. */
-const pauseMsMin = 100;
+/** The longest pause before a request is repeated, in milliseconds. */
 const pauseMsMax = 3000;
 
 /** The most bytes of XML in an answer. A list of 1,000 long keys has some 4 MB. */
@@ -99,7 +98,7 @@ export class StoreClient {
     const begun = performance.now();
     /** When the first of the tries began that the store has not answered. */
     let silentSince = begun;
-    for (let tries = 1, pauseMs = pauseMsMin;; tries++) {
+    for (let tries = 1, pauseMs = this.#patience.pauseMs;; tries++) {
       try {
         return await this.#try(call, read);
       } catch (error) {

@@ -24,6 +24,8 @@ export interface Patience {
   readonly silentMs: number;
   /** For how long a request is repeated if the store answers that it is busy. */
   readonly busyMs: number;
+  /** Before a request is repeated for the first time. Each further pause is twice as long. */
+  readonly pauseMs: number;
   /**
    * For how long an idle connection is kept. Firewalls forget idle connections without closing them: a request on
    * such a connection gets no answer.
@@ -33,6 +35,7 @@ export interface Patience {
 
 export const patienceDefault: Patience = {
   ...{ connectMs: 3000, idleMs: 6000, silentMs: 5000, busyMs: 20_000, keepMs: 30_000 },
+  pauseMs: 100,
 };
 
 /** How many bytes are written at once, to notice whether an upload still moves. */

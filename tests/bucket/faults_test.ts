@@ -4,7 +4,8 @@ import { hash } from "node:crypto";
 import { BucketError } from "../../lib/bucket/bucket_error.ts";
 import { endpointIn } from "../../lib/bucket/store_client.ts";
 import { testWithNet } from "../permission.ts";
-import { errorXml, type MockAnswer, startMockStore } from "./mock_store.ts";
+import { TestClock } from "../test_clock.ts";
+import { errorXml, type MockAnswer, patience, startMockStore } from "./mock_store.ts";
 
 const emptyList = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
 const emptyPage = { objects: [], folders: [] };
@@ -31,7 +32,16 @@ testWithNet("a request is repeated while the store is busy or hangs up", async (
 });
 
 testWithNet("a store that was busy for some time may hang up, too", async () => {
-  await using store = await startMockStore([busy, busy, busy, busy, hangUp, emptyList]);
+  using clock = new TestClock();
+  const busyForLong: MockAnswer = (_, response) => {
+    clock.advance(2 * patience.silentMs);
+    response.writeHead(503).end(errorXml("SlowDown"));
+  };
+  const limits = { idleMs: 60_000, busyMs: 60_000 };
+  await using store = await startMockStore(
+    [busy, busy, busy, busyForLong, hangUp, emptyList],
+    limits,
+  );
   assertEquals(await store.bucket.list(), emptyPage);
   assertEquals(store.requests.length, 6);
 });

@@ -14,9 +14,10 @@ export type MockAnswer =
   }
   | ((request: IncomingMessage, response: ServerResponse) => void);
 
-/** Long enough for a busy machine. */
+/** The timeouts are long enough for a busy machine. */
 export const patience: Patience = {
   ...{ connectMs: 10_000, idleMs: 10_000, silentMs: 10_000, busyMs: 10_000, keepMs: 10_000 },
+  pauseMs: 1,
 };
 
 /** A store, and a bucket in it. */
