@@ -13,10 +13,14 @@ const quickContests = 20;
 /** How many seeds it may take to find a planted bug. */
 const seedsToFindMax = 100;
 
+/** A trace takes much of the time of a run, and only a seed that fails needs one. */
+const untraced = { isTraced: false };
+
 /** Runs a seed; if it fails, the error says why, and which command runs it again. */
 function assertHolds(seed: number, kind: SeedKind = "plain"): void {
-  const { failure, lines } = simulate(seed, optionsOf(kind));
+  const { failure } = simulate(seed, { ...optionsOf(kind), ...untraced });
   if (failure === undefined) return;
+  const { lines } = simulate(seed, optionsOf(kind));
   const head = `Seed ${seed} fails (${failure.check}): ${failure.message}`;
   const again = `deno task sim${kind === "plain" ? "" : ` --${kind}`} --seed ${seed} -v`;
   throw new Error(`${head}\nRun it again: ${again}\n${lines.join("\n")}`);
@@ -57,7 +61,7 @@ Deno.test(`no client gets a lock that another one holds, for the seeds 1 to ${qu
 Deno.test("no deleted file comes back with an old disk, in the seeds that have one", () => {
   let count = 0;
   for (let seed = 1; seed <= quickSeeds; seed++) {
-    const { failure, statistics } = simulate(seed, { faults: [], hasOldDisk: true });
+    const { failure, statistics } = simulate(seed, { faults: [], hasOldDisk: true, ...untraced });
     if (failure !== undefined) throw new Error(`Seed ${seed} fails: ${failure.message}`);
     count += new Map(statistics.faults).get("old disk") ?? 0;
   }
@@ -72,7 +76,7 @@ for (const { name, check, createCore } of plantedBugs) {
   Deno.test(`the simulator finds a planted bug: ${name}`, () => {
     const found = new Set<string>();
     for (let seed = 1; seed <= seedsToFindMax && !found.has(check); seed++) {
-      const { failure } = simulate(seed, { createCore });
+      const { failure } = simulate(seed, { createCore, ...untraced });
       if (failure !== undefined) found.add(failure.check);
     }
     assert(found.has(check), `${seedsToFindMax} seeds failed only in: ${[...found].join()}`);
