@@ -5,6 +5,9 @@
  * all files in small steps, at a bounded rate. Later passes end at once unless another program has changed something
  * on the disk: a server at rest would use most of its CPU time for them. Once a day a pass reads everything again.
  *
+ * A pass takes many minutes with a million files. So after each start a quick search for missing small bodies comes first:
+ * older releases have deleted such bodies while files still needed them.
+ *
  * A VERIFY is a pass at full speed. The store can track only one pass at a time. So steps and VERIFYs run one after the
  * other, and after a VERIFY the background pass starts from the beginning.
  */
@@ -12,12 +15,14 @@ import { verifyNamesMax } from "../protocol/messages.ts";
 import { nameError } from "../protocol/name.ts";
 import { logger } from "../log.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { VerifyAnswer } from "../ring/request.ts";
+import type { ClientAnswer, EndedVersion, VerifyAnswer } from "../ring/request.ts";
+import { every } from "../shared_timer.ts";
 import { isTooManyOpenFiles } from "../storage/disk_error.ts";
 import { type Store, StoreFullError } from "../storage/store.ts";
 import { fileNameOf } from "../storage/version_rules.ts";
 import { nextTurn } from "../turn.ts";
 import type { Driver } from "./driver.ts";
+import type { Fetcher } from "./fetcher.ts";
 
 /** The default for the shortest time from the start of one pass to the next, in milliseconds. */
 export const scrubIntervalDefaultMs = 30_000;
@@ -40,15 +45,33 @@ const stepRecordsMax = 64;
 /** The shortest pause between two steps, in milliseconds. */
 const pauseMsMin = 10;
 
-/** How many lost names are remembered, so that they are not logged again at every pass. */
+/** How many lost names are logged. They are remembered, so that they are not logged again at every pass. */
 const lostNamesMax = 1024;
+
+/** How many hashes of lost bodies are remembered. */
+const lostBodiesMax = 100_000;
+
+/** How often to check after a start whether this server has reached the others, in milliseconds. */
+const joinedLookMs = 250;
 
 const log = logger("scrub");
 
 /** Dependencies and settings of {@linkcode Scrub}. */
 export interface ScrubOptions {
-  readonly store: Pick<Store, "place" | "scan" | "scrub" | "versions">;
-  readonly driver: Pick<Driver, "repair" | "fail">;
+  readonly store: Pick<
+    Store,
+    | "id"
+    | "place"
+    | "scan"
+    | "scrub"
+    | "versions"
+    | "findLost"
+    | "look"
+    | "hasBody"
+    | "keepVersions"
+  >;
+  readonly driver: Pick<Driver, "repair" | "fail" | "isCurrent" | "members">;
+  readonly fetcher: Pick<Fetcher, "fetch">;
   /** The shortest time from the start of one pass to the next, in milliseconds. */
   readonly intervalMs?: number | undefined;
 }
@@ -72,6 +95,10 @@ export class Scrub {
   readonly #intervalMs: number;
   /** Names that were logged as lost. */
   readonly #lost = new Set<string>();
+  /** The hashes of bodies that no server had. Some may have been uploaded again since. */
+  readonly #lostBodies = new Set<string>();
+  /** Ends the wait for the search after the start. */
+  #stopWaiting = () => {};
   /** Where the background pass continues. */
   #after = "";
   #passBegan = -Infinity;
@@ -90,9 +117,26 @@ export class Scrub {
     this.#intervalMs = options.intervalMs ?? scrubIntervalDefaultMs;
   }
 
-  /** Begins the first pass after one interval. */
+  /** Searches for missing bodies as soon as this server is in its ring, and begins the first pass after one interval. */
   start(): void {
+    this.#stopWaiting = every(joinedLookMs, () => {
+      if (!this.#options.driver.isCurrent) return;
+      this.#stopWaiting();
+      void this.#inTurn(() => this.#search());
+    });
     this.#sleep(this.#intervalMs);
+  }
+
+  /** Adds to the answer to a LIST which of its bodies were found to be lost, and are still missing. */
+  withLost(answer: ClientAnswer): ClientAnswer {
+    if (answer.type !== "LIST" || this.#lostBodies.size === 0) return answer;
+    const lost = new Set(answer.files.map(({ sha256 }) => sha256)).intersection(this.#lostBodies);
+    for (const sha256 of lost) {
+      if (!this.#options.store.hasBody(sha256)) continue;
+      lost.delete(sha256);
+      this.#lostBodies.delete(sha256);
+    }
+    return lost.size === 0 ? answer : { ...answer, lost: [...lost] };
   }
 
   /**
@@ -110,6 +154,7 @@ export class Scrub {
   /** Ends the background pass and all VERIFYs; resolves when the store is not used any more. */
   close(): Promise<void> {
     this.#closed = true;
+    this.#stopWaiting();
     clearTimeout(this.#timer);
     return this.#last;
   }
@@ -124,6 +169,36 @@ export class Scrub {
   #sleep(milliseconds: number): void {
     if (this.#closed) return;
     this.#timer = setTimeout(() => void this.#inTurn(() => this.#runStep()), milliseconds);
+  }
+
+  /** Finds the files and versions whose small bodies are missing, and gets these from other servers. */
+  async #search(): Promise<void> {
+    const { store } = this.#options;
+    try {
+      for (let after: string | undefined = ""; after !== undefined && !this.#closed;) {
+        const { names, versions, next } = store.findLost(after);
+        for (let at = 0; at < names.length && !this.#closed; at += stepRecordsMax) {
+          await this.#repair(names.slice(at, at + stepRecordsMax));
+          await nextTurn();
+        }
+        for (const version of versions) await this.#fetchVersion(version);
+        after = next;
+        await nextTurn();
+      }
+    } catch (error) {
+      const reason = this.#obstacle(error);
+      if (reason !== undefined) log.warn(`Cannot check what is stored, for now: ${reason}`);
+    }
+  }
+
+  /** Gets the body of a version from another server. If none has it, the next pass drops the version. */
+  async #fetchVersion(version: EndedVersion): Promise<void> {
+    const { store, driver, fetcher } = this.#options;
+    if (this.#closed) return;
+    const others = driver.members.filter(({ id, status }) => id !== store.id && status === "alive");
+    const sources = others.map(({ address }) => address);
+    const { body } = await fetcher.fetch({ record: version.record, sources });
+    if (body !== undefined && !this.#closed) store.keepVersions([{ ...version, body }]);
   }
 
   /** Runs one step of the background pass, and schedules the next one. */
@@ -224,9 +299,15 @@ export class Scrub {
       this.#lost.delete(name);
       return log.warn(`${text}, and was repaired`);
     }
-    if (this.#lost.has(name)) return;
-    if (this.#lost.size < lostNamesMax) this.#lost.add(name);
-    log.warn(`${text}, and no other server has it`);
+    const sha256 = this.#options.store.look(name)?.sha256;
+    if (sha256 !== undefined && this.#lostBodies.size < lostBodiesMax) this.#lostBodies.add(sha256);
+    if (this.#lost.has(name) || this.#lost.size >= lostNamesMax) return;
+    this.#lost.add(name);
+    const command = sha256 === undefined ? "NAME --from BACKUP" : "/ --lost --from BACKUP";
+    log.warn(`${text}, and no other server has it. To bring it back: ring restore ${command}`);
+    if (this.#lost.size === lostNamesMax) {
+      log.warn("Further lost files are not logged: `ring verify` counts them");
+    }
   }
 
   /** Why a step cannot be done now. For other errors the server ends, and this returns `undefined`. */

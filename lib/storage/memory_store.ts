@@ -15,6 +15,7 @@ import {
   type EndedVersion,
   type HistoryOptions,
   type LogPage,
+  type LostPage,
   randomId,
   type ScanOptions,
   type ScrubResult,
@@ -249,6 +250,11 @@ export class MemoryStore implements Store {
 
   convert(): Promise<void> {
     return Promise.resolve();
+  }
+
+  /** Finds nothing: the store is empty at every start. */
+  findLost(): LostPage {
+    return { names: [], versions: [] };
   }
 
   async scrub(after: string, limit: number): Promise<ScrubResult> {

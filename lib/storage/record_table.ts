@@ -10,7 +10,7 @@
 import { hash } from "node:crypto";
 import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
 import { assert } from "../ring/assert.ts";
-import { type FileRecord, pageRecordsMax } from "../ring/file_record.ts";
+import { type FileRecord, inlineBytesMax, pageRecordsMax } from "../ring/file_record.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import { isSha256, sha256Of } from "./body.ts";
 import {
@@ -149,6 +149,24 @@ const heirQuery = `
   SELECT id FROM records WHERE ${withBody} AND id <> ?2
   ORDER BY (body IS NULL) DESC, id DESC LIMIT 1`;
 
+/** How many hashes one step of the search for missing bodies reads, which takes some milliseconds. */
+const searchedHashes = 1000;
+
+/**
+ * Reads the beginnings of the next hashes after ?1 from the index. Returns the last one, and those of small bodies that no
+ * row holds. It reads a row only if the index has no holder for its hash.
+ */
+const unheldQuery = `
+  WITH hashes AS MATERIALIZED (
+    SELECT substr(sha256, 1, 6) AS start, min(body IS NULL) AS unheld, id
+    FROM records INDEXED BY records_by_hash WHERE deleted = 0 AND substr(sha256, 1, 6) > ?1
+    GROUP BY substr(sha256, 1, 6) ORDER BY substr(sha256, 1, 6) LIMIT ${searchedHashes}
+  )
+  SELECT (SELECT max(start) FROM hashes) AS last, (
+    SELECT group_concat(hex(sha256)) FROM hashes CROSS JOIN records USING (id)
+    WHERE unheld AND size BETWEEN 1 AND ${inlineBytesMax}
+  ) AS unheld`;
+
 /** Finds the row ?1 only if every index has it in the right place. */
 const indexedQuery = (byState: string) => `
   SELECT 1 FROM records INDEXED BY ${byState} AND id = ?1
@@ -190,6 +208,8 @@ export class RecordTable {
   readonly #indexedFile: StatementSync;
   readonly #indexedTombstone: StatementSync;
   readonly #findByBody: StatementSync;
+  readonly #withBody: RecordQuery;
+  readonly #unheld: StatementSync;
   readonly #hasBody: StatementSync;
   readonly #bodySize: StatementSync;
   readonly #body: StatementSync;
@@ -229,6 +249,11 @@ export class RecordTable {
     this.#indexedFile = database.prepare(indexedFileQuery);
     this.#indexedTombstone = database.prepare(indexedTombstoneQuery);
     this.#findByBody = database.prepare(bodyQuery);
+    this.#withBody = new RecordQuery(
+      database,
+      `SELECT ${columns} FROM records WHERE ${withBody} ORDER BY place < 0 LIMIT ${pageRecordsMax}`,
+    );
+    this.#unheld = database.prepare(unheldQuery);
     this.#hasBody = database.prepare(`SELECT 1 ${holder}`);
     this.#bodySize = database.prepare(`SELECT length(body) AS size ${holder}`);
     this.#body = database.prepare(`SELECT body ${holder}`);
@@ -404,6 +429,21 @@ export class RecordTable {
   findByBody(sha256: string): string | undefined {
     const name = this.#findByBody.get(Uint8Array.fromHex(sha256))?.name;
     return typeof name === "string" ? name : undefined;
+  }
+
+  /** Returns up to a page of the rows that refer to a body: files first, then versions. */
+  withBody(sha256: string): StoredRecord[] {
+    return this.#withBody.all(Uint8Array.fromHex(sha256)).flatMap((row) => storedOf(row) ?? []);
+  }
+
+  /** One step of a search for the hashes of small bodies that rows refer to, and that no row holds. */
+  findUnheld(after: string): { readonly hashes: readonly string[]; readonly next?: string } {
+    const { last, unheld } = this.#unheld.get(Uint8Array.fromHex(after)) ?? {};
+    const hashes = typeof unheld === "string" ? unheld.toLowerCase().split(",") : [];
+    return {
+      hashes: hashes.filter(isSha256),
+      ...(last instanceof Uint8Array && { next: last.toHex() }),
+    };
   }
 
   /** Whether the table has a small body. */

@@ -89,7 +89,7 @@ testOnRing(
       assertEquals(
         stderr.split("\n")[index],
         `ring: ${address} has lost 1 file, and no other server has a copy: run --verify ` +
-          'again, or upload again: "large"',
+          'again, use `ring restore / --lost --from BACKUP`, or upload again: "large"',
       );
     }
     await first.runClient(["--put", "large"]);

@@ -13,8 +13,12 @@ const never = 1_000_000_000;
 /** The shortest interval, in milliseconds. */
 const atOnce = 1;
 
+/** No other server has a body. */
+const fetcher = { fetch: () => Promise.resolve({ ok: false }) };
+
 /** A store in which tests damage records. */
 class FakeStore {
+  readonly id = "1".repeat(32);
   readonly records: readonly FileRecord[];
   readonly damaged = new Set<string>();
   /** The name after which each step began. */
@@ -40,6 +44,20 @@ class FakeStore {
   versions(): FileRecord[] {
     return [];
   }
+
+  findLost() {
+    return { names: [], versions: [] };
+  }
+
+  look(name: string): FileRecord | undefined {
+    return this.records.find((record) => record.name === name);
+  }
+
+  hasBody(): boolean {
+    return false;
+  }
+
+  keepVersions(): void {}
 
   place(): boolean {
     return false;
@@ -83,7 +101,10 @@ class Fixture implements AsyncDisposable {
           return Promise.resolve(names.filter((name) => this.lost.has(name)));
         },
         fail: (error) => this.failures.push(error),
+        isCurrent: true,
+        members: [],
       },
+      fetcher,
       intervalMs,
     });
     this.scrub.start();
@@ -128,8 +149,13 @@ testInDirectory("verify() counts every file once, and no versions", async (direc
       store.write(names.map((name) => inline(name, { stamp: now + version, body })));
     }
     assertEquals(store.versions({ limit: 1000 }).length, 300);
-    const driver = { repair: () => Promise.resolve([]), fail: () => {} };
-    const scrub = new Scrub({ store, driver, intervalMs: never });
+    const driver = {
+      repair: () => Promise.resolve([]),
+      fail: () => {},
+      isCurrent: true,
+      members: [],
+    };
+    const scrub = new Scrub({ store, driver, fetcher, intervalMs: never });
     const { checked, damagedCount } = await scrub.verify();
     assertEquals([checked, damagedCount], [150, 0]);
     await scrub.close();

@@ -4,6 +4,7 @@ import { DatabaseSync } from "node:sqlite";
 import { inlineBytesMax, purgedFolder } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
+import type { Store } from "../../lib/storage/store.ts";
 import { versionsMax } from "../../lib/storage/version_rules.ts";
 import { needs } from "../permission.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
@@ -35,7 +36,7 @@ const writes: readonly RecordWrite[] = [
 ];
 
 /** Applies `writes`. Then all records except for the newest one of each name are versions. */
-async function fill(store: DiskStore): Promise<void> {
+async function fill(store: Store): Promise<void> {
   await upload(store, large);
   for (const write of writes) store.write([write]);
   await store.sync();
@@ -52,7 +53,7 @@ async function historyOf(store: DiskStore) {
   return { versions, ended, log: store.history({ limit: 100 }).records, digest: store.summary() };
 }
 
-async function scrub(store: DiskStore) {
+async function scrub(store: Store) {
   const steps = [];
   for (let after: string | undefined = ""; after !== undefined;) {
     const step = await store.scrub(after, 1);
@@ -224,5 +225,56 @@ Deno.test({
       store.collect({ upTo: stampAt(stamp + 1), limit: 1 });
       advance(1000);
     }
+  },
+});
+
+Deno.test({
+  name: "DiskStore finds lost bodies of files and versions, and takes that of a version back",
+  ...needs("read", "write"),
+  fn: async () => {
+    using opened = openDiskStoreToHarm({});
+    const { store, loseBody } = opened;
+    // More hashes than one step reads, and bodies that no row holds although they are not lost.
+    const bodies = Array.from({ length: 1500 }, (_, seed) => bytesOf(8, seed));
+    store.write(bodies.map((body, i) => inline(`many/${i}`, { stamp: now, body })));
+    store.write([inline("empty", { stamp: now, body: bytesOf(0) })]);
+    const [inFile, shared] = [bytesOf(50, 7), bytesOf(60, 7)];
+    await upload(store, inFile);
+    store.write([{ record: recordOf("in a file", { stamp: now, body: inFile }) }]);
+    store.write(["x", "y"].map((name) => inline(name, { stamp: now, body: shared })));
+    await fill(store);
+    const search = () => {
+      const pages = [store.findLost("")];
+      for (let next; (next = pages.at(-1)?.next) !== undefined;) pages.push(store.findLost(next));
+      return {
+        names: pages.flatMap(({ names }) => names).sort(),
+        versions: pages.flatMap(({ versions }) => versions),
+      };
+    };
+    assertEquals(search(), { names: [], versions: [] });
+
+    const body = bytesOf(100, 1);
+    for (const lost of [shared, body, ...bodies]) loseBody(sha256Of(lost));
+    const version = { record: recordOf("a", { stamp: now + 1, body }), ended: now + 2 };
+    const names = [...bodies.map((_, i) => `many/${i}`), "x", "y"].sort();
+    assertEquals(search(), { names, versions: [version] });
+    store.keepVersions([{ ...version, body }]);
+    assertEquals(await readAll(store.openBody(sha256Of(body))), body);
+  },
+});
+
+Deno.test({
+  name:
+    "DiskStore notes that a version is missing after the scrub has dropped it for its lost body",
+  ...needs("read", "write"),
+  fn: async () => {
+    using opened = openDiskStoreToHarm({});
+    const { store, loseBody } = opened;
+    store.keepVersions([], now);
+    await fill(store);
+    loseBody(sha256Of(bytesOf(100, 4)));
+    assert(!store.mayLack(now + 4, "a"));
+    await scrub(store);
+    assertEquals([store.mayLack(now + 4, "a"), store.mayLack(now + 4, "b")], [true, false]);
   },
 });

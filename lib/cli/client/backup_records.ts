@@ -25,11 +25,13 @@ export interface RingFiles {
 export async function listRecords(
   client: RingClient,
   prefix: string,
-  places?: Set<string>,
+  found: { readonly places?: Set<string>; readonly lost?: Set<string> } = {},
 ): Promise<readonly FileRecord[]> {
-  const records = await collectFiles(client.list(prefix, places && { places }));
+  const records = await collectFiles(client.list(prefix, found));
   for (const folder of copiedFolders) {
-    for await (const record of client.list(folder + prefix)) records.push(record);
+    for await (const record of client.list(folder + prefix, optional("lost", found.lost))) {
+      records.push(record);
+    }
   }
   return records;
 }
@@ -37,7 +39,7 @@ export async function listRecords(
 /** Lists everything that belongs into a backup. */
 export async function listRing(client: RingClient): Promise<RingFiles> {
   const places = new Set<string>();
-  const records = await listRecords(client, "", places);
+  const records = await listRecords(client, "", { places });
   const { mounts = [] } = await client.status();
   const keys = await Array.fromAsync(client.list(accessFolder));
   const hidden = await countHidden(client, ["/"]);

@@ -54,14 +54,7 @@ export async function restoreBackup(
 ): Promise<Outcome> {
   // Fails early if the secret or the certificates cannot be read.
   await context.connectOptions();
-  const folder = listBackups(given).at(-1) ?? given;
-  const backed = await readBackupList(folder);
-  if (backed === undefined) {
-    throw new LocalError(
-      `Cannot find a backup in ${quoteText(folder)}: \`ring backup\` makes one. To upload the ` +
-        `files of another folder, use \`ring put\``,
-    );
-  }
+  const { folder, backed } = await openBackup(given);
   const { chosen, status } = await context.ask(async (client) => ({
     chosen: await choose(client, { backed, name, folder }),
     status: await client.status(),
@@ -122,6 +115,19 @@ export async function restoreBackup(
   return await showPlace(context, { outcome, names, hasReplaced });
 }
 
+/** Reads the list of a backup; of several backups in a folder, that of the newest. */
+export async function openBackup(
+  given: string,
+): Promise<{ readonly folder: string; readonly backed: readonly BackedFile[] }> {
+  const folder = listBackups(given).at(-1) ?? given;
+  const backed = await readBackupList(folder);
+  if (backed !== undefined) return { folder, backed };
+  throw new LocalError(
+    `Cannot find a backup in ${quoteText(folder)}: \`ring backup\` makes one. To upload the ` +
+      `files of another folder, use \`ring put\``,
+  );
+}
+
 /** Chooses the part of a backup with this name, and compares it with the ring. */
 async function choose(
   client: RingClient,
@@ -143,14 +149,16 @@ async function choose(
     if (protects && await findRecord(client, file.name) === undefined) wanted.push(file);
   }
   const prefix = name === "/" ? "" : name.replace(/\/$/, "");
+  const lost = new Set<string>();
   const records = new Map(
-    (await listRecords(client, prefix)).map((record) => [record.name, record]),
+    (await listRecords(client, prefix, { lost })).map((record) => [record.name, record]),
   );
   const { own = [], site = [] } = Object.groupBy(
     wanted,
     ({ text }) => text === undefined ? "site" : "own",
   );
-  const differs = (file: BackedFile) => !isSame(file, records.get(file.name));
+  const differs = (file: BackedFile) =>
+    lost.has(file.sha256) || !isSame(file, records.get(file.name));
   return {
     all: site,
     files: site.filter(differs),

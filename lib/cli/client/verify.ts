@@ -113,8 +113,8 @@ function verdictProblems(verdict: Verdict): string[] {
       if (lostCount === 0) return [];
       const files = countText(lostCount, ["file", "files"]);
       return [
-        `${address} has lost ${files}, and no other server has a copy: run --verify again, or ` +
-        `upload again${namesText(lost, lostCount)}`,
+        `${address} has lost ${files}, and no other server has a copy: run --verify again, ` +
+        `use \`ring restore / --lost --from BACKUP\`, or upload again${namesText(lost, lostCount)}`,
       ];
     }
   }

@@ -83,8 +83,8 @@ const problems: { what: string; verdicts: Verdict[]; standings: Standing[]; says
       verified({ ...sound, damaged: ["a"], damagedCount: 1, lost: ["a"], lostCount: 1 }),
     ],
     standings: [standing(1, { members: [member(1)] })],
-    says: "10.0.0.1:4043 has lost 1 file, and no other server has a copy: run --verify again, or " +
-      'upload again: "a"',
+    says: "10.0.0.1:4043 has lost 1 file, and no other server has a copy: run --verify again, " +
+      'use `ring restore / --lost --from BACKUP`, or upload again: "a"',
   },
   {
     what: "a server that does not answer any more",
