@@ -18,6 +18,8 @@ export class PendingRecords {
   readonly #records = new Map<string, FileRecord>();
   /** The names of records, also of those that were removed from `#records`. */
   readonly #names = new SortedNames();
+  /** The hashes of the bodies of all records, also of those that were removed. */
+  readonly bodies = new Set<string>();
 
   constructor(records: readonly FileRecord[] = []) {
     for (const record of records) this.add(record);
@@ -34,6 +36,7 @@ export class PendingRecords {
   add(record: FileRecord): void {
     if (!this.#records.has(record.name)) this.#names.add(record.name);
     this.#records.set(record.name, record);
+    this.bodies.add(record.sha256);
   }
 
   get size(): number {

@@ -7,8 +7,8 @@ import type { Store } from "../../lib/storage/store.ts";
 import { keptBody } from "../../lib/storage/store_rules.ts";
 import { besideMs, keepMsDefault, versionsMax } from "../../lib/storage/version_rules.ts";
 import fc from "../property.ts";
-import { putBeside } from "./change_suite.ts";
-import { bytesOf, inline, recordOf, tombstone, upload } from "./sample.ts";
+import { changeOf, putBeside } from "./change_suite.ts";
+import { bytesOf, inline, recordOf, sha256Of, tombstone, upload } from "./sample.ts";
 import type { SuiteOptions } from "./store_suite.ts";
 
 /** A body that is copied to the row of a version, one that stays in its row, and one in a file. */
@@ -17,7 +17,11 @@ const [tiny, small] = contents;
 
 /** Something that happens to a store. */
 type Step =
-  | { readonly do: "put" | "copy" | "late"; readonly name: string; readonly content: number }
+  | {
+    readonly do: "put" | "copy" | "late" | "change";
+    readonly name: string;
+    readonly content: number;
+  }
   | { readonly do: "delete" | "purge" | "churn"; readonly name: string }
   | { readonly do: "stage"; readonly content: number }
   | { readonly do: "wait"; readonly ms: number }
@@ -31,6 +35,8 @@ export function testSharedBodies(name: string, { open, ignore = false }: SuiteOp
     using opened = open({ versions: { evenMs: 0, date: () => clock.now } });
     for (const step of steps) {
       await playStep(step, { store: opened.store, clock });
+      // The check would put the change in place.
+      if (step.do === "change") continue;
       assertEquals(withoutBody(opened.store), [], `after ${JSON.stringify(step)}`);
     }
   }
@@ -50,6 +56,47 @@ export function testSharedBodies(name: string, { open, ignore = false }: SuiteOp
       play([put("a"), put("b"), put("a"), remove("a"), { do: "purge", name: "a" }]));
   }
 
+  /** Defines a test of a change with one file, whose body is stored when the change is committed. */
+  function testChange(what: string, fn: (store: Store, now: number) => Promise<void>): void {
+    test(`keeps the body of a file of a change ${what}`, async () => {
+      const now = Date.UTC(2026, 0);
+      using opened = open({ versions: { evenMs: 0, date: () => now } });
+      await fn(opened.store, now);
+      while (opened.store.place());
+      await opened.store.sync();
+      assertEquals(withoutBody(opened.store), []);
+    });
+  }
+
+  testChange("that restores a version which is thinned out by this change", async (store, now) => {
+    const bodyAt = (i: number) => bytesOf(15, i);
+    // The version that lasted for the shortest time is thinned out first.
+    const stampAt = (i: number) => now + 1000 * i + (i === 5 ? 999 : 0);
+    for (let i = 0; i <= versionsMax; i++) {
+      store.write([inline("a", { stamp: stampAt(i), body: bodyAt(i) })]);
+    }
+    await store.sync();
+    store.write([changeOf([recordOf("a", { stamp: stampAt(200), body: bodyAt(5) })])]);
+  });
+
+  testChange("whose source is purged before the change is in place", async (store, now) => {
+    store.write([inline("a", { stamp: now + 1, body: tiny }), tombstone("a", now + 2)]);
+    await store.sync();
+    store.write([changeOf([recordOf("b", { stamp: now + 3, body: tiny })])]);
+    store.write([inline(`${purgedFolder}a`, { stamp: now + 4, body: bytesOf(0) })]);
+  });
+
+  testChange("whose large body was released just before", async (store, now) => {
+    const [, , body] = contents;
+    await upload(store, body);
+    store.write([{ record: recordOf("a", { stamp: now + 1, body }) }, tombstone("a", now + 2)]);
+    store.write([inline(`${purgedFolder}a`, { stamp: now + 3, body: bytesOf(0) })]);
+    // A store in memory has removed the body already, so the caller would fetch it.
+    if (!store.hasBody(sha256Of(body))) return;
+    store.write([changeOf([recordOf("b", { stamp: now + 4, body })])]);
+    await store.sync();
+  });
+
   test("has the body of each record and version in random histories with three contents", () =>
     fc.assert(fc.asyncProperty(fc.array(arbitraryStep(), { maxLength: 40, size: "max" }), play), {
       numRuns: 25,
@@ -66,7 +113,10 @@ function arbitraryStep(): fc.Arbitrary<Step> {
   const content = fc.constantFrom(0, 0, 0, 0, 1, 1, 2);
   const weighted = (weight: number, arbitrary: fc.Arbitrary<Step>) => ({ weight, arbitrary });
   return fc.oneof(
-    weighted(30, fc.record({ do: fc.constantFrom("put", "put", "copy", "late"), name, content })),
+    weighted(
+      30,
+      fc.record({ do: fc.constantFrom("put", "put", "copy", "late", "change"), name, content }),
+    ),
     weighted(18, fc.record({ do: fc.constantFrom("delete", "delete", "purge"), name })),
     weighted(1, fc.record({ do: fc.constant("churn"), name })),
     weighted(4, fc.record({ do: fc.constant("stage"), content })),
@@ -82,7 +132,7 @@ async function playStep(
   const stamp = clock.now += 10;
   const body = "content" in step ? contents[step.content] ?? tiny : tiny;
   const isLarge = body.length > inlineBytesMax;
-  if (isLarge && step.do !== "copy") await upload(store, body);
+  if (isLarge && step.do !== "copy" && step.do !== "change") await upload(store, body);
   const writeOf = (name: string, stamp: number): RecordWrite =>
     isLarge ? { record: recordOf(name, { stamp, body }) } : inline(name, { stamp, body });
   switch (step.do) {
@@ -92,6 +142,10 @@ async function playStep(
       return void store.write([writeOf(step.name, stamp - 25)]);
     case "copy":
       return void store.write([{ record: recordOf(step.name, { stamp, body }) }]);
+    case "change":
+      // The next steps happen before its record is in the table.
+      if (!store.hasBody(sha256Of(body))) return;
+      return void store.write([changeOf([recordOf(step.name, { stamp, body })])]);
     case "delete":
       return void store.write([tombstone(step.name, stamp)]);
     case "purge":
