@@ -5,19 +5,43 @@
 import { globSync } from "node:fs";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
+import slowFiles from "./slow_files.json" with { type: "json" };
 
 const cwd = fileURLToPath(new URL("./", import.meta.url));
 
 /**
+ * The seconds that slow files take while all parts run on two cores. Rough figures are enough: they only decide which
+ * part gets a file.
+ */
+const secondsByFile: ReadonlyMap<string, number> = new Map(Object.entries(slowFiles));
+
+/** The same for all other files. */
+const secondsDefault = 0.5;
+
+/**
  * Imports a share of the test files, without those in `tests/e2e/`, which take long.
  *
- * @param part The URL of a file in `tests/parts/`. All these files get equal shares.
+ * @param part The URL of a file in `tests/parts/`. All these files get shares that take about the same time.
  */
 export async function loadPart(part: string): Promise<void> {
   const parts = globSync("parts/*.ts", { cwd }).map((path) => basename(path)).sort();
-  const index = parts.indexOf(basename(part));
   const files = globSync("**/*_test.ts", { cwd, exclude: ["e2e/**"] }).sort();
-  for (const [count, file] of files.entries()) {
-    if (count % parts.length === index) await import(`./${file}`);
+  const share = shareOut(files, parts.length)[parts.indexOf(basename(part))];
+  if (share === undefined) throw new Error(`${part} is not in tests/parts/`);
+  for (const file of share) await import(`./${file}`);
+}
+
+/** Gives each file, the slowest first, to the share that takes the least time so far. */
+function shareOut(files: readonly string[], count: number): string[][] {
+  const shares = Array.from({ length: count }, () => ({ files: [] as string[], seconds: 0 }));
+  for (const file of files.toSorted((a, b) => secondsOf(b) - secondsOf(a))) {
+    const shortest = shares.reduce((a, b) => b.seconds < a.seconds ? b : a);
+    shortest.files.push(file);
+    shortest.seconds += secondsOf(file);
   }
+  return shares.map(({ files }) => files.sort());
+}
+
+function secondsOf(file: string): number {
+  return secondsByFile.get(file) ?? secondsDefault;
 }

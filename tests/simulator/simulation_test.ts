@@ -1,8 +1,8 @@
-import { assert, assertEquals, assertNotEquals, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { plantedBugs } from "../../lib/simulator/planted_bug.ts";
-import { optionsOf, type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
-import { parseSeeds, recordedSeeds } from "./seeds.ts";
+import { optionsOf, seedKinds } from "../../lib/simulator/seed_kinds.ts";
 import { simulate } from "../../lib/simulator/simulation.ts";
+import { assertHolds, untraced } from "./assert_holds.ts";
 
 /** How many seeds are run in a quick test. */
 const quickSeeds = 50;
@@ -12,19 +12,6 @@ const quickLinkSeeds = 20;
 const quickContests = 20;
 /** How many seeds it may take to find a planted bug. */
 const seedsToFindMax = 100;
-
-/** A trace takes much of the time of a run, and only a seed that fails needs one. */
-const untraced = { isTraced: false };
-
-/** Runs a seed; if it fails, the error says why, and which command runs it again. */
-function assertHolds(seed: number, kind: SeedKind = "plain"): void {
-  const { failure } = simulate(seed, { ...optionsOf(kind), ...untraced });
-  if (failure === undefined) return;
-  const { lines } = simulate(seed, optionsOf(kind));
-  const head = `Seed ${seed} fails (${failure.check}): ${failure.message}`;
-  const again = `deno task sim${kind === "plain" ? "" : ` --${kind}`} --seed ${seed} -v`;
-  throw new Error(`${head}\nRun it again: ${again}\n${lines.join("\n")}`);
-}
 
 Deno.test("two runs of one seed give the same trace", () => {
   for (const kind of seedKinds) {
@@ -68,10 +55,6 @@ Deno.test("no deleted file comes back with an old disk, in the seeds that have o
   assert(count > 0, "no seed has had an old disk");
 });
 
-Deno.test("the core passes all checks for every seed that once failed", () => {
-  for (const { seed, kind } of recordedSeeds) assertHolds(seed, kind);
-});
-
 for (const { name, check, createCore } of plantedBugs) {
   Deno.test(`the simulator finds a planted bug: ${name}`, () => {
     const found = new Set<string>();
@@ -82,11 +65,3 @@ for (const { name, check, createCore } of plantedBugs) {
     assert(found.has(check), `${seedsToFindMax} seeds failed only in: ${[...found].join()}`);
   });
 }
-
-Deno.test("parseSeeds() reads a number and a sentence from each line, and refuses anything else", () => {
-  assertEquals(parseSeeds("# comment\n\n12 Found something.\n3 (links) Found more.\n"), [
-    { seed: 12, kind: "plain", found: "Found something." },
-    { seed: 3, kind: "links", found: "Found more." },
-  ]);
-  assertThrows(() => parseSeeds("twelve"), Error, "twelve");
-});
