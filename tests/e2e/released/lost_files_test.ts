@@ -16,7 +16,6 @@ testReleases(
     const backup = await machine.run(["backup", "backup", ...old.clientFlags], released);
     assertEquals(backup.code, 0, backup.stderr);
     await putWithCopy(old, "unsaved");
-    await put(old, "site/edited", "edited since the backup");
     for (const name of names) await lose(old, { text: name, released });
     assertEquals(await read(old, names), names.map(() => 503));
     await old.stop("SIGKILL");
@@ -28,6 +27,9 @@ testReleases(
       await logs(now, `"site/${name}" was damaged or missing on this disk, and ${advice}`);
     }
 
+    // The nightly backup fails for the file that it never had, and keeps its copies of the others.
+    assertMatch((await ring("backup", "backup")).stderr, /site\/unsaved/);
+    await put(now, "site/edited", "edited since the backup");
     assertMatch((await ring("restore", "site/by-name", "--from", "backup")).stdout, /1 restored/);
     assertEquals((await ring("put", "backup/site/by-put", "--as", "site/by-put")).code, 0);
     await Deno.mkdir(machine.path("site"));
