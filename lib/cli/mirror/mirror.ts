@@ -51,8 +51,8 @@ export class Mirror {
     this.#folderChanges = new FolderChanges(parts, this.#books);
   }
 
-  /** Keeps both sides equal until the folder is gone. The process may end at any moment. */
-  async run(): Promise<void> {
+  /** Keeps both sides equal until the folder is gone, or `signal` aborts. The process may end at any moment. */
+  async run(signal: AbortSignal): Promise<void> {
     const { path, folder, ring, notes, alarm } = this.#parts;
     const fail = (error: unknown) => {
       notes.noteFailure(path, error);
@@ -60,8 +60,8 @@ export class Mirror {
     };
     folder.watch();
     const end = new AbortController();
-    const following = ring.follow(end.signal, fail);
-    while (folder.isThere) {
+    const following = ring.follow(AbortSignal.any([end.signal, signal]), fail);
+    while (folder.isThere && !signal.aborted) {
       let nextMs = lookMs.busy;
       try {
         if (ring.isReady) {

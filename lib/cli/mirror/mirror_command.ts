@@ -52,22 +52,22 @@ export async function mirrorFolder(context: ClientContext, action: MirrorAction)
   }
   prepareFolder(folder, { dryRun });
   if (dryRun) return await showPlan(context, action);
-  let isEnded = false;
+  const end = new AbortController();
   // A signal does not wait for transfers: the next start finishes them.
   const ended = new Promise<void>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, resolve);
-  }).then(() => isEnded = true);
+  }).then(() => end.abort());
   context.print(`mirroring ${folder}; Ctrl-C ends this`);
-  while (!isEnded) {
+  while (!end.signal.aborted) {
     {
       using session = openMirror(context, action);
       const mirror = new Mirror(session);
-      await Promise.race([mirror.run(), ended]);
+      await Promise.race([mirror.run(end.signal), ended]);
       await mirror.save();
     }
-    if (isEnded) break;
+    if (end.signal.aborted) break;
     context.note(`${folder} is gone, perhaps with its disk: nothing changes until it is back`);
-    while (!isEnded && !exists(MirroredFolder.statePath(folder))) await delay(returnMs);
+    while (!end.signal.aborted && !exists(MirroredFolder.statePath(folder))) await delay(returnMs);
   }
   return { exitCode: exitCode.done, json: { command: "mirror" } };
 }
