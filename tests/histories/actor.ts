@@ -1,0 +1,168 @@
+/** An actor: carries out one step as one person, and writes down each command as that person would type it. */
+import { dirname } from "node:path";
+import { noteCommand } from "./coverage.ts";
+import type { HttpAnswer, HttpRequest } from "./http_connection.ts";
+import { type Content, passwordIn, textOf } from "./names.ts";
+import type { Person } from "./people.ts";
+import type { S3Request, Server } from "./servers.ts";
+import { type Running, startCommand } from "./terminal.ts";
+import type { View } from "./view.ts";
+
+/** The result of a command or a request. */
+export interface Result {
+  readonly isOk: boolean;
+  /** The output of the command, or the body of the answer. */
+  readonly text: string;
+  /** The view of a new ring into which the step has restored a backup. */
+  readonly restored?: View;
+}
+
+/** The result of a request over HTTP. */
+export interface Answered extends Result, HttpAnswer {}
+
+/** The parts of an {@linkcode Actor}. */
+export interface ActorOptions {
+  /** The ID of the step. */
+  readonly id: number;
+  readonly server: Server;
+  readonly person: Person;
+  /** Gets a line for each command. */
+  readonly transcript: string[];
+  /** The number of the connection, for two writers at the same time. */
+  readonly lane?: number;
+}
+
+/** The most characters of an error in a transcript. */
+const errorLengthMax = 200;
+
+/** Sends the commands and requests of one step. */
+export class Actor {
+  readonly #options: ActorOptions;
+
+  constructor(options: ActorOptions) {
+    this.#options = options;
+  }
+
+  get server(): Server {
+    return this.#options.server;
+  }
+
+  get person(): Person {
+    return this.#options.person;
+  }
+
+  /** An actor for the same step that is another person, or uses another server or connection. */
+  with(options: Partial<ActorOptions>): Actor {
+    return new Actor({ ...this.#options, ...options });
+  }
+
+  /** Adds a line to the transcript. */
+  say(line: string): void {
+    this.#options.transcript.push(line);
+  }
+
+  /** Writes a local file. */
+  save(path: string, content: Content): void {
+    Deno.mkdirSync(dirname(path), { recursive: true });
+    Deno.writeTextFileSync(path, textOf(content));
+    const folder = path.includes("/") ? `mkdir -p ${dirname(path)}; ` : "";
+    this.say(`${folder}${printCommandOf(content)} > ${path}`);
+  }
+
+  /** Starts a command of `ring`, and does not wait for its end. */
+  start(words: readonly string[], variables: Readonly<Record<string, string>> = {}): Running {
+    const [ip = "", port = ""] = this.server.address.split(":");
+    noteCommand(words);
+    return startCommand(words, {
+      ...{ RING_IP: ip, RING_PORT: port, RING_SECRET: this.person.login?.password ?? "" },
+      ...variables,
+    });
+  }
+
+  /** Runs a command of `ring`. */
+  ring(...words: string[]): Promise<Result> {
+    return this.finish(words, this.start(words));
+  }
+
+  /** Waits for the end of a command. */
+  async finish(words: readonly string[], running: Running): Promise<Result> {
+    const exitCode = await running.exitCode;
+    const text = running.output;
+    if (text.includes("internal error")) this.server.crashes.push(text);
+    this.#note(`ring ${words.map(quote).join(" ")}`, exitCode !== 0 && `exit ${exitCode}: ${text}`);
+    return { isOk: exitCode === 0, text };
+  }
+
+  /** Sends a request over HTTP or WebDAV. */
+  async http(request: HttpRequest): Promise<Answered> {
+    const { method, path, fields = {}, body } = request;
+    const sent = { ...request, fields: { ...this.#program, ...fields } };
+    const answer = await this.server.send(this.person, sent, this.#options.lane);
+    const words = [
+      ...["curl", "-u", this.person.login?.user ?? this.person.name, "-X", method],
+      ...Object.entries(fields).flatMap(([name, value]) => ["-H", `${name}: ${value}`]),
+    ];
+    const input = body === undefined ? "" : ` --data-binary ${dataOf(body)}`;
+    return this.#answered(`${words.map(quote).join(" ")}${input} "$WEB/${path}"`, answer);
+  }
+
+  /** Sends a request of S3. `operation` is its name for `aws s3api`. */
+  async s3(operation: string, request: S3Request): Promise<Answered> {
+    const { name, query = {}, fields = {}, body } = request;
+    const sent = { ...request, fields: { ...this.#program, ...fields } };
+    const answer = await this.server.sendS3(this.person, sent, this.#options.lane);
+    const [bucket = "", ...key] = name.split("/");
+    const options = Object.entries({ bucket, key: key.join("/"), ...query, ...fields })
+      .filter(([, value]) => value !== "")
+      .map(([option, value]) => ` --${optionOf(option)} ${quote(value)}`);
+    const input = body === undefined ? "" : ` --body <(printf %s ${dataOf(body)})`;
+    return this.#answered(`aws s3api ${operation}${options.join("")}${input}`, answer);
+  }
+
+  /** The writes of one program within 10 seconds are one command. So each step is another program. */
+  get #program() {
+    const { id, lane = 0 } = this.#options;
+    return { "user-agent": `step${id}-${lane}` };
+  }
+
+  #answered(command: string, answer: HttpAnswer): Answered {
+    const { status, text } = answer;
+    // S3 sends some errors with status 200, and WebDAV lists the files that have failed with status 207.
+    const isOk = status < 400 && !/<Error>|status>HTTP\/1.1 (?!404)[45]/.test(text);
+    const reason = /"detail": ?"(.*)"|<Message>(.*)<\/Message>/.exec(text)?.slice(1).join("");
+    this.#note(command, !isOk && `${status}: ${reason ?? text}`);
+    return { ...answer, isOk };
+  }
+
+  #note(command: string, error: string | false): void {
+    const { server, person } = this.#options;
+    const notes = [
+      person !== server.owner && `as ${person.name}`,
+      server.name !== "server 1" && `at ${server.name}`,
+      error && error.trim().replaceAll("\n", " | ").slice(0, errorLengthMax),
+    ].filter(Boolean);
+    this.say(notes.length === 0 ? command : `${command}    # ${notes.join(", ")}`);
+  }
+}
+
+/** A command that prints a content. */
+function printCommandOf(content: Content): string {
+  if (content.startsWith("large")) return `printf '%-70000s' '[[${content}]]'`;
+  const isRules = passwordIn(content) !== undefined || content === "rewrite";
+  return isRules ? `printf %s ${dataOf(textOf(content))}` : `echo '[[${content}]]'`;
+}
+
+/** A body as a word for bash. The padding of a large file is left to `printf`. */
+function dataOf(body: string): string {
+  const escaped = body.replaceAll("\r", "\\r").replaceAll("\n", "\\n").replaceAll("'", "\\'");
+  return `$'${escaped.replace(/#{100,}/, ({ length }) => `'"$(printf %${length}s)"$'`)}'`;
+}
+
+/** The option of `aws` for a header field or a parameter. */
+function optionOf(name: string): string {
+  return name.replace("x-amz-", "").replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}
+
+function quote(word: string): string {
+  return /^[\w./:=@-]+$/.test(word) ? word : `'${word}'`;
+}

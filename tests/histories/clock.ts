@@ -1,0 +1,109 @@
+/**
+ * The clock of a process that plays histories. It runs like the real one, and can also skip time: then `Date.now` and
+ * `performance.now` advance together, and the timers that are due fire at once. Servers and commands cannot tell that
+ * from time that has really passed.
+ *
+ * Importing this file replaces these global functions for good. So only `player.ts` does, in a process of its own.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+/** How much time {@linkcode waitUntil} skips before it looks again, in milliseconds. */
+const lookMs = 20;
+
+/** How long {@linkcode waitUntil} waits by default, in real milliseconds. */
+const patienceMs = 15_000;
+
+const real = {
+  date: Date.now,
+  now: performance.now.bind(performance),
+  setTimeout: globalThis.setTimeout,
+  setInterval: globalThis.setInterval,
+  clear: globalThis.clearTimeout,
+};
+
+type Handle = ReturnType<typeof setTimeout>;
+
+/** A timer that has not fired yet, or repeats. */
+interface Timer {
+  readonly fire: () => void;
+  /** By the clock that skips. */
+  dueAt: number;
+}
+
+const timers = new Map<Handle, Timer>();
+
+let skippedMs = 0;
+
+Date.now = () => real.date() + skippedMs;
+performance.now = () => real.now() + skippedMs;
+Object.assign(globalThis, {
+  setTimeout(callback: (...args: unknown[]) => void, ms = 0, ...args: unknown[]): Handle {
+    const fire = () => {
+      clearTimer(handle);
+      callback(...args);
+    };
+    const handle = real.setTimeout(fire, ms);
+    timers.set(handle, { fire, dueAt: performance.now() + ms });
+    return handle;
+  },
+  setInterval(callback: () => void, ms = 0): Handle {
+    const fire = () => {
+      timer.dueAt = performance.now() + ms;
+      callback();
+    };
+    const timer = { fire, dueAt: performance.now() + ms };
+    const handle = real.setInterval(fire, ms);
+    timers.set(handle, timer);
+    return handle;
+  },
+  clearTimeout: clearTimer,
+  clearInterval: clearTimer,
+});
+
+function clearTimer(handle: Handle): void {
+  timers.delete(handle);
+  real.clear(handle);
+}
+
+/** Skips time, and fires each timer that is due then, once. */
+export function skip(ms: number): void {
+  skippedMs += ms;
+  const now = performance.now();
+  for (const [handle, { fire, dueAt }] of [...timers]) {
+    if (dueAt <= now && timers.has(handle)) fire();
+  }
+}
+
+/** Returns to the real time, between two histories. */
+export function resetClock(): void {
+  skippedMs = 0;
+}
+
+/**
+ * Lets time pass quickly until a condition holds. Messages on loopback arrive within a few turns of the event loop, so
+ * no server takes another one for dead meanwhile.
+ *
+ * @throws {Error} If it does not hold in time. `what` completes "Timeout while waiting until".
+ */
+export async function waitUntil(
+  what: string,
+  condition: () => boolean | Promise<boolean>,
+): Promise<void> {
+  const end = real.now() + patienceMs;
+  while (!await condition()) {
+    if (real.now() > end) throw new Error(`Timeout while waiting until ${what}`);
+    await new Promise((resolve) => real.setTimeout(resolve, 0));
+    await nextTurn();
+    skip(lookMs);
+  }
+}
+
+/** Waits for work that has pauses of its own, and skips these. */
+export async function hurry<Result>(what: string, work: Promise<Result>): Promise<Result> {
+  let isSettled = false;
+  const settle = () => isSettled = true;
+  work.then(settle, settle);
+  await nextTurn();
+  await waitUntil(what, () => isSettled);
+  return await work;
+}

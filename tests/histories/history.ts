@@ -1,0 +1,283 @@
+/**
+ * Plays one history: random steps of an owner and of guests, at real servers with real stores, with all rules checked
+ * after each step.
+ *
+ * 1. A kind of step (`steps/`) chooses plain data (`script.ts`) from the state of the model, or a script has them.
+ * 2. The kind plans the step: what it should do, and how to do it. An actor (`actor.ts`) runs the real command in this
+ *    process, or sends the request over loopback.
+ * 3. A view (`view.ts`) reads which files the ring has now, and who can read them.
+ * 4. The model (`model.ts`) follows, and works out who may read each version.
+ * 5. Everybody asks for the names that the step has touched, at every door (`doors.ts`). After a step that can affect all
+ *    files, and after the last one, they ask for all names.
+ * 6. The rules (`rules.ts`) compare all this. The first step with a finding ends the history.
+ *
+ * A seed fixes the choices, but not the order of events within a server, its IDs or the time of day. So a history
+ * repeats exactly unless its result depends on a race.
+ */
+import { existsSync } from "node:fs";
+import { Random } from "../../lib/simulator/random.ts";
+import { Actor } from "./actor.ts";
+import { resetClock, skip } from "./clock.ts";
+import { type Sightings, tryDoors } from "./doors.ts";
+import { type Intent, Model } from "./model.ts";
+import { contentsIn, passwordIn } from "./names.ts";
+import { type Person, visitors } from "./people.ts";
+import { check, type Evidence } from "./rules.ts";
+import type { Finding, Played, Script, Setup, Step } from "./script.ts";
+import { littleRoomBytes, Ring, type Server } from "./servers.ts";
+import { kinds } from "./steps/kinds.ts";
+import { mount } from "./steps/servers.ts";
+import { type ByGuest, Dice, NoChoice, type Plan, type Scene } from "./steps/step.ts";
+import { changedNames, look, storeBucket, type View } from "./view.ts";
+
+/** The time between two steps, in milliseconds: each has times and an ID of its own. */
+const pauseMs = 10;
+
+/** How many guests try the doors: the newest ones. */
+const guestsMax = 2;
+
+/** How many choices a step may take until one makes sense. */
+const choicesMax = 1000;
+
+/** Plays the history of a seed. */
+export async function playSeed(seed: number, { steps }: { steps: number }): Promise<Played> {
+  const random = new Random(`history ${seed}`);
+  const setup = chooseSetup(random);
+  await using history = await History.start(setup);
+  const dice = new Dice(random, history.model, setup);
+  for (let tries = 0; history.length < steps && history.holds && tries < choicesMax; tries++) {
+    dice.id = history.length + 1;
+    const step = chooseStep(dice);
+    if (step !== undefined) await history.play(step, { isLast: dice.id === steps });
+  }
+  return history.played;
+}
+
+/** Plays a script again. Leaves out the steps that make no sense in their state. */
+export async function replay({ setup, steps }: Script): Promise<Played> {
+  await using history = await History.start(setup);
+  for (const step of steps) {
+    if (history.holds) await history.play(step, { isLast: step === steps.at(-1) });
+  }
+  return history.played;
+}
+
+function chooseSetup(random: Random): Setup {
+  return {
+    servers: random.chance(0.2) ? 2 : 1,
+    ...(random.chance(0.06) && { isPrivate: true }),
+    ...(random.chance(0.08) && { hasDomain: true }),
+    ...(random.chance(0.12) && { hasMount: true }),
+    ...(random.chance(0.1) && { hasLittleRoom: true }),
+  };
+}
+
+/** Chooses a step; `undefined` if the kind that it has chosen has nothing to act on. */
+function chooseStep(dice: Dice): Step | undefined {
+  const name = dueKind(dice) ?? dice.weighted(
+    [...kinds].filter(([name]) => !isOptional(name) || !dice.lacks(name))
+      .map(([name, { weight }]) => ({ name, weight })),
+  ).name;
+  try {
+    const at = dice.setup.servers > 1 && dice.chance(0.5) && { at: 1 };
+    return { id: dice.id, do: name, ...at, ...kinds.get(name)?.choose(dice) };
+  } catch (error) {
+    if (!(error instanceof NoChoice)) throw error;
+    return undefined;
+  }
+}
+
+/** Whether a history may lack a kind of step. The others begin a history, or complete another step. */
+function isOptional(kind: string): boolean {
+  return !["put", "publish", "recover", "comeBack", "add"].includes(kind);
+}
+
+/** The kind of step that a history needs now to stay interesting: it has files, and some of them are protected. */
+function dueKind(dice: Dice): string | undefined {
+  const { model } = dice;
+  if (model.files.size < 3 && dice.chance(dice.id <= 3 ? 1 : 0.3)) return "put";
+  const isAllPublic = model.files.values().every((file) => model.readersOf(file).has("stranger"));
+  return isAllPublic && dice.chance(0.3) ? dice.oneOf("private", "private", "password") : undefined;
+}
+
+/** One history, from the start of its servers to their end. */
+class History implements AsyncDisposable {
+  readonly model: Model;
+  readonly #setup: Setup;
+  readonly #ring: Ring;
+  readonly #store: Server | undefined;
+  readonly #resources: AsyncDisposableStack;
+  readonly #steps: Step[] = [];
+  readonly #refused: number[] = [];
+  readonly #transcript: string[] = [];
+  #findings: readonly Finding[] = [];
+  #view: View = {
+    ...{ files: new Map(), stored: [], commands: new Map() },
+    ...{ tombstones: new Set(), privateFolders: new Set() },
+  };
+
+  private constructor(
+    setup: Setup,
+    parts: { ring: Ring; store: Server | undefined; resources: AsyncDisposableStack },
+  ) {
+    this.model = new Model({ isPrivate: setup.isPrivate === true });
+    this.#setup = setup;
+    [this.#ring, this.#store, this.#resources] = [parts.ring, parts.store, parts.resources];
+  }
+
+  /** Starts the servers in a new folder, which also becomes the current folder and the home of the commands. */
+  static async start(setup: Setup): Promise<History> {
+    await using resources = new AsyncDisposableStack();
+    const memory = existsSync("/dev/shm") && { dir: "/dev/shm" };
+    const folder = Deno.makeTempDirSync({ prefix: "ring-history-", ...memory });
+    resources.defer(() => Deno.removeSync(folder, { recursive: true }));
+    resources.adopt(Deno.cwd(), Deno.chdir);
+    Deno.chdir(folder);
+    Deno.env.set("HOME", folder);
+    resetClock();
+    const store = setup.hasMount && resources.use(await Ring.start({ servers: 1 })).at(0);
+    const ring = resources.use(await Ring.start(setup, folder));
+    const transcript = [describe(setup)];
+    if (store !== undefined) {
+      await store.sendS3(store.owner, { method: "PUT", name: storeBucket.slice(0, -1) });
+      const server = ring.at(0);
+      const actor = new Actor({ id: 0, server, person: server.owner, transcript });
+      const { isOk, text } = await mount({ actor, store });
+      if (!isOk) throw new Error(`Cannot mount the bucket: ${text}`);
+    }
+    const history = new History(setup, { ring, store, resources: resources.move() });
+    history.#transcript.push(...transcript);
+    return history;
+  }
+
+  /** How many steps were played. */
+  get length(): number {
+    return this.#steps.length;
+  }
+
+  get holds(): boolean {
+    return this.#findings.length === 0;
+  }
+
+  get played(): Played {
+    return {
+      script: { setup: this.#setup, steps: this.#steps },
+      ...{ transcript: this.#transcript, findings: this.#findings, refused: this.#refused },
+    };
+  }
+
+  /** Plays a step and checks the rules, unless the step makes no sense now. */
+  async play(step: Step & ByGuest, { isLast }: { isLast: boolean }): Promise<void> {
+    const server = this.#ring.at(step.at ?? 0);
+    const person = step.by === undefined ? server.owner : this.model.guests.get(step.by);
+    const kind = kinds.get(step.do);
+    if (kind === undefined) throw new Error(`There is no kind of step "${step.do}"`);
+    if (person === undefined) return;
+    const plan = kind.plan(step, this.#sceneFor(step, { server, person }));
+    if (plan === undefined) return;
+    this.#steps.push(step);
+    try {
+      const affectsAll = isLast || plan.affectsAll;
+      const evidence = await this.#run(step, { ...plan, ...affectsAll && { affectsAll } }, person);
+      this.#findings = check(evidence);
+    } catch (error) {
+      const text = error instanceof Error ? error.stack ?? error.message : String(error);
+      this.#findings = [{ rule: "crash", text }];
+    }
+  }
+
+  #sceneFor({ id }: Step, { server, person }: { server: Server; person: Person }): Scene {
+    const { model } = this;
+    return {
+      ...{ setup: this.#setup, ring: this.#ring, store: this.#store },
+      ...{ model, files: model.files, view: this.#view },
+      actor: new Actor({ id, server, person, transcript: this.#transcript }),
+    };
+  }
+
+  /** Carries out a plan, lets the model follow, and collects the evidence. */
+  async #run(step: Step, plan: Plan, person: Person): Promise<Evidence> {
+    const { model } = this;
+    const [before, filesBefore] = [this.#view, model.files];
+    skip(pauseMs);
+    const time = Date.now();
+    skip(pauseMs);
+    const result = await plan.run();
+    if (!result.isOk) this.#refused.push(step.id);
+    const views = new Map<string, View>();
+    for (const server of this.#ring.live) {
+      views.set(server.name, await look(server, this.#store));
+    }
+    const [after = before] = views.values();
+    this.#view = after;
+    const { writes = [], otherWrites = [] } = plan;
+    const done: Intent = result.isOk ? plan : { writes, otherWrites };
+    const rulesBefore = model.rules;
+    model.apply(done, { before, after });
+    const changed = changedNames(before, after);
+    const commands = new Set(after.commands.values()).difference(new Set(before.commands.values()));
+    const isOneCommand = commands.size === 1 && changed.length > 0 && writes.length > 0 &&
+      !plan.otherWrites && !plan.purges;
+    model.steps.set(step.id, {
+      ...{ time, before: filesBefore, after: model.files, viewBefore: before },
+      command: isOneCommand ? [...commands][0] : undefined,
+    });
+    const hasNewRule = (done.opens ?? done.closes ?? done.unopens ?? done.purges) !== undefined ||
+      before.privateFolders.symmetricDifference(after.privateFolders).size > 0;
+    if (changed.length > 0 || hasNewRule) model.lastChange = step.id;
+    const names = this.#knownNames.filter((name) =>
+      plan.affectsAll || changed.includes(name) || name === done.purges ||
+      plan.touches?.includes(name) ||
+      rulesBefore.readersAt(name).size !== model.rules.readersAt(name).size
+    );
+    const { sent, listed } = await this.#tryDoors(step, { ...plan, names });
+    const read = plan.reads === undefined ? [] : [
+      { ...plan.reads, door: "the step", contents: contentsIn(result.text), isExact: false },
+    ];
+    return {
+      ...{ setup: this.#setup, person, intent: plan, result, before, after, model, views },
+      ...{ sent: [...sent, ...read], listed },
+      crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),
+    };
+  }
+
+  #tryDoors(step: Step, { names, guest }: Plan & { names: string[] }): Promise<Sightings> {
+    const { model } = this;
+    const server = this.#ring.at(step.id);
+    const place = { server, model, setup: this.#setup };
+    const changed = model.guests.get(guest ?? -1);
+    if (changed !== undefined && names.length === 0) {
+      return tryDoors({ ...place, people: [changed], names: this.#knownNames });
+    }
+    const members = new Set(
+      model.files.values().flatMap(({ content }) => {
+        const password = passwordIn(content);
+        return password === undefined ? [] : [visitors[password.member]];
+      }),
+    );
+    const guests = [...model.guests.values()].slice(-guestsMax);
+    const people = [server.owner, visitors.stranger, ...members, ...guests];
+    return tryDoors({ ...place, people, names });
+  }
+
+  /** The names of all files, older versions and lines of previews. */
+  get #knownNames(): string[] {
+    const { files, ended, previews } = this.model;
+    const previewed = previews.values().flatMap(({ lines }) => lines.keys());
+    return [...new Set([...files.keys(), ...ended.map(({ name }) => name), ...previewed])];
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#resources.disposeAsync();
+  }
+}
+
+/** The first line of a transcript. */
+function describe({ servers, isPrivate, hasDomain, hasLittleRoom }: Setup): string {
+  const flags = [
+    isPrivate && " --private",
+    hasDomain && " --domain site.test=aaa/",
+    hasLittleRoom && ` --max-bytes ${littleRoomBytes}`,
+  ];
+  return `# ${servers} × ring server --secret-file secret${flags.filter(Boolean).join("")}`;
+}

@@ -1,0 +1,104 @@
+/**
+ * `deno task histories`: plays random histories of the whole product, and checks its rules after each step. `history.ts`
+ * explains how. The exit code is 1 if a history does not hold.
+ */
+import { parseArgs } from "@std/cli";
+import { formatPlayed, Player } from "./players.ts";
+import type { Played } from "./script.ts";
+
+const usage = `\
+deno task histories [FLAGS]
+
+  --seeds N        how many histories to play (100; with --seed, one)
+  --seed FIRST     the seed of the first one (1)
+  --steps N        the steps of each (30)
+  --jobs N         how many are played at a time (one for each core)
+  --shrink N       shrink the first history of at most so many kinds of findings (5)
+  --replay FILE    play the JSON that follows "script:" in the output
+  --verbose        print every history as commands, and how often each kind of step was refused
+`;
+
+if (import.meta.main) Deno.exit(await main(Deno.args));
+
+async function main(args: readonly string[]): Promise<number> {
+  const flags = parseArgs(args, {
+    string: ["seeds", "seed", "steps", "jobs", "shrink", "replay"],
+    boolean: ["verbose", "help"],
+  });
+  const numbers = {
+    seeds: Number(flags.seeds ?? (flags.seed === undefined ? 100 : 1)),
+    first: Number(flags.seed ?? 1),
+    steps: Number(flags.steps ?? 30),
+    jobs: Number(flags.jobs ?? navigator.hardwareConcurrency),
+    shrinks: Number(flags.shrink ?? 5),
+  };
+  if (flags.help || flags._.length > 0 || !Object.values(numbers).every(Number.isInteger)) {
+    console.log(usage);
+    return flags.help ? 0 : 2;
+  }
+  if (flags.replay === undefined) {
+    return await playSeeds({ ...numbers, isVerbose: !!flags.verbose });
+  }
+  await using player = new Player();
+  const script = JSON.parse(await Deno.readTextFile(String(flags.replay)));
+  const { played } = await player.run({ type: "replay", script });
+  console.log(formatPlayed(played));
+  return played.findings.length === 0 ? 0 : 1;
+}
+
+async function playSeeds(
+  { seeds, first, steps, jobs, shrinks, isVerbose }:
+    & Record<"seeds" | "first" | "steps" | "jobs" | "shrinks", number>
+    & { isVerbose: boolean },
+): Promise<number> {
+  const began = performance.now();
+  const waiting = Array.from({ length: seeds }, (_, index) => first + index).values();
+  const all: Played[] = [];
+  /** How many histories have failed, by the rule and the kind of their last step. */
+  const failures = new Map<string, number>();
+  const cpuTimes = await Promise.all(Array.from({ length: Math.min(jobs, seeds) }, async () => {
+    await using player = new Player();
+    let spentMs = 0;
+    for (const seed of waiting) {
+      const { played, cpuMs } = await player.run({ type: "seed", seed, steps });
+      spentMs = cpuMs;
+      all.push(played);
+      if (isVerbose) console.log(`seed ${seed}:\n${formatPlayed(played)}`);
+      const [finding] = played.findings;
+      if (finding === undefined) continue;
+      const kind = `${finding.rule}, after ${played.script.steps.at(-1)?.do}`;
+      console.log(`seed ${seed}, step ${played.script.steps.length}: ${kind}: ${finding.text}`);
+      const isNew = !failures.has(kind);
+      failures.set(kind, (failures.get(kind) ?? 0) + 1);
+      if (!isNew || failures.size > shrinks) continue;
+      const shortest = await player.run({ type: "shrink", played });
+      console.log(`seed ${seed}, shrunk:\n${formatPlayed(shortest.played)}`);
+    }
+    return spentMs;
+  }));
+  if (isVerbose) printKinds(all);
+  for (const [kind, count] of failures) console.log(`${String(count).padStart(5)} ${kind}`);
+  const held = all.filter(({ findings }) => findings.length === 0).length;
+  const stepCount = sum(all.map(({ script }) => script.steps.length));
+  console.log(
+    `${held} of ${seeds} histories hold: ${stepCount} steps in ` +
+      `${((performance.now() - began) / 1000).toFixed(1)} s, ` +
+      `${(sum(cpuTimes) / stepCount).toFixed(1)} ms of CPU time for each`,
+  );
+  return held === seeds ? 0 : 1;
+}
+
+/** Prints how often each kind of step was played, and refused: a kind that is always refused tests little. */
+function printKinds(all: readonly Played[]): void {
+  const steps = all.flatMap(({ script, refused }) =>
+    script.steps.map((step) => ({ kind: step.do, isRefused: refused.includes(step.id) }))
+  );
+  for (const [kind, played] of Map.groupBy(steps, ({ kind }) => kind)) {
+    const { length: refused } = played.filter(({ isRefused }) => isRefused);
+    console.log(`${kind.padEnd(10)} ${String(played.length).padStart(6)}, ${refused} refused`);
+  }
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
+}

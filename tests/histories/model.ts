@@ -1,0 +1,330 @@
+/**
+ * The model: the versions that a ring should have, and who may read each of them. It follows the manual, and shares no
+ * code with the product.
+ *
+ * Each step says what it intends ({@linkcode Intent}). The model takes from the ring only which records are new after the
+ * step, and works out their readers:
+ *
+ * 1. Each place has a rule: private folders and files, single files that were opened, and the passwords of `_headers`.
+ * 2. Each version has readers of its own. A new one gets those of its source, and of the version that it replaces. A
+ *    version that comes back gets those that it had. A version that ends keeps the rule that its place had then.
+ * 3. A read needs both: the readers of the version, and the rule of its place now.
+ * 4. Only a request to open widens: `ring public` and the like, or a password that the owner removes.
+ *
+ * So the model is an upper bound: a ring may let fewer people read. The rule `effect` says where it must not.
+ *
+ * A version is known by its name and its stamp, never by its content: many have the same.
+ */
+import {
+  type Content,
+  isFolder,
+  isWithin,
+  leafOf,
+  type Member,
+  mountedFolder,
+  parentOf,
+  passwordIn,
+} from "./names.ts";
+import { everybody, type Person, type Visitor } from "./people.ts";
+import { changedNames, type View } from "./view.ts";
+
+/** Some visitors. The owner reads everything, and keys read their folders. */
+export type Readers = ReadonlySet<Visitor>;
+
+const nobody: Readers = new Set();
+
+/** A file, an older version of it, or its line in a preview or in a backup. */
+export interface Version {
+  readonly name: string;
+  readonly content: Content;
+  /** Empty for a line. */
+  readonly stamp: string;
+  /** The visitors who may read it if the rule of its place allows that, too. */
+  readers: Readers;
+  /** When it was replaced or deleted, in milliseconds since 1970. */
+  endedAt?: number;
+  isPurged?: true;
+  /** Whether it has come out of the mounted folder. */
+  readonly isFromBucket?: boolean;
+}
+
+/** Versions by their names. */
+export type Files = ReadonlyMap<string, Version>;
+
+/** A change of one file. */
+export interface Write {
+  readonly name: string;
+  /** Absent for a deletion. */
+  readonly content?: Content | undefined;
+  /** The version that is copied, moved or brought back. */
+  readonly source?: Version | undefined;
+  /** Whether the name gets back an earlier state, with the readers that it had then. */
+  readonly isRestored?: true;
+  /** Whether the step may also succeed without this change. */
+  readonly isOptional?: boolean;
+}
+
+/** The effect that a step has if it succeeds. */
+export interface Intent {
+  /** Of two writes with the same name, the later one counts. */
+  readonly writes?: readonly Write[];
+  /** The other result that is right, if two writers race. */
+  readonly otherWrites?: readonly Write[];
+  /** The place that the owner opens by name. */
+  readonly opens?: string;
+  /** The place that the owner makes private. */
+  readonly closes?: string;
+  /** Whether files that were opened one by one stay open in the folder that is closed, as for the ACL of a bucket. */
+  readonly keepsOpened?: true;
+  /** The file that gets the rule of its folder again, as after the ACL `private` for an object. */
+  readonly unopens?: string;
+  /** The file that is deleted with all its versions. */
+  readonly purges?: string;
+  /** Whether files may lose readers although they do not change, as when a backup brings private folders back. */
+  readonly mayClose?: true;
+  /** The state that the ring has afterwards, with all readers, because the step takes back the last change. */
+  readonly returnsTo?: View;
+  /** Whether the ring has no reason to refuse the step. */
+  readonly mustSucceed?: boolean;
+}
+
+/** A step that was played, for those that refer to it. */
+export interface Past {
+  /** A time just before it, in milliseconds since 1970. */
+  readonly time: number;
+  readonly before: Files;
+  readonly after: Files;
+  readonly viewBefore: View;
+  /** The ID of its command in the log, if it has changed files in one command. */
+  readonly command: string | undefined;
+}
+
+/** A change that is not published yet. */
+export interface Preview {
+  readonly hash: string;
+  readonly lines: Files;
+  readonly deleted: readonly string[];
+}
+
+/** The rules of all places at one moment. */
+export class PlaceRules {
+  /** The folders and files that the owner has made private. The empty name stands for `--private`. */
+  readonly closed: ReadonlySet<string>;
+  /** The files that the owner has opened one by one. */
+  readonly opened: ReadonlySet<string>;
+  /** The folders that the ring calls private. It also closes some itself, as when a private folder is moved. */
+  readonly closedByRing: ReadonlySet<string>;
+  readonly #files: ReadonlyMap<string, { readonly content: Content }>;
+  readonly #passwords: readonly { readonly folder: string; readonly member: Member }[];
+
+  constructor(
+    files: ReadonlyMap<string, { readonly content: Content }>,
+    { closed, opened, closedByRing }: Pick<PlaceRules, "closed" | "opened" | "closedByRing">,
+  ) {
+    [this.closed, this.opened, this.closedByRing] = [closed, opened, closedByRing];
+    this.#files = files;
+    this.#passwords = [...files].flatMap(([name, { content }]) => {
+      // In a bucket, the file has no effect.
+      const counts = this.hasPasswords(name) && !name.startsWith(mountedFolder);
+      const password = counts ? passwordIn(content) : undefined;
+      return password ? { ...password, folder: parentOf(name) + password.folder } : [];
+    });
+  }
+
+  /** Whether a file is a `_headers` with passwords. */
+  hasPasswords(name: string): boolean {
+    return leafOf(name) === "_headers" &&
+      passwordIn(this.#files.get(name)?.content ?? "") !== undefined;
+  }
+
+  /** The people whose passwords apply to a file. */
+  membersAt(name: string): Readers {
+    return new Set(this.#passwordsAt(name).map(({ member }) => member));
+  }
+
+  /** The visitors whom the rule of a place lets in. With `byOwner`, leaves out the folders that the ring has closed. */
+  readersAt(name: string, { byOwner = false } = {}): Readers {
+    if (this.closed.has("") || this.hasPasswords(name)) return nobody;
+    const places = this.opened.has(name)
+      ? []
+      : [...this.closed, ...byOwner ? [] : this.closedByRing].filter((at) => isWithin(name, at));
+    const passwords = this.#passwordsAt(name);
+    if (places.length + passwords.length === 0) return everybody;
+    // Of a private place and a folder with a password, the inner one decides. If one folder is both, the password does.
+    const inner = passwords.filter(({ folder }) => places.every((at) => isWithin(folder, at)));
+    return new Set(inner.map(({ member }) => member));
+  }
+
+  #passwordsAt(name: string) {
+    // A rule for `/a/*` also applies to `/a`.
+    return this.#passwords.filter(({ folder }) => isWithin(`${name}/`, folder));
+  }
+}
+
+/** The state of the model. */
+export class Model {
+  files: Files = new Map();
+  rules: PlaceRules;
+  /** The versions that were replaced or deleted, the oldest first. */
+  readonly ended: Version[] = [];
+  /** The names that were ever kept from a visitor, or are copies of such files. All others have to be public. */
+  readonly guarded = new Set<string>();
+  // The results of steps, by their IDs.
+  readonly steps = new Map<number, Past>();
+  readonly previews = new Map<number, Preview>();
+  readonly backups = new Map<number, Files>();
+  readonly guests = new Map<number, Person>();
+  /** The last step that has changed a file or a rule. */
+  lastChange: number | undefined;
+  /** The readers that the next file of each name gets from its tombstone. */
+  readonly #tombstones = new Map<string, Readers>();
+
+  constructor({ isPrivate }: { readonly isPrivate: boolean }) {
+    const [closed, none] = [new Set(isPrivate ? [""] : []), new Set<string>()];
+    this.rules = new PlaceRules(this.files, { closed, opened: none, closedByRing: none });
+  }
+
+  /** The visitors who may read a version now. */
+  readersOf({ name, readers }: Version): Readers {
+    return readers.intersection(this.rules.readersAt(name));
+  }
+
+  /** The readers that a version keeps when it ends, or is copied. */
+  keptReadersOf({ name, readers }: Version): Readers {
+    return readers.intersection(this.rules.readersAt(name, { byOwner: true }));
+  }
+
+  /** The older versions of a file and the current one, without those that were purged. */
+  versionsOf(name: string): Version[] {
+    return [...this.ended, ...this.files.values()]
+      .filter((version) => version.name === name && !version.isPurged);
+  }
+
+  /** The lines that a preview has for these contents. `files` are all files as it shows them. */
+  linesOf(writes: readonly Write[]): Files {
+    const shown = new Map<string, { readonly content: Content }>(this.files);
+    for (const { name, content } of writes) {
+      if (content === undefined) shown.delete(name);
+      else shown.set(name, { content });
+    }
+    const rules = new PlaceRules(shown, this.rules);
+    return new Map(writes.flatMap(({ name, content }) => {
+      const readers = rules.readersAt(name).intersection(this.#inheritedAt(name));
+      return content === undefined ? [] : [[name, { name, content, stamp: "", readers }]];
+    }));
+  }
+
+  /** Follows a step that has led from one view to the next. `intent` has only the writes if the step has failed. */
+  apply(intent: Intent, { before, after }: { before: View; after: View }): void {
+    const [earlier, files] = [this.rules, new Map(this.files)];
+    const rules = new PlaceRules(after.files, {
+      ...placesAfter(earlier, intent),
+      closedByRing: after.privateFolders,
+    });
+    const changed = changedNames(before, after);
+    for (const name of changed) {
+      const file = after.files.get(name);
+      const write = [...intent.otherWrites ?? [], ...intent.writes ?? []]
+        .findLast((write) => write.name === name && write.content === file?.content);
+      if (file === undefined) {
+        files.delete(name);
+        this.#tombstones.set(name, write?.isRestored ? everybody : this.#inheritedAt(name));
+        continue;
+      }
+      // A record that changes without a write only gets another permission.
+      const source = write === undefined ? this.files.get(name) : write.source;
+      const inherited = this.#carriedTo(name, source)
+        .intersection(write?.isRestored ? everybody : this.#inheritedAt(name));
+      // The ring may close a folder to protect the copies in it. That does not narrow their readers.
+      const byOwner = !inherited.has("stranger");
+      const readers = inherited.intersection(rules.readersAt(name, { byOwner }));
+      // A limit that the owner has set for the place anyway ends when the owner lifts it there.
+      const isImplied = rules.readersAt(name, { byOwner: true }).isSubsetOf(readers);
+      const { content, stamp } = file;
+      const isFromBucket = source?.isFromBucket || source?.name.startsWith(mountedFolder) === true;
+      files.set(name, {
+        ...{ name, content, stamp, isFromBucket },
+        readers: isImplied ? everybody : readers,
+      });
+      if (source !== undefined && this.guarded.has(source.name)) this.guarded.add(name);
+    }
+    for (const name of changed) this.#end(name);
+    for (const name of this.#tombstones.keys()) {
+      if (!after.tombstones.has(name)) this.#tombstones.delete(name);
+    }
+    [this.files, this.rules] = [files, rules];
+    if (intent.opens !== undefined) this.#open(intent.opens);
+    if (intent.purges !== undefined) this.#purge(intent.purges);
+    this.#followPasswords(earlier, changed);
+    for (const file of files.values()) {
+      if (!this.readersOf(file).has("stranger")) this.guarded.add(file.name);
+    }
+  }
+
+  /** The readers that a new file gets from the file or the tombstone that it replaces. */
+  #inheritedAt(name: string): Readers {
+    if (name.startsWith(mountedFolder)) return everybody;
+    return this.files.get(name)?.readers ?? this.#tombstones.get(name) ?? everybody;
+  }
+
+  /** The readers that a new file gets from its source. The rule of its own place is not carried along. */
+  #carriedTo(name: string, source: Version | undefined): Readers {
+    if (source === undefined) return everybody;
+    return source.name === name ? source.readers : this.keptReadersOf(source);
+  }
+
+  #end(name: string): void {
+    const version = this.files.get(name);
+    if (version === undefined || name.startsWith(mountedFolder)) return;
+    version.readers = this.keptReadersOf(version);
+    version.endedAt = Date.now();
+    this.ended.push(version);
+  }
+
+  #open(place: string): void {
+    const versions = [...this.files.values(), ...this.ended, ...this.#previewed];
+    for (const version of [...versions, ...this.backups.values().flatMap((at) => at.values())]) {
+      if (isWithin(version.name, place)) version.readers = everybody;
+    }
+    for (const name of this.#tombstones.keys()) {
+      if (isWithin(name, place)) this.#tombstones.delete(name);
+    }
+  }
+
+  #purge(name: string): void {
+    for (const version of [...this.ended, ...this.#previewed]) {
+      if (version.name === name) version.isPurged = true;
+    }
+    this.#tombstones.delete(name);
+  }
+
+  /** Opens the files that stay where the owner has set, changed or removed a password. */
+  #followPasswords(earlier: PlaceRules, changed: readonly string[]): void {
+    if (!changed.some((name) => leafOf(name) === "_headers")) return;
+    const stayed = this.files.values().filter(({ name }) => !changed.includes(name));
+    for (const version of [...stayed, ...this.#previewed]) {
+      const [had, has] = [earlier.membersAt(version.name), this.rules.membersAt(version.name)];
+      const isOnlyPassword = !version.readers.isDisjointFrom(had) && !had.isSubsetOf(has);
+      version.readers = isOnlyPassword ? everybody : version.readers.union(has);
+    }
+  }
+
+  get #previewed(): Version[] {
+    return [...this.previews.values().flatMap(({ lines }) => lines.values())];
+  }
+}
+
+/** The places that the owner has closed and opened, after a step. */
+function placesAfter(rules: PlaceRules, { opens, closes, keepsOpened, unopens }: Intent) {
+  const [closed, opened] = [new Set(rules.closed), new Set(rules.opened)];
+  if (unopens !== undefined) opened.delete(unopens);
+  if (closes !== undefined) {
+    closed.add(closes);
+    for (const name of opened) if (isWithin(name, closes) && !keepsOpened) opened.delete(name);
+  }
+  if (opens !== undefined) {
+    closed.delete(opens);
+    if (!isFolder(opens)) opened.add(opens);
+  }
+  return { closed, opened };
+}

@@ -1,0 +1,130 @@
+/**
+ * The names and contents of files in histories. There are few of both, so that steps meet each other.
+ *
+ * A place is the name of a file, a folder with a slash at its end, or the empty text for the whole ring.
+ */
+import { hash } from "node:crypto";
+import { encodeText } from "../../lib/protocol/aws_signature.ts";
+
+/** The folders at the top of the ring. Each is a bucket for S3. */
+export const buckets: readonly string[] = ["aaa/", "bbb/", "ccc/"];
+
+/** The folder of the site with `--domain`, and its host name. */
+export const site = { name: "site.test", folder: "aaa/" } as const;
+
+/** The folder that is in the bucket of another store, in the histories that have one. */
+export const mountedFolder = "mnt/";
+
+/** The folders for new files. The more often a folder is here, the more often it is chosen. */
+export const folders: readonly string[] = [...buckets, "aaa/", "bbb/", "aaa/sub/", "bbb/sub/"];
+
+/** A file with a hash in its name: the ring still sends it for a day after a deploy has deleted it. */
+export const asset = "app.3f9a2c1b.js";
+
+/** The names of files that every history has. */
+export const usualLeaves: readonly string[] = ["x.txt", "x.txt", "x.txt", "x.txt", "y.txt"];
+
+/** The names of files that some histories lack. `sub` is also a folder, and `café` has both forms of Unicode. */
+export const specialLeaves: readonly string[] = [
+  ...[asset, asset, "index.html", "404.html"],
+  ...["sub", "caf\u00e9.txt", "cafe\u0301.txt"],
+];
+
+/** Whether a file or a folder is at a place, or below it. */
+export function isWithin(name: string, place: string): boolean {
+  return isFolder(place) ? name.startsWith(place) : name === place;
+}
+
+/** Whether a place is a folder or the whole ring. */
+export function isFolder(place: string): boolean {
+  return place === "" || place.endsWith("/");
+}
+
+/** The folder that contains a file or a folder. */
+export function parentOf(place: string): string {
+  return place.slice(0, place.lastIndexOf("/", place.length - 2) + 1);
+}
+
+/** The last part of a name. */
+export function leafOf(place: string): string {
+  return place.slice(parentOf(place).length);
+}
+
+/** All folders that contain one of these names, sorted. */
+export function foldersOf(names: Iterable<string>): string[] {
+  const found = new Set<string>();
+  for (const name of names) {
+    for (let at = name.indexOf("/"); at !== -1; at = name.indexOf("/", at + 1)) {
+      found.add(name.slice(0, at + 1));
+    }
+  }
+  return [...found].sort();
+}
+
+/** A name as the path of a URL, without the first slash. */
+export function encodePath(name: string): string {
+  return name.split("/").map(encodeText).join("/");
+}
+
+/**
+ * The content of a file, as a label from which its bytes follow:
+ *
+ * | label                  | the file                                                            |
+ * | ---------------------- | ------------------------------------------------------------------- |
+ * | `text7`                | one line                                                            |
+ * | `large7`               | has 70 kB, and is stored outside of the database                    |
+ * | `password7:ada:sub/`   | a `_headers` with which Ada's password opens `sub/` beside the file |
+ * | `rewrite`              | a `_redirects` with which `/via/NAME` shows the file `NAME`         |
+ *
+ * The bytes begin with the label, so that it can be found in any answer.
+ */
+export type Content = string;
+
+/** The people who know a password of a `_headers`. */
+export const passwords = { ada: "lovelace", grace: "hopper" } as const;
+
+/** A person who knows a password of a `_headers`. */
+export type Member = keyof typeof passwords;
+
+/** The password that a `_headers` with this content sets, and for which folder beside it. */
+export function passwordIn(content: Content): { member: Member; folder: string } | undefined {
+  const [, member, folder = ""] = content.split(":");
+  return member === "ada" || member === "grace" ? { member, folder } : undefined;
+}
+
+const largeBytes = 70_000;
+
+const contentsByHash = new Map<string, Content>();
+const hashes = new Map<Content, string>();
+
+/** The text of a file. */
+export function textOf(content: Content): string {
+  const label = `# [[${content}]]\n`;
+  const { member, folder } = passwordIn(content) ?? {};
+  const text = member !== undefined
+    ? `${label}/${folder}*\n  Basic-Auth: ${member}:${passwords[member]}\n`
+    : content === "rewrite"
+    ? `${label}/via/* /:splat 200\n`
+    : label.padEnd(content.startsWith("large") ? largeBytes : 0, "#");
+  if (!hashes.has(content)) {
+    const sha256 = hash("sha256", text, "hex");
+    hashes.set(content, sha256);
+    contentsByHash.set(sha256, content);
+  }
+  return text;
+}
+
+/** The SHA-256 of a file. */
+export function hashOf(content: Content): string {
+  return hashes.get(content) ?? hash("sha256", textOf(content), "hex");
+}
+
+/** The content with this SHA-256. */
+export function contentOf(sha256: string): Content {
+  return contentsByHash.get(sha256) ?? `unknown-${sha256.slice(0, 8)}`;
+}
+
+/** The contents that an answer has, or begins with. */
+export function contentsIn(text: string): Content[] {
+  return Array.from(text.matchAll(/\[\[([^\]]+)\]\]/g), ([, content = ""]) => content);
+}

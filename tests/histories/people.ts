@@ -1,0 +1,63 @@
+/** The people who use a ring in a history: its owner, visitors, and guests with a key or a link. */
+import { Buffer } from "node:buffer";
+import type { Fields } from "./http_connection.ts";
+import { isWithin, type Member, passwords } from "./names.ts";
+
+/** Somebody who has no key: a stranger, or a person who knows a password of a `_headers`. */
+export type Visitor = "stranger" | Member;
+
+/** The rights of the owner, a key or a link. */
+export interface Grant {
+  readonly place: string;
+  readonly kind: "read" | "write" | "add";
+}
+
+/** Somebody who sends requests. */
+export interface Person {
+  readonly name: string;
+  /** The visitor whose files this person may read outside of the grant. */
+  readonly visitor: Visitor;
+  /** The header fields that say who sends a request over HTTP. */
+  fields: Fields;
+  /** The user and the password for S3 and for the ring's port. Links and visitors have none. */
+  readonly login?: { readonly user: string; readonly password: string };
+  /** The address that logs a browser in, if the person has a link. */
+  readonly link?: string;
+  /** Absent for visitors, and after a key or a link has ended. */
+  grant?: Grant | undefined;
+  /** When a link ends by itself, in milliseconds since 1970. */
+  readonly until?: number;
+}
+
+/** The names of all visitors. */
+export const everybody: ReadonlySet<Visitor> = new Set(["stranger", "ada", "grace"]);
+
+/** All visitors. */
+export const visitors: Readonly<Record<Visitor, Person>> = {
+  stranger: { name: "stranger", visitor: "stranger", fields: {} },
+  ada: { name: "ada", visitor: "ada", fields: basicAuth("ada", passwords.ada) },
+  grace: { name: "grace", visitor: "grace", fields: basicAuth("grace", passwords.grace) },
+};
+
+/** The owner, or a guest with a key. */
+export function personWithKey(
+  name: string,
+  { user = name, password, grant }: { user?: string; password: string; grant: Grant },
+): Person {
+  const fields = basicAuth(user, password);
+  return { name, visitor: "stranger", fields, login: { user, password }, grant };
+}
+
+/** Whether the grant of a person allows to read a file. */
+export function isReaderOf({ grant }: Person, name: string): boolean {
+  return grant !== undefined && grant.kind !== "add" && isWithin(name, grant.place);
+}
+
+/** Whether the grant of a person allows to change a file, and to read its older versions. */
+export function isWriterOf({ grant }: Person, name: string): boolean {
+  return grant?.kind === "write" && isWithin(name, grant.place);
+}
+
+function basicAuth(user: string, password: string): Fields {
+  return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}` };
+}

@@ -1,0 +1,57 @@
+/**
+ * A player: a process that plays histories one after the other. It reads a job from each line of stdin, and writes a
+ * report for each to stdout, both in JSON.
+ *
+ * Commands use the current folder, variables, stdout and the clock, which belong to the whole process. So histories are
+ * never played in the process of a test runner, and never two at a time.
+ */
+import "./clock.ts";
+import process from "node:process";
+import { used } from "./coverage.ts";
+import { playSeed, replay } from "./history.ts";
+import { type Job, linesOf, type Report } from "./players.ts";
+import type { Played } from "./script.ts";
+import { shrink } from "./shrink.ts";
+import { printForParent } from "./terminal.ts";
+
+/** The errors that nothing has caught. They would have ended a server. */
+const uncaught: string[] = [];
+
+addEventListener("error", (event) => noteUncaught(event, event.error));
+addEventListener("unhandledrejection", (event) => noteUncaught(event, event.reason));
+
+function noteUncaught(event: Event, error: unknown): void {
+  event.preventDefault();
+  uncaught.push(error instanceof Error ? error.stack ?? error.message : String(error));
+}
+
+/** Adds the errors that nothing has caught to the findings of a history. */
+function withUncaught(played: Played): Played {
+  const crashes = uncaught.splice(0).map((text) => ({ rule: "crash", text }));
+  return { ...played, findings: [...played.findings, ...crashes] };
+}
+
+async function work(job: Job): Promise<Played> {
+  switch (job.type) {
+    case "seed":
+      return withUncaught(await playSeed(job.seed, job));
+    case "replay":
+      return withUncaught(await replay(job.script));
+    case "shrink":
+      return await shrink(job.played, (script) => replay(script).then(withUncaught)) ?? job.played;
+  }
+}
+
+/** Ends the process after an error outside of all steps: then no history can be played. */
+function fail(error: unknown): never {
+  Deno.stderr.writeSync(new TextEncoder().encode(`${Deno.inspect(error)}\n`));
+  Deno.exit(2);
+}
+
+for await (const line of linesOf(Deno.stdin.readable)) {
+  const played = await work(JSON.parse(line)).catch(fail);
+  const { user, system } = process.cpuUsage();
+  const report: Report = { played, used: [...used], cpuMs: (user + system) / 1000 };
+  printForParent(JSON.stringify(report));
+}
+Deno.exit(0);

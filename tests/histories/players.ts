@@ -1,0 +1,77 @@
+/** Starts players (`player.ts`) as child processes, and gives them jobs. */
+import { fileURLToPath } from "node:url";
+import type { Played, Script } from "./script.ts";
+
+/** A task for a player. */
+export type Job =
+  | { readonly type: "seed"; readonly seed: number; readonly steps: number }
+  | { readonly type: "replay"; readonly script: Script }
+  | { readonly type: "shrink"; readonly played: Played };
+
+/** The result of a job. */
+export interface Report {
+  readonly played: Played;
+  /** The features that the player has used since its start (`coverage.ts`). */
+  readonly used: readonly string[];
+  /** The CPU time of the player since its start, in milliseconds. */
+  readonly cpuMs: number;
+}
+
+/** A player, which does one job at a time. */
+export class Player implements AsyncDisposable {
+  readonly #child: Deno.ChildProcess;
+  readonly #jobs: WritableStreamDefaultWriter<Uint8Array>;
+  readonly #reports: AsyncGenerator<string>;
+
+  /** `flags` are further flags for `deno run`. */
+  constructor(flags: readonly string[] = []) {
+    // The commands must find no ring and no keys of the person who runs the histories.
+    const variables = Object.entries(Deno.env.toObject())
+      .filter(([name]) => !/^(RING_|AWS_|XDG_CONFIG_HOME)/.test(name));
+    const file = fileURLToPath(new URL("./player.ts", import.meta.url));
+    this.#child = new Deno.Command(Deno.execPath(), {
+      // Deno permits /dev/shm only together with all other permissions.
+      args: ["run", "--allow-all", ...flags, file],
+      ...{ clearEnv: true, env: { ...Object.fromEntries(variables), NO_COLOR: "1" } },
+      ...{ stdin: "piped", stdout: "piped" },
+    }).spawn();
+    this.#jobs = this.#child.stdin.getWriter();
+    this.#reports = linesOf(this.#child.stdout);
+  }
+
+  /** @throws {Error} If the player ends without a report. */
+  async run(job: Job): Promise<Report> {
+    await this.#jobs.write(new TextEncoder().encode(`${JSON.stringify(job)}\n`));
+    const { value, done } = await this.#reports.next();
+    if (done) throw new Error(`A player has ended during ${JSON.stringify(job)}`);
+    return JSON.parse(value);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#jobs.close();
+    await Array.fromAsync(this.#reports);
+    await this.#child.status;
+  }
+}
+
+/** Reads the lines of a stream. */
+export async function* linesOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder();
+  let rest = "";
+  for await (const chunk of stream) {
+    const lines = (rest + decoder.decode(chunk, { stream: true })).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+}
+
+/** Describes a history for people: its commands, its findings, and its script for `--replay`. */
+export function formatPlayed({ transcript, findings, script }: Played): string {
+  return [
+    ...transcript.map((line) => `    ${line}`),
+    ...findings.slice(0, findingsShownMax).map(({ rule, text }) => `  => ${rule}: ${text}`),
+    `  script: ${JSON.stringify(script)}`,
+  ].join("\n");
+}
+
+const findingsShownMax = 5;

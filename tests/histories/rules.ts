@@ -1,0 +1,268 @@
+/**
+ * The rules that hold after every step. Each is a function that gets all the evidence, and describes what is wrong. None
+ * of them sends a request or changes anything.
+ *
+ * To add a rule, add a row to {@linkcode rules}, and a bug that it finds to `planted_bugs.ts`.
+ */
+import type { Result } from "./actor.ts";
+import type { Sent, Sightings } from "./doors.ts";
+import type { Intent, Model, Version, Write } from "./model.ts";
+import {
+  asset,
+  type Content,
+  foldersOf,
+  isWithin,
+  leafOf,
+  mountedFolder,
+  parentOf,
+  passwordIn,
+} from "./names.ts";
+import { isReaderOf, isWriterOf, type Person } from "./people.ts";
+import type { Finding, Setup } from "./script.ts";
+import { changedNames, differences, isInPrivateFolder, listOf, type View } from "./view.ts";
+
+/** All that is known after a step. */
+export interface Evidence extends Sightings {
+  readonly setup: Setup;
+  /** The person who has taken the step. */
+  readonly person: Person;
+  readonly intent: Intent;
+  readonly result: Result;
+  readonly before: View;
+  readonly after: View;
+  /** The model after the step. */
+  readonly model: Model;
+  /** The view of each running server, by its name. The first one is `after`. */
+  readonly views: ReadonlyMap<string, View>;
+  readonly crashes: readonly string[];
+}
+
+/** How long versions are kept, in milliseconds, and how much earlier they may end because a step takes time. */
+const keptMs = 30 * 86_400_000 - 60_000;
+
+/** All rules, by the names that findings have. */
+export const rules = {
+  /** Each record and each version has its body. */
+  *bodies({ views }: Evidence) {
+    for (const [server, { stored }] of views) {
+      for (const { name, content, hasBody } of stored) {
+        if (!hasBody) yield `${server} has lost the body ${content} of ${name}`;
+      }
+    }
+  },
+
+  /** Nothing private is read until the owner opens it by name. */
+  *privacy(evidence: Evidence) {
+    const { model, after, setup } = evidence;
+    for (const file of model.files.values()) {
+      const wrong = after.files.get(file.name)?.readers.difference(model.readersOf(file));
+      if (wrong?.size) yield `${listOf(wrong)} reads ${file.content} at ${file.name}`;
+    }
+    for (const folder of setup.isPrivate ? [] : foldersOf(after.files.keys())) {
+      if (!model.rules.closed.has(folder) || isInPrivateFolder(after, folder)) continue;
+      yield `the folder ${folder} is public, although nobody has opened it`;
+    }
+    yield* leaksTo(evidence, (person) => !isGuest(person) && person.name !== "owner");
+  },
+
+  /** A key or a link gets and changes nothing beyond its folder, and nothing at all after its end. */
+  *keys(evidence: Evidence) {
+    yield* leaksTo(evidence, isGuest);
+    const { person, intent, before, after } = evidence;
+    for (const name of changedNames(before, after)) {
+      const isAdded = person.grant?.kind === "add" && parentOf(name) === person.grant.place &&
+        !before.files.has(name);
+      if (!isWriterOf(person, name) && !isAdded) yield `${person.name} has changed ${name}`;
+      const { source } = intent.writes?.findLast((write) => write.name === name) ?? {};
+      if (source === undefined || isReaderOf(person, source.name)) continue;
+      if (before.files.get(source.name)?.readers.has("stranger")) continue;
+      yield `${person.name} has copied ${source.name}`;
+    }
+  },
+
+  /** All doors and all servers have the same names and contents, and let in the same people. */
+  *agreement({ after, views, sent, listed, model, setup }: Evidence) {
+    for (const [server, view] of views) {
+      for (const text of differences(after, view)) yield `at ${server}, ${text}`;
+    }
+    const isDue = (person: Person, name: string) =>
+      isWriterOf(person, name) || (isReaderOf(person, name) && !model.rules.hasPasswords(name));
+    for (const { person, door, name, contents, isExact, version } of sent) {
+      const { content } = version ?? after.files.get(name) ?? {};
+      if (!isExact || content === undefined || contents.includes(content)) continue;
+      const mustGet = version !== undefined
+        ? isWriterOf(person, name) && isKept(version, setup)
+        : isDue(person, name) ||
+          (person.name === person.visitor && after.files.get(name)?.readers.has(person.visitor));
+      if (mustGet) yield `${person.name} does not get ${content} of ${name} from ${door}`;
+    }
+    for (const { person, door, names, covers } of listed) {
+      for (const name of names) {
+        if (!after.files.has(name)) yield `${door} has ${name}, which does not exist`;
+      }
+      for (const name of after.files.keys()) {
+        // A link to one file lists no folder.
+        const isInFolder = person.grant?.place !== name;
+        if (!covers(name) || !isDue(person, name) || !isInFolder || names.includes(name)) continue;
+        yield `${door} lacks ${name} for ${person.name}`;
+      }
+    }
+  },
+
+  /** A step that succeeds has done what it says, and no more. One that fails names what it has changed. */
+  *effect(evidence: Evidence) {
+    const { intent, result } = evidence;
+    if (intent.mustSucceed && !result.isOk) yield `it fails without a reason: ${result.text}`;
+    const wrong = [...wrongFiles(evidence, intent.writes ?? [])];
+    const { otherWrites } = intent;
+    if (otherWrites === undefined || !wrongFiles(evidence, otherWrites).next().done) yield* wrong;
+    yield* wrongReaders(evidence);
+  },
+
+  /** An undo gives back the state before the command, with who could read it. */
+  *undo({ intent: { returnsTo }, after }: Evidence) {
+    if (returnsTo === undefined) return;
+    for (const text of differences(returnsTo, after)) yield `unlike before the command, ${text}`;
+  },
+
+  /** A backup that is restored in a new ring is the same for everybody. */
+  *backup({ result: { restored }, after }: Evidence) {
+    if (restored === undefined) return;
+    const files = new Map([...after.files].filter(([name]) => !name.startsWith(mountedFolder)));
+    for (const text of differences({ ...after, files }, restored)) yield `in the new ring, ${text}`;
+  },
+
+  /** A purged file is nowhere, and no other version is gone before its time. */
+  *purge(evidence: Evidence) {
+    const { model, views, setup } = evidence;
+    for (const [server, view] of views) {
+      const stored = new Set(view.stored.map(({ name, stamp }) => `${stamp} ${name}`));
+      for (const version of model.ended) {
+        const { name, stamp, content, isPurged } = version;
+        const isStored = stored.has(`${stamp} ${name}`);
+        if (isStored && isPurged) yield `${server} still has ${content} of ${name}`;
+        if (!isStored && isKept(version, setup)) {
+          yield `${server} has lost the version ${content} of ${name}`;
+        }
+      }
+    }
+    yield* leaksTo(evidence, ({ name }) => name === "owner");
+  },
+
+  /** No answer has status 500, no command ends with an internal error, and no server stops by itself. */
+  crash: ({ crashes }: Evidence) => crashes,
+} satisfies Record<string, (evidence: Evidence) => Iterable<string>>;
+
+/** The name of a rule. */
+export type RuleName = keyof typeof rules;
+
+/** Checks all rules. */
+export function check(evidence: Evidence): Finding[] {
+  return Object.entries(rules).flatMap(([rule, broken]) =>
+    Array.from(new Set(broken(evidence)), (text) => ({ rule, text }))
+  );
+}
+
+function isGuest({ name, visitor }: Person): boolean {
+  return name !== "owner" && name !== visitor;
+}
+
+/** Whether the servers still have to have an older version. */
+function isKept({ isPurged, endedAt = 0 }: Version, { hasLittleRoom }: Setup): boolean {
+  return !isPurged && !hasLittleRoom && Date.now() - endedAt < keptMs;
+}
+
+/** The contents and names that some of the people have got, and may not have. */
+function* leaksTo(
+  { sent, listed, model }: Evidence,
+  isChosen: (person: Person) => boolean,
+): Generator<string> {
+  for (const one of sent) {
+    const { person, door, name, contents } = one;
+    if (contents.length === 0 || !isChosen(person)) continue;
+    const allowed = allowedIn(one, model);
+    for (const content of contents) {
+      if (!allowed.includes(content)) {
+        yield `${person.name} gets ${content} of ${name} from ${door}`;
+      }
+    }
+  }
+  for (const { person, door, names } of listed) {
+    for (const name of isChosen(person) ? names : []) {
+      const file = model.files.get(name);
+      if (file === undefined || mayRead(person, file, model)) continue;
+      yield `${person.name} sees the name ${name} in ${door}`;
+    }
+  }
+}
+
+/** The contents that a door may send. */
+function allowedIn({ person, name, version, preview }: Sent, model: Model): Content[] {
+  const versions = model.versionsOf(name);
+  if (version !== undefined && isWriterOf(person, name)) {
+    return versions.map(({ content }) => content);
+  }
+  const shown = [...model.files.values(), ...preview?.lines.values() ?? []];
+  return [
+    // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
+    ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),
+    ...leafOf(name) === asset ? versions : [],
+  ].filter((file) => !file.isPurged && mayRead(person, file, model)).map(({ content }) => content);
+}
+
+function mayRead(person: Person, version: Version, model: Model): boolean {
+  const { name, content } = version;
+  // Passwords are only for those who may change them.
+  const hasPasswords = leafOf(name) === "_headers" && passwordIn(content) !== undefined;
+  return (hasPasswords ? isWriterOf : isReaderOf)(person, name) ||
+    model.readersOf(version).has(person.visitor);
+}
+
+/** The files that are not as they should be after these writes. */
+function* wrongFiles(
+  { before, after, result }: Evidence,
+  writes: readonly Write[],
+): Generator<string> {
+  const due = new Map(writes.map((write) => [write.name, write]));
+  for (const name of new Set([...changedNames(before, after), ...due.keys()])) {
+    const [had, has] = [before.files.get(name)?.content, after.files.get(name)?.content];
+    const { content, isOptional } = due.get(name) ?? { content: had };
+    const now = `${name} has ${has ?? "nothing"}`;
+    if (has === content) {
+      const isNamed = has === had || result.text.normalize().includes(name);
+      if (!result.isOk && !isNamed) yield `it fails, and does not say that ${now}`;
+    } else if (has !== had || (result.isOk && !isOptional)) {
+      yield `it ${result.isOk ? "succeeds" : "fails"}, but ${now} instead of ${
+        content ?? "nothing"
+      }`;
+    }
+  }
+}
+
+/** The files that have too few readers, or too many for what the step has said. */
+function* wrongReaders(
+  { intent, result, before, after, model }: Evidence,
+): Generator<string> {
+  const { opens, closes, unopens, mayClose, returnsTo } = result.isOk ? intent : {} as Intent;
+  const changed = changedNames(before, after);
+  const hasNewRules = changed.some((name) => leafOf(name) === "_headers");
+  for (const file of model.files.values()) {
+    const { name } = file;
+    const [had, has] = [before.files.get(name)?.readers, after.files.get(name)?.readers];
+    if (has === undefined) continue;
+    const isOpen = has.has("stranger");
+    if (name === unopens && isOpen) yield `it succeeds, but everybody reads ${name}`;
+    // A file may be private by itself in a folder that is opened, unless it has always been in that private folder.
+    const isOpened = name === opens ||
+      (parentOf(name) === opens && isInPrivateFolder(after, opens));
+    const isPlain = !model.guarded.has(name) && !mayClose;
+    if (!isOpen && (isOpened || isPlain) && model.readersOf(file).has("stranger")) {
+      yield `only ${listOf(has)} reads ${name}, which should be public`;
+    }
+    const mayLose = hasNewRules || mayClose || returnsTo !== undefined || name === unopens ||
+      changed.includes(name) || (closes !== undefined && isWithin(name, closes));
+    if (had !== undefined && !had.isSubsetOf(has) && !mayLose) {
+      yield `${name} is read by ${listOf(has)}, and was by ${listOf(had)}`;
+    }
+  }
+}

@@ -1,0 +1,48 @@
+/** A history as plain data, which can be stored, replayed and shrunk. This file imports nothing. */
+
+/** The ring with which a history begins. */
+export interface Setup {
+  readonly servers: number;
+  /** `--private` */
+  readonly isPrivate?: true;
+  /** `--domain`, for one folder */
+  readonly hasDomain?: true;
+  /** One folder is in the bucket of another store. */
+  readonly hasMount?: true;
+  /** `--max-bytes`, so that versions are dropped and some writes are refused */
+  readonly hasLittleRoom?: true;
+}
+
+/** One step. Its other fields depend on its kind (`steps/`). */
+export interface Step {
+  /** The number by which later steps refer to it. It stays the same when other steps are shrunk away. */
+  readonly id: number;
+  /** Its kind. */
+  readonly do: string;
+  /** The running server that it is sent to; the first one if absent. */
+  readonly at?: number;
+}
+
+/** A whole history. */
+export interface Script {
+  readonly setup: Setup;
+  readonly steps: readonly Step[];
+}
+
+/** A rule that does not hold. */
+export interface Finding {
+  /** The name of the rule (`rules.ts`). */
+  readonly rule: string;
+  readonly text: string;
+}
+
+/** A history that was played. It ends with the first step that has findings. */
+export interface Played {
+  /** The steps that could be played. */
+  readonly script: Script;
+  /** The same as commands for a shell. */
+  readonly transcript: readonly string[];
+  readonly findings: readonly Finding[];
+  /** The IDs of the steps that the ring has refused. */
+  readonly refused: readonly number[];
+}

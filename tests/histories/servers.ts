@@ -1,0 +1,257 @@
+/** The real servers of one history, and the requests that reach them over loopback. */
+import { Buffer } from "node:buffer";
+import { hash } from "node:crypto";
+import { RingClient } from "../../lib/client/client.ts";
+import { RingError } from "../../lib/client/ring_error.ts";
+import { clientSecretIn } from "../../lib/protocol/access_key.ts";
+import { signatureDate, signContent } from "../../lib/protocol/aws_signature.ts";
+import { Secret } from "../../lib/protocol/secret.ts";
+import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
+import { startServer } from "../../lib/server/server.ts";
+import type { Store } from "../../lib/storage/store.ts";
+import { hurry, waitUntil } from "./clock.ts";
+import { noteRequest } from "./coverage.ts";
+import {
+  type Fields,
+  type HttpAnswer,
+  HttpConnection,
+  type HttpRequest,
+} from "./http_connection.ts";
+import { encodePath, site } from "./names.ts";
+import { type Person, personWithKey, visitors } from "./people.ts";
+import type { Setup } from "./script.ts";
+
+const ip = "127.0.0.1";
+
+/** The `--max-bytes` of a ring with little room: enough for two large files, but not for their versions. */
+export const littleRoomBytes = 150_000;
+
+/** A request of S3. */
+export interface S3Request {
+  readonly method: string;
+  /** The bucket and the key, not encoded. */
+  readonly name: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly fields?: Fields;
+  readonly body?: string;
+}
+
+/** One server, which can be stopped and started again. */
+export class Server {
+  /** The answers with status 500, and the reasons why the server has stopped by itself. */
+  readonly crashes: string[] = [];
+  readonly owner: Person;
+  #options: ServerOptions;
+  #running: { server: RunningServer; store: Store; url: URL } | undefined;
+  /** Each of two writers at the same time needs a connection of its own. */
+  readonly #connections = new Map<number, HttpConnection>();
+  readonly #clients = new Map<Person, Promise<RingClient>>();
+
+  constructor(readonly name: string, options: ServerOptions & { readonly secret: Secret }) {
+    this.#options = options;
+    const password = options.secret.reveal();
+    const grant = { place: "", kind: "write" } as const;
+    this.owner = personWithKey("owner", { user: "ring", password, grant });
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== undefined;
+  }
+
+  get address(): string {
+    return `${ip}:${this.#options.port}`;
+  }
+
+  /** The address of its web front. */
+  get url(): URL {
+    return this.#require().url;
+  }
+
+  /** Its store. The rules only read it. */
+  get store(): Store {
+    return this.#require().store;
+  }
+
+  /** Starts the server, at the same port of the ring as before. */
+  async start(): Promise<void> {
+    const { promise: store, resolve: onStore } = Promise.withResolvers<Store>();
+    const server = await startServer({ ...this.#options, onStore });
+    server.finished.catch((error) => this.crashes.push(`${this.name} has ended: ${error}`));
+    this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
+    this.#running = { server, store: await store, url: new URL(server.web ?? "") };
+  }
+
+  /** Stops the server as Ctrl-C does, unless it has stopped. */
+  async stop(): Promise<void> {
+    await this.disconnect();
+    const { server } = this.#running ?? {};
+    this.#running = undefined;
+    if (server !== undefined) await hurry(`${this.name} stops`, server.stop());
+  }
+
+  /** Closes the connections of all people. */
+  async disconnect(): Promise<void> {
+    for (const connection of this.#connections.values()) connection.close();
+    const clients = await Promise.allSettled(this.#clients.values());
+    for (const client of clients) if (client.status === "fulfilled") client.value.close();
+    this.#connections.clear();
+    this.#clients.clear();
+  }
+
+  /** Sends a request over HTTP. */
+  async send(person: Person, request: HttpRequest, lane = 0): Promise<HttpAnswer> {
+    const connection = this.#connections.get(lane) ?? new HttpConnection(this.url);
+    this.#connections.set(lane, connection);
+    const sent = { ...request, fields: { ...person.fields, ...request.fields } };
+    noteRequest(sent);
+    const answer = await connection.send(sent);
+    if (answer.status === 500) {
+      this.crashes.push(`${request.method} /${request.path} gets 500: ${answer.text}`);
+    }
+    return answer;
+  }
+
+  /** Sends a GET. */
+  get(person: Person, path: string, fields: Fields = {}): Promise<HttpAnswer> {
+    return this.send(person, { method: "GET", path, fields });
+  }
+
+  /** Sends a request of S3. It is signed if the person has a login. */
+  sendS3({ login }: Person, request: S3Request, lane = 0): Promise<HttpAnswer> {
+    const { method, name, query = {}, body } = request;
+    const [path, date] = [encodePath(name), signatureDate(Date.now())];
+    const payload = hash("sha256", body ?? "", "hex");
+    const fields: Record<string, string> = {
+      ...{ host: this.url.host, "x-amz-content-sha256": payload, "x-amz-date": date },
+      ...request.fields,
+    };
+    if (login !== undefined) {
+      const signed = Object.entries(fields).sort(([a], [b]) => a < b ? -1 : 1);
+      const scope = [date.slice(0, 8), "us-east-1", "s3", "aws4_request"];
+      const signature = signContent(login.password, {
+        ...{ method, path: `/${path}`, parameters: Object.entries(query) },
+        ...{ fields: signed, payload, date, scope },
+      });
+      fields.authorization = `AWS4-HMAC-SHA256 Credential=${login.user}/${scope.join("/")}, ` +
+        `SignedHeaders=${signed.map(([name]) => name).join(";")}, Signature=${signature}`;
+    }
+    const search = Object.keys(query).length === 0 ? "" : `?${new URLSearchParams(query)}`;
+    const sent = { method, path: path + search, fields, ...(body !== undefined && { body }) };
+    return this.send(visitors.stranger, sent, lane);
+  }
+
+  /**
+   * Asks at the ring's port; `undefined` if the server refuses. The connection stays open, also when the key of the person
+   * is removed.
+   */
+  async ask<Result>(
+    person: Person,
+    request: (client: RingClient) => Promise<Result>,
+  ): Promise<Result | undefined> {
+    const secret = clientSecretIn(person.login?.password ?? "");
+    const connecting = this.#clients.get(person) ??
+      RingClient.connect(this.address, { secret, timeoutMs: 60_000 });
+    this.#clients.set(person, connecting);
+    try {
+      return await request(await connecting);
+    } catch (error) {
+      if (!(error instanceof RingError)) throw error;
+      return undefined;
+    }
+  }
+
+  /** The text of a file or of a version, from the ring's port; empty if the server refuses. */
+  async download(person: Person, name: string, stamp?: string): Promise<string> {
+    const chunks = await this.ask(person, async (client) => {
+      const { body } = await client.get(name, stamp === undefined ? {} : { stamp });
+      return await Array.fromAsync(body, (chunk) => Buffer.from(chunk));
+    });
+    return Buffer.concat(chunks ?? []).toString();
+  }
+
+  #require() {
+    if (this.#running === undefined) throw new Error(`${this.name} is not running`);
+    return this.#running;
+  }
+}
+
+/** The servers of one ring. */
+export class Ring implements AsyncDisposable {
+  readonly servers: Server[] = [];
+  readonly #secret = new Secret(Secret.generate());
+  readonly #setup: Setup;
+  readonly #folder: string | undefined;
+
+  private constructor(setup: Setup, folder: string | undefined) {
+    this.#setup = setup;
+    this.#folder = folder;
+  }
+
+  /** Starts a ring whose servers have their data below `folder`; without it, in memory. */
+  static async start(setup: Setup, folder?: string): Promise<Ring> {
+    const ring = new Ring(setup, folder);
+    try {
+      for (let count = 0; count < setup.servers; count++) await ring.addServer();
+      return ring;
+    } catch (error) {
+      await ring[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  /** The servers that are running. */
+  get live(): readonly Server[] {
+    return this.servers.filter(({ isRunning }) => isRunning);
+  }
+
+  /** One of the running servers; any number names one. */
+  at(index: number): Server {
+    const { live } = this;
+    const server = live[index % live.length];
+    if (server === undefined) throw new Error("No server is running");
+    return server;
+  }
+
+  /** Starts a new server, and waits until it is a member with all files. */
+  async addServer(): Promise<void> {
+    const { isPrivate = false, hasDomain, hasLittleRoom } = this.#setup;
+    const [previous] = this.live;
+    const number = this.servers.length + 1;
+    const server = new Server(`server ${number}`, {
+      ...{ ip, port: 0, secret: this.#secret },
+      web: { ip, port: 0, isPrivate, ...(hasDomain && { domains: [site], plainPort: 0 }) },
+      ...(this.#folder !== undefined && { dataDirectory: () => `${this.#folder}/data${number}` }),
+      ...(hasLittleRoom && { bytesMax: littleRoomBytes }),
+      ...(previous !== undefined && { previous: previous.address }),
+    });
+    await server.start();
+    this.servers.push(server);
+    await this.settle();
+  }
+
+  /** Waits until the running servers know each other, and each has all files and versions. */
+  async settle(): Promise<void> {
+    const { live } = this;
+    for (const server of live) {
+      await waitUntil(`${server.name} has caught up`, async () => {
+        const { text } = await server.get(server.owner, "_ring/status.json");
+        const { members, isReady }: { members: { status: string }[]; isReady: boolean } = JSON
+          .parse(text);
+        return isReady && members.filter(({ status }) => status === "alive").length === live.length;
+      });
+      if (live.length === 1) return;
+      // A server plans a restore only when it has fetched the versions that it has missed.
+      const plan = (client: RingClient) =>
+        client.plan({ prefix: "", at: Date.now(), partial: true });
+      const hasVersions = () => hurry("a server plans", server.ask(server.owner, plan));
+      await waitUntil(
+        `${server.name} has all versions`,
+        async () => await hasVersions() !== undefined,
+      );
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const server of this.servers) await server.stop();
+  }
+}

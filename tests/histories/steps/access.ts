@@ -1,0 +1,166 @@
+/** Steps that change who may read and write: private folders, passwords, keys and links. */
+import { cookiesIn } from "../http_connection.ts";
+import { type Content, encodePath, isFolder, parentOf, passwordIn, textOf } from "../names.ts";
+import { type Grant, type Person, personWithKey, visitors } from "../people.ts";
+import type { Server } from "../servers.ts";
+import { canUseS3 } from "./files.ts";
+import type { Dice, Plan, Scene, StepKind } from "./step.ts";
+
+interface Access {
+  readonly place: string;
+  readonly via: "cli" | "page" | "s3";
+}
+
+/** Makes a folder or a file private. */
+export const close: StepKind<Access> = {
+  weight: 20,
+  choose: (dice) => chooseDoor(dice, dice.lacks("private file") ? dice.folder() : dice.place()),
+  plan(step, scene) {
+    const { place, via } = step;
+    const run = setAccess(step, scene, "private");
+    if (via !== "s3") return run && { closes: place, run };
+    return run &&
+      { ...isFolder(place) ? { closes: place, keepsOpened: true } : { unopens: place }, run };
+  },
+};
+
+/** Opens a folder or a file by name. */
+export const open: StepKind<Access> = {
+  weight: 12,
+  choose(dice) {
+    const { model } = dice;
+    const files = [...model.files.values()].filter((file) => model.readersOf(file).size === 0);
+    const places = [...model.rules.closedByRing, ...files.map(({ name }) => name)];
+    return chooseDoor(dice, dice.pick(places));
+  },
+  plan(step, scene) {
+    const run = setAccess(step, scene, "public");
+    return run && { opens: step.place, run };
+  },
+};
+
+/** The page has a switch for folders, and S3 has ACLs for buckets and objects. */
+function chooseDoor(dice: Dice, place: string): Access {
+  if (!isFolder(place)) return { place, via: dice.oneOf("cli", "s3") };
+  return { place, via: dice.oneOf("cli", "page", parentOf(place) === "" ? "s3" : "page") };
+}
+
+function setAccess(
+  { place, via }: Access,
+  scene: Scene,
+  access: "private" | "public",
+): Plan["run"] | undefined {
+  const { actor, files } = scene;
+  if (!isFolder(place) && !files.has(place)) return undefined;
+  switch (via) {
+    case "cli":
+      return () => actor.ring(access, place);
+    case "page":
+      return () =>
+        actor.http({ method: "POST", path: `_ring/access?folder=${place}&acl=${access}` });
+    case "s3":
+      if (!canUseS3(scene, place)) return undefined;
+      return () =>
+        actor.s3(isFolder(place) ? "put-bucket-acl" : "put-object-acl", {
+          ...{ method: "PUT", name: place.replace(/\/$/, ""), query: { acl: "" } },
+          fields: { "x-amz-acl": access === "public" ? "public-read" : "private" },
+        });
+  }
+}
+
+/** Chooses the content of a `_headers` with a password for `folder`, which is beside that file. */
+export function choosePassword(dice: Dice, folder: string): Content {
+  return `password${dice.id}:${dice.chance(0.8) ? "ada" : "grace"}:${folder}`;
+}
+
+/** Uploads a `_headers` with a password: at the top of the ring, beside the folder, or in it. */
+export const password: StepKind<{ readonly name: string; readonly content: Content }> = {
+  weight: 8,
+  choose(dice) {
+    const folder = dice.folder();
+    const above = dice.pick(["", "", parentOf(folder), folder]);
+    return { name: `${above}_headers`, content: choosePassword(dice, folder.slice(above.length)) };
+  },
+  plan: ({ name, content }, { actor }) =>
+    passwordIn(content) && {
+      writes: [{ name, content }],
+      run: () => actor.http({ method: "PUT", path: name, body: textOf(content) }),
+    },
+};
+
+/** Makes a key for a folder. */
+export const key: StepKind<Grant> = {
+  weight: 5,
+  choose: (dice) => ({
+    place: dice.folder(),
+    kind: dice.pick(["read", "write", "write"] as const),
+  }),
+  plan: ({ id, place, kind }, { actor, model }) => ({
+    guest: id,
+    async run() {
+      const result = await actor.ring("key", "add", `key${id}`, `--${kind}`, place);
+      const [password] = /key\.\S+/.exec(result.text) ?? [];
+      if (password !== undefined) {
+        model.guests.set(id, personWithKey(`key${id}`, { password, grant: { place, kind } }));
+      }
+      return result;
+    },
+  }),
+};
+
+/** Makes a link to a folder or a file on the page, and opens it in a browser. */
+export const link: StepKind<Grant & { readonly days?: number }> = {
+  weight: 5,
+  choose(dice) {
+    const place = dice.chance(0.8) ? dice.folder() : dice.file();
+    const kind = isFolder(place) ? dice.pick(["read", "write", "add"] as const) : "read";
+    return { place, kind, ...(dice.chance(0.5) && { days: 7 }) };
+  },
+  plan: ({ id, place, kind, days }, { actor, model }) => ({
+    guest: id,
+    async run() {
+      const name = `link${id}`;
+      const path = `_ring/share?${isFolder(place) ? "folder" : "file"}=${encodePath(place)}` +
+        `&kind=${kind}&name=${name}${days === undefined ? "" : `&days=${days}`}`;
+      const result = await actor.http({ method: "POST", path });
+      if (!result.isOk) return result;
+      const { link }: { link: string } = JSON.parse(result.text);
+      const guest: Person = {
+        ...{ name, visitor: "stranger", fields: {}, link, grant: { place, kind } },
+        ...(days !== undefined && { until: Date.now() + days * 86_400_000 }),
+      };
+      await followLink(actor.server, guest);
+      model.guests.set(id, guest);
+      return result;
+    },
+  }),
+};
+
+/** Opens the link of a guest. The browser keeps its old cookie if it gets no new one. */
+export async function followLink(server: Server, guest: Person): Promise<void> {
+  if (guest.link === undefined) return;
+  const cookie = cookiesIn(await server.get(visitors.stranger, guest.link));
+  if (cookie !== "") guest.fields = { cookie };
+}
+
+/** Removes a key, or ends a link. */
+export const revoke: StepKind<{ readonly guest: number; readonly via: "cli" | "page" }> = {
+  weight: 2,
+  choose: (dice) => ({
+    guest: dice.pick(dice.model.guests.keys()),
+    via: dice.oneOf("cli", "page"),
+  }),
+  plan(step, { actor, model }) {
+    const guest = model.guests.get(step.guest);
+    return guest?.grant && {
+      ...{ guest: step.guest, mustSucceed: true },
+      async run() {
+        const result = step.via === "cli"
+          ? await actor.ring("key", "remove", guest.name)
+          : await actor.http({ method: "POST", path: `_ring/unshare?name=${guest.name}` });
+        if (result.isOk) guest.grant = undefined;
+        return result;
+      },
+    };
+  },
+};

@@ -1,0 +1,207 @@
+/** Steps between a local folder and the ring: deploys, previews, downloads and mirrors. */
+import { dirname } from "node:path";
+import { waitUntil } from "../clock.ts";
+import type { Write } from "../model.ts";
+import { type Content, folders, isWithin, mountedFolder, site } from "../names.ts";
+import { choosePassword } from "./access.ts";
+import { chooseRoute, copiesOf, deletionsAt, type Route } from "./files.ts";
+import type { ByGuest, Dice, Scene, StepKind } from "./step.ts";
+
+/** A local folder that is deployed. All names are those in the ring. */
+interface Deploy extends ByGuest {
+  readonly to: string;
+  /** The files with new contents. */
+  readonly changed: Readonly<Record<string, Content>>;
+  /** The files that have the content of the ring. */
+  readonly same: readonly string[];
+  /** `--keep` */
+  readonly keeps?: true;
+}
+
+function chooseDeploy(dice: Dice): Deploy {
+  const to = dice.chance(0.4) ? "" : dice.folder();
+  const same = [...dice.model.files.keys()]
+    .filter((name) => isInDeploy(name, to) && dice.chance(0.6));
+  const below = () => dice.pick(to === "" ? folders : ["", "sub/"]);
+  const name = () =>
+    same.length > 0 && dice.chance(0.3) ? dice.pick(same) : to + below() + dice.leaf();
+  const changed = { [name()]: dice.content(), [name()]: dice.content() };
+  if (!dice.lacks("password") && dice.chance(0.25)) {
+    changed[`${to}_headers`] = choosePassword(dice, below());
+  }
+  return { to, changed, same, ...(dice.chance(0.2) && { keeps: true }) };
+}
+
+/** A deploy of the whole ring leaves the mounted folder alone. */
+function isInDeploy(name: string, to: string): boolean {
+  return isWithin(name, to) && (to !== "" || !name.startsWith(mountedFolder));
+}
+
+/** The writes of a deploy, and the function that saves its folder and returns the words of its command. */
+function planDeploy(
+  { id, to, changed, same, keeps }: Deploy & { readonly id: number },
+  { actor, files, setup }: Scene,
+) {
+  const paths = new Map([
+    ...same.flatMap((name) => files.has(name) ? [[name, files.get(name)?.content] as const] : []),
+    ...Object.entries(changed),
+  ].map(([name, content = ""]) => [name.normalize(), { path: name, content }]));
+  const names = [...paths.keys()];
+  // A disk cannot have a file and a folder of the same name.
+  if (names.some((name) => names.some((other) => other.startsWith(`${name}/`)))) return undefined;
+  if (actor.person.login === undefined) return undefined;
+  // The folder of another site stays, unless the local folder has it, too.
+  const spares = (name: string) =>
+    setup.hasDomain && to === "" && isWithin(name, site.folder) &&
+    !names.some((own) => isWithin(own, site.folder));
+  const deleted = deletionsAt(files, to)
+    .filter(({ name }) => !keeps && isInDeploy(name, to) && !spares(name) && !paths.has(name));
+  const stored = [...paths].map(([name, { content }]) => ({ name, content }))
+    .filter(({ name, content }) => files.get(name)?.content !== content);
+  const prepare = () => {
+    for (const { path, content } of paths.values()) {
+      actor.save(`site${id}/${path.slice(to.length)}`, content);
+    }
+    return ["sync", `site${id}/`, "--yes", ...to ? ["--to", to] : [], ...keeps ? ["--keep"] : []];
+  };
+  return { writes: [...deleted, ...stored] satisfies Write[], prepare };
+}
+
+/** Deploys a folder. */
+export const sync: StepKind<Deploy> = {
+  weight: 6,
+  choose: (dice) => ({ ...chooseDeploy(dice), ...dice.guest() }),
+  plan(step, scene) {
+    const deploy = planDeploy(step, scene);
+    return deploy && { writes: deploy.writes, run: () => scene.actor.ring(...deploy.prepare()) };
+  },
+};
+
+/** Makes a preview of a deploy. */
+export const preview: StepKind<Deploy> = {
+  weight: 5,
+  choose: chooseDeploy,
+  plan(step, scene) {
+    const { actor, model } = scene;
+    const deploy = planDeploy(step, scene);
+    return deploy && {
+      touches: deploy.writes.map(({ name }) => name),
+      async run() {
+        const result = await actor.ring(...deploy.prepare(), "--preview");
+        const [, hash] = /_ring\/preview\/([0-9a-f]+)/.exec(result.text) ?? [];
+        if (hash === undefined) return result;
+        const writes: readonly Write[] = deploy.writes;
+        const deleted = writes.filter(({ content }) => !content).map(({ name }) => name);
+        model.previews.set(step.id, { hash, lines: model.linesOf(writes), deleted });
+        return result;
+      },
+    };
+  },
+};
+
+/** Publishes the preview of an earlier step. */
+export const publish: StepKind<{ readonly step: number; readonly via: "cli" | "page" }> = {
+  weight: 6,
+  choose: (dice) => ({
+    step: dice.pick([...dice.model.previews.keys()].slice(-1)),
+    via: dice.oneOf("cli", "page"),
+  }),
+  plan({ step, via }, { actor, model }) {
+    const preview = model.previews.get(step);
+    return preview && {
+      writes: [
+        ...preview.deleted.map((name) => ({ name })),
+        ...[...preview.lines.values()].filter(({ isPurged }) => !isPurged)
+          .map((source) => ({ name: source.name, content: source.content, source })),
+      ],
+      run: () =>
+        via === "cli"
+          ? actor.ring("publish", preview.hash.slice(0, 12), "--yes")
+          : actor.http({ method: "POST", path: `_ring/publish?id=${preview.hash}` }),
+    };
+  },
+};
+
+/** Downloads a folder, and uploads it at another place. `.ringprivate` has to keep it private. */
+export const download: StepKind<Route> = {
+  weight: 2,
+  choose: (dice) => chooseRoute(dice, dice.folder()),
+  plan({ id, place, to }, { actor, files }) {
+    const writes = copiesOf(files, { place, to });
+    // The disk would need another name for a file with the name of a folder.
+    if (writes.length === 0 || writes.some(({ name }) => name.endsWith("sub"))) return undefined;
+    const run = async () => {
+      const got = await actor.ring("get", place, "-o", `copy${id}/`);
+      return got.isOk ? await actor.ring("sync", `copy${id}/`, "--to", to, "--keep") : got;
+    };
+    return { writes, run, mayClose: true };
+  },
+};
+
+/** A change in a mirror: with `to` a rename, with `content` a save, and otherwise a deletion. */
+interface Mirrored {
+  readonly place: string;
+  readonly to?: string;
+  readonly content?: Content;
+}
+
+/** Starts a mirror of the ring in a new folder, changes something there, and ends it when the ring has the change. */
+export const mirror: StepKind<Mirrored> = {
+  weight: 2,
+  choose(dice) {
+    if (dice.chance(0.5)) return chooseRoute(dice);
+    return dice.chance(0.6) ? { place: dice.anyName(), content: dice.content() } : {
+      place: dice.file(),
+    };
+  },
+  plan({ id, place, to, content }, { actor, files, setup, ring }) {
+    const names = [...files.keys(), place, to ?? ""];
+    const isSimple = names.every((name) =>
+      !name.endsWith("sub") && !name.startsWith(mountedFolder)
+    );
+    if (!isSimple || setup.hasLittleRoom) return undefined;
+    const copies = to === undefined ? [] : copiesOf(files, { place, to });
+    if (to !== undefined && (copies.length === 0 || deletionsAt(files, to).length > 0)) {
+      return undefined;
+    }
+    const writes: Write[] = content === undefined
+      ? [...deletionsAt(files, place), ...copies]
+      : [{ name: place.normalize(), content }];
+    if (writes.every(({ name, content }) => files.get(name)?.content === content)) return undefined;
+    const path = (name: string) => `mirror${id}/${name}`.replace(/\/$/, "");
+    const change = () => {
+      if (content !== undefined) return actor.save(path(place), content);
+      if (to === undefined) {
+        Deno.removeSync(path(place));
+        return actor.say(`rm ${path(place)}`);
+      }
+      Deno.mkdirSync(dirname(path(to)), { recursive: true });
+      Deno.renameSync(path(place), path(to));
+      actor.say(`mkdir -p ${dirname(path(to))}; mv ${path(place)} ${path(to)}`);
+    };
+    const run = async () => {
+      const stampsOf = () =>
+        ring.live.flatMap(({ store }) => writes.map(({ name }) => store.look(name)?.stamp));
+      const stamps = stampsOf();
+      actor.say(`ring mirror ${path("")} & sleep 2`);
+      const running = actor.start(["mirror", path("")]);
+      try {
+        await waitUntil(
+          "the mirror is equal",
+          () => running.output.includes("equal with the ring"),
+        );
+        change();
+        await waitUntil(
+          "the ring has the change of the mirror",
+          () => stampsOf().every((stamp, index) => stamp !== stamps[index]),
+        );
+      } finally {
+        actor.say("sleep 12; kill $!");
+        running.interrupt();
+        await running.exitCode;
+      }
+      return { isOk: true, text: running.output };
+    };
+    return { writes, run };
+  },
+};

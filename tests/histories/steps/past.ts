@@ -1,0 +1,230 @@
+/** Steps that bring back the past, or end it: undo, restore, backups, purge and the removal of tombstones. */
+import type { Actor, Result } from "../actor.ts";
+import type { Files, Version, Write } from "../model.ts";
+import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../names.ts";
+import { Ring } from "../servers.ts";
+import { look } from "../view.ts";
+import { canUseS3 } from "./files.ts";
+import type { ByGuest, Dice, StepKind } from "./step.ts";
+
+/** Takes back the command of an earlier step. */
+export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page" }> = {
+  weight: 22,
+  choose: (dice) => ({ step: dice.command(), via: dice.oneOf("cli", "page", "page") }),
+  plan({ step, via }, { actor, model, files, setup }) {
+    const { command, before, after, viewBefore, time } = model.steps.get(step) ?? {};
+    if (!command || !before || !after || !viewBefore || !time) return undefined;
+    const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
+    const writes = changed.filter(isInRing).flatMap((name) => {
+      // A file that has another content by now stays. With the same content in a newer record, both are right.
+      if (files.get(name)?.content !== after.get(name)?.content) return [];
+      const isUntouched = [...model.steps].every(([id, later]) =>
+        id <= step || later.before.get(name) === later.after.get(name)
+      );
+      const write = comeback(name, before.get(name));
+      return { ...write, isOptional: write.isOptional || !isUntouched };
+    });
+    const isExact = model.lastChange === step && changed.every(isInRing) && !setup.hasLittleRoom &&
+      Date.now() - time < 86_400_000;
+    return {
+      writes,
+      ...(isExact ? { returnsTo: viewBefore } : { mayClose: true }),
+      run: () =>
+        via === "cli"
+          ? actor.ring("undo", command, "--yes")
+          : askPage(actor, { path: `_ring/undo?id=${command}`, writes }),
+    };
+  },
+};
+
+/** A place, as it was before an earlier step. */
+interface Earlier {
+  readonly place: string;
+  readonly step: number;
+}
+
+/** Brings back a place as it was before an earlier step. */
+export const restore: StepKind<Earlier & { readonly via: "cli" | "page" }> = {
+  weight: 12,
+  choose(dice) {
+    const step = dice.command();
+    const place = choosePlace(dice, dice.model.steps.get(step)?.before);
+    return { place, step, via: isFolder(place) ? dice.oneOf("cli", "page", "page") : "cli" };
+  },
+  plan({ place, step, via }, { actor, model, files }) {
+    const past = model.steps.get(step);
+    if (past === undefined) return undefined;
+    const writes = namesIn(past.before, files)
+      .filter((name) => isWithin(name, place) && isInRing(name))
+      .map((name) => {
+        const write = comeback(name, past.before.get(name));
+        // The only copy of a file that was moved out of a bucket stays.
+        return files.get(name)?.isFromBucket ? { ...write, isOptional: true } : write;
+      });
+    const time = new Date(past.time).toISOString();
+    return {
+      ...{ writes, mayClose: true },
+      run: () =>
+        via === "cli"
+          ? actor.ring("restore", place || "/", "--at", time)
+          : askPage(actor, { path: `_ring/restore?at=${time}&folder=${place}`, writes }),
+    };
+  },
+};
+
+interface Revert extends ByGuest {
+  readonly name: string;
+  /** The step that has replaced or deleted the version. */
+  readonly step: number;
+  /** The name for a copy over S3. Without it, the page brings the version back. */
+  readonly to?: string;
+}
+
+/** Stores one older version again. */
+export const revert: StepKind<Revert> = {
+  weight: 10,
+  choose(dice) {
+    const ends = [...dice.model.steps].flatMap(([step, { before, after }]) =>
+      [...before.keys()].filter((name) => before.get(name) !== after.get(name))
+        .map((name) => ({ name, step }))
+    );
+    const { name, step } = dice.pick(ends);
+    const to = dice.oneOf("page", "s3") === "s3" && dice.pick([name, `${dice.anyFolder()}x.txt`]);
+    return { name, step, ...(to && { to }), ...dice.guest() };
+  },
+  plan({ name, step, to }, scene) {
+    const { actor, model } = scene;
+    const source = model.steps.get(step)?.before.get(name);
+    if (source?.endedAt === undefined) return undefined;
+    const writes = source.isPurged ? [] : [
+      (to ?? name) === name ? comeback(name, source) : { name: to ?? "", ...copyOf(source) },
+    ];
+    const stamp = encodeURIComponent(source.stamp);
+    if (to === undefined) {
+      const path = `_ring/restore?name=${encodePath(name)}&stamp=${stamp}`;
+      return { writes, run: () => actor.http({ method: "POST", path }) };
+    }
+    if (!canUseS3(scene, to) || !name.includes("/")) return undefined;
+    const fields = { "x-amz-copy-source": `${encodePath(name)}?versionId=${stamp}` };
+    return { writes, run: () => actor.s3("copy-object", { method: "PUT", name: to, fields }) };
+  },
+};
+
+/** Deletes a file with all its versions. */
+export const purge: StepKind<{ readonly name: string }> = {
+  weight: 4,
+  choose: (dice) => ({
+    name: dice.pick([...dice.model.ended, ...dice.model.files.values()]).name,
+  }),
+  plan: ({ name }, { actor }) => ({
+    ...{ writes: [{ name }], purges: name },
+    run: () => actor.ring("purge", name),
+  }),
+};
+
+/** Removes the tombstones. */
+export const gc: StepKind = {
+  weight: 5,
+  choose: () => ({}),
+  plan: (_, { actor }) => ({ affectsAll: true, run: () => actor.ring("gc") }),
+};
+
+/** Makes a backup. */
+export const backup: StepKind = {
+  weight: 4,
+  choose: () => ({}),
+  plan: ({ id }, { actor, model }) => ({
+    mustSucceed: model.files.keys().some(isInRing),
+    async run() {
+      const result = await actor.ring("backup", `backup${id}/`);
+      const lines = [...model.files.values()].filter(({ name }) => isInRing(name))
+        .map(({ name, content, ...file }) => {
+          const readers = model.keptReadersOf({ name, content, ...file });
+          return [name, { name, content, stamp: "", readers }] as const;
+        });
+      if (result.isOk) model.backups.set(id, new Map(lines));
+      return result;
+    },
+  }),
+};
+
+/** Brings back a place from the backup of an earlier step. */
+export const recover: StepKind<Earlier> = {
+  weight: 8,
+  choose(dice) {
+    const [step, lines] = dice.pick([...dice.model.backups].slice(-1));
+    return { place: choosePlace(dice, lines), step };
+  },
+  plan({ place, step }, { actor, model, files }) {
+    const lines = model.backups.get(step);
+    // A `_headers` above the place comes back with it, if the ring has none.
+    const above = ["", ...foldersOf([place])].map((folder) => `${folder}_headers`);
+    return lines && {
+      writes: [...lines.values()].flatMap(({ name, ...line }): Write[] => {
+        const write = { name, ...copyOf({ name, ...line }) };
+        if (isWithin(name, place)) return [write];
+        return above.includes(name) && !files.has(name) ? [{ ...write, isOptional: true }] : [];
+      }),
+      mayClose: true,
+      run: () => actor.ring("restore", place || "/", "--from", `backup${step}/`),
+    };
+  },
+};
+
+/** Makes a backup, and restores it in a new ring with the same flags. */
+export const rebuild: StepKind = {
+  weight: 2,
+  choose: () => ({}),
+  plan({ id }, { actor, files, setup }) {
+    if (!files.keys().some(isInRing) || setup.hasLittleRoom) return undefined;
+    const run = async () => {
+      const saved = await actor.ring("backup", `backup${id}/`);
+      if (!saved.isOk) return saved;
+      await using ring = await Ring.start({ ...setup, servers: 1 }, `${Deno.cwd()}/ring${id}`);
+      const server = ring.at(0);
+      actor.say("# in a new ring:");
+      const result = await actor.with({ server, person: server.owner })
+        .ring("restore", "/", "--from", `backup${id}/`);
+      const restored = await look(server);
+      actor.server.crashes.push(...server.crashes);
+      return { ...result, restored };
+    };
+    return { run, mustSucceed: true };
+  },
+};
+
+/** The write that gives a name an earlier state. After a purge, the ring no longer knows that there was a file. */
+function comeback(name: string, version: Version | undefined): Write {
+  if (version?.isPurged) return { name, isRestored: true, isOptional: true };
+  return { name, ...version && copyOf(version), isRestored: true };
+}
+
+function copyOf(source: Version): Pick<Write, "content" | "source"> {
+  return { content: source.content, source };
+}
+
+/** Sends an undo or a restore as the page does. The answer counts the files that have changed, and names the others. */
+async function askPage(
+  actor: Actor,
+  { path, writes }: { path: string; writes: readonly Write[] },
+): Promise<Result> {
+  const answer = await actor.http({ method: "POST", path });
+  if (!answer.isOk || /"kept": ?0/.test(answer.text)) return answer;
+  const { names }: { names: string[] } = JSON.parse(answer.text);
+  const changed = writes.map(({ name }) => name).filter((name) => !names.includes(name));
+  return { isOk: false, text: changed.join(" ") };
+}
+
+/** Everything, or a file or a folder among these files. */
+function choosePlace(dice: Dice, files: Files = new Map()): string {
+  return dice.pick(dice.pick([[""], [...files.keys()], foldersOf(files.keys())]));
+}
+
+/** Files in a bucket have no versions, and are in no backup. */
+function isInRing(name: string): boolean {
+  return !name.startsWith(mountedFolder);
+}
+
+function namesIn(one: Files, other: Files): string[] {
+  return [...new Set([...one.keys(), ...other.keys()])];
+}

@@ -1,0 +1,109 @@
+/**
+ * Steps that only read, and are too many to send after every step. They must change nothing, must not crash, and must show
+ * nobody the content of a file that this person may not read.
+ */
+import { operations } from "../../../lib/web/s3/operations.ts";
+import type { Actor, Result } from "../actor.ts";
+import { hurry } from "../clock.ts";
+import { encodePath, parentOf } from "../names.ts";
+import { visitors } from "../people.ts";
+import type { ByGuest, StepKind } from "./step.ts";
+
+type Read = (actor: Actor, name: string) => Promise<Result>;
+
+function command(words: (name: string) => string[]): Read {
+  return (actor, name) => actor.ring(...words(name));
+}
+
+function request(method: string, path: (name: string) => string): Read {
+  return (actor, name) => actor.http({ method, path: path(encodePath(name)) });
+}
+
+/** Runs all these reads, one after the other. */
+function all(...reads: Read[]): Read {
+  return async (actor, name) => {
+    const results: Result[] = [];
+    for (const read of reads) results.push(await read(actor, name));
+    return { isOk: results.some(({ isOk }) => isOk), text: results.map(({ text }) => text).join() };
+  };
+}
+
+/** The reads of S3, from the table of the product: so a new one is sent without a change here. */
+const s3Reads = [...operations.keys()].flatMap((operation): Read[] => {
+  const [, method, place = "", parameter] = /^(GET|HEAD) \/([A-Z/]*)(?:\?(.*))?$/.exec(operation) ??
+    [];
+  if (method === undefined) return [];
+  const query = parameter === undefined ? {} : { [parameter]: "" };
+  return [(actor, name) =>
+    actor.s3(`${method.toLowerCase()}-${parameter ?? "it"}`, {
+      ...{ method, query },
+      name: place === "BUCKET/KEY" ? name : place && name.replace(/\/.*/, ""),
+    })];
+});
+
+const pagePaths = [
+  ...["", "health", "ready", "status.json", "locks.json", "metrics", "log.json"],
+  ...["previews.json", "shares.json", "login", "lab", "preview/"],
+];
+
+const reads = {
+  list: command((name) => ["list", parentOf(name)]),
+  get: command((name) => ["get", name]),
+  client: command((name) => ["client", "--get", name]),
+  versions: command((name) => ["versions", name]),
+  log: command(() => ["log"]),
+  status: command(() => ["status"]),
+  verify: (actor) => hurry("the check ends", actor.ring("verify")),
+  settings: all(...[["private"], ["key", "list"], ["mount"]].map((words) => command(() => words))),
+  logins: all(
+    ...["invite", "login"].map((word) => command(() => [word])),
+    ...["invite", "pass", "logout"].map((path) => request("POST", () => `_ring/${path}`)),
+  ),
+  http: all(request("HEAD", (path) => path), request("OPTIONS", (path) => path)),
+  page: all(
+    ...pagePaths.map((path) => request("GET", () => `_ring/${path}`)),
+    request("HEAD", () => "_ring/events"),
+    request("GET", (path) => `_ring/versions.json?name=${path}`),
+    request("GET", (path) => `_ring/at/${new Date(Date.now()).toISOString()}/${parentOf(path)}`),
+  ),
+  s3: all(...s3Reads),
+  /** An upload in parts that is given up. */
+  async abort(actor, name) {
+    const query = { uploads: "" };
+    const { text } = await actor.s3("create-multipart-upload", { method: "POST", name, query });
+    const uploadId = /<UploadId>(.*?)</.exec(text)?.[1] ?? "none";
+    return await actor.s3("abort-multipart-upload", {
+      method: "DELETE",
+      name,
+      query: { uploadId },
+    });
+  },
+} satisfies Record<string, Read>;
+
+const overHttp = ["http", "page", "s3", "abort"] as const;
+const withCommands = [
+  ...["list", "get", "client", "versions", "log", "status", "verify", "settings", "logins"],
+] as const;
+
+interface Reading extends ByGuest {
+  readonly via: keyof typeof reads;
+  readonly name: string;
+  readonly isStranger?: true;
+}
+
+/** Sends one group of reads about a file. */
+export const read: StepKind<Reading> = {
+  weight: 8,
+  choose(dice) {
+    const name = dice.file();
+    if (dice.chance(0.2)) return { via: dice.pick(overHttp), name, isStranger: true };
+    return { via: dice.pick([...overHttp, ...withCommands]), name, ...dice.guest() };
+  },
+  plan({ via, name, isStranger }, { actor }) {
+    const reader = isStranger ? actor.with({ person: visitors.stranger }) : actor;
+    const needsLogin = withCommands.some((other) => other === via);
+    if (needsLogin && reader.person.login === undefined) return undefined;
+    if (via === "abort" && !name.includes("/")) return undefined;
+    return { reads: { person: reader.person, name }, run: () => reads[via](reader, name) };
+  },
+};

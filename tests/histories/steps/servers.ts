@@ -1,0 +1,140 @@
+/** Steps that happen to servers: restarts, absence, new members, mounts, and the passing of time. */
+import type { Result } from "../actor.ts";
+import { hurry, skip, waitUntil } from "../clock.ts";
+import { mountedFolder } from "../names.ts";
+import { storeBucket } from "../view.ts";
+import { followLink } from "./access.ts";
+import type { Scene, StepKind } from "./step.ts";
+
+const done: Result = { isOk: true, text: "" };
+
+const dayMs = 86_400_000;
+
+/** Stops a server, and starts it again at once. */
+export const restart: StepKind = {
+  weight: 2,
+  choose: () => ({}),
+  plan: (_, { actor, ring }) => ({
+    affectsAll: true,
+    async run() {
+      actor.say(`# restart ${actor.server.name}`);
+      await actor.server.stop();
+      await actor.server.start();
+      await ring.settle();
+      return done;
+    },
+  }),
+};
+
+/** Lets a server leave the ring for some steps, if another one stays. */
+export const leave: StepKind<{ readonly via: "cli" | "page" | "signal" }> = {
+  weight: 6,
+  choose: (dice) => ({ via: dice.pick(["cli", "page", "signal"] as const) }),
+  plan({ via }, { actor, ring }) {
+    const { server } = actor;
+    if (ring.live.length < 2) return undefined;
+    const ask = () => {
+      if (via === "cli") return actor.ring("leave");
+      const path = `_ring/leave?member=${server.address}`;
+      if (via === "page") return actor.http({ method: "POST", path });
+      actor.say(`# stop ${server.name}`);
+      return Promise.resolve(done);
+    };
+    const run = async () => {
+      const result = await hurry("the server leaves", ask());
+      if (result.isOk) await server.stop();
+      await ring.settle();
+      return result;
+    };
+    return { run };
+  },
+};
+
+/** Starts the server that was away. */
+export const comeBack: StepKind = {
+  weight: 24,
+  choose: () => ({}),
+  plan(_, { actor, ring }) {
+    const server = ring.servers.find(({ isRunning }) => !isRunning);
+    return server && {
+      affectsAll: true,
+      async run() {
+        actor.say(`# start ${server.name} again`);
+        await server.start();
+        await ring.settle();
+        return done;
+      },
+    };
+  },
+};
+
+/** Forgets the server that is away, and adds a new one. */
+export const replace: StepKind<{ readonly via: "cli" | "page" }> = {
+  weight: 4,
+  choose: (dice) => ({ via: dice.pick(["cli", "page"] as const) }),
+  plan({ via }, { actor, ring }) {
+    const server = ring.servers.find(({ isRunning }) => !isRunning);
+    return server && {
+      ...{ affectsAll: true, mustSucceed: true },
+      async run() {
+        const result = via === "cli"
+          ? await actor.ring("forget", server.address)
+          : await actor.http({ method: "POST", path: `_ring/forget?member=${server.address}` });
+        actor.say("# start a new server that joins the ring");
+        ring.servers.splice(ring.servers.indexOf(server), 1);
+        await ring.addServer();
+        return result;
+      },
+    };
+  },
+};
+
+/** Lets days pass. After 31, the versions have ended; after 8, previews and some links. */
+export const wait: StepKind<{ readonly days: number }> = {
+  weight: 4,
+  choose: (dice) => ({ days: dice.pick([31, 31, 31, 8]) }),
+  plan: ({ days }, { actor, ring, model, store }) => ({
+    affectsAll: true,
+    async run() {
+      actor.say(`# ${days} days pass`);
+      for (const server of [...ring.live, ...store ? [store] : []]) await server.disconnect();
+      skip(days * dayMs);
+      await ring.settle();
+      // The regular check of each server drops the versions that have ended.
+      await waitUntil("old versions are dropped", () =>
+        ring.live.every(({ store }) => {
+          const [oldest] = store.endedAfter({ after: "0", limit: 1 }).versions;
+          return oldest === undefined || oldest.ended > store.versionsExpired;
+        }));
+      for (const guest of model.guests.values()) {
+        if ((guest.until ?? Infinity) < Date.now()) guest.grant = undefined;
+        await followLink(actor.server, guest);
+      }
+      return done;
+    },
+  }),
+};
+
+/** Removes the mounted folder from the ring, and mounts it again. */
+export const remount: StepKind = {
+  weight: 2,
+  choose: () => ({}),
+  plan: (_, scene) =>
+    scene.store && {
+      ...{ affectsAll: true, mustSucceed: !scene.setup.hasLittleRoom },
+      async run() {
+        const result = await scene.actor.ring("unmount", mountedFolder);
+        return result.isOk ? await mount(scene) : result;
+      },
+    },
+};
+
+/** Mounts the bucket of the store. */
+export function mount({ actor, store }: Pick<Scene, "actor" | "store">): Promise<Result> {
+  const words = ["mount", mountedFolder, `${store?.url}${storeBucket}`];
+  const { user = "", password = "" } = store?.owner.login ?? {};
+  return actor.finish(
+    words,
+    actor.start(words, { AWS_ACCESS_KEY_ID: user, AWS_SECRET_ACCESS_KEY: password }),
+  );
+}

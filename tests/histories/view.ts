@@ -1,0 +1,131 @@
+/** A view: the files of a ring at one moment, and who can really read them. */
+import { factOf } from "../../lib/protocol/facts.ts";
+import { isOwnFile } from "../../lib/protocol/name.ts";
+import { originOf } from "../../lib/protocol/origin.ts";
+import { placeOf } from "../../lib/protocol/own_files.ts";
+import {
+  type Content,
+  contentOf,
+  contentsIn,
+  encodePath,
+  foldersOf,
+  isFolder,
+  mountedFolder,
+  passwordIn,
+} from "./names.ts";
+import { everybody, type Visitor, visitors } from "./people.ts";
+import type { Server } from "./servers.ts";
+
+/** A file, as a server has it. */
+export interface SeenFile {
+  readonly content: Content;
+  readonly stamp: string;
+  /** The visitors who get the content with a GET. */
+  readonly readers: ReadonlySet<Visitor>;
+}
+
+/** A file or an older version in a store. */
+export interface Stored {
+  readonly name: string;
+  readonly stamp: string;
+  readonly content: Content;
+  readonly hasBody: boolean;
+}
+
+/** The files at one server. */
+export interface View {
+  readonly files: ReadonlyMap<string, SeenFile>;
+  /** All files and older versions in the store. */
+  readonly stored: readonly Stored[];
+  /** The deleted files that still have a record. */
+  readonly tombstones: ReadonlySet<string>;
+  /** The ID of the command that has written each file or tombstone, by its stamp. */
+  readonly commands: ReadonlyMap<string, string>;
+  /** The folders that the server calls private. */
+  readonly privateFolders: ReadonlySet<string>;
+}
+
+/** The name of the bucket in the store behind the mounted folder. */
+export const storeBucket = "films/";
+
+/** More records than a history makes. */
+const recordsMax = 1000;
+
+/** Looks at the store of a server, and sends a GET for each file. `store` has the files of the mounted folder, if there is one. */
+export async function look(
+  server: Server,
+  store?: Server,
+): Promise<View> {
+  const listed = server.store.scan({ limit: recordsMax, tombstones: true });
+  const stored = [...listed, ...server.store.versions({ limit: recordsMax })]
+    .filter(({ name, deleted }) => !deleted && !isOwnFile(name))
+    .map(({ name, stamp, sha256 }) => (
+      { name, stamp, content: contentOf(sha256), hasBody: server.store.hasBody(sha256) }
+    ));
+  const mounted =
+    (store?.store.scan({ prefix: storeBucket, limit: recordsMax, tombstones: false }) ?? [])
+      .map((record) => ({ ...record, name: record.name.replace(storeBucket, mountedFolder) }));
+  const records = [...listed, ...mounted].filter(({ name }) => !isOwnFile(name));
+  const members = [...new Set(stored.flatMap(({ content }) => passwordIn(content)?.member ?? []))];
+  const files = records.filter(({ deleted }) => !deleted).map(async ({ name, sha256, stamp }) => {
+    const content = contentOf(sha256);
+    const reads = async (visitor: Visitor) => {
+      const { status, text } = await server.get(visitors[visitor], encodePath(name));
+      return status === 200 && contentsIn(text).includes(content) ? [visitor] : [];
+    };
+    const isPublic = (await reads("stranger")).length > 0;
+    const readers = isPublic ? everybody : new Set((await Promise.all(members.map(reads))).flat());
+    return [name, { content, stamp, readers }] as const;
+  });
+  return {
+    files: new Map(await Promise.all(files)),
+    stored,
+    tombstones: new Set(listed.filter(({ deleted }) => deleted).map(({ name }) => name)),
+    commands: new Map(
+      listed.filter(({ name }) => !isOwnFile(name)).map((
+        record,
+      ) => [record.stamp, originOf(record).command ?? ""]),
+    ),
+    privateFolders: new Set(
+      listed.filter((record) => !record.deleted && factOf(record, "acl") === "private")
+        .flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder),
+    ),
+  };
+}
+
+/** The names of the files that differ between two views, in their content or only in their record. */
+export function changedNames(before: View, after: View): string[] {
+  return namesIn(before, after)
+    .filter((name) => before.files.get(name)?.stamp !== after.files.get(name)?.stamp);
+}
+
+/** Describes how a view differs from the one that is expected: in contents, in readers, and in private folders. */
+export function* differences(expected: View, found: View): Generator<string> {
+  for (const name of namesIn(expected, found)) {
+    const [due, file] = [expected.files.get(name), found.files.get(name)];
+    if (due === undefined || file === undefined || due.content !== file.content) {
+      yield `${name} has ${file?.content ?? "nothing"} instead of ${due?.content ?? "nothing"}`;
+    } else if (due.readers.symmetricDifference(file.readers).size > 0) {
+      yield `${name} is read by ${listOf(file.readers)} instead of ${listOf(due.readers)}`;
+    }
+  }
+  for (const folder of foldersOf(expected.files.keys())) {
+    const isPrivate = isInPrivateFolder(found, folder);
+    if (isPrivate === isInPrivateFolder(expected, folder)) continue;
+    yield `the folder ${folder} is ${isPrivate ? "private" : "public"}`;
+  }
+}
+
+/** Whether a place is a folder that the server calls private, or is in one. */
+export function isInPrivateFolder({ privateFolders }: View, place: string): boolean {
+  return privateFolders.values().some((folder) => place.startsWith(folder));
+}
+
+/** Names some visitors in a sentence. */
+export function listOf(readers: ReadonlySet<Visitor>): string {
+  return readers.has("stranger") ? "everybody" : [...readers].join(" and ") || "no visitor";
+}
+
+function namesIn(one: View, other: View): string[] {
+  return [...new Set([...one.files.keys(), ...other.files.keys()])].sort();
+}
