@@ -283,6 +283,7 @@ Deno.test({
   name: "Peers keeps connections with answers, and those on which it expects none",
   ...needs("net"),
   fn: async () => {
+    using clock = new TestClock();
     using answering = listen();
     using unasked = listen();
     using mute = listen();
@@ -298,7 +299,7 @@ Deno.test({
     peers.send(mute.address, insert);
     const three = await mute.accept();
     await three.receive();
-    await untilClosed(three);
+    await clock.advanceDuring(untilClosed(three));
     peers.send(unasked.address, ack(2));
     peers.send(answering.address, ack(3));
     assertEquals([await receiveHops(one, 1), await receiveHops(two, 1)], [[2], [3]]);
