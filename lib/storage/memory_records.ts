@@ -15,6 +15,7 @@ import {
   keptBody,
   placeDigits,
   placeOf,
+  privateFact,
   readDifferingBuckets,
   RecordTotals,
   type WriteContext,
@@ -33,7 +34,7 @@ export class MemoryRecords {
   readonly totals = new RecordTotals();
   readonly #records = new Map<string, FileRecord>();
   readonly #names = new SortedNames();
-  /** The places of all records in the log of the store (`formatLogCursor`), and those of tombstones. */
+  /** The places of all records in the log of the store (`formatLogCursor`), and those of tombstones that may be dropped. */
   readonly #log = new SortedNames();
   readonly #tombstones = new SortedNames();
   readonly #references = new BodyReferences();
@@ -184,8 +185,9 @@ export class MemoryRecords {
   }
 
   /** The lists of places that have a record. */
-  #listsOf({ name, deleted }: FileRecord): readonly SortedNames[] {
-    return [hasVersions(name) && this.#log, deleted === true && this.#tombstones]
+  #listsOf({ name, deleted, more }: FileRecord): readonly SortedNames[] {
+    const isDroppable = deleted === true && more?.includes(privateFact) !== true;
+    return [hasVersions(name) && this.#log, isDroppable && this.#tombstones]
       .filter((list) => list !== false);
   }
 

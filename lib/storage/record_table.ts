@@ -40,6 +40,7 @@ import {
   higherStamp,
   keptBody,
   placeOf,
+  privateFact,
   RecordTotals,
 } from "./store_rules.ts";
 
@@ -126,10 +127,11 @@ const pageQuery = `
     )
   ) CROSS JOIN records ON id = row ORDER BY indexed`;
 
-/** The oldest tombstones. */
+/** The oldest tombstones that may be dropped. */
 export const tombstonesQuery = `
   SELECT ${columns} FROM records
-  WHERE deleted = 1 AND stamp <= ? ORDER BY stamp, name LIMIT ? OFFSET ?`;
+  WHERE deleted = 1 AND stamp <= ? AND instr(ifnull(more, ''), '${privateFact}') = 0
+  ORDER BY stamp, name LIMIT ? OFFSET ?`;
 
 /** Selects the records with the body ?1. */
 const withBody = "substr(sha256, 1, 6) = substr(?1, 1, 6) AND sha256 = ?1 AND deleted = 0";

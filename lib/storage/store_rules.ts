@@ -211,6 +211,12 @@ export class RecordTotals {
   }
 }
 
+/**
+ * A tombstone with this text in its field `more` is never dropped: it keeps the name of a deleted file or folder private
+ * (`lib/web/files/private_folders.ts`).
+ */
+export const privateFact = '"acl":"private"';
+
 /** The higher one of two stamps. */
 export function higherStamp(a: Stamp, b: Stamp): Stamp {
   return a > b ? a : b;
