@@ -12,7 +12,7 @@ import { Turns } from "../turn.ts";
 import { isLongerThan } from "../protocol/name.ts";
 import { logCommandsMax, logNamesMax, logRecordsMax } from "../protocol/history_messages.ts";
 import { commandTime } from "../protocol/command_id.ts";
-import { factOf } from "../protocol/facts.ts";
+import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/facts.ts";
 import { factsBesideOrigin, type Origin, originOf } from "../protocol/origin.ts";
 import { isLoopback } from "../ring/address.ts";
 import {
@@ -590,20 +590,54 @@ export function haveSameContent(a: FileRecord | undefined, b: FileRecord | undef
   return file?.sha256 === other?.sha256 && file?.contentType === other?.contentType;
 }
 
-/** The step from the current state of a file to an earlier one; `undefined` if they are equal. */
+/**
+ * The step from the current state of a file to an earlier one; `undefined` if they are equal. `undoes` is the command
+ * that the step takes back.
+ */
 function stepTo(
   then: FileRecord | undefined,
   now: FileRecord | undefined,
+  undoes?: string,
 ): PlannedStep | undefined {
   const [to, current] = [fileIn(then), fileIn(now)];
   const item = (then ?? now)?.name;
-  if (item === undefined || haveSameContent(then, now)) return undefined;
+  if (item === undefined || isSameState(then, now, undoes)) return undefined;
   const replaces = current?.stamp ?? "";
-  if (to === undefined) return { item, replaces };
-  // The client does not need to know who has written it.
-  const { more: _, ...record } = to;
-  const more = factsBesideOrigin(to);
-  return { item, replaces, to: { ...record, ...(more !== undefined && { more }) } };
+  const restores = { ...(to && { stamp: to.stamp }), ...(undoes !== undefined && { undoes }) };
+  if (to !== undefined) {
+    return { item, replaces, to: { ...to, more: factsToRestore(to, restores) } };
+  }
+  return {
+    item,
+    replaces,
+    ...(undoes !== undefined && { more: withFacts(undefined, { restores }) }),
+  };
+}
+
+/**
+ * Whether a file needs no step from the record `now` back to `then`. The same content needs one if a command has changed
+ * who may read it as a side effect. An undo also takes back a request to open the file, and no undo one to close it.
+ */
+function isSameState(
+  then: FileRecord | undefined,
+  now: FileRecord | undefined,
+  undoes: string | undefined,
+): boolean {
+  const [before, after] = [fileIn(then), fileIn(now)];
+  if (!haveSameContent(before, after)) return false;
+  if (before === undefined || after === undefined) return true;
+  const acl = factOf(after, "acl");
+  if (factOf(before, "acl") === acl) return true;
+  return acl === "private" ? factOf(after, "aclFrom") === undefined : undoes === undefined;
+}
+
+/**
+ * The facts with which a client stores a version again: without who has written it, and with `restores`, which tells the
+ * server whose readers count. Clients of all releases pass them on.
+ */
+function factsToRestore(version: FileRecord, restores: Facts["restores"]): string {
+  const facts = withFacts(factsBesideOrigin(version), { restores });
+  return isLongerThan(facts, factsBytesMax) ? withFacts(facts, { parts: undefined }) : facts;
 }
 
 /**
@@ -627,7 +661,7 @@ function undoStep(
   const beforeAt = records.findIndex((other, at) => at > index && !isOwn(other));
   const before = records[beforeAt];
   // The command has stored the same content again.
-  if (before !== undefined && haveSameContent(before, record)) return undefined;
+  if (before !== undefined && isSameState(before, record, command)) return undefined;
   // An undo of this command was interrupted, and has restored this file already.
   if (current !== undefined && originOf(current).what === `undo ${command}`) return undefined;
   // Compares the content and not the stamp: an undo of later commands may have restored what this command had written.
@@ -642,7 +676,7 @@ function undoStep(
   if (isLost) {
     return { item: record.name, replaces: fileIn(current)?.stamp ?? "", lost: true };
   }
-  return stepTo(before, current);
+  return stepTo(before, current, command);
 }
 
 /**
@@ -708,13 +742,13 @@ export async function restoreVersion(
   if (sha256 === undefined) return { ...version, type };
   const refusal = backend.putRefusal(item, size);
   if (refusal !== undefined) return { type, item, ...refusal };
-  const { more } = backend.past.versions(item).find((record) => record.stamp === stamp) ?? {};
+  const record = backend.past.versions(item).find((record) => record.stamp === stamp);
   const { answer } = await backend.request({
     ...{ type: "PUT", item, sha256, size, contentType, replaces },
     ...(modified === undefined ? {} : { modified }),
-    ...(more === undefined ? {} : { more }),
+    ...(record && { more: factsToRestore(record, { stamp }) }),
     ...(bytes === undefined ? {} : { body: bytes }),
-  }, { sources: [{ name: item, stamp }] });
+  });
   return { ...answer, type };
 }
 

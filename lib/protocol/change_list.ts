@@ -23,6 +23,7 @@ import { addressLengthMax } from "../ring/address.ts";
 import type { ListedFile, PlannedStep, Replaceable } from "../ring/request.ts";
 import {
   emptyOr,
+  listOf,
   objectOf,
   readContentType,
   readCount,
@@ -37,7 +38,7 @@ import {
 } from "./field.ts";
 import { encodeMore, factsBytesMax, withFacts } from "./facts.ts";
 import { isLongerThan } from "./name.ts";
-import { originOf } from "./origin.ts";
+import { factsBesideOrigin, originOf } from "./origin.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { SharedTexts } from "./shared_texts.ts";
 
@@ -68,6 +69,9 @@ const lineEnd = "\n".charCodeAt(0);
 /** The most bytes in a list: names of 1 KiB are allowed, but few files have them. */
 export const listBytesMax = 64 * 1024 * 1024;
 
+/** The most users with a password for one file: as many as fit into a `_headers`. */
+const usersMax = 300_000;
+
 const readLine = objectOf({ name: readName }, {
   replaces: emptyOr(readStamp),
   sha256: readDigest,
@@ -76,6 +80,9 @@ const readLine = objectOf({ name: readName }, {
   modified: readDate,
   more: readFacts,
   moved: readTrue,
+  readers: objectOf({ users: listOf(readDigest, usersMax), place: textUpTo(nameBytesMax + 1) }, {
+    isPrivate: readTrue,
+  }),
 });
 
 function readFacts(value: unknown, at: string): string {
@@ -104,8 +111,9 @@ export function encodeList(
   preview?: PreviewFacts,
 ): Uint8Array<ArrayBuffer> {
   let text = preview === undefined ? "" : `${JSON.stringify({ preview })}\n`;
-  for (const { name, replaces, sha256, size, contentType, modified, more, moved } of files) {
-    const line = { name, replaces, sha256, size, contentType, modified, more, moved };
+  for (const file of files) {
+    const { name, replaces, sha256, size, contentType, modified, more, moved, readers } = file;
+    const line = { name, replaces, sha256, size, contentType, modified, more, moved, readers };
     text += `${JSON.stringify(line)}\n`;
   }
   return new TextEncoder().encode(text);
@@ -204,11 +212,17 @@ function parseLine(line: string, number: number): unknown {
 }
 
 /** The line for one step of an undo or a restore. The servers have the older version, so its content is not sent. */
-export function lineOfStep({ item: name, replaces, to }: PlannedStep): ListedFile {
-  if (to === undefined) return { name, replaces };
-  const { sha256, size, contentType, modified, more } = to;
+export function lineOfStep({ item: name, replaces, to, more }: PlannedStep): ListedFile {
+  if (to === undefined) return { name, replaces, ...(more !== undefined && { more }) };
+  return { ...lineOfRecord(to), name, replaces, ...(to.more !== undefined && { more: to.more }) };
+}
+
+/** The line that stores the content of a record again, with the facts that stay with the file. */
+export function lineOfRecord(record: FileRecord): ListedFile {
+  const { name, sha256, size, contentType, modified } = record;
+  const more = factsBesideOrigin(record);
   return {
-    ...{ name, replaces, sha256, size, contentType },
+    ...{ name, sha256, size, contentType },
     ...(modified !== undefined && { modified }),
     ...(more !== undefined && { more }),
   };
@@ -220,7 +234,9 @@ export function recordOfListed(
   change: Pick<FileRecord, "stamp" | "more">,
 ): FileRecord {
   const { stamp } = change;
-  const more = facts === undefined ? change.more : encodeMore(originOf(change), facts);
+  const more = facts === undefined || facts === "{}"
+    ? change.more
+    : encodeMore(originOf(change), facts);
   // Literals with all fields are the smallest objects, and a server holds 100,000 of them.
   if (more !== undefined && sha256 !== undefined && modified !== undefined) {
     return { name, stamp, sha256, size, contentType, modified, more };

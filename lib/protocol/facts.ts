@@ -7,6 +7,7 @@
  */
 import { assert } from "../ring/assert.ts";
 import { moreBytesMax } from "../ring/file_record.ts";
+import type { Stamp } from "../ring/stamp.ts";
 import { isCommandId } from "./command_id.ts";
 import {
   listOf,
@@ -15,6 +16,7 @@ import {
   readBoolean,
   readCount,
   type Reader,
+  readStamp,
   readTrue,
   textThat,
 } from "./field.ts";
@@ -54,10 +56,22 @@ export interface Facts {
   /** The permission to read the file. In the marker of a folder (`name.ts`), it is for the whole folder. */
   readonly acl?: Acl | undefined;
   /**
-   * The source of a copy that the ring has made private, as more people could read the copy than the source. If the copy
-   * comes to a place that is protected like the source, its `acl` is ignored.
+   * Present if the ring has made a file or a folder private by itself (`lib/web/files/permission.ts`). It is the source of
+   * a copy that would have had more readers. It is empty if the permission counts wherever the content goes.
    */
   readonly aclFrom?: string | undefined;
+  /** Whether the name of a file with `public-read` is private again for its next content. */
+  readonly staysPrivate?: true | undefined;
+  /**
+   * The protection of the record that this one has replaced (`lib/web/files/readers.ts`). `private` is the depth of the
+   * private folder: 1 for one at the top, 0 in the marker of that folder.
+   */
+  readonly was?: { readonly private?: number; readonly password?: true } | undefined;
+  /**
+   * Only in a write, and in no record: it brings back an earlier state of the file. `stamp` names the version, and
+   * `undoes` the command that it takes back. A line of a backup has neither.
+   */
+  readonly restores?: { readonly stamp?: Stamp; readonly undoes?: string } | undefined;
   /** The entity tag for S3: the MD5 of the content, or the MD5 of the MD5s of N parts with `-N`. */
   readonly etag?: string | undefined;
   /** The header fields in {@linkcode storedFieldNames}, by their names in lower case. HTTP sends them, too. */
@@ -91,6 +105,7 @@ export interface Facts {
 }
 
 const readText = textThat(() => true, "text");
+const readCommand = textThat(isCommandId, "the ID of a command");
 const readSum = objectOf({ algorithm: oneOf(algorithms), value: readText }, {
   isComposite: readBoolean,
 });
@@ -99,12 +114,15 @@ const readSum = objectOf({ algorithm: oneOf(algorithms), value: readText }, {
 const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
   {
     by: readText,
-    command: textThat(isCommandId, "the ID of a command"),
+    command: readCommand,
     what: readText,
     from: readText,
     // A permission that only later versions know is not for everybody.
     acl: (value) => value === "public-read" ? value : "private",
     aclFrom: readText,
+    staysPrivate: readTrue,
+    was: objectOf({}, { private: readCount, password: readTrue }),
+    restores: objectOf({}, { stamp: readStamp, undoes: readCommand }),
     etag: readText,
     headers: (value) => textsIn(value, (name) => storedFieldNames.has(name)),
     key: readText,

@@ -17,6 +17,7 @@ import {
   type Reader,
   readError,
   readLabel,
+  readMore,
   readName,
   readRecord,
   readRecords,
@@ -121,7 +122,7 @@ export const answerReaders: readonly [
       steps: listOf(
         objectOf(
           { item: readName, replaces: emptyOr(readStamp) },
-          { to: readRecord, changed: readTrue, lost: readTrue, moved: readTrue },
+          { to: readRecord, more: readMore, changed: readTrue, lost: readTrue, moved: readTrue },
         ),
         pageRecordsMax,
       ),

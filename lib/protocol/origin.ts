@@ -52,7 +52,7 @@ export function originOf({ more }: Pick<FileRecord, "more">): Origin {
 export function factsBesideOrigin({ more }: Pick<FileRecord, "more">): string | undefined {
   const none = {
     ...{ by: undefined, command: undefined, what: undefined, from: undefined },
-    since: undefined,
+    ...{ since: undefined, staysPrivate: undefined, was: undefined, restores: undefined },
   };
   const facts = withFacts(more, none);
   return facts === "{}" ? undefined : facts;

@@ -51,6 +51,7 @@ import type {
   PackAnswer,
   PackedFacts,
   PackRequest,
+  Readers,
   RefusedFile,
   Replaceable,
 } from "../ring/request.ts";
@@ -190,7 +191,9 @@ export class SiteChanges {
       ...(client === undefined ? {} : { by: this.#options.machineOf(client) }),
       ...{ key: randomId(), until: Date.now() + besideMs },
     };
-    return { ...changeAnswer, status: 200, ...await putList(this.#options.backend, files, facts) };
+    const { backend, permissions } = this.#options;
+    const lines = await permissions.readers.addToPreview(files);
+    return { ...changeAnswer, status: 200, ...await putList(backend, lines, facts) };
   }
 
   /** Changes files for programs that use HTTP. The ring's own files are allowed, too. */
@@ -258,6 +261,10 @@ export class SiteChanges {
     const kept = await this.#options.permissions.ofChange(changes);
     if ("status" in kept) return { ...changeAnswer, ...kept };
     const { files, madePrivate } = kept;
+    // The list had only markers of folders that are private already.
+    if (files.length === 0 && changes.length > 0) {
+      return withPrivate({ ...changeAnswer, status: 200 }, madePrivate);
+    }
     const send = async (list: readonly ListedFile[]) =>
       withPrivate(
         await this.#count(files, () => sendChange(this.#options.backend, list)),
@@ -429,10 +436,14 @@ export class SiteChanges {
     const { list, files, facts: { folder = "", since: made, until = 0 } } = preview;
     // The files of the preview are newer than all files of the site.
     const records: FileRecord[] = [];
-    await forEachInTurns(files, (file) => records.push(recordOfListed(file, { stamp: stampLast })));
+    const readers = new Map<string, Readers>();
+    await forEachInTurns(files, (file) => {
+      records.push(recordOfListed(file, { stamp: stampLast }));
+      if (file.readers !== undefined) readers.set(file.name, file.readers);
+    });
     const findChange = this.#changeFinder(files);
     return {
-      ...{ files: records, until, isPublished: () => this.#isPublished(list) },
+      ...{ files: records, readers, until, isPublished: () => this.#isPublished(list) },
       findLaterChange: async (seen = "") => {
         // Without the stamp, an older client has made the preview.
         if (made === undefined) return undefined;

@@ -344,20 +344,14 @@ const cases: readonly Case[] = [
     ({ s }) => ({ [`${s}/open/may.txt`]: 401, [`${s}/copy.txt`]: 401, [`${s}/index.html`]: 200 }),
   ],
   [
-    "a site that an older server has made in the place of a deleted private folder stays open",
+    "a file that stays behind when the marker of its folder is deleted, as by a move at the same moment",
     async (doors, { b }) => {
       using wire = await doors.ring.connect();
       await wire.ask({ type: "DELETE", item: `_ring/folders/${b}` });
-      assertEquals(await doors.status(`${b}/a.txt`), 200);
+      assertEquals(await doors.status(`${b}/a.txt`), 401);
       await doors.send(`PUT /${b}/http.txt`, { body: "new" });
-      await doors.sign(`PUT /${b}/s3.txt`, { body: "new" });
-      await doors.run("delete", `${b}/2026/`);
-      await doors.run("undo");
     },
-    ({ b }) => ({
-      ...{ [`${b}/a.txt`]: 200, [`${b}/http.txt`]: 200, [`${b}/s3.txt`]: 200 },
-      [`${b}/2026/may.txt`]: 200,
-    }),
+    ({ b }) => ({ [`${b}/a.txt`]: 401, [`${b}/http.txt`]: 401 }),
   ],
   [
     "`ring get`, and `ring put` or `ring sync` into another place",

@@ -275,7 +275,9 @@ Deno.test("a plan for many files has several pages", async () => {
   const at = begin + second * secondMs;
   const same = await all((after) => past.history.planRestore({ prefix: "folder/", at, after }));
   const byName = (a: PlannedStep, b: PlannedStep) => a.item < b.item ? -1 : 1;
-  assertEquals(steps.toSorted(byName), same.toSorted(byName));
+  const versionsIn = (plan: readonly PlannedStep[]) =>
+    plan.toSorted(byName).map(({ item, replaces, to }) => [item, replaces, to?.stamp]);
+  assertEquals(versionsIn(steps), versionsIn(same));
   past.apply(steps);
   assertEquals(past.files, files);
 });

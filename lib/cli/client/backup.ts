@@ -124,6 +124,7 @@ class Backup {
     // First: `ring put` also keeps the files of an interrupted backup private.
     await writePrivateList(this.#folder, {
       places: ring.places.map((place) => this.#files.get(place)?.path ?? pathOn(disk, place)),
+      from: "",
     });
     await this.#get(wanted);
     this.#makeFolders(disk);

@@ -11,6 +11,7 @@ import { privateListName, writePrivateList } from "../files/private_list.ts";
 import { findOutput, saveFile } from "../files/write_file.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { formatTime } from "../flags/past_time.ts";
+import { isFolderName } from "../flags/ring_names.ts";
 import { countText, sizeText, writeOutput } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { resolveTime } from "./history.ts";
@@ -112,6 +113,7 @@ export function getFiles(
     await writePrivateList(folder, {
       places: [...places].map((place) => moved.get(place) ?? pathOn(disk, place)),
       got: files.map(({ path }) => path),
+      from: names.length === 1 ? names.find(isFolderName)?.replace(/^\/$/, "") : undefined,
     });
     const totalBytes = files.reduce((sum, { record }) => sum + (record?.size ?? 0), 0);
     const progress = context.progress("get", { totalBytes, totalFiles: files.length });

@@ -1,15 +1,17 @@
 /** `ring private` and `ring public`: say and change who may read a folder or a file. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { lineOfRecord } from "../../protocol/change_list.ts";
 import { type Acl, factOf, withFacts } from "../../protocol/facts.ts";
+import { isClosing, markerLine } from "../../protocol/marker.ts";
 import { foldersOf, markerFolder, printable, quoteText } from "../../protocol/name.ts";
-import { factsBesideOrigin } from "../../protocol/origin.ts";
-import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import { placeOf } from "../../protocol/own_files.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { type ExitCode, exitCode, LocalError } from "../errors.ts";
+import { isWithin } from "../files/private_list.ts";
 import type { FlagTable } from "../flags/parse_flags.ts";
 import { isFolderName, readNames } from "../flags/ring_names.ts";
-import { printLine, printNote } from "../output.ts";
+import { namesText, printLine, printNote } from "../output.ts";
 import { runCommand } from "../run_command.ts";
 import type { ClientContext } from "./client_context.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
@@ -73,21 +75,27 @@ export function runPublic(args: readonly string[]): Promise<ExitCode> {
 }
 
 async function listPrivate(client: RingClient): Promise<void> {
-  const places: string[] = [];
-  for await (const marker of client.list(markerFolder)) {
-    if (isPrivate(marker)) places.push(`${marker.name.slice(markerFolder.length)}/`);
+  const folders = new Set<string>();
+  for await (const marker of client.list(markerFolder, { tombstones: true })) {
+    if (isClosing(marker)) folders.add(placeOf(marker.name) ?? "");
   }
-  for await (const file of client.list()) if (isPrivate(file)) places.push(file.name);
-  for (const place of places.sort()) printLine(printable(`private  ${place}`));
+  const places = new Map([...folders].map((folder) => [folder, "private"]));
+  for await (const file of client.list()) {
+    const acl = factOf(file, "acl");
+    const isException = acl === "public-read" &&
+      foldersOf(file.name).some((folder) => folders.has(`${folder}/`));
+    if (acl === "private" || isException) {
+      places.set(file.name, isException ? "public " : "private");
+    }
+  }
+  for (const place of [...places.keys()].sort()) {
+    printLine(printable(`${places.get(place)}  ${place}`));
+  }
   if ((await client.status()).isPrivate) {
     printNote("Everything is private, as the server was started with --private");
-  } else if (places.length === 0) {
+  } else if (places.size === 0) {
     printNote("Nothing is private by itself: `ring private photos/` makes a folder private");
   }
-}
-
-function isPrivate(record: FileRecord): boolean {
-  return factOf(record, "acl") === "private";
 }
 
 /**
@@ -119,13 +127,32 @@ async function setAcl(
     for (const name of names) lines.push(await lineOf(client, name, acl));
     await client.change(lines);
     for (const { name } of lines) {
-      const place = name.startsWith(markerFolder) ? `${name.slice(markerFolder.length)}/` : name;
+      const place = placeOf(name) ?? name;
       printLine(printable(`${verb} ${place}`));
+      if (acl !== "private") await reportClosed(client, place);
     }
     if (isPrivate && acl !== "private") {
       printNote("It stays private as long as the servers are started with --private");
     }
   });
+}
+
+/** Names what not everybody can read in a place that was just opened. */
+async function reportClosed(client: RingClient, place: string): Promise<void> {
+  const found = new Set<string>();
+  for await (const { name } of client.list(place, { places: found })) {
+    if (!isWithin(name, place)) break;
+  }
+  const { true: around = [], false: inside = [] } = Object.groupBy(
+    [...found].filter((closed) => isWithin(closed, place) || isWithin(place, closed)),
+    (closed) => `${isWithin(place, closed)}` as const,
+  );
+  if (around.length > 0) printNote(`${quoteText(place)} still needs a password, by a _headers`);
+  if (inside.length === 0) return;
+  printNote(
+    `Not everything in ${quoteText(place)} is public${namesText(inside)}. ` +
+      "`ring public` opens each by its name, unless it has a password",
+  );
 }
 
 /** The line of a change that sets the permission of a file; or of a folder, by its marker. */
@@ -139,15 +166,12 @@ async function lineOf(client: RingClient, name: string, acl: Acl): Promise<Liste
   }
   const file = isFolderName(name) ? undefined : await findRecord(client, name);
   if (file !== undefined) {
-    const { sha256, size, contentType, modified, stamp } = file;
     if (factOf(file, "mounted")) {
       throw new LocalError(`${quoteText(name)} is in a bucket: make its folder private`);
     }
-    return {
-      ...{ name, replaces: stamp, sha256, size, contentType },
-      ...(modified !== undefined && { modified }),
-      more: withFacts(factsBesideOrigin(file), { acl, aclFrom: undefined }),
-    };
+    const line = lineOfRecord(file);
+    const more = withFacts(line.more, { acl, aclFrom: undefined });
+    return { ...line, name, replaces: file.stamp, more };
   }
   const folder = name.replace(/\/$/, "");
   if (!isFolderName(name) && (await client.list(`${folder}/`).next()).done) {
@@ -162,11 +186,7 @@ async function lineOf(client: RingClient, name: string, acl: Acl): Promise<Liste
       `${quoteText(`${folder}/`)} stays private, as it is in ${quoteText(above)}, which is private`,
     );
   }
-  return {
-    name: markerFolder + folder,
-    ...{ sha256: emptySha256, size: 0, contentType: "" },
-    more: withFacts(undefined, { acl }),
-  };
+  return markerLine(`${folder}/`, acl);
 }
 
 /** The folders among these that everybody can read. Each has a slash at its end, or is empty for all files. */
@@ -186,8 +206,9 @@ export async function findPublic(
 /** The private folder that contains a folder, with a slash at its end. */
 async function findPrivateAbove(client: RingClient, folder: string): Promise<string | undefined> {
   for (const above of foldersOf(folder)) {
-    const marker = await findRecord(client, markerFolder + above);
-    if (marker !== undefined && isPrivate(marker)) return `${above}/`;
+    const name = markerFolder + above;
+    const { value: marker } = await client.list(name, { tombstones: true }).next();
+    if (marker?.name.normalize() === name.normalize() && isClosing(marker)) return `${above}/`;
   }
   return undefined;
 }

@@ -1,15 +1,20 @@
 /** Private places: the folders and files of an upload that a private list names (`../files/private_list.ts`). */
 import { factOf, withFacts } from "../../protocol/facts.ts";
-import { markerFolder, quoteText } from "../../protocol/name.ts";
-import { emptySha256 } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
+import { markerLine } from "../../protocol/marker.ts";
+import { quoteText } from "../../protocol/name.ts";
+import type { ListedFile, Readers } from "../../ring/request.ts";
 import { LocalError } from "../errors.ts";
 import { isWithin, privateListName } from "../files/private_list.ts";
 import type { ClientContext } from "./client_context.ts";
 
-/** The field `more` of a private file, or of the marker of a private folder. A permission that it has stays. */
+/** The field `more` of a private file. A permission that it has stays. */
 export function closedMore(more?: string): string {
   return withFacts(more, { acl: factOf({ more }, "acl") ?? "private" });
+}
+
+/** The readers of a file if it is in one of these private places: nobody, whatever passwords its new place has. */
+export function readersAmong(name: string, places: readonly string[]): Readers | undefined {
+  return isAmong(name, places) ? { users: [], place: name, isPrivate: true } : undefined;
 }
 
 /** How an upload keeps its private parts private. */
@@ -48,10 +53,8 @@ export async function planPrivate(
       const isNew = place.endsWith("/") &&
         (await Array.fromAsync(client.list(place, { places: known }))).length === 0 &&
         !known.has(place);
-      const name = markerFolder + place.slice(0, -1);
-      if (isNew) {
-        folders.push({ name, sha256: emptySha256, size: 0, contentType: "", more: closedMore() });
-      } else if (!isAmong(place, [...known])) alone.push(place);
+      if (isNew) folders.push(markerLine(place, "private"));
+      else if (!isAmong(place, [...known])) alone.push(place);
     }
     return plan;
   });

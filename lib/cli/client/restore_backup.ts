@@ -7,18 +7,20 @@
  * 3. The files are uploaded, and become live at one moment.
  * 4. Empty folders and the properties of WebDAV follow.
  *
- * Files that are as in the backup already, and those that are not in it, stay as they are.
+ * No file gets more readers than it had in the backup, and nothing is opened that is private in the ring. Files that are
+ * as in the backup already, and those that are not in it, stay as they are.
  */
 import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { factOf } from "../../protocol/facts.ts";
+import { factOf, withFacts } from "../../protocol/facts.ts";
 import { isHeadersFile, quoteText } from "../../protocol/name.ts";
 import { placeOf, subjectOf } from "../../protocol/own_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable } from "../../ring/request.ts";
 import { LocalError, localFailure } from "../errors.ts";
 import { type BackedFile, readBackupList } from "../files/backup_list.ts";
+import { readBackupReaders } from "../files/backup_readers.ts";
 import { listBackups } from "../files/kept_backups.ts";
 import type { LocalFailure } from "../files/local_files.ts";
 import { hashFile } from "../files/read_file.ts";
@@ -70,10 +72,18 @@ export async function restoreBackup(
   const checked = dryRun ? chosen.all : chosen.files;
   const failures = await check(context, { folder, files: checked, mounts: status.mounts });
   const damaged = new Set(failures.map(({ path }) => path));
-  const tasks = chosen.files.map(({ name, path, size, contentType, modified, more }) => ({
-    ...{ name, path: join(folder, path), size, replaces: chosen.replacedBy(name) },
-    facts: { contentType, modified, ...optional("more", more) },
-  })).filter(({ path }) => !damaged.has(path));
+  const readersOf = await readBackupReaders(folder, backed);
+  const tasks = chosen.files.map((file) => {
+    const { name, path, size, contentType, modified, more } = file;
+    const facts = { contentType, modified, ...optional("more", more) };
+    const task = { name, path: join(folder, path), size, replaces: chosen.replacedBy(name), facts };
+    if (dryRun) return task;
+    const kept = {
+      more: withFacts(more, { restores: {} }),
+      ...optional("readers", readersOf(file)),
+    };
+    return { ...task, facts: { ...facts, ...kept } };
+  }).filter(({ path }) => !damaged.has(path));
   const same = chosen.all.length - chosen.files.length;
   const uploads = new Uploads(context, { areWhole: true });
   uploads.noteFound({
@@ -94,7 +104,7 @@ export async function restoreBackup(
     );
     return { ...outcome, json: { ...outcome.json, dryRun: true, files: tasks } };
   }
-  // "restore " at the beginning would mean that the servers have the older versions.
+  // Older servers would take "restore " at the beginning for a restore of their own versions.
   context.beginCommand(`restored ${name} from ${folder}`);
   const { true: markers = [], false: others = [] } = Object.groupBy(
     chosen.own,
@@ -188,8 +198,11 @@ function belongsTo(name: string, file: BackedFile): boolean {
 function isSame(file: BackedFile, record: FileRecord | undefined): boolean {
   if (record === undefined) return false;
   const { sha256, contentType, modified, more } = backedFile(record);
-  return file.sha256 === sha256 && file.contentType === contentType &&
-    file.modified === modified && file.more === more;
+  // A backup does not open what has been closed since.
+  const isOpened = factOf(file, "acl") === "private" && factOf(record, "acl") !== "private";
+  const none = { acl: undefined, aclFrom: undefined };
+  return file.sha256 === sha256 && file.contentType === contentType && !isOpened &&
+    file.modified === modified && withFacts(file.more, none) === withFacts(more, none);
 }
 
 /** Reads files of a backup. Returns those that cannot be restored. */

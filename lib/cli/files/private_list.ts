@@ -3,11 +3,15 @@
  * secret may read, one a line, relative to its own folder:
  *
  *     # Only clients with the ring's secret may read these folders and files.
+ *     # They come from /hr/
  *     payroll/
  *     docs/salaries.txt
  *
  * `ring get` writes it. When files from there are uploaded again, also into another ring, these parts are private before
  * they arrive (`../client/private_places.ts`). The list itself is never uploaded.
+ *
+ * The list does not tell private places from those with a password. So only the folder that they come from may protect
+ * them with a password: at any other place they become private.
  */
 import { join, relative, resolve, sep } from "node:path";
 import { foldersOf } from "../../protocol/name.ts";
@@ -19,16 +23,34 @@ export const privateListName = ".ringprivate";
 const introduction = "# Only clients with the ring's secret may read these folders and files. " +
   "`ring put` and `ring sync`\n# keep them private. `./` is this whole folder.\n";
 
+/** The beginning of the line that names the folder of the ring that was downloaded. Older releases ignore it. */
+const originStart = "# They come from ";
+
+/** The origin of a list for several downloads, which is no folder. */
+const several = "several places";
+
+/** A list as it was read. */
+export interface PrivateList {
+  readonly places: readonly string[];
+  /** The downloaded folder of the ring, with a slash at both ends; absent if the list does not say it. */
+  readonly origin?: string | undefined;
+}
+
 /**
  * Writes the list for a folder. `places` are private, relative to it; the name of a folder ends with a slash, and is
- * empty for all files. With `got`, the lines about other files than these stay.
+ * empty for all files. With `got`, the lines about other files than these stay. `from` is the folder of the ring that was
+ * downloaded, if it is one; empty for all files.
  */
 export async function writePrivateList(
   folder: string,
-  { places, got }: { readonly places: readonly string[]; readonly got?: readonly string[] },
+  { places, got, from }: {
+    readonly places: readonly string[];
+    readonly got?: readonly string[];
+    readonly from?: string | undefined;
+  },
 ): Promise<void> {
   const path = join(folder, privateListName);
-  const before = await readPlaces(path);
+  const { places: before, origin: lastOrigin } = await readList(path);
   const others = got === undefined
     ? []
     : before.filter((place) => !got.some((name) => isWithin(name, place)));
@@ -41,30 +63,43 @@ export async function writePrivateList(
     if (before.length > 0) await Deno.remove(path);
     return;
   }
-  await Deno.writeTextFile(path, `${introduction}${shortest.map(lineOf).join("")}`);
+  const isOne = from !== undefined && (others.length === 0 || lastOrigin === `/${from}`);
+  const origin = `${originStart}${isOne ? `/${from}` : several}\n`;
+  await Deno.writeTextFile(path, `${introduction}${origin}${shortest.map(lineOf).join("")}`);
+}
+
+/** A private part of an upload. */
+export interface PrivatePart {
+  /** Relative to the uploaded folder or file; empty for all of it. */
+  readonly place: string;
+  /** Whether it goes to another place of the ring than it has come from. */
+  readonly isMoved: boolean;
 }
 
 /**
- * Finds the private parts of a folder or a file that is uploaded, relative to it: empty if all of it is private. The list
- * may be in a folder above it. `lists` caches the lists by their folders.
+ * Finds the private parts of a folder or a file that is uploaded as `to`: a folder has a slash at its end, or is empty.
+ * The list may be in a folder above it. `lists` caches the lists by their folders.
  *
  * @throws {LocalError} If a list cannot be read.
  */
 export async function findPrivate(
   path: string,
-  isFolder: boolean,
-  { lists = new Map() }: { readonly lists?: Map<string, readonly string[]> } = {},
-): Promise<readonly string[]> {
-  const found: string[] = [];
+  { to, lists = new Map() }: { readonly to: string; readonly lists?: Map<string, PrivateList> },
+): Promise<readonly PrivatePart[]> {
+  const isFolder = to === "" || to.endsWith("/");
+  const found: PrivatePart[] = [];
   const whole = resolve(path);
   for (let folder = isFolder ? whole : resolve(whole, "..");; folder = resolve(folder, "..")) {
-    const places = lists.get(folder) ?? await readPlaces(join(folder, privateListName));
-    lists.set(folder, places);
+    const list = lists.get(folder) ?? await readList(join(folder, privateListName));
+    lists.set(folder, list);
     const inside = relative(folder, whole).split(sep).join("/");
     const name = (inside === "" || !isFolder ? inside : `${inside}/`).normalize();
-    for (const place of places) {
-      if (isWithin(name, place)) return [""];
-      if (isFolder && place.startsWith(name)) found.push(place.slice(name.length));
+    const isMoved = list.origin !== undefined && list.origin + name !== `/${to.normalize()}`;
+    for (const place of list.places) {
+      if (isWithin(name, place)) return [{ place: "", isMoved }];
+      if (isFolder && place.startsWith(name)) {
+        found.push({ place: place.slice(name.length), isMoved });
+      }
     }
     if (folder === resolve(folder, "..")) return found;
   }
@@ -80,18 +115,21 @@ function lineOf(place: string): string {
   return place === "" || place.startsWith("#") ? `./${place}\n` : `${place}\n`;
 }
 
-async function readPlaces(path: string): Promise<readonly string[]> {
+async function readList(path: string): Promise<PrivateList> {
   try {
     await Deno.lstat(path);
   } catch (error) {
     // A folder above this one may be closed to the user.
     const isAbsent = error instanceof Deno.errors.NotFound ||
       error instanceof Deno.errors.PermissionDenied;
-    if (isAbsent) return [];
+    if (isAbsent) return { places: [] };
     throw error;
   }
   const text = await readTextFile(path, "private list");
-  return text.replace(/^\ufeff/, "").split(/\r\n?|\n/)
-    .filter((line) => line.trim() !== "" && !line.startsWith("#"))
-    .map((line) => line.replace(/^\.\//, "").normalize());
+  const lines = text.replace(/^\ufeff/, "").split(/\r\n?|\n/).map((line) => line.normalize());
+  return {
+    places: lines.filter((line) => line.trim() !== "" && !line.startsWith("#"))
+      .map((line) => line.replace(/^\.\//, "")),
+    origin: lines.find((line) => line.startsWith(originStart))?.slice(originStart.length),
+  };
 }

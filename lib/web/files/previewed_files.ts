@@ -79,7 +79,7 @@ async function list(
     if (!page?.every(isInRing)) return page;
     const last = page.length < query.limit ? undefined : page.at(-1)?.name;
     const merged = records.scan(
-      { ...query, after, tombstones: false },
+      { ...query, after, tombstones: query.tombstones === true },
       (rest) => rest.after === after ? [...page] : [],
     );
     if (dropPurged(merged)) continue;

@@ -10,32 +10,24 @@
  *   itself is not private. It does not open a folder in a private one: servers of older versions have stored it there
  *   without any effect when such a folder was moved.
  *
- * The marker of a deleted folder keeps its permission in its tombstone. It protects the older versions of the files; and
- * the first file that comes to the empty folder brings the marker back (`kept_permissions.ts`). A tombstone does not
- * protect current files: other servers do not list it, and older servers have let everybody read files that came later.
+ * A folder stays private when it is deleted: the tombstone of its marker keeps the permission, and `ring gc` keeps the
+ * tombstone.
  */
 import { findRecord } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import { folderOf } from "../../files/folder.ts";
-import { currentRequester } from "../../load/client_changes.ts";
-import { type Acl, factOf, factsBytesMax, withFacts } from "../../protocol/facts.ts";
-import { foldersOf, isLongerThan, markerFolder, nameError } from "../../protocol/name.ts";
+import { type Acl, factOf, withFacts } from "../../protocol/facts.ts";
+import { isClosing, markerNameOf } from "../../protocol/marker.ts";
+import { foldersOf, markerFolder, nameError } from "../../protocol/name.ts";
 import { placeOf } from "../../protocol/own_files.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
-import type { FileAnswer, ListedFile } from "../../ring/request.ts";
-import type { Stamp } from "../../ring/stamp.ts";
-import type { FileRequest } from "../../ring/step.ts";
+import type { FileAnswer, ListedFile, Readers } from "../../ring/request.ts";
 import type { Backend } from "../backend.ts";
 import type { Problem } from "../http/reply.ts";
 import { RecentAnswers } from "./recent_answers.ts";
 
 /** How many folders are remembered. */
 const knownMax = 8192;
-
-/** The field `more` of a marker, by whether its folder is private. */
-export function moreOfFolder({ isPrivate }: { readonly isPrivate: boolean }): string {
-  return withFacts(undefined, { acl: isPrivate ? "private" : "public-read" });
-}
 
 /**
  * Writes the marker of a folder, which has a slash at its end. Without `access`, keeps a marker that already exists: the
@@ -46,11 +38,13 @@ export async function markFolder(
   folder: string,
   access?: { readonly isPrivate: boolean },
 ): Promise<FileAnswer> {
-  const name = markerFolder + folder.slice(0, -1);
+  const name = markerNameOf(folder);
   const put = await receiveFile(backend, { name, size: 0 }, sourceOf(new Uint8Array(0)));
   const { answer } = await backend.request({
     ...put,
-    ...(access === undefined ? { replaces: "" } : { more: moreOfFolder(access) }),
+    ...(access === undefined
+      ? { replaces: "" }
+      : { more: withFacts(undefined, { acl: access.isPrivate ? "private" : "public-read" }) }),
   });
   return answer;
 }
@@ -70,75 +64,40 @@ export function aclOf(record: Pick<FileRecord, "more"> | undefined): Acl | undef
   return record && factOf(record, "acl");
 }
 
-/**
- * Sets the permission in the field `more` of a write. `from` is the source of a copy that the ring makes private itself
- * (`aclFrom` in `facts.ts`).
- */
-export function withAcl<Write extends { readonly more?: string }>(
-  write: Write,
-  acl: Acl | undefined,
-  from?: string,
-): Write {
-  if (aclOf(write) === acl && aclSourceOf(write) === from) return write;
-  const more = withFacts(write.more, { acl, aclFrom: from });
-  // Without the source, the copy stays private wherever it goes.
-  const isTooLong = from !== undefined && isLongerThan(more, factsBytesMax);
-  return { ...write, more: isTooLong ? withFacts(more, { aclFrom: undefined }) : more };
+/** The folder that a file or a folder is in, with a slash at its end; empty for the top. */
+export function parentOf(place: string): string {
+  return place.slice(0, place.lastIndexOf("/", place.length - 2) + 1);
 }
 
-/** The source of a copy that the ring has made private itself; `undefined` if somebody has set the permission. */
-export function aclSourceOf(record: Pick<FileRecord, "more"> | undefined): string | undefined {
-  return keptAclOf(record) && record && factOf(record, "aclFrom");
+/** The marker of a folder on this server's disk, or its tombstone. */
+export function markerOf(backend: Pick<Backend, "look">, folder: string): FileRecord | undefined {
+  return backend.look(markerNameOf(folder));
 }
 
-/** Sets the permission that another record has, or none. */
-export function withAclOf<Write extends { readonly more?: string }>(
-  write: Write,
-  record: Pick<FileRecord, "more"> | undefined,
-): Write {
-  return withAcl(write, aclOf(record), aclSourceOf(record));
+/** Whether the command of a marker has closed its folder as a side effect, which an undo takes back. */
+export function isUndoable(marker: FileRecord): boolean {
+  return isClosing(marker) && factOf(marker, "aclFrom") !== undefined &&
+    factOf(marker, "was") === undefined;
 }
 
-/** The permission that is kept when a record is replaced or deleted. A public file is closed by a new one. */
-export function keptAclOf(record: Pick<FileRecord, "more"> | undefined): Acl | undefined {
-  return aclOf(record) === "private" ? "private" : undefined;
-}
-
-/** The private folders that a file or a folder (`placeOf`) is in, and that are deleted. */
-export function deletedFoldersOf(backend: Pick<Backend, "look">, place: string): readonly string[] {
-  return foldersOf(place.replace(/\/$/, "")).filter((folder) => {
-    const marker = backend.look(markerFolder + folder);
+/** The private folders that a file is in and that are deleted, each with a slash at its end. */
+export function deletedFoldersOf(backend: Pick<Backend, "look">, name: string): readonly string[] {
+  return foldersOf(name).map((folder) => `${folder}/`).filter((folder) => {
+    const marker = markerOf(backend, folder);
     return marker?.deleted === true && aclOf(marker) === "private";
   });
 }
 
-/** Whether the current client undoes a command, or restores files as of a time. */
-export function isUndo(): boolean {
-  return /^(?:undo|restore) /.test(currentRequester()?.what ?? "");
-}
-
-/**
- * The write of one file or marker, with the permission that it keeps. `undefined` if more has to be done, which
- * `kept_permissions.ts` does: few writes need it.
- */
-export function keepAcl(backend: Backend, ask: FileRequest): FileRequest | undefined {
-  const { item, type } = ask;
-  if (type === "GET" || type === "CHANGE") return ask;
-  const place = placeOf(item);
-  if (place === undefined) return ask;
-  const isMarker = place !== item;
-  const here = backend.look(item);
-  if (!isKnown(backend, item, here) || (!isMarker && isUndo())) return undefined;
-  const isDeleted = here?.deleted === true && isMarker && keptAclOf(here) !== undefined;
-  if (type === "PUT" && (isDeleted || deletedFoldersOf(backend, place).length > 0)) {
-    return undefined;
-  }
-  return withAclOf(ask, aclOf(ask) !== undefined ? ask : keptAclOf(here) && here);
-}
-
-/** Whether this server can tell which permission a file or a marker has now; `here` is its record on this server. */
-export function isKnown(backend: Backend, name: string, here: FileRecord | undefined): boolean {
-  return here !== undefined || backend.isCurrent || !folderOf(backend, name).hasRecords;
+/** The readers from an earlier time, without the private folder if somebody has opened that since. */
+export function stillHolding<Kept extends Readers>(
+  backend: Pick<Backend, "look">,
+  readers: Kept,
+): Kept | Readers | undefined {
+  const { users, place, isPrivate } = readers;
+  const isOpened = isPrivate && place.endsWith("/") &&
+    aclOf(markerOf(backend, place)) === "public-read";
+  if (!isOpened) return readers;
+  return users.length === 0 ? undefined : { users, place };
 }
 
 /** Adds the files and folders that were made private to the answer to a write. */
@@ -166,7 +125,7 @@ export class PrivateFolders {
    */
   findHere(name: string): string | undefined {
     const folder = this.#privateOf(name.slice(0, name.lastIndexOf("/") + 1));
-    if (name.endsWith("/")) return folder;
+    if (name.endsWith("/") || name === "") return folder;
     const acl = aclOf(this.#recordOf(name));
     if (acl === undefined) return folder;
     return acl === "private" ? name : undefined;
@@ -175,19 +134,6 @@ export class PrivateFolders {
   /** As {@linkcode findHere}, or the reason why the server cannot find out now. */
   find(name: string): string | undefined | Promise<string | Problem | undefined> {
     return this.#backend.isCurrent ? this.findHere(name) : this.#findElsewhere(name);
-  }
-
-  /**
-   * The private folder that protects the older versions of a file, with a slash at its end; `undefined` if there is none.
-   * It may be deleted. With `end`, only the version counts that another one has replaced then: a deleted folder does not
-   * protect the files that came later.
-   */
-  findPast(name: string, end: Stamp = ""): string | undefined {
-    const folder = foldersOf(name).reverse().find((folder) => {
-      const marker = this.#backend.look(markerFolder + folder);
-      return aclOf(marker) === "private" && (marker?.deleted !== true || end <= marker.stamp);
-    });
-    return folder && `${folder}/`;
   }
 
   #privateOf(folder: string): string | undefined {
@@ -202,7 +148,7 @@ export class PrivateFolders {
     if (known !== undefined || privateOf.has(folder)) return known;
     const path = folder.slice(0, -1);
     const marker = this.#backend.look(markerFolder + path);
-    const found = marker?.deleted !== true && aclOf(marker) === "private"
+    const found = isClosing(marker)
       ? folder
       : this.#privateOf(path.slice(0, path.lastIndexOf("/") + 1));
     privateOf.set(folder, found);
@@ -214,7 +160,7 @@ export class PrivateFolders {
       asked: markerFolder + folder,
       place: `${folder}/`,
     }));
-    const isKnownHere = name.endsWith("/") || isKnown(this.#backend, name, undefined);
+    const isKnownHere = name.endsWith("/") || !folderOf(this.#backend, name).hasRecords;
     const own = isKnownHere ? [] : [{ asked: name, place: name }];
     for (const { asked, place } of [...own, ...folders.reverse()]) {
       if (nameError(asked) !== undefined) continue;
@@ -228,14 +174,17 @@ export class PrivateFolders {
 
   /** Asks the other servers for the permission of a file or a marker. */
   async #ask(name: string): Promise<Acl | undefined | Problem> {
-    const listed = await this.#backend.list({ prefix: name, limit: 1 });
-    if (listed !== undefined) return aclOf(listed.find((record) => record.name === name));
+    const isFile = placeOf(name) === name;
+    const permissionIn = (record: Pick<FileRecord, "deleted" | "more"> | undefined) =>
+      isFile || isClosing(record) ? aclOf(record) : undefined;
+    const listed = await this.#backend.list({ prefix: name, limit: 1, tombstones: true });
+    if (listed !== undefined) return permissionIn(listed.find((record) => record.name === name));
     const here = this.#backend.look(name);
     // No server that has every file can be reached. The permission of the folder still counts.
-    if (placeOf(name) === name) return aclOf(here);
+    if (isFile) return aclOf(here);
     const found = await findRecord(this.#backend, name);
     if (found.outcome === "unknown") return { status: found.status, detail: found.error };
-    if (found.outcome === "missing") return undefined;
+    if (found.outcome === "missing") return here?.deleted ? permissionIn(here) : undefined;
     // An answer of the other servers does not have the field `more`. If nobody can tell, the folder counts as private.
     return here?.stamp === found.record.stamp ? aclOf(here) : "private";
   }

@@ -9,15 +9,18 @@
 import { isInRing, type Refusal } from "../../files/backend.ts";
 import { folderOf } from "../../files/folder.ts";
 import { headersName, isHeadersFile, nameError, quoteText } from "../../protocol/name.ts";
+import { factOf } from "../../protocol/facts.ts";
 import { originOf } from "../../protocol/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
+import type { Readers } from "../../ring/request.ts";
 import type { BodyReader } from "../../storage/store.ts";
 import type { Protection } from "../auth/basic_auth.ts";
 import type { Backend } from "../backend.ts";
 import { andThen, type Problem } from "../http/reply.ts";
 import { withSiteFields } from "./conditional.ts";
 import { ByteCache, FileCache, type FoundFile, readWhole, type StoredFile } from "./file_cache.ts";
-import { PrivateFolders } from "./private_folders.ts";
+import type { Version } from "./permission.ts";
+import { aclOf, deletedFoldersOf, PrivateFolders } from "./private_folders.ts";
 import { decodeRules, ruleBytesMax } from "./path_table.ts";
 import { RecentAnswers } from "./recent_answers.ts";
 import { Redirects, redirectsName } from "./redirects.ts";
@@ -56,7 +59,7 @@ export interface Rules {
 export class SiteRules {
   readonly #backend: Backend;
   readonly #files: FileCache;
-  readonly #folders: PrivateFolders;
+  readonly folders: PrivateFolders;
   readonly #parseHeaders = parser((text) => new SiteHeaders(text));
   readonly #parseRedirects = parser((text) => new Redirects(text));
   readonly #asked = new RecentAnswers<SiteHeaders | undefined>();
@@ -68,7 +71,7 @@ export class SiteRules {
   constructor(backend: Backend, recordOf = (name: string) => backend.look(name)) {
     this.#backend = backend;
     this.#files = new FileCache(backend, () => "no-cache", { bytesMax: parsedBytesMax });
-    this.#folders = new PrivateFolders(backend, recordOf);
+    this.folders = new PrivateFolders(backend, recordOf);
   }
 
   /** The rules of the site in a folder. Returns a promise only if a large file has to be read first. */
@@ -123,41 +126,64 @@ export class SiteRules {
    *
    * @param options.outside Ignores each `_headers` in this folder, whose name ends with a slash or is empty.
    */
-  guardOf(name: string, { outside }: { readonly outside?: string } = {}): FoundGuard {
+  guardOf(name: string, options?: { readonly outside?: string }): FoundGuard {
     // The ring does not use a `_headers` in a bucket. Its passwords may be those of another site.
     if (this.#isUnread(name)) return { protection: secretOnly, place: name };
-    const find = ({ folder, path }: Place) =>
-      outside !== undefined && folder.startsWith(outside)
-        ? undefined
-        : andThen(this.#newestHeaders(folder), (headers) => protectionIn(headers, path));
     return andThen(
-      search(name, find),
-      (password) => andThen(this.#folders.find(name), (place) => nearer(password, place)),
+      this.passwordOf(name, options),
+      (password) => andThen(this.folders.find(name), (place) => nearer(password, place)),
     );
   }
 
+  /** As {@linkcode guardOf}, but ignores the permission `private`. */
+  passwordOf(name: string, { outside }: { readonly outside?: string } = {}): FoundGuard {
+    return search(
+      name,
+      ({ folder, path }) =>
+        outside !== undefined && folder.startsWith(outside)
+          ? undefined
+          : andThen(this.#newestHeaders(folder), (headers) => protectionIn(headers, path)),
+    );
+  }
+
+  /** The older versions of a file have the strictest protection that one of them has had. */
   #pastGuardOf(name: string): FoundGuard {
-    const place = this.#isUnread(name) ? name : this.#folders.findPast(name);
-    if (place !== undefined) return { protection: secretOnly, place };
-    const password = search(name, (place) => this.#findInPast(place));
-    return andThen(password, (password) => password ?? this.guardOf(name));
+    const closed = { protection: secretOnly, place: name };
+    const versions = this.#backend.past.versions(name);
+    const isPrivate = this.#isUnread(name) || deletedFoldersOf(this.#backend, name).length > 0 ||
+      this.folders.findHere(name.slice(0, name.lastIndexOf("/") + 1)) !== undefined ||
+      versions.some((record) =>
+        aclOf(record) === "private" || factOf(record, "was")?.private !== undefined
+      );
+    if (isPrivate) return closed;
+    const isLost = versions.some((record) => factOf(record, "was")?.password);
+    return search(name, (place) => this.#findInPast(place)) ??
+      andThen(this.guardOf(name), (guard) => guard ?? (isLost ? closed : undefined));
   }
 
   /**
-   * Finds what protected an older version of a file until `end`, the next record of the file. The same command may have
-   * changed the `_headers` a little earlier: that does not count.
+   * Finds the passwords that a version had at its end. Those that the same command has set a little earlier do not count
+   * for an older version: an undo takes back both.
    */
-  guardBefore(name: string, end: FileRecord): Guard | undefined {
+  passwordBefore({ record: { name, stamp }, end }: Version): Guard | undefined {
     const { command } = originOf(end);
-    const find = ({ folder, path }: Place) => {
-      const record = this.#versionsIn(folder).find((version) =>
-        version.stamp < end.stamp &&
-        (command === undefined || originOf(version).command !== command)
-      );
+    const isOwn = (headers: FileRecord) =>
+      command !== undefined && headers.stamp > stamp && originOf(headers).command === command;
+    return this.#passwordAmong(name, (headers) => headers.stamp < end.stamp && !isOwn(headers));
+  }
+
+  /** Whether this server still has a `_headers` that protected a version at its end. */
+  hadPassword({ record: { name }, end }: Version): boolean {
+    return this.#passwordAmong(name, ({ stamp }) => stamp < end.stamp) !== undefined;
+  }
+
+  /** Finds the passwords of a file in the newest version of each `_headers` that passes a test. */
+  #passwordAmong(name: string, test: (headers: FileRecord) => boolean): Guard | undefined {
+    return search(name, ({ folder, path }) => {
+      const record = this.#versionsIn(folder).find(test);
       if (record === undefined || record.deleted) return undefined;
       return protectionIn(this.#parseSmall(record) ?? unreadable, path);
-    };
-    return nearer(search(name, find), this.#folders.findPast(name, end.stamp));
+    });
   }
 
   #isUnread(name: string): boolean {
@@ -167,12 +193,17 @@ export class SiteRules {
 
   /** Whether a file is protected, as far as this server has the files. */
   isProtected(name: string): boolean {
+    return this.hasPasswordHere(name) || this.folders.findHere(name) !== undefined;
+  }
+
+  /** Whether a file needs a password, as far as this server has the files. */
+  hasPasswordHere(name: string): boolean {
     const find = ({ folder, path }: Place) => {
       const file = this.#files.getFromDisk(folder + headersName);
       // A large file is not in memory.
       return protectionIn(file && (this.#parseHeaders(file) ?? unreadable), path);
     };
-    return search(name, find) !== undefined || this.#folders.findHere(name) !== undefined;
+    return search(name, find) !== undefined;
   }
 
   /** Finds the passwords in the newest version of a `_headers` that protects a path. */
@@ -297,6 +328,34 @@ export interface Guard {
   readonly protection: Protection | Problem;
   /** The file itself, or the folder that is protected, with a slash at its end; empty for all files. */
   readonly place: string;
+  /** The private file or folder, if there is one; also if passwords open it. */
+  readonly closed?: string;
+}
+
+/** The readers of the files behind a guard. */
+export function readersAt(guard: Guard): Readers {
+  const { place, closed } = guard;
+  const users = usersOf(guard);
+  return closed === undefined && !("detail" in guard.protection)
+    ? { users, place }
+    : { users, place: closed ?? place, isPrivate: true };
+}
+
+/** Finds what protects a file by rules that are not those of a ring. `closed` is its nearest private folder. */
+export function guardAmong(name: string, { headersIn, closed }: {
+  readonly headersIn: (folder: string) => SiteHeaders | "damaged" | undefined;
+  readonly closed: string | undefined;
+}): Guard | undefined {
+  const find = ({ folder, path }: Place) => {
+    const headers = headersIn(folder);
+    return protectionIn(headers === "damaged" ? unreadable : headers, path);
+  };
+  return nearer(search(name, find), closed);
+}
+
+/** The users who get past a guard with a password. */
+export function usersOf({ protection }: Guard): readonly string[] {
+  return "detail" in protection ? [] : protection.users;
 }
 
 type FoundGuard = Guard | undefined | Promise<Guard | undefined>;
@@ -307,10 +366,10 @@ function nearer(
   place: string | Problem | undefined,
 ): Guard | undefined {
   if (typeof place === "object") return { protection: place, place: "" };
-  const isNearer = place !== undefined && (password?.place.length ?? -1) < place.length;
-  return isNearer && !(password !== undefined && "detail" in password.protection)
-    ? { protection: secretOnly, place }
-    : password;
+  if (place === undefined) return password;
+  const decides = password !== undefined &&
+    (password.place.length >= place.length || "detail" in password.protection);
+  return { ...(decides ? password : { protection: secretOnly, place }), closed: place };
 }
 
 /** The folder that a rule such as `/members/*` in a `_headers` protects. A rule for one path protects only the file. */

@@ -14,12 +14,13 @@ import {
   keyNameError,
   passwordOf,
 } from "../../protocol/access_key.ts";
+import { markerLine } from "../../protocol/marker.ts";
 import { accessFolder, isHeadersFile, isOwnFile, nameError } from "../../protocol/name.ts";
 import { Secret } from "../../protocol/secret.ts";
 import { makeLoginReference } from "../auth/token.ts";
 import type { Backend } from "../backend.ts";
 import { incompleteList } from "../files/listing.ts";
-import { markFolder, PrivateFolders } from "../files/private_folders.ts";
+import { parentOf, PrivateFolders } from "../files/private_folders.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 import type { ActionContext } from "./actions.ts";
 
@@ -108,17 +109,21 @@ export async function setAccess(
     return { status: 409, detail };
   }
   if (acl === "public") {
-    const parent = folder.slice(0, folder.lastIndexOf("/", folder.length - 2) + 1);
-    const above = new PrivateFolders(backend, (name) => backend.look(name)).findHere(parent);
+    const above = new PrivateFolders(backend, (name) => backend.look(name)).findHere(
+      parentOf(folder),
+    );
     const why = isPrivate
       ? "the servers were started with --private"
       : above && `it is in ${above}, which is private`;
     if (why !== undefined) return { status: 409, detail: `It stays private, as ${why}` };
   }
-  const answer = await markFolder(backend, folder, { isPrivate: acl === "private" });
-  return answer.status < 300
+  // As a list, so that the exceptions of single files end at the same moment.
+  const marker = markerLine(folder, acl === "private" ? "private" : "public-read");
+  const options = { isWhole: true, areKeys: true, isInRing: true };
+  const [refusal] = (await backend.changeFiles([marker], options)).refused.values();
+  return refusal === undefined
     ? jsonReply({ folder })
-    : { status: answer.status, detail: answer.error ?? "The ring could not do this" };
+    : { status: refusal.status, detail: refusal.error ?? "The ring could not do this" };
 }
 
 /** Ends a share. */

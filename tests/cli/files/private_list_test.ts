@@ -7,6 +7,26 @@ import {
 } from "../../../lib/cli/files/private_list.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
+async function placesIn(path: string, isFolder: boolean): Promise<readonly string[]> {
+  return (await findPrivate(path, { to: isFolder ? "new/" : "new" })).map(({ place }) => place);
+}
+
+testInDirectory(
+  "a private list tells whether an upload goes back to its origin",
+  async (folder) => {
+    const isMoved = async (path: string, to: string) =>
+      (await findPrivate(folder + path, { to }))[0]?.isMoved;
+    await writePrivateList(folder, { places: ["a/"], got: [], from: "club/" });
+    assertEquals([await isMoved("", "club/"), await isMoved("/a/1", "club/a/1")], [false, false]);
+    assertEquals([await isMoved("", ""), await isMoved("/a/1", "club/a/2")], [true, true]);
+    await writePrivateList(folder, { places: ["b/"], got: ["b/1"], from: "other/" });
+    assertEquals([await isMoved("", "club/"), await isMoved("", "other/")], [true, true]);
+    // The list of an older release.
+    await Deno.writeTextFile(`${folder}/${privateListName}`, "a/\n");
+    assertEquals(await isMoved("", "other/"), false);
+  },
+);
+
 testInDirectory(
   "a private list is found for its folder, and for everything in it",
   async (folder) => {
@@ -27,7 +47,7 @@ testInDirectory(
         ["/payrolls", true, []],
       ] as const
     ) {
-      assertEquals(await findPrivate(folder + path, isFolder), expected, path);
+      assertEquals(await placesIn(folder + path, isFolder), expected, path);
     }
   },
 );
@@ -35,9 +55,9 @@ testInDirectory(
 testInDirectory("another `ring get` keeps the lines about other files", async (folder) => {
   await writePrivateList(folder, { places: ["a/", "b/"], got: [] });
   await writePrivateList(folder, { places: ["c/"], got: ["a/1", "c/1"] });
-  assertEquals(await findPrivate(folder, true), ["b/", "c/"]);
+  assertEquals(await placesIn(folder, true), ["b/", "c/"]);
   await writePrivateList(folder, { places: [], got: ["b/1", "c/1"] });
   assertEquals([...Deno.readDirSync(folder)], []);
   await writePrivateList(folder, { places: [""], got: [] });
-  assertEquals(await findPrivate(folder, true), [""]);
+  assertEquals(await placesIn(folder, true), [""]);
 });

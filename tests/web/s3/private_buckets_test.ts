@@ -49,13 +49,17 @@ testWithNet("a bucket that S3 makes is private at every server until it is opene
   await s3({ method: "PUT", target: "/b01/open", headers, body: "open" });
   assertEquals(await statuses(ring, "/b01/open"), [200, 200]);
   assertEquals((await setAcl("public-read")).status, 200);
-  assertEquals(await statuses(ring, "/b01/a"), [200, 200]);
-  assertEquals(textsIn(await s3("/b01/a?acl"), "Permission"), ["READ", "FULL_CONTROL"]);
-  assertEquals(textsIn(await setAcl("private", "/b01/a?acl"), "Code"), [
-    "AccessControlListNotSupported",
-  ]);
-  assertEquals((await setAcl("private")).status, 200);
+  // An object that was closed by its own ACL stays closed in an open bucket.
   assertEquals(await statuses(ring, "/b01/a"), [401, 401]);
+  assertEquals(await statuses(ring, "/b01/c/d.html"), [200, 200]);
+  assertEquals(textsIn(await s3("/b01/c/d.html?acl"), "Permission"), ["READ", "FULL_CONTROL"]);
+  assertEquals((await setAcl("private", "/b01/c/d.html?acl")).status, 200);
+  assertEquals(await statuses(ring, "/b01/c/d.html"), [401, 401]);
+  await s3({ method: "PUT", target: "/b01/e", body: "text" });
+  assertEquals((await setAcl("private")).status, 200);
+  // Programs for S3 expect that the ACL of a bucket leaves those of its objects.
+  assertEquals(await statuses(ring, "/b01/e"), [401, 401]);
+  assertEquals(await statuses(ring, "/b01/open"), [200, 200]);
 });
 
 testWithNet("objects in a private bucket are private, whatever their keys", async () => {
@@ -185,7 +189,7 @@ testWithNet(
     await s3({ method: "DELETE", target: script });
     assertEquals(await statuses(ring, script), [401]);
     assertEquals((await s3({ method: "DELETE", target })).status, 204);
-    assertEquals(await statuses(ring, script), [404]);
+    assertEquals(await statuses(ring, script), [401]);
   },
 );
 

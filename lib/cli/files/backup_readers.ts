@@ -1,0 +1,50 @@
+/**
+ * The readers of the files in a backup, by the backup's own `_headers` and private folders. The ring may have other rules
+ * by now, or none.
+ */
+import { join } from "node:path";
+import { factOf } from "../../protocol/facts.ts";
+import { isClosing } from "../../protocol/marker.ts";
+import { foldersOf, headersName, isHeadersFile } from "../../protocol/name.ts";
+import { placeOf } from "../../protocol/own_files.ts";
+import type { Readers } from "../../ring/request.ts";
+import { sha256Of } from "../../storage/body.ts";
+import { decodeRules } from "../../web/files/path_table.ts";
+import { SiteHeaders } from "../../web/files/site_headers.ts";
+import { guardAmong, readersAt } from "../../web/files/site_rules.ts";
+import type { BackedFile } from "./backup_list.ts";
+
+/** Returns a function that finds the readers of a file in the backup in `folder`; `undefined` for everybody. */
+export async function readBackupReaders(
+  folder: string,
+  files: readonly BackedFile[],
+): Promise<(file: BackedFile) => Readers | undefined> {
+  const rules = new Map<string, SiteHeaders | "damaged">();
+  const closed = new Set<string>();
+  for (const file of files) {
+    const place = placeOf(file.name);
+    if (isHeadersFile(file.name)) rules.set(file.name, await readHeaders(folder, file));
+    else if (place?.endsWith("/") && isClosing(file)) closed.add(place);
+  }
+  return (file) => {
+    const folders = factOf(file, "acl") === undefined ? foldersOf(file.name) : [];
+    const guard = guardAmong(file.name, {
+      headersIn: (folder) => rules.get(folder + headersName),
+      closed: folders.map((folder) => `${folder}/`).findLast((folder) => closed.has(folder)),
+    });
+    return guard && readersAt(guard);
+  };
+}
+
+async function readHeaders(
+  folder: string,
+  { path, sha256 }: BackedFile,
+): Promise<SiteHeaders | "damaged"> {
+  try {
+    const bytes = await Deno.readFile(join(folder, path));
+    return sha256Of(bytes) === sha256 ? new SiteHeaders(decodeRules(bytes)) : "damaged";
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return "damaged";
+    throw error;
+  }
+}

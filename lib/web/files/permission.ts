@@ -1,0 +1,158 @@
+/**
+ * The permission in the record of a file, as far as its name decides it. Each kind has its facts (`facts.ts`):
+ *
+ * | kind      | facts                    | made by                          | the next record of the name is      |
+ * | --------- | ------------------------ | -------------------------------- | ----------------------------------- |
+ * | declared  | `private`                | a request, as by `ring private`  | declared                            |
+ * | inherited | `private` with `aclFrom` | the ring, for a protected source | inherited, unless it is a version   |
+ * | exception | `public-read`            | a request, as by `ring public`   | plain; declared with `staysPrivate` |
+ * | plain     | none: the place decides  |                                  | plain                               |
+ *
+ * An exception belongs to one record of one name. No copy gets it, and it returns with an undo only if nobody has closed
+ * the file or a folder above it since.
+ */
+import type { NameOptions, Source } from "../../files/backend.ts";
+import { currentRequester } from "../../load/client_changes.ts";
+import { factOf, type Facts, factsBytesMax, withFacts } from "../../protocol/facts.ts";
+import { foldersOf, isLongerThan, markerFolder } from "../../protocol/name.ts";
+import { originOf } from "../../protocol/origin.ts";
+import { placeOf, subjectOf } from "../../protocol/own_files.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile } from "../../ring/request.ts";
+import type { Backend } from "../backend.ts";
+import { aclOf } from "./private_folders.ts";
+
+/** The facts about who may read a file or a folder. */
+export type Permission = Pick<Facts, "acl" | "aclFrom" | "staysPrivate" | "was">;
+
+/** A version of a file, and the record that has replaced or deleted it. */
+export interface Version {
+  readonly record: FileRecord;
+  readonly end: FileRecord;
+}
+
+/** The write of a file, and the records that decide its permission. */
+export interface Write {
+  readonly line: ListedFile;
+  /** The record or the tombstone that it replaces. */
+  readonly here: FileRecord | undefined;
+  /** The files whose content it copies. */
+  readonly sources: readonly Source[];
+  /** The version of the same file that it restores; `"lost"` if this server does not have it. */
+  readonly version?: Version | "lost";
+}
+
+/** The permission of a write. `isRequest` if the client has asked for it: then no source narrows it. */
+export function permissionOfFile(
+  backend: Pick<Backend, "look" | "isCurrent">,
+  write: Write,
+  { setsAcl = false }: NameOptions = {},
+): Permission & { readonly isRequest?: true } {
+  const { line, here, sources, version } = write;
+  const name = permissionOfName(here);
+  if (line.sha256 === undefined) return name;
+  const acl = aclOf(line);
+  const isRewrite = line.sha256 === here?.sha256 && factOf(line, "restores") === undefined &&
+    sources.every((source) => source.name.normalize() === line.name.normalize());
+  // An object that an older server has hidden keeps its permission when it becomes a file.
+  const isUnhidden = sources.some((source) => subjectOf(source.name).type === "object");
+  const isRequest = setsAcl || isUnhidden || (isRewrite && factOf(line, "aclFrom") === undefined);
+  if (acl !== undefined && isRequest) {
+    const staysPrivate = isRewrite ? factOf(line, "staysPrivate") : isDeclared(name) || undefined;
+    return { acl, ...(acl === "public-read" && { staysPrivate }), isRequest: true };
+  }
+  if (typeof version === "object") return permissionOfVersion(backend, { here, version });
+  if (name.acl !== undefined) return name;
+  if (sources.length > 0) {
+    const isByItself = sources.some(({ name }) => isPrivateByItself(name, backend.look(name)));
+    return isByItself ? { acl: "private", aclFrom: "" } : {};
+  }
+  // The line is from a backup, or from a download.
+  if (acl === "private") return inheritedFrom(line);
+  return acl !== undefined && wasOpen(backend, line.name) ? { acl } : {};
+}
+
+/** The permission that a record passes on to the next record of its name. */
+function permissionOfName(record: FileRecord | undefined): Permission {
+  if (record === undefined) return {};
+  if (aclOf(record) === "private") return { acl: "private", aclFrom: factOf(record, "aclFrom") };
+  return factOf(record, "staysPrivate") ? { acl: "private" } : {};
+}
+
+function isDeclared({ acl, aclFrom }: Permission): boolean {
+  return acl === "private" && aclFrom === undefined;
+}
+
+/** The permission for the content of a private record under a name that nobody has declared private. */
+function inheritedFrom(record: Pick<FileRecord, "more">): Permission {
+  return { acl: "private", aclFrom: factOf(record, "aclFrom") ?? "" };
+}
+
+/** Whether the copies of a file are private in a private folder, too: somebody has closed this very file. */
+function isPrivateByItself(name: string, record: FileRecord | undefined): boolean {
+  return placeOf(name) === name && record?.deleted !== true && aclOf(record) === "private" &&
+    !factOf(record ?? {}, "aclFrom");
+}
+
+/** A version returns with the permission that it had, unless its name has been closed since. */
+function permissionOfVersion(
+  backend: Pick<Backend, "look">,
+  { here, version: { record, end } }: Pick<Write, "here"> & { readonly version: Version },
+): Permission {
+  const name = permissionOfName(here);
+  if (aclOf(record) === "public-read") {
+    const staysPrivate = factOf(record, "staysPrivate");
+    const isNameClosed = isDeclared(name) && !(staysPrivate && end.stamp === here?.stamp &&
+      end.sha256 !== record.sha256);
+    // A folder that is deleted together with the file has the stamp of its end, and so has one that is closed.
+    const isFolderClosed = markersAbove(backend, record.name).some(({ stamp, deleted }) =>
+      deleted ? stamp > end.stamp : stamp >= end.stamp
+    );
+    if (!isNameClosed && !isFolderClosed) return { acl: "public-read", staysPrivate };
+  }
+  if (isDeclared(name)) return name;
+  return aclOf(record) === "private" ? inheritedFrom(record) : {};
+}
+
+/** Whether no folder above a file was private before the current command, as in a new ring that gets a backup. */
+function wasOpen(backend: Pick<Backend, "look" | "isCurrent">, name: string): boolean {
+  const command = currentRequester()?.command;
+  return backend.isCurrent && command !== undefined &&
+    markersAbove(backend, name).every((marker) =>
+      originOf(marker).command === command && factOf(marker, "was") === undefined
+    );
+}
+
+/** The markers of the private folders that a file is in, also of those that are deleted. */
+function markersAbove(backend: Pick<Backend, "look">, name: string): readonly FileRecord[] {
+  return foldersOf(name).flatMap((folder) => backend.look(markerFolder + folder) ?? [])
+    .filter((marker) => aclOf(marker) === "private");
+}
+
+/** Whether the field `more` may have facts of a permission, or `restores`. Does not parse it. */
+export function hasPermission(more = ""): boolean {
+  return /"(?:acl|aclFrom|staysPrivate|was|restores)":/.test(more);
+}
+
+/** Replaces the permission in the field `more` of a write, and removes `restores`, which no record keeps. */
+export function withPermission<Line extends { readonly more?: string }>(
+  line: Line,
+  { acl, aclFrom, staysPrivate, was }: Permission,
+): Line {
+  const isNone = acl === undefined && was === undefined;
+  if (isNone && !hasPermission(line.more)) return line;
+  const facts = { acl, aclFrom, staysPrivate, was, restores: undefined };
+  const more = withFacts(line.more, facts);
+  if (!isTooLong({ more })) return { ...line, more };
+  // Without the name of its source, the file stays private wherever it goes.
+  return { ...line, more: withFacts(more, { aclFrom: aclFrom && "" }) };
+}
+
+/** Whether a write has more facts than the other servers accept. */
+export function isTooLong({ more = "" }: { readonly more?: string }): boolean {
+  return isLongerThan(more, factsBytesMax) &&
+    isLongerThan(
+      withFacts(more, { by: undefined, command: undefined, what: undefined }),
+      factsBytesMax,
+    );
+}

@@ -1,0 +1,216 @@
+/**
+ * Readers: who may read a content, besides clients with the ring's secret or with a key for its place.
+ *
+ * - A current file has the readers of its place, and of its permission.
+ * - A version has those that the file had at its end. Its record has its permission. A declared folder stays private,
+ *   also when it is deleted. All other protection can vanish, so the record that ends the version notes it (`was` in
+ *   `facts.ts`). If the passwords of that moment cannot be found any more, nobody else may read the version.
+ * - A line of a preview or of a backup names its readers.
+ *
+ * Records of older releases have no `was`. The versions of `_headers` and the tombstones of markers stand in for it.
+ */
+import type { Source } from "../../files/backend.ts";
+import { folderOf } from "../../files/folder.ts";
+import { recordOfListed } from "../../protocol/change_list.ts";
+import { factOf, type Facts } from "../../protocol/facts.ts";
+import { isClosing } from "../../protocol/marker.ts";
+import { foldersOf, markerFolder } from "../../protocol/name.ts";
+import { placeOf } from "../../protocol/own_files.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile, Readers } from "../../ring/request.ts";
+import { stampLast } from "../../ring/stamp.ts";
+import { PendingRecords } from "../../storage/pending_records.ts";
+import { Turns } from "../../turn.ts";
+import type { Backend } from "../backend.ts";
+import type { Version, Write } from "./permission.ts";
+import { previewedFiles } from "./previewed_files.ts";
+import {
+  aclOf,
+  deletedFoldersOf,
+  isUndoable,
+  markerOf,
+  parentOf,
+  stillHolding,
+} from "./private_folders.ts";
+import { type Guard, readersAt, SiteRules, usersOf } from "./site_rules.ts";
+
+/** The readers of a source. `origin` is the file whose passwords count for a source that has left it. */
+export type SourceReaders = Readers & { readonly origin?: string };
+
+/** Whether everybody who gets past a guard is among some readers. */
+export function isCovered({ users, isPrivate }: Readers, guard: Guard | undefined): boolean {
+  if (guard === undefined || "detail" in guard.protection) return false;
+  // Otherwise the removal of a password would open a private file.
+  if (isPrivate && guard.closed === undefined) return false;
+  return guard.protection.users.every((user) => users.includes(user));
+}
+
+/** The rules as they will be after a change. */
+export async function rulesAfter(
+  backend: Backend,
+  lines: Iterable<ListedFile>,
+): Promise<SiteRules> {
+  const records = await PendingRecords.from(
+    Iterator.from(lines).map((line) => recordOfListed(line, { stamp: stampLast })),
+  );
+  return new SiteRules(previewedFiles(backend, records));
+}
+
+/** Finds the readers of files and versions. */
+export class ReaderFinder {
+  readonly #backend: Backend;
+  readonly #rules: SiteRules;
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+    this.#rules = new SiteRules(backend);
+  }
+
+  /** The protection that a record has now and could lose, for the record that ends it. */
+  findEnd(record: FileRecord | undefined): Facts["was"] {
+    if (record === undefined || record.deleted) return undefined;
+    const { name, stamp } = record;
+    if (placeOf(name) !== name || !folderOf(this.#backend, name).hasRecords) return undefined;
+    const hasPassword = this.#rules.hasPasswordHere(name);
+    const folder = this.#rules.folders.findHere(parentOf(name));
+    const marker = folder === undefined ? undefined : markerOf(this.#backend, folder);
+    // An older file was public before, and is public again after the undo.
+    const mayOpen = marker !== undefined && isUndoable(marker) && marker.stamp <= stamp;
+    if (!mayOpen && !hasPassword) return undefined;
+    return {
+      ...(mayOpen && { private: foldersOf(folder ?? "").length }),
+      ...(hasPassword && { password: true }),
+    };
+  }
+
+  /** The version that a line of an undo or a restore names. `here` is the newest record of the file. */
+  findRestored(line: ListedFile, here: FileRecord | undefined): Pick<Write, "version"> {
+    const stamp = factOf(line, "restores")?.stamp;
+    if (stamp === undefined || line.sha256 === undefined) return {};
+    const version = this.#versionsOf(line.name, here).find(({ record }) => record.stamp === stamp);
+    return { version: version?.record.sha256 === line.sha256 ? version : "lost" };
+  }
+
+  /** The readers that limit a write: it may have no reader who is missing in one of them. */
+  async findAll({ line, here, sources, version }: Write): Promise<readonly SourceReaders[]> {
+    if (version === "lost") return [{ users: [], place: line.name, isPrivate: true }];
+    const found: SourceReaders[] = [];
+    for (const source of sources) found.push(...await this.#ofSource(source));
+    if (line.readers !== undefined) found.push(line.readers);
+    if (version !== undefined) found.push(...this.#ofVersion(version));
+    if (factOf(line, "restores") !== undefined) {
+      // The file may have had the same content later, with a password.
+      const last = this.#versionsOf(line.name, here)
+        .find(({ record }) => record.sha256 === line.sha256);
+      const isLater = last !== undefined && last.record.stamp !== version?.record.stamp &&
+        line.sha256 !== here?.sha256;
+      const later = isLater ? this.#ofVersion(last) : [];
+      found.push(...later.filter(({ isPrivate }) => !isPrivate || version === undefined));
+    }
+    return found.flatMap((readers) => stillHolding(this.#backend, readers) ?? []);
+  }
+
+  /** A file that is private only because it has left a folder with a password has the readers of that folder. */
+  async #ofSource(source: Source): Promise<readonly SourceReaders[]> {
+    const readers = await this.#ofFile(source);
+    const first = readers.length === 1
+      ? this.#findOrigin(source.name, readers[0]?.place)
+      : undefined;
+    const before = first === undefined ? [] : await this.#ofFile(first);
+    const hadPassword = before.length > 0 && !before.some(({ isPrivate }) => isPrivate);
+    return first && hadPassword ? before.map((one) => ({ ...one, origin: first.name })) : readers;
+  }
+
+  /** The readers of a file. Those of an older version are limited by the place of the file now, too. */
+  async #ofFile({ name, stamp }: Source): Promise<readonly Readers[]> {
+    const guard = await this.#rules.guardOf(name);
+    const now = guard === undefined ? [] : [readersAt(guard)];
+    const here = this.#backend.look(name);
+    if (stamp === undefined || here?.stamp === stamp) return now;
+    const version = this.#versionsOf(name, here).find(({ record }) => record.stamp === stamp);
+    return version === undefined ? now : [...this.#ofVersion(version), ...now];
+  }
+
+  /** The record from which a file was copied, if the ring has closed `place` for that reason alone. */
+  #findOrigin(name: string, place = ""): FileRecord | undefined {
+    const backend = this.#backend;
+    const closer = place === name ? backend.look(name) : markerOf(backend, place);
+    const from = closer && aclOf(closer) === "private" && factOf(closer, "aclFrom");
+    const isInPrivate = this.#rules.folders.findHere(parentOf(place)) !== undefined;
+    if (!from || isInPrivate || !backend.isCurrent) return undefined;
+    const { sha256, deleted } = backend.look(name) ?? { deleted: true };
+    const records = deleted ? [] : backend.past.versions(from + name.slice(place.length));
+    return records.find((record) => record.sha256 === sha256);
+  }
+
+  #ofVersion(version: Version): readonly Readers[] {
+    const { record, record: { name }, end } = version;
+    const was = factOf(end, "was") ?? {};
+    const password = this.#rules.passwordBefore(version);
+    const depth = was.private;
+    const closed = aclOf(record) === "private"
+      ? name
+      : depth === undefined
+      ? this.#findDeletedFolder(version)
+      : `${foldersOf(name)[depth - 1] ?? ""}/`;
+    const users = password === undefined ? [] : usersOf(password);
+    const isOpened = password !== undefined && password.place.length >= (closed?.length ?? 0);
+    const found: Readers[] = [];
+    if (closed !== undefined) {
+      found.push({ users: isOpened ? users : [], place: closed, isPrivate: true });
+    }
+    if (password !== undefined) found.push({ users, place: password.place });
+    else if (was.password && !this.#rules.hadPassword(version)) found.push({ users, place: name });
+    return found;
+  }
+
+  /** The private folder that an older release has deleted after a version had ended. */
+  #findDeletedFolder({ record: { name }, end }: Version): string | undefined {
+    return deletedFoldersOf(this.#backend, name).findLast((folder) => {
+      const marker = markerOf(this.#backend, folder);
+      return marker !== undefined && !isClosing(marker) && end.stamp <= marker.stamp;
+    });
+  }
+
+  /** The versions of a file that have ended, the newest first. This server may lack the newest record, `here`. */
+  #versionsOf(name: string, here: FileRecord | undefined): readonly Version[] {
+    const records = this.#backend.past.versions(name);
+    return records.flatMap((record, index) => {
+      const end = records[index - 1] ?? here;
+      return end === undefined || end.stamp <= record.stamp ? [] : [{ record, end }];
+    });
+  }
+
+  /** Writes into the lines of a preview who may read them: the rules of their places may vanish before it ends. */
+  async addToPreview(lines: readonly ListedFile[]): Promise<readonly ListedFile[]> {
+    const rules = await rulesAfter(this.#backend, lines);
+    const kept: ListedFile[] = [];
+    const turns = new Turns();
+    for (const line of lines) {
+      if (turns.isOver) await turns.share();
+      const { name, sha256 } = line;
+      const isFile = sha256 !== undefined && !name.startsWith(markerFolder);
+      const guard = isFile ? await rules.guardOf(name) : undefined;
+      const readers: Readers | undefined = isFile && aclOf(this.#backend.look(name)) === "private"
+        ? { users: [], place: name, isPrivate: true }
+        : guard && readersAt(guard);
+      kept.push(readers === undefined || line.readers?.isPrivate ? line : { ...line, readers });
+    }
+    return kept;
+  }
+
+  /** The places that protect these files, as the answer to a LIST has them. */
+  async findPlaces(files: readonly FileRecord[], prefix: string): Promise<ReadonlySet<string>> {
+    const outside = prefix.slice(0, prefix.lastIndexOf("/") + 1);
+    const places = new Set<string>();
+    const turns = new Turns();
+    for (const { name } of files) {
+      await turns.share();
+      const guard = await this.#rules.guardOf(name, { outside });
+      if (guard === undefined) continue;
+      const place = guard.closed ?? guard.place;
+      places.add(place.length < outside.length ? outside : place);
+    }
+    return places;
+  }
+}
