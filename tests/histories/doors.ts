@@ -2,6 +2,9 @@
  * Doors: all the ways in which somebody can ask a server for the content or the name of a file. This file only asks, and
  * notes what has come back. `rules.ts` decides whether that is right.
  *
+ * At each door, everybody asks who must be refused, so no leak of a name is missed. Of those who may get it, one asks, in
+ * turn: that shows whether the door agrees with the others, at a third of the cost.
+ *
  * To add a door, add a row to `fileDoors`, `versionDoors` or `listDoors`.
  */
 import { stampMillis } from "../../lib/ring/stamp.ts";
@@ -16,7 +19,7 @@ import {
   parentOf,
   site,
 } from "./names.ts";
-import { type Person, visitors } from "./people.ts";
+import { isWriterOf, type Person, visitors } from "./people.ts";
 import type { Setup } from "./script.ts";
 import type { Server } from "./servers.ts";
 
@@ -64,8 +67,14 @@ interface Door<Subject, Answer> {
   readonly ask: (visit: Visit, subject: Subject) => Promise<Answer> | undefined | false;
 }
 
-/** How many older versions of a name, and how many previews, are asked for: the newest ones. */
-const newestMax = 2;
+/** The door to one preview. */
+type PreviewDoor = Door<string, HttpAnswer | string> & { readonly preview: Preview };
+
+/** A person who has asked, and the answer. */
+type Answered<Answer> = readonly [Person, Promise<Answer>];
+
+/** How many previews are asked: the newest ones. */
+const previewsMax = 2;
 
 const html = { accept: "text/html" };
 
@@ -177,66 +186,116 @@ const listDoors: readonly (Door<string, readonly string[]> & { readonly isDeep?:
       const query = { "list-type": "2", prefix: folder.slice(bucket.length + 1) };
       return usesS3(person) && bucket !== "" && server
         .sendS3(person, { method: "GET", name: bucket, query })
-        .then((answer) => namesIn(answer).map((key) => `${bucket}/${key}`.normalize()));
+        .then((answer) => namesIn(answer).map((key) => `${bucket}/${key}`));
     },
   },
 ];
 
-/** Lets these people ask for these names at every door of a server. */
-export async function tryDoors(
-  { people, names, ...place }: Omit<Visit, "person"> & {
-    readonly people: readonly Person[];
-    readonly names: readonly string[];
-  },
-): Promise<Sightings> {
-  const { server, model } = place;
-  const sent: Promise<Sent>[] = [];
-  const listed: Promise<Listed>[] = [];
-  if (names.length === 0) return { sent: [], listed: [] };
-  const previews = await Promise.all(
-    [...model.previews.values()].slice(-newestMax).map(async (preview) => {
-      const answer = await server.get(visitors.stranger, `_ring/preview/${preview.hash}/`);
-      return { preview, cookies: cookiesIn(answer) };
+/** The people who ask at a server, and the names for which they ask. */
+export interface Round extends Omit<Visit, "person"> {
+  readonly people: readonly Person[];
+  readonly names: readonly string[];
+  /** Any number. It decides whose turn it is at each door. */
+  readonly turn: number;
+}
+
+/** Asks for the names at every door. */
+export async function tryDoors(round: Round): Promise<Sightings> {
+  if (round.names.length === 0) return { sent: [], listed: [] };
+  const previews = await enterPreviews(round);
+  const sent = round.names.flatMap((name) => askForFile(round, { name, previews }));
+  const [allSent, listed] = await Promise.all([Promise.all(sent), Promise.all(askForLists(round))]);
+  return { sent: allSent, listed };
+}
+
+/** Opens the newest previews, and returns a door for each. */
+function enterPreviews({ server, model }: Round): Promise<PreviewDoor[]> {
+  return Promise.all(
+    [...model.previews.values()].slice(-previewsMax).map(async (preview) => {
+      const entered = cookiesIn(
+        await server.get(visitors.stranger, `_ring/preview/${preview.hash}/`),
+      );
+      const ask = ({ person }: Visit, name: string) => {
+        const cookie = [entered, person.fields.cookie].filter(Boolean).join("; ");
+        return entered !== "" && server.get(person, encodePath(name), { cookie });
+      };
+      return { name: "a preview", preview, ask };
     }),
   );
-  for (const person of people) {
-    const visit = { ...place, person };
-    const note = (
-      asked: Omit<Sent, "person" | "contents">,
-      answer: Promise<HttpAnswer | string> | undefined | false,
-    ) => {
-      if (!answer) return;
-      sent.push(answer.then((found) => {
+}
+
+function askForFile(
+  round: Round,
+  { name, previews }: { name: string; previews: readonly PreviewDoor[] },
+): Promise<Sent>[] {
+  const { model } = round;
+  const version = model.ended.findLast((old) => old.name === name);
+  const file = model.files.get(name) ?? version;
+  const mayGet = (person: Person, shown = file) => !shown || model.mayRead(person, shown);
+  const noting =
+    ({ name: door, isExact }: Omit<Door<never, never>, "ask">, more = {}) =>
+    ([person, answer]: Answered<HttpAnswer | string>) =>
+      answer.then((found): Sent => {
         const contents = contentsIn(typeof found === "string" ? found : found.text);
-        return { ...asked, person, contents };
-      }));
-    };
-    for (const name of names) {
-      for (const { name: door, isExact = false, ask } of fileDoors) {
-        note({ door, name, isExact }, ask(visit, name));
-      }
-      for (const version of model.ended.filter((old) => old.name === name).slice(-newestMax)) {
-        for (const { name: door, isExact = false, ask } of versionDoors) {
-          note({ door, name, isExact, version }, ask(visit, version));
-        }
-      }
-      for (const { preview, cookies } of previews) {
-        const cookie = [cookies, person.fields.cookie].filter(Boolean).join("; ");
-        const answer = cookies !== "" && server.get(person, encodePath(name), { cookie });
-        note({ door: "a preview", name, isExact: false, preview }, answer);
-      }
-    }
-    for (const { name: door, isExact = false, isDeep, ask } of listDoors) {
-      for (const folder of isDeep ? [""] : new Set(names.map(parentOf))) {
-        const covers = (name: string) =>
-          isExact && (isDeep ? !name.startsWith(mountedFolder) : parentOf(name) === folder);
-        const answer = ask(visit, folder);
-        if (answer) listed.push(answer.then((names) => ({ person, door, names, covers })));
-      }
-    }
+        return { person, door, name, contents, isExact: isExact === true, ...more };
+      });
+  return [
+    ...fileDoors.flatMap((door) => knock(round, { door, subject: name, mayGet }).map(noting(door))),
+    ...previews.flatMap(({ preview, ...door }) =>
+      knock(round, {
+        ...{ door, subject: name },
+        mayGet: (person) => mayGet(person, preview.lines.get(name)),
+      }).map(noting(door, { preview }))
+    ),
+    ...version === undefined ? [] : versionDoors.flatMap((door) =>
+      knock(round, {
+        ...{ door, subject: version },
+        mayGet: (person) => isWriterOf(person, name) && !version.isPurged,
+      }).map(noting(door, { version }))
+    ),
+  ];
+}
+
+function askForLists(round: Round): Promise<Listed>[] {
+  const { model, names } = round;
+  return listDoors.flatMap((door) =>
+    [...door.isDeep ? [""] : new Set(names.map(parentOf))].flatMap((folder) => {
+      const isListed = (name: string) =>
+        door.isDeep ? !name.startsWith(mountedFolder) : parentOf(name) === folder;
+      const files = names.filter(isListed).flatMap((name) => model.files.get(name) ?? []);
+      const mayGet = (person: Person) => files.every((file) => model.mayRead(person, file));
+      const covers = (name: string) => door.isExact === true && isListed(name);
+      return knock(round, { door, subject: folder, mayGet })
+        .map(async ([person, found]) => {
+          // S3 and a bucket keep the form of Unicode in which an object was uploaded.
+          const names = (await found).map((name) => name.normalize());
+          return { person, door: door.name, names, covers };
+        });
+    })
+  );
+}
+
+/** Lets everybody ask at a door who must not get the subject, and one of the others, whose turn it is. */
+function knock<Subject, Answer>(
+  { people, turn, server, model, setup }: Round,
+  { door, subject, mayGet }: {
+    readonly door: Door<Subject, Answer>;
+    readonly subject: Subject;
+    readonly mayGet: (person: Person) => boolean;
+  },
+): Answered<Answer>[] {
+  const answers: Answered<Answer>[] = [];
+  const start = (turn + door.name.length) % people.length;
+  let isAdmitted = false;
+  for (const person of [...people.slice(start), ...people.slice(0, start)]) {
+    const isAllowed = mayGet(person);
+    const answer = !(isAllowed && isAdmitted) &&
+      door.ask({ server, person, model, setup }, subject);
+    if (!answer) continue;
+    answers.push([person, answer]);
+    isAdmitted ||= isAllowed;
   }
-  const [allSent, allListed] = await Promise.all([Promise.all(sent), Promise.all(listed)]);
-  return { sent: allSent, listed: allListed };
+  return answers;
 }
 
 /** Programs for S3 sign their requests, or send none of the passwords and cookies of a browser. */

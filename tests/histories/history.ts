@@ -222,7 +222,7 @@ class History implements AsyncDisposable {
       ...{ time, before: filesBefore, after: model.files, viewBefore: before },
       command: isOneCommand ? [...commands][0] : undefined,
     });
-    const hasNewRule = (done.opens ?? done.closes ?? done.unopens ?? done.purges) !== undefined ||
+    const hasNewRule = (done.opens ?? done.closes ?? done.purges) !== undefined ||
       before.privateFolders.symmetricDifference(after.privateFolders).size > 0;
     if (changed.length > 0 || hasNewRule) model.lastChange = step.id;
     const names = this.#knownNames.filter((name) =>
@@ -243,8 +243,9 @@ class History implements AsyncDisposable {
 
   #tryDoors(step: Step, { names, guest }: Plan & { names: string[] }): Promise<Sightings> {
     const { model } = this;
-    const server = this.#ring.at(step.id);
-    const place = { server, model, setup: this.#setup };
+    // Mostly not the server that has got the step.
+    const server = this.#ring.at((step.at ?? 0) + Math.sign(step.id % 3));
+    const place = { server, model, setup: this.#setup, turn: step.id };
     const changed = model.guests.get(guest ?? -1);
     if (changed !== undefined && names.length === 0) {
       return tryDoors({ ...place, people: [changed], names: this.#knownNames });

@@ -145,6 +145,7 @@ export class HttpConnection {
     }
     if (end > received.length) return undefined;
     this.#received = received.slice(end);
-    return { status, head, text: Buffer.from(body, "latin1").toString() };
+    const text = /[\x80-\xff]/.test(body) ? Buffer.from(body, "latin1").toString() : body;
+    return { status, head, text };
   }
 }

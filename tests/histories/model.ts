@@ -25,7 +25,7 @@ import {
   parentOf,
   passwordIn,
 } from "./names.ts";
-import { everybody, type Person, type Visitor } from "./people.ts";
+import { everybody, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
 import { changedNames, type View } from "./view.ts";
 
 /** Some visitors. The owner reads everything, and keys read their folders. */
@@ -75,9 +75,8 @@ export interface Intent {
   /** The place that the owner makes private. */
   readonly closes?: string;
   /** Whether files that were opened one by one stay open in the folder that is closed, as for the ACL of a bucket. */
-  readonly keepsOpened?: true;
-  /** The file that gets the rule of its folder again, as after the ACL `private` for an object. */
-  readonly unopens?: string;
+  readonly keepsOpened?: boolean;
+
   /** The file that is deleted with all its versions. */
   readonly purges?: string;
   /** Whether files may lose readers although they do not change, as when a backup brings private folders back. */
@@ -167,7 +166,7 @@ export class Model {
   rules: PlaceRules;
   /** The versions that were replaced or deleted, the oldest first. */
   readonly ended: Version[] = [];
-  /** The names that were ever kept from a visitor, or are copies of such files. All others have to be public. */
+  /** The names that were ever closed or opened, or are copies of such files. All others have to be public. */
   readonly guarded = new Set<string>();
   // The results of steps, by their IDs.
   readonly steps = new Map<number, Past>();
@@ -187,6 +186,14 @@ export class Model {
   /** The visitors who may read a version now. */
   readersOf({ name, readers }: Version): Readers {
     return readers.intersection(this.rules.readersAt(name));
+  }
+
+  /** Whether a person may read a version now. A file with passwords is only for those who may change it. */
+  mayRead(person: Person, version: Version): boolean {
+    const { name, content } = version;
+    const hasPasswords = leafOf(name) === "_headers" && passwordIn(content) !== undefined;
+    return (hasPasswords ? isWriterOf : isReaderOf)(person, name) ||
+      this.readersOf(version).has(person.visitor);
   }
 
   /** The readers that a version keeps when it ends, or is copied. */
@@ -222,10 +229,12 @@ export class Model {
       closedByRing: after.privateFolders,
     });
     const changed = changedNames(before, after);
+    const writes = [...intent.otherWrites ?? [], ...intent.writes ?? []];
     for (const name of changed) {
       const file = after.files.get(name);
-      const write = [...intent.otherWrites ?? [], ...intent.writes ?? []]
-        .findLast((write) => write.name === name && write.content === file?.content);
+      const write = writes.findLast((write) =>
+        write.name === name && write.content === file?.content
+      );
       if (file === undefined) {
         files.delete(name);
         this.#tombstones.set(name, write?.isRestored ? everybody : this.#inheritedAt(name));
@@ -246,6 +255,8 @@ export class Model {
         ...{ name, content, stamp, isFromBucket },
         readers: isImplied ? everybody : readers,
       });
+    }
+    for (const { name, source } of writes) {
       if (source !== undefined && this.guarded.has(source.name)) this.guarded.add(name);
     }
     for (const name of changed) this.#end(name);
@@ -257,7 +268,8 @@ export class Model {
     if (intent.purges !== undefined) this.#purge(intent.purges);
     this.#followPasswords(earlier, changed);
     for (const file of files.values()) {
-      if (!this.readersOf(file).has("stranger")) this.guarded.add(file.name);
+      const isPlain = this.readersOf(file).has("stranger") && !rules.opened.has(file.name);
+      if (!isPlain) this.guarded.add(file.name);
     }
   }
 
@@ -315,9 +327,9 @@ export class Model {
 }
 
 /** The places that the owner has closed and opened, after a step. */
-function placesAfter(rules: PlaceRules, { opens, closes, keepsOpened, unopens }: Intent) {
+function placesAfter(rules: PlaceRules, { opens, closes, keepsOpened }: Intent) {
   const [closed, opened] = [new Set(rules.closed), new Set(rules.opened)];
-  if (unopens !== undefined) opened.delete(unopens);
+
   if (closes !== undefined) {
     closed.add(closes);
     for (const name of opened) if (isWithin(name, closes) && !keepsOpened) opened.delete(name);

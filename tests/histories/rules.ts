@@ -15,7 +15,6 @@ import {
   leafOf,
   mountedFolder,
   parentOf,
-  passwordIn,
 } from "./names.ts";
 import { isReaderOf, isWriterOf, type Person } from "./people.ts";
 import type { Finding, Setup } from "./script.ts";
@@ -190,7 +189,7 @@ function* leaksTo(
   for (const { person, door, names } of listed) {
     for (const name of isChosen(person) ? names : []) {
       const file = model.files.get(name);
-      if (file === undefined || mayRead(person, file, model)) continue;
+      if (file === undefined || model.mayRead(person, file)) continue;
       yield `${person.name} sees the name ${name} in ${door}`;
     }
   }
@@ -207,15 +206,7 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
     // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
     ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),
     ...leafOf(name) === asset ? versions : [],
-  ].filter((file) => !file.isPurged && mayRead(person, file, model)).map(({ content }) => content);
-}
-
-function mayRead(person: Person, version: Version, model: Model): boolean {
-  const { name, content } = version;
-  // Passwords are only for those who may change them.
-  const hasPasswords = leafOf(name) === "_headers" && passwordIn(content) !== undefined;
-  return (hasPasswords ? isWriterOf : isReaderOf)(person, name) ||
-    model.readersOf(version).has(person.visitor);
+  ].filter((file) => !file.isPurged && model.mayRead(person, file)).map(({ content }) => content);
 }
 
 /** The files that are not as they should be after these writes. */
@@ -243,7 +234,8 @@ function* wrongFiles(
 function* wrongReaders(
   { intent, result, before, after, model }: Evidence,
 ): Generator<string> {
-  const { opens, closes, unopens, mayClose, returnsTo } = result.isOk ? intent : {} as Intent;
+  const { opens, closes }: Intent = result.isOk ? intent : {};
+  const { mayClose, returnsTo } = intent;
   const changed = changedNames(before, after);
   const hasNewRules = changed.some((name) => leafOf(name) === "_headers");
   for (const file of model.files.values()) {
@@ -251,7 +243,7 @@ function* wrongReaders(
     const [had, has] = [before.files.get(name)?.readers, after.files.get(name)?.readers];
     if (has === undefined) continue;
     const isOpen = has.has("stranger");
-    if (name === unopens && isOpen) yield `it succeeds, but everybody reads ${name}`;
+
     // A file may be private by itself in a folder that is opened, unless it has always been in that private folder.
     const isOpened = name === opens ||
       (parentOf(name) === opens && isInPrivateFolder(after, opens));
@@ -259,7 +251,7 @@ function* wrongReaders(
     if (!isOpen && (isOpened || isPlain) && model.readersOf(file).has("stranger")) {
       yield `only ${listOf(has)} reads ${name}, which should be public`;
     }
-    const mayLose = hasNewRules || mayClose || returnsTo !== undefined || name === unopens ||
+    const mayLose = hasNewRules || mayClose || returnsTo !== undefined ||
       changed.includes(name) || (closes !== undefined && isWithin(name, closes));
     if (had !== undefined && !had.isSubsetOf(has) && !mayLose) {
       yield `${name} is read by ${listOf(has)}, and was by ${listOf(had)}`;

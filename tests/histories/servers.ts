@@ -181,6 +181,7 @@ export class Ring implements AsyncDisposable {
   readonly #secret = new Secret(Secret.generate());
   readonly #setup: Setup;
   readonly #folder: string | undefined;
+  #startedCount = 0;
 
   private constructor(setup: Setup, folder: string | undefined) {
     this.#setup = setup;
@@ -216,7 +217,7 @@ export class Ring implements AsyncDisposable {
   async addServer(): Promise<void> {
     const { isPrivate = false, hasDomain, hasLittleRoom } = this.#setup;
     const [previous] = this.live;
-    const number = this.servers.length + 1;
+    const number = ++this.#startedCount;
     const server = new Server(`server ${number}`, {
       ...{ ip, port: 0, secret: this.#secret },
       web: { ip, port: 0, isPrivate, ...(hasDomain && { domains: [site], plainPort: 0 }) },

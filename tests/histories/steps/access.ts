@@ -1,6 +1,14 @@
 /** Steps that change who may read and write: private folders, passwords, keys and links. */
 import { cookiesIn } from "../http_connection.ts";
-import { type Content, encodePath, isFolder, parentOf, passwordIn, textOf } from "../names.ts";
+import {
+  type Content,
+  encodePath,
+  isFolder,
+  mountedFolder,
+  parentOf,
+  passwordIn,
+  textOf,
+} from "../names.ts";
 import { type Grant, type Person, personWithKey, visitors } from "../people.ts";
 import type { Server } from "../servers.ts";
 import { canUseS3 } from "./files.ts";
@@ -18,9 +26,10 @@ export const close: StepKind<Access> = {
   plan(step, scene) {
     const { place, via } = step;
     const run = setAccess(step, scene, "private");
-    if (via !== "s3") return run && { closes: place, run };
-    return run &&
-      { ...isFolder(place) ? { closes: place, keepsOpened: true } : { unopens: place }, run };
+    // An object in a mounted bucket has no permission of its own.
+    const isStored = isFolder(place) || !place.startsWith(mountedFolder);
+    const keepsOpened = via === "s3" && isFolder(place);
+    return run && { ...isStored && { closes: place }, keepsOpened, run };
   },
 };
 

@@ -114,9 +114,11 @@ function rareUploads(dice: Dice): (keyof typeof uploads)[] {
 
 /** Adds a file with a link that permits nothing else. */
 export const add: StepKind<ByGuest & { readonly leaf: string; readonly content: Content }> = {
-  weight: 4,
+  weight: 12,
   choose: (dice) => ({
-    by: dice.pick([...dice.model.guests].filter(([, { link }]) => link).map(([id]) => id)),
+    by: dice.pick(
+      [...dice.model.guests].filter(([, { grant }]) => grant?.kind === "add" || dice.chance(0.1)),
+    )[0],
     ...{ leaf: dice.pick(["x.txt", "y.txt"]), content: dice.content() },
   }),
   plan({ leaf, content }, { actor, files }) {
@@ -156,19 +158,25 @@ export const remove: StepKind<Delete> = {
         return actor.http({ method: "DELETE", path: encodePath(place), fields });
       }
       if (!isFolder(place)) return actor.s3("delete-object", { method: "DELETE", name: place });
-      const [bucket = ""] = place.split("/");
-      const keys = writes.map(({ name }) => name.slice(bucket.length + 1));
-      const body = `<Delete>${
-        keys.map((key) => `<Object><Key>${key}</Key></Object>`).join("")
-      }</Delete>`;
-      return actor.s3("delete-objects", {
-        ...{ method: "POST", name: bucket, query: { delete: "" }, body },
-        fields: { "content-md5": hash("md5", body, "base64") },
-      });
+      return deleteObjects(actor, writes.map(({ name }) => name));
     };
     return { writes, run, mustSucceed: actor.person === actor.server.owner && !isFolder(place) };
   },
 };
+
+/** Deletes objects of one bucket in one request. The answer names each that is gone. */
+async function deleteObjects(actor: Actor, names: readonly string[]): Promise<Result> {
+  const [bucket = ""] = names[0]?.split("/") ?? [];
+  const objects = names.map((name) =>
+    `<Object><Key>${name.slice(bucket.length + 1)}</Key></Object>`
+  );
+  const body = `<Delete>${objects.join("")}</Delete>`;
+  const { isOk, text } = await actor.s3("delete-objects", {
+    ...{ method: "POST", name: bucket, query: { delete: "" }, body },
+    fields: { "content-md5": hash("md5", body, "base64") },
+  });
+  return { isOk, text: text.replaceAll("<Deleted><Key>", `${bucket}/`) };
+}
 
 /** A file or a folder, and its new name. */
 export interface Route {

@@ -101,9 +101,10 @@ export const preview: StepKind<Deploy> = {
 
 /** Publishes the preview of an earlier step. */
 export const publish: StepKind<{ readonly step: number; readonly via: "cli" | "page" }> = {
-  weight: 6,
+  weight: 12,
   choose: (dice) => ({
-    step: dice.pick([...dice.model.previews.keys()].slice(-1)),
+    // The longer a preview waits, the more probably somebody has changed its files.
+    step: dice.pick([...dice.model.previews.keys()].filter((id) => dice.id - id < 8)),
     via: dice.oneOf("cli", "page"),
   }),
   plan({ step, via }, { actor, model }) {
@@ -155,10 +156,9 @@ export const mirror: StepKind<Mirrored> = {
     };
   },
   plan({ id, place, to, content }, { actor, files, setup, ring }) {
-    const names = [...files.keys(), place, to ?? ""];
-    const isSimple = names.every((name) =>
-      !name.endsWith("sub") && !name.startsWith(mountedFolder)
-    );
+    // A disk cannot have a file and a folder of the same name, and a mirror leaves out the mounted folder.
+    const isSimple = ![...files.keys(), place].some((name) => name.endsWith("sub")) &&
+      ![place, to].some((name) => name?.startsWith(mountedFolder));
     if (!isSimple || setup.hasLittleRoom) return undefined;
     const copies = to === undefined ? [] : copiesOf(files, { place, to });
     if (to !== undefined && (copies.length === 0 || deletionsAt(files, to).length > 0)) {

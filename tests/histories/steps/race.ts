@@ -42,9 +42,10 @@ export const race: StepKind<Race> = {
     const first = kind?.plan({ ...rival, id }, scene);
     const second = kind?.plan({ ...rival, id }, { ...scene, files: withUpload });
     if (first === undefined || second === undefined || first.opens !== undefined) return undefined;
-    // Each of these can make the upload fail, and files in a bucket change one by one.
-    const isSimple = [upload, ...second.writes ?? [], ...files.values()]
-      .every(({ name }) => !name.endsWith("sub") && !name.startsWith(mountedFolder));
+    // A folder of the same name or a lack of room can make the upload fail. Files in a bucket change one by one.
+    const writes = [upload, ...second.writes ?? []];
+    const isSimple = [...writes, ...files.values()].every(({ name }) => !name.endsWith("sub")) &&
+      writes.every(({ name }) => !name.startsWith(mountedFolder));
     if (!isSimple || name.endsWith("_headers") || setup.hasLittleRoom) return undefined;
     const server = ring.at(at + 1);
     const other = actor.with({ server, person: server.owner, lane: 1 });

@@ -57,8 +57,14 @@ const reads = {
   settings: all(...[["private"], ["key", "list"], ["mount"]].map((words) => command(() => words))),
   logins: all(
     ...["invite", "login"].map((word) => command(() => [word])),
-    ...["invite", "pass", "logout"].map((path) => request("POST", () => `_ring/${path}`)),
+    ...["pass", "logout"].map((path) => request("POST", () => `_ring/${path}`)),
   ),
+  /** Saves the ring in the home folder. The variables of later commands come first. */
+  async join(actor) {
+    const { text } = await actor.http({ method: "POST", path: "_ring/invite" });
+    const { invitation = "none" }: { invitation?: string } = JSON.parse(text);
+    return await actor.ring("join", invitation);
+  },
   http: all(request("HEAD", (path) => path), request("OPTIONS", (path) => path)),
   page: all(
     ...pagePaths.map((path) => request("GET", () => `_ring/${path}`)),
@@ -82,7 +88,7 @@ const reads = {
 
 const overHttp = ["http", "page", "s3", "abort"] as const;
 const withCommands = [
-  ...["list", "get", "client", "versions", "log", "status", "verify", "settings", "logins"],
+  ...["list", "get", "client", "versions", "log", "status", "verify", "settings", "logins", "join"],
 ] as const;
 
 interface Reading extends ByGuest {
