@@ -9,8 +9,8 @@
  * the client can repeat it, and files that have moved already stay where they are.
  */
 import { type ClientFile, tagOf } from "../../files/backend.ts";
-import type { FileChange } from "../../files/change.ts";
-import { markerFolder, nameError, quoteText } from "../../protocol/name.ts";
+import type { ChangeResult, FileChange } from "../../files/change.ts";
+import { isOwnFile, markerFolder, nameError, quoteText } from "../../protocol/name.ts";
 import { factsBesideOrigin } from "../../protocol/origin.ts";
 import { kindOf } from "../../protocol/own_files.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
@@ -24,6 +24,9 @@ import {
   type Resources,
   typeOfCopy,
 } from "./resources.ts";
+
+/** How many changed files an error names. */
+const namedMax = 20;
 
 /** A COPY or MOVE that is allowed. */
 export interface Copying {
@@ -51,6 +54,8 @@ export class FolderCopy {
    * Others may have put more since then.
    */
   #replaceable: Map<string, Stamp> | undefined;
+  /** The files at the destination that were written or deleted so far. */
+  readonly #changed = new Set<string>();
 
   constructor(resources: Resources) {
     this.#resources = resources;
@@ -69,8 +74,23 @@ export class FolderCopy {
       ...(isMove && { beforeSteps: () => this.#beginMove(copying) }),
     });
     await forEachInTurns(result.stamps, ([name, stamp]) => this.#replaceable?.set(name, stamp));
-    assertChanged(result);
+    await forEachInTurns(result.stamps.keys(), (name) => this.#changed.add(name));
+    this.#assertChanged(result);
     if (isMove) this.#resources.noteRemoved(from);
+  }
+
+  /** Throws if a change was refused. In a bucket, files change one by one: the error names those that have changed. */
+  #assertChanged(result: ChangeResult): void {
+    try {
+      assertChanged(result);
+    } catch (error) {
+      const names = [...this.#changed].filter((name) => !isOwnFile(name));
+      const isFinal = error instanceof ResourceError && !(error instanceof ChangedError);
+      if (!isFinal || names.length === 0) throw error;
+      const shown = names.slice(0, namedMax).map(quoteText).join(", ");
+      const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : "";
+      throw new ResourceError(error.status, `${error.message}. Already changed: ${shown}${more}`);
+    }
   }
 
   /** Makes room for a MOVE in several steps, and notes that it has begun. */
@@ -78,7 +98,8 @@ export class FolderCopy {
     const { from, to, isRepeated } = copying;
     if (isRepeated) return;
     const replaced = [...(await this.#filesAt(copying)).values()].map(deletionOf);
-    assertChanged(await this.#resources.changeFiles(replaced, { what: `delete ${to}/` }));
+    this.#assertChanged(await this.#resources.changeFiles(replaced, { what: `delete ${to}/` }));
+    await forEachInTurns(replaced, ({ name }) => this.#changed.add(name));
     await this.#resources.change(markerFolder + from, () => to);
     // The list of files is outdated now. The next try continues the MOVE.
     throw new ChangedError();
