@@ -196,7 +196,7 @@ export class Model {
       this.readersOf(version).has(person.visitor);
   }
 
-  /** The readers that a version keeps when it ends, or is copied. */
+  /** The readers that a version takes along when it is copied. */
   keptReadersOf({ name, readers }: Version): Readers {
     return readers.intersection(this.rules.readersAt(name, { byOwner: true }));
   }
@@ -288,7 +288,10 @@ export class Model {
   #end(name: string): void {
     const version = this.files.get(name);
     if (version === undefined || name.startsWith(mountedFolder)) return;
-    version.readers = this.keptReadersOf(version);
+    // A private place stays private until the owner opens it with its versions. A password can go without that.
+    const members = this.rules.membersAt(name);
+    if (this.rules.hasPasswords(name)) version.readers = nobody;
+    else if (members.size > 0) version.readers = version.readers.intersection(members);
     version.endedAt = Date.now();
     this.ended.push(version);
   }

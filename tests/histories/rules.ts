@@ -80,12 +80,12 @@ export const rules = {
   },
 
   /** All doors and all servers have the same names and contents, and let in the same people. */
-  *agreement({ after, views, sent, listed, model, setup }: Evidence) {
+  *agreement({ after, views, sent, listed, setup }: Evidence) {
     for (const [server, view] of views) {
       for (const text of differences(after, view)) yield `at ${server}, ${text}`;
     }
     const isDue = (person: Person, name: string) =>
-      isWriterOf(person, name) || (isReaderOf(person, name) && !model.rules.hasPasswords(name));
+      isWriterOf(person, name) || (isReaderOf(person, name) && leafOf(name) !== "_headers");
     for (const { person, door, name, contents, isExact, version } of sent) {
       const { content } = version ?? after.files.get(name) ?? {};
       if (!isExact || content === undefined || contents.includes(content)) continue;
@@ -220,7 +220,12 @@ function* wrongFiles(
     const { content, isOptional } = due.get(name) ?? { content: had };
     const now = `${name} has ${has ?? "nothing"}`;
     if (has === content) {
-      const isNamed = has === had || result.text.normalize().includes(name);
+      // A file that was moved is named by its new name.
+      const names = [
+        name,
+        ...writes.filter(({ source }) => source?.name === name).map((to) => to.name),
+      ];
+      const isNamed = has === had || names.some((name) => result.text.normalize().includes(name));
       if (!result.isOk && !isNamed) yield `it fails, and does not say that ${now}`;
     } else if (has !== had || (result.isOk && !isOptional)) {
       yield `it ${result.isOk ? "succeeds" : "fails"}, but ${now} instead of ${

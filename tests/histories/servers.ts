@@ -75,7 +75,7 @@ export class Server {
   /** Starts the server, at the same port of the ring as before. */
   async start(): Promise<void> {
     const { promise: store, resolve: onStore } = Promise.withResolvers<Store>();
-    const server = await startServer({ ...this.#options, onStore });
+    const server = await hurry(`${this.name} starts`, startServer({ ...this.#options, onStore }));
     server.finished.catch((error) => this.crashes.push(`${this.name} has ended: ${error}`));
     this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
     this.#running = { server, store: await store, url: new URL(server.web ?? "") };
