@@ -197,13 +197,19 @@ export class SiteChanges {
   }
 
   /** Changes files for programs that use HTTP. The ring's own files are allowed, too. */
-  changeFiles(files: readonly FileChange[], options?: ChangeOptions): Promise<ChangeResult> {
+  async changeFiles(files: readonly FileChange[], options?: ChangeOptions): Promise<ChangeResult> {
+    // Files in a bucket change one by one. A refusal in the middle would leave half of a folder there.
+    const refusal = await this.#options.permissions.refusalInBucket(files);
+    if (refusal !== undefined) {
+      const refused = new Map(files.map(({ name }) => [name, refusal]));
+      return { refused, stamps: new Map(), gone: new Set() };
+    }
     const parts = {
       backend: this.#options.backend,
       store: this.#names,
       changeTogether: (files: readonly ListedFile[]) => this.#changeTogether(files),
     };
-    return changeFiles(parts, files, options);
+    return await changeFiles(parts, files, options);
   }
 
   /**

@@ -151,10 +151,34 @@ testWithNet(
       const refused = await copy();
       assertEquals(refused.status, 409);
       assertMatch(refused.text, /put-bucket-acl --bucket films --acl private/);
+      const [id] = textsIn(await sign({ method: "POST", target: "/films/a?uploads" }), "UploadId");
+      const part = await sign({
+        ...{ method: "PUT", target: `/films/a?partNumber=1&uploadId=${id}` },
+        headers: { "x-amz-copy-source": "pay/a.txt" },
+      });
+      assertMatch(part.text, /put-bucket-acl --bucket films --acl private/);
       const acl = { "x-amz-acl": "private" };
       const closed = await sign({ method: "PUT", target: "/films?acl", headers: acl });
       assertEquals(closed.status, 200);
       assertEquals(await statusOf(copy()), 201);
+    }),
+);
+
+testWithNet(
+  "a folder with a password is refused as a whole by a mounted folder, and a private one stays private there",
+  () =>
+    withMount(async ({ ask, ring }) => {
+      const body = "/*\n  Basic-Auth: ada:wonder\n";
+      for (const name of ["club/_headers", "club/a.txt", "pay/a.txt"]) {
+        assertEquals(await statusOf(ask(name, { method: "PUT", body })), 201);
+      }
+      await ask("_ring/access?folder=pay/&acl=private", { method: "POST" });
+      const move = (folder: string) =>
+        statusOf(ask(folder, { method: "MOVE", headers: { "Destination": `/films/${folder}` } }));
+      assertEquals([await move("club/"), await move("pay/")], [409, 201]);
+      assertEquals(await statusOf(ask("films/club/_headers")), 404);
+      const seen = await fetch(new URL("films/pay/a.txt", ring.server().web), { method: "HEAD" });
+      assertEquals(seen.status, 401);
     }),
 );
 

@@ -13,9 +13,9 @@ import type { NameOptions, Source } from "../../files/backend.ts";
 import type { FileChange, Refused } from "../../files/change.ts";
 import { folderOf } from "../../files/folder.ts";
 import { listedFilesMax } from "../../protocol/change_list.ts";
-import { quoteText } from "../../protocol/name.ts";
+import { isOwnFile, quoteText } from "../../protocol/name.ts";
 import { placeOf, subjectOf } from "../../protocol/own_files.ts";
-import { changedNamesMax } from "../../ring/file_record.ts";
+import { changedNamesMax, emptySha256 } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import type { Answered } from "../../storage/store.ts";
@@ -64,9 +64,6 @@ export class KeptPermissions {
       const kept = await this.ofChange([{ ...ask, name }], options);
       if ("status" in kept) return { answer: { type, item: name, ...kept } };
       const { files: [{ more } = {}], madePrivate } = kept;
-      if (madePrivate.includes(name) && !folderOf(this.#backend, name).hasRecords) {
-        return { answer: { type, item: name, ...refuseInBucket(name, options.sources) } };
-      }
       // Not awaited: the next write waits only until this one is under way.
       return send(more === undefined ? ask : { ...ask, more }).then((answered) => (
         { ...answered, answer: withPrivate(answered.answer, madePrivate) }
@@ -116,6 +113,13 @@ export class KeptPermissions {
       }
     }
     await list.settle();
+    const inBucket = list.lines.find((line) =>
+      list.madePrivate.has(line.name) && !folderOf(backend, line.name).hasRecords
+    );
+    if (inBucket !== undefined) {
+      const source = files.find(({ name }) => name === inBucket.name)?.source;
+      return refuseInBucket(inBucket.name, source ?? single?.sources?.[0]);
+    }
     const tooLong = list.lines.find(isTooLong);
     if (tooLong !== undefined) {
       const error = `${quoteText(tooLong.name)} has too much metadata to keep its permission`;
@@ -130,6 +134,17 @@ export class KeptPermissions {
     const [refusal] = (await backend.changeFiles(added, { areKeys: true })).refused.values();
     return refusal ?? { files: lines, madePrivate };
   }
+
+  /** Why copies may not go into a bucket: more people could read one of them than its source. Changes nothing. */
+  async refusalInBucket(files: readonly FileChange[]): Promise<Refused | undefined> {
+    const isInBucket = ({ name }: FileChange) => !folderOf(this.#backend, name).hasRecords;
+    if (!files.some(isInBucket)) return undefined;
+    // The content of a file in a bucket has no hash here.
+    const copies = files.filter((file) => file.source && (isInBucket(file) || isOwnFile(file.name)))
+      .map((file) => ({ sha256: emptySha256, ...file }));
+    const kept = await this.ofChange(copies);
+    return "status" in kept ? kept : undefined;
+  }
 }
 
 /** The file that a line of a change copies. Clients move a file with two lines, of which the second one deletes it. */
@@ -142,7 +157,7 @@ function sourcesOf(files: readonly FileChange[], index: number): readonly Source
 }
 
 /** A file in a bucket has no record, and so no permission of its own. */
-function refuseInBucket(name: string, [source]: readonly Source[] = []): Refused {
+function refuseInBucket(name: string, source: Source | undefined): Refused {
   const [bucket] = name.split("/", 1);
   const error =
     `Everybody could read ${quoteText(name)}, but not ${quoteText(source?.name ?? "")}: ` +

@@ -9,6 +9,7 @@
  */
 import { isInRing } from "../../files/backend.ts";
 import type { FileChange } from "../../files/change.ts";
+import { folderOf } from "../../files/folder.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { factOf } from "../../protocol/facts.ts";
 import { isClosing, markerLine, markerNameOf } from "../../protocol/marker.ts";
@@ -264,7 +265,9 @@ export class PermittedList {
   /** The copies that somebody could read after the change who could not read their sources. */
   async #findOpen(copies: readonly Copy[]): Promise<readonly Copy[]> {
     if (copies.length === 0) return [];
-    const rules = await rulesAfter(this.#backend, this.lines.concat(this.added));
+    // A `_headers` in a bucket has no effect.
+    const lines = this.lines.filter(({ name }) => folderOf(this.#backend, name).hasRecords);
+    const rules = await rulesAfter(this.#backend, lines.concat(this.added));
     const open: Copy[] = [];
     const turns = new Turns();
     for (const copy of copies) {
@@ -294,6 +297,7 @@ export class PermittedList {
 
   /** Whether a folder will have only files of this list, and no marker from before. */
   async #isNew(folder: string): Promise<boolean> {
+    if (!folderOf(this.#backend, folder).hasRecords) return false;
     const marker = markerOf(this.#backend, folder);
     if (marker !== undefined && !marker.deleted && !this.#markers.has(folder)) return false;
     for await (const { name } of this.#recordsIn(folder)) {
