@@ -1,6 +1,6 @@
 /** `ring private` and `ring public`: say and change who may read a folder or a file. */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { type Acl, factOf, withFacts } from "../../protocol/facts.ts";
 import { isClosing, markerLine } from "../../protocol/marker.ts";
@@ -13,6 +13,7 @@ import type { FlagTable } from "../flags/parse_flags.ts";
 import { isFolderName, readNames } from "../flags/ring_names.ts";
 import { namesText, printLine, printNote } from "../output.ts";
 import { runCommand } from "../run_command.ts";
+import { compareAndChange } from "./change.ts";
 import type { ClientContext } from "./client_context.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
 import { findRecord } from "./list.ts";
@@ -123,9 +124,13 @@ async function setAcl(
         "A server of an older version is in the ring, which would show private files: update it first",
       );
     }
-    const lines: ListedFile[] = [];
-    for (const name of names) lines.push(await lineOf(client, name, acl));
-    await client.change(lines);
+    const lines = await compareAndChange(context, async () => {
+      const lines: ListedFile[] = [];
+      for (const name of names) lines.push(await lineOf(client, name, acl));
+      await client.change(lines);
+      if (acl === "private") await assertClosed(client, lines);
+      return lines;
+    });
     for (const { name } of lines) {
       const place = placeOf(name) ?? name;
       printLine(printable(`${verb} ${place}`));
@@ -135,6 +140,19 @@ async function setAcl(
       printNote("It stays private as long as the servers are started with --private");
     }
   });
+}
+
+/**
+ * Checks that files are private after they were closed. An upload at the same moment may have missed the change.
+ *
+ * @throws {ChangedError} If such an upload has replaced one of them.
+ */
+async function assertClosed(client: RingClient, lines: readonly ListedFile[]): Promise<void> {
+  for (const { name } of lines) {
+    const file = placeOf(name) === name ? await findRecord(client, name) : undefined;
+    if (file === undefined || factOf(file, "acl") === "private") continue;
+    throw new ChangedError([name]);
+  }
 }
 
 /** Names what not everybody can read in a place that was just opened. */
