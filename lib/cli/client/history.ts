@@ -140,7 +140,8 @@ export function showVersions(
 /** Names the copies that a purge does not reach. */
 const copiesElsewhere =
   "This does not delete copies outside the ring: downloads, caches, backups, and files with the name " +
-  "ring.db.damaged-… in the servers' folders. If the file had a password or a key, change that, too";
+  "ring.db.damaged-… in the servers' folders. If the file was renamed or copied, purge its other " +
+  "names, too. If it had a password or a key, change that";
 
 /** Deletes a file with all its versions. */
 export function purgeFile(
