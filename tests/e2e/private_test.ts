@@ -48,11 +48,15 @@ class Doors {
 
   /** Runs a command of `ring`, and returns its output. */
   async run(...args: readonly string[]): Promise<string> {
+    return (await this.runWithNotes(...args)).stdout;
+  }
+
+  async runWithNotes(...args: readonly string[]): Promise<{ stdout: string; stderr: string }> {
     const [host = "", port = ""] = this.ring.server().address.split(":");
     const flags = ["--ip", host, "--port", port, "--secret-file", this.machine.path("secret")];
     const { code, stdout, stderr } = await this.machine.run([...args, ...flags]);
     assertEquals(code, 0, `ring ${args.join(" ")}: ${stderr}`);
-    return stdout;
+    return { stdout, stderr };
   }
 
   /** The ID of the last command. */
@@ -460,6 +464,49 @@ const cases: readonly Case[] = [
     ({ s }) => ({
       ...{ [`${s}/index.html`]: 401, [`${s}/new/a.txt`]: 401, [`${s}/new/later.txt`]: 401 },
     }),
+  ],
+  [
+    "ring private, which lists exceptions and ends them; ring public, which names what stays closed",
+    async (doors, { b, s }) => {
+      await doors.run("public", `${b}/a.txt`);
+      assertStringIncludes(await doors.run("private"), `private  ${b}/\npublic   ${b}/a.txt\n`);
+      await doors.run("private", `${b}/`, `${s}/index.html`);
+      const notes = async (place: string) => (await doors.runWithNotes("public", place)).stderr;
+      assertStringIncludes(await notes(`${s}/`), `is public: "${s}/index.html"`);
+      assertStringIncludes(await notes(`${s}/club/plan.txt`), "still needs a password");
+    },
+    ({ b, s }) => ({ [`${b}/a.txt`]: 401, [`${s}/index.html`]: 401 }),
+  ],
+  [
+    "a backup, after its folder was closed, and after a password was removed",
+    async (doors, { s }) => {
+      await doors.send(`PUT /${s}/team/a.txt`, { body: "a" });
+      await doors.run("public", `${s}/team/`, `${s}/team/a.txt`);
+      await doors.run("backup", `old-${s}/`);
+      await doors.run("private", `${s}/team/`);
+      await doors.send(`DELETE /${s}/club/plan.txt`);
+      await doors.send(`PUT /${s}/_headers`, { body: "" });
+      await doors.run("restore", `${s}/team/`, "--from", `old-${s}/`);
+      await doors.run("restore", `${s}/club/`, "--from", `old-${s}/`);
+    },
+    ({ s }) => ({
+      [`${s}/team/a.txt`]: 401,
+      [`${s}/club/plan.txt`]: 401,
+      [`${s}/index.html`]: 200,
+    }),
+  ],
+  [
+    "a download, which a password opens only where it has come from",
+    async (doors, { b, s }) => {
+      await doors.run("get", `${b}/`, "-o", `from-${b}`);
+      await doors.run("get", `${s}/club/`, "-o", `from-${s}`);
+      await Deno.writeTextFile(doors.machine.path(`from-${s}/new.txt`), "new");
+      await doors.run("sync", `from-${s}/`, "--to", `${s}/club/`);
+      await doors.run("sync", `from-${b}/`, "--to", `${s}/club/`, "--keep");
+      assertEquals(await doors.status(`${s}/club/new.txt`, ada), 200);
+      assertEquals(await doors.status(`${s}/club/a.txt`, ada), 401);
+    },
+    ({ s }) => ({ [`${s}/club/new.txt`]: 401, [`${s}/club/a.txt`]: 401 }),
   ],
   [
     "ring public, which opens a folder and a file again",

@@ -1,0 +1,233 @@
+/**
+ * Who may read a file after an undo, a restore, a move or a collection, at a real server. The random histories in
+ * `../histories/` check that nobody reads too much. These examples also check that nobody reads too little.
+ */
+import { assert, assertEquals } from "@std/assert";
+import { RingClient } from "../../lib/client/client.ts";
+import { lineOfRecord, lineOfStep } from "../../lib/protocol/change_list.ts";
+import { commandId } from "../../lib/protocol/command_id.ts";
+import { type Acl, withFacts } from "../../lib/protocol/facts.ts";
+import { markerLine } from "../../lib/protocol/marker.ts";
+import { Secret } from "../../lib/protocol/secret.ts";
+import type { FileRecord } from "../../lib/ring/file_record.ts";
+import type { FileAnswer, ListedFile } from "../../lib/ring/request.ts";
+import { testWithNet } from "../permission.ts";
+import { ask } from "../web/exchange.ts";
+import { clientOf, portOf, secretKey, startS3Ring } from "../web/s3/s3_ring.ts";
+import type { Ring } from "./ring.ts";
+
+const ada = { "Authorization": `Basic ${btoa("ada:wonder")}` };
+const password = "/*\n  Basic-Auth: ada:wonder\n";
+
+/** The owner of a ring. Each action is a command of its own, and returns its ID. */
+class Owner {
+  #commands = 0;
+
+  constructor(readonly ring: Ring) {}
+
+  #nextId(): string {
+    return commandId(Date.now()).slice(0, 8) + (++this.#commands).toString(36).padStart(2, "0");
+  }
+
+  async send(
+    request: string,
+    { body = "", what = "test", ...headers }: Record<string, string> = {},
+  ) {
+    const [method = "", name = ""] = request.split(" ");
+    const id = this.#nextId();
+    const command = { "Ring-Command": `${id} ${encodeURIComponent(what)}` };
+    const { status, text } = await ask(portOf(this.ring), {
+      ...{ method, target: `/${name}`, body },
+      headers: { "Authorization": `Bearer ${secretKey}`, ...command, ...headers },
+    });
+    assert(status < 300, `${request}: ${status} ${text}`);
+    return id;
+  }
+
+  put(name: string, body = name): Promise<string> {
+    return this.send(`PUT ${name}`, { body });
+  }
+
+  move(from: string, to: string): Promise<string> {
+    return this.send(`MOVE ${from}`, { Destination: `/${to}` });
+  }
+
+  async ask<Result>(act: (client: RingClient, id: string) => Promise<Result>): Promise<Result> {
+    const command = { command: this.#nextId(), what: "test" };
+    const options = { timeoutMs: 20_000, secret: new Secret(secretKey), command };
+    const client = await RingClient.connect(this.ring.server().address, options);
+    try {
+      return await act(client, command.command);
+    } finally {
+      client.close();
+    }
+  }
+
+  undo(undo: string): Promise<FileAnswer & { readonly id: string }> {
+    return this.ask(async (client, id) => {
+      const { steps } = await client.plan({ undo });
+      return { ...await client.change(steps.map(lineOfStep)), id };
+    });
+  }
+
+  async recordOf(name: string): Promise<FileRecord> {
+    const { value } = await this.ask((client) => client.list(name).next());
+    assert(value?.name === name, `There is no ${name}`);
+    return value;
+  }
+
+  /** As `ring private` and `ring public`. */
+  async set(place: string, acl: Acl): Promise<void> {
+    const line: ListedFile = place.endsWith("/")
+      ? markerLine(place, acl)
+      : { ...lineOfRecord(await this.recordOf(place)), more: withFacts(undefined, { acl }) };
+    await this.ask((client) => client.change([line]));
+  }
+
+  async collect(): Promise<void> {
+    using wire = await this.ring.connect();
+    assertEquals((await wire.ask({ type: "GC" })).status, 200);
+  }
+
+  /** Asserts for each name who reads it. */
+  async assertReaders(expected: Readonly<Record<string, "everybody" | "ada" | "nobody">>) {
+    const found: Record<string, string> = {};
+    for (const name of Object.keys(expected)) {
+      const reads = async (headers: Record<string, string>) =>
+        (await ask(portOf(this.ring), { target: `/${name}`, headers })).status === 200;
+      assert(await reads({ "Authorization": `Bearer ${secretKey}` }), `${name} is missing`);
+      found[name] = await reads({}) ? "everybody" : await reads(ada) ? "ada" : "nobody";
+    }
+    assertEquals(found, expected);
+  }
+}
+
+const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
+  "a request to close a folder ends the exceptions in it, also for their versions": async (
+    owner,
+  ) => {
+    await owner.put("p/a");
+    await owner.put("p/b");
+    await owner.set("p/", "private");
+    await owner.set("p/a", "public-read");
+    await owner.set("p/b", "public-read");
+    await owner.undo(await owner.send("DELETE p/"));
+    await owner.assertReaders({ "p/a": "everybody", "p/b": "everybody" });
+    const deletion = await owner.send("DELETE p/b");
+    await owner.send("POST _ring/access?folder=p/&acl=private");
+    await owner.undo(deletion);
+    await owner.assertReaders({ "p/a": "nobody", "p/b": "nobody" });
+  },
+  "an exception does not travel with its file": async (owner) => {
+    await owner.put("p/a");
+    await owner.put("club/_headers", password);
+    await owner.set("p/", "private");
+    await owner.set("p/a", "public-read");
+    await owner.send("COPY p/a", { Destination: "/p/b" });
+    await owner.send("COPY p/a", { Destination: "/club/a" });
+    await owner.send("COPY p/", { Destination: "/q/" });
+    await owner.assertReaders({
+      "p/a": "everybody",
+      "p/b": "nobody",
+      "club/a": "ada",
+      "q/a": "nobody",
+    });
+  },
+  "an upload with an ACL opens that object, and not the next one of a private name": async (
+    owner,
+  ) => {
+    await owner.put("site/a");
+    await owner.set("site/a", "private");
+    const headers = { "x-amz-acl": "public-read" };
+    await clientOf(owner.ring)({ method: "PUT", target: "/site/a", headers, body: "open" });
+    await owner.assertReaders({ "site/a": "everybody" });
+    await owner.put("site/a", "next");
+    await owner.assertReaders({ "site/a": "nobody" });
+  },
+  "a private name stays private through an undo, a collection, and any text of a command": async (
+    owner,
+  ) => {
+    await owner.put("a", "first");
+    const second = await owner.put("a", "second");
+    await owner.set("a", "private");
+    assertEquals((await owner.undo(second)).madePrivate, ["a"]);
+    await owner.assertReaders({ a: "nobody" });
+    await owner.send("DELETE a");
+    await owner.collect();
+    await owner.send("PUT a", { body: "first", what: "restore from tape" });
+    await owner.assertReaders({ a: "nobody" });
+  },
+  "a deleted private folder stays private after a collection": async (owner) => {
+    await owner.put("p/a");
+    await owner.set("p/", "private");
+    const deletion = await owner.send("DELETE p/");
+    await owner.collect();
+    await owner.put("p/b");
+    await owner.undo(deletion);
+    await owner.assertReaders({ "p/a": "nobody", "p/b": "nobody" });
+  },
+  "a version keeps its protection when its _headers is purged": async (owner) => {
+    await owner.put("club/_headers", password);
+    await owner.put("club/a");
+    const deletion = await owner.send("DELETE club/a");
+    await owner.ask((client) => client.purge("club/_headers"));
+    await owner.undo(deletion);
+    await owner.assertReaders({ "club/a": "nobody" });
+  },
+  "a draft that was private is public after a rollback of the opened folder": async (owner) => {
+    await owner.set("drafts/", "private");
+    await owner.put("drafts/a", "first");
+    await owner.move("drafts/", "site/");
+    const second = await owner.put("site/a", "second");
+    await owner.set("site/", "public-read");
+    await owner.undo(second);
+    await owner.assertReaders({ "site/a": "everybody" });
+  },
+  "an undo opens the folder that its command has closed, and the next undo closes it again": async (
+    owner,
+  ) => {
+    for (const name of ["site/a", "drafts/a"]) await owner.put(name);
+    for (const name of ["site/same", "drafts/same"]) await owner.put(name, "same");
+    await owner.set("drafts/", "private");
+    const { id } = await owner.undo(await owner.move("drafts/", "site/"));
+    await owner.assertReaders({
+      "site/a": "everybody",
+      "site/same": "everybody",
+      "drafts/a": "nobody",
+    });
+    await owner.undo(id);
+    await owner.put("site/new");
+    await owner.assertReaders({ "site/a": "nobody", "site/same": "nobody", "site/new": "nobody" });
+  },
+  "an undo leaves a folder private that has newer files, and says so": async (owner) => {
+    for (const name of ["site/a", "drafts/a"]) await owner.put(name);
+    await owner.set("drafts/", "private");
+    const move = await owner.move("drafts/", "site/");
+    await owner.put("site/salaries");
+    assert((await owner.undo(move)).madePrivate?.includes("site/"));
+    await owner.assertReaders({ "site/a": "nobody", "site/salaries": "nobody" });
+  },
+  "an undo opens a file that a private one with the same content has replaced": async (owner) => {
+    for (const name of ["a", "p/a"]) await owner.put(name, "same");
+    await owner.set("p/", "private");
+    const move = await owner.move("p/a", "a");
+    await owner.assertReaders({ a: "nobody" });
+    await owner.undo(move);
+    await owner.assertReaders({ "a": "everybody", "p/a": "nobody" });
+  },
+  "the line of a backup gets no more readers than it names": async (owner) => {
+    await owner.put("club/_headers", password);
+    await owner.put("a");
+    const line = lineOfRecord(await owner.recordOf("a"));
+    const readers = { users: ["0".repeat(64)], place: "club/" };
+    await owner.ask((client) => client.change([{ ...line, name: "club/a", readers }]));
+    await owner.assertReaders({ "club/a": "nobody" });
+  },
+};
+
+for (const [name, play] of Object.entries(cases)) {
+  testWithNet(name, async () => {
+    await using ring = await startS3Ring();
+    await play(new Owner(ring));
+  });
+}
