@@ -98,6 +98,18 @@ export async function waitUntil(
   }
 }
 
+/** Waits for work, for at most twice the time of {@linkcode waitUntil}. Skips no time. */
+export async function withDeadline<Result>(what: string, work: Promise<Result>): Promise<Result> {
+  const { promise: late, reject } = Promise.withResolvers<never>();
+  const fail = () => reject(new Error(`Timeout while waiting until ${what}`));
+  const timer = real.setTimeout(fail, 2 * patienceMs);
+  try {
+    return await Promise.race([work, late]);
+  } finally {
+    real.clear(timer);
+  }
+}
+
 /** Waits for work that has pauses of its own, and skips these. */
 export async function hurry<Result>(what: string, work: Promise<Result>): Promise<Result> {
   let isSettled = false;

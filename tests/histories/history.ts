@@ -17,18 +17,21 @@
 import { existsSync } from "node:fs";
 import { Random } from "../../lib/simulator/random.ts";
 import { Actor } from "./actor.ts";
-import { resetClock, skip } from "./clock.ts";
+import { resetClock, skip, withDeadline } from "./clock.ts";
 import { type Sightings, tryDoors } from "./doors.ts";
 import { type Intent, Model } from "./model.ts";
 import { contentsIn, passwordIn } from "./names.ts";
 import { type Person, visitors } from "./people.ts";
 import { check, type Evidence } from "./rules.ts";
-import type { Finding, Played, Script, Setup, Step } from "./script.ts";
+import type { Finding, Played, Script, Seeded, Setup, Step } from "./script.ts";
 import { littleRoomBytes, Ring, type Server } from "./servers.ts";
 import { kinds } from "./steps/kinds.ts";
 import { mount } from "./steps/servers.ts";
 import { type ByGuest, Dice, NoChoice, type Plan, type Scene } from "./steps/step.ts";
 import { changedNames, look, storeBucket, type View } from "./view.ts";
+
+/** The names for which all doors are tried after a step. */
+type Doors = "all" | "touched" | "none";
 
 /** The time between two steps, in milliseconds: each has times and an ID of its own. */
 const pauseMs = 10;
@@ -40,7 +43,7 @@ const guestsMax = 2;
 const choicesMax = 1000;
 
 /** Plays the history of a seed. */
-export async function playSeed(seed: number, { steps }: { steps: number }): Promise<Played> {
+export async function playSeed({ seed, steps, isQuick }: Seeded): Promise<Played> {
   const random = new Random(`history ${seed}`);
   const setup = chooseSetup(random);
   await using history = await History.start(setup);
@@ -48,7 +51,9 @@ export async function playSeed(seed: number, { steps }: { steps: number }): Prom
   for (let tries = 0; history.length < steps && history.holds && tries < choicesMax; tries++) {
     dice.id = history.length + 1;
     const step = chooseStep(dice);
-    if (step !== undefined) await history.play(step, { isLast: dice.id === steps });
+    if (step !== undefined) {
+      await history.play(step, dice.id === steps ? "all" : isQuick ? "none" : "touched");
+    }
   }
   return history.played;
 }
@@ -57,7 +62,7 @@ export async function playSeed(seed: number, { steps }: { steps: number }): Prom
 export async function replay({ setup, steps }: Script): Promise<Played> {
   await using history = await History.start(setup);
   for (const step of steps) {
-    if (history.holds) await history.play(step, { isLast: step === steps.at(-1) });
+    if (history.holds) await history.play(step, step === steps.at(-1) ? "all" : "touched");
   }
   return history.played;
 }
@@ -167,7 +172,7 @@ class History implements AsyncDisposable {
   }
 
   /** Plays a step and checks the rules, unless the step makes no sense now. */
-  async play(step: Step & ByGuest, { isLast }: { isLast: boolean }): Promise<void> {
+  async play(step: Step & ByGuest, doors: Doors): Promise<void> {
     const server = this.#ring.at(step.at ?? 0);
     const person = step.by === undefined ? server.owner : this.model.guests.get(step.by);
     const kind = kinds.get(step.do);
@@ -177,9 +182,8 @@ class History implements AsyncDisposable {
     if (plan === undefined) return;
     this.#steps.push(step);
     try {
-      const affectsAll = isLast || plan.affectsAll;
-      const evidence = await this.#run(step, { ...plan, ...affectsAll && { affectsAll } }, person);
-      this.#findings = check(evidence);
+      const running = this.#run(step, { plan, person, doors });
+      this.#findings = check(await withDeadline("the step ends", running));
     } catch (error) {
       const text = error instanceof Error ? error.stack ?? error.message : String(error);
       this.#findings = [{ rule: "crash", text }];
@@ -196,7 +200,10 @@ class History implements AsyncDisposable {
   }
 
   /** Carries out a plan, lets the model follow, and collects the evidence. */
-  async #run(step: Step, plan: Plan, person: Person): Promise<Evidence> {
+  async #run(
+    step: Step,
+    { plan, person, doors }: { plan: Plan; person: Person; doors: Doors },
+  ): Promise<Evidence> {
     const { model } = this;
     const [before, filesBefore] = [this.#view, model.files];
     skip(pauseMs);
@@ -226,11 +233,13 @@ class History implements AsyncDisposable {
       before.privateFolders.symmetricDifference(after.privateFolders).size > 0;
     if (changed.length > 0 || hasNewRule) model.lastChange = step.id;
     const names = this.#knownNames.filter((name) =>
-      plan.affectsAll || changed.includes(name) || name === done.purges ||
+      doors === "all" || plan.affectsAll || changed.includes(name) || name === done.purges ||
       plan.touches?.includes(name) ||
       rulesBefore.readersAt(name).size !== model.rules.readersAt(name).size
     );
-    const { sent, listed } = await this.#tryDoors(step, { ...plan, names });
+    const { sent, listed } = doors === "none"
+      ? { sent: [], listed: [] }
+      : await this.#tryDoors(step, { ...plan, names });
     const read = plan.reads === undefined ? [] : [
       { ...plan.reads, door: "the step", contents: contentsIn(result.text), isExact: false },
     ];

@@ -76,7 +76,7 @@ export class HttpConnection {
         if (await this.#exchange()) return;
       } catch (error) {
         this.close();
-        // Servers close idle connections, and those with a refused body: only a new one has to answer.
+        // Servers close idle connections: only a new one has to answer.
         if (!isNew || this.#waiting[0] !== first) continue;
         for (const { reject } of this.#waiting.splice(0)) reject(error);
       }
@@ -98,6 +98,9 @@ export class HttpConnection {
       }
       this.#waiting.shift();
       resolve(answer);
+      if (!/^connection: close/im.test(answer.head)) continue;
+      this.close();
+      break;
     }
     return this.#waiting.length === 0;
   }

@@ -12,7 +12,8 @@ deno task histories [FLAGS]
   --seeds N        how many histories to play (100; with --seed, one)
   --seed FIRST     the seed of the first one (1)
   --steps N        the steps of each (30)
-  --jobs N         how many are played at a time (one for each core)
+  --jobs N         how many are played at a time (one more than there are cores)
+  --quick          try the doors only after the last step; until then, only a GET of each file
   --shrink N       shrink the first history of at most so many kinds of findings (5)
   --replay FILE    play the JSON that follows "script:" in the output
   --verbose        print every history as commands, and how often each kind of step was refused
@@ -23,13 +24,13 @@ if (import.meta.main) Deno.exit(await main(Deno.args));
 async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "steps", "jobs", "shrink", "replay"],
-    boolean: ["verbose", "help"],
+    boolean: ["quick", "verbose", "help"],
   });
   const numbers = {
     seeds: Number(flags.seeds ?? (flags.seed === undefined ? 100 : 1)),
     first: Number(flags.seed ?? 1),
     steps: Number(flags.steps ?? 30),
-    jobs: Number(flags.jobs ?? navigator.hardwareConcurrency),
+    jobs: Number(flags.jobs ?? navigator.hardwareConcurrency + 1),
     shrinks: Number(flags.shrink ?? 5),
   };
   if (flags.help || flags._.length > 0 || !Object.values(numbers).every(Number.isInteger)) {
@@ -37,7 +38,7 @@ async function main(args: readonly string[]): Promise<number> {
     return flags.help ? 0 : 2;
   }
   if (flags.replay === undefined) {
-    return await playSeeds({ ...numbers, isVerbose: !!flags.verbose });
+    return await playSeeds({ ...numbers, isQuick: !!flags.quick, isVerbose: !!flags.verbose });
   }
   await using player = new Player();
   const script = JSON.parse(await Deno.readTextFile(String(flags.replay)));
@@ -47,9 +48,9 @@ async function main(args: readonly string[]): Promise<number> {
 }
 
 async function playSeeds(
-  { seeds, first, steps, jobs, shrinks, isVerbose }:
+  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose }:
     & Record<"seeds" | "first" | "steps" | "jobs" | "shrinks", number>
-    & { isVerbose: boolean },
+    & Record<"isQuick" | "isVerbose", boolean>,
 ): Promise<number> {
   const began = performance.now();
   const waiting = Array.from({ length: seeds }, (_, index) => first + index).values();
@@ -60,7 +61,7 @@ async function playSeeds(
     await using player = new Player();
     let spentMs = 0;
     for (const seed of waiting) {
-      const { played, cpuMs } = await player.run({ type: "seed", seed, steps });
+      const { played, cpuMs } = await player.run({ type: "seed", seed, steps, isQuick });
       spentMs = cpuMs;
       all.push(played);
       if (isVerbose) console.log(`seed ${seed}:\n${formatPlayed(played)}`);

@@ -34,7 +34,7 @@ function withUncaught(played: Played): Played {
 async function work(job: Job): Promise<Played> {
   switch (job.type) {
     case "seed":
-      return withUncaught(await playSeed(job.seed, job));
+      return withUncaught(await playSeed(job));
     case "replay":
       return withUncaught(await replay(job.script));
     case "shrink":

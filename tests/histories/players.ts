@@ -1,10 +1,10 @@
 /** Starts players (`player.ts`) as child processes, and gives them jobs. */
 import { fileURLToPath } from "node:url";
-import type { Played, Script } from "./script.ts";
+import type { Played, Script, Seeded } from "./script.ts";
 
 /** A task for a player. */
 export type Job =
-  | { readonly type: "seed"; readonly seed: number; readonly steps: number }
+  | { readonly type: "seed" } & Seeded
   | { readonly type: "replay"; readonly script: Script }
   | { readonly type: "shrink"; readonly played: Played };
 

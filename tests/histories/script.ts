@@ -29,6 +29,17 @@ export interface Script {
   readonly steps: readonly Step[];
 }
 
+/** A random history. */
+export interface Seeded {
+  readonly seed: number;
+  readonly steps: number;
+  /**
+   * Whether the doors are tried only after the last step. All rules are still checked after each step, with the stores and
+   * with a GET of each file.
+   */
+  readonly isQuick?: boolean;
+}
+
 /** A rule that does not hold. */
 export interface Finding {
   /** The name of the rule (`rules.ts`). */

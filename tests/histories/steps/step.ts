@@ -108,13 +108,15 @@ export class Dice {
 
   /** One of the words that this history does not lack, or any of them if it lacks all. */
   oneOf<const Word extends string>(...words: Word[]): Word {
-    const left = words.filter((word) => !this.lacks(word));
+    // A command takes five times as long as a request, most of it for its TLS connections.
+    const left = words.filter((word) => !this.lacks(word) && (word !== "cli" || this.chance(0.6)));
     return this.pick(left.length > 0 ? left : words);
   }
 
   content(): Content {
-    if (this.#hasThreeContents) return this.pick(["text1", "text1", "text2", "text2", "large3"]);
-    return `${this.chance(0.1) ? "large" : "text"}${++this.#contentCount}`;
+    const isLarge = this.chance(0.1);
+    if (this.#hasThreeContents) return isLarge ? "large3" : this.pick(["text1", "text2"]);
+    return `${isLarge ? "large" : "text"}${++this.#contentCount}`;
   }
 
   /** The last part of the name of a new file. */
