@@ -33,6 +33,7 @@ import {
   recordOfListed,
 } from "../protocol/change_list.ts";
 import { storedContentType, withoutUtf8 } from "../protocol/content_type.ts";
+import { factOf } from "../protocol/facts.ts";
 import { isOwnFile, quoteText } from "../protocol/name.ts";
 import { ProtocolError } from "../protocol/protocol_error.ts";
 import type { Address } from "../ring/address.ts";
@@ -229,6 +230,9 @@ export class SiteChanges {
       if (folder !== undefined) return refusalToWrite?.(folder);
       const refusal = refusalToWrite?.(name);
       if (refusal !== undefined) return refusal;
+      const { stamp, undoes } = (refusalToWrite && factOf(file, "restores")) ?? {};
+      // An undo may change who reads other folders.
+      if (stamp ?? undoes) return { status: 403, error: "An undo needs the ring's secret" };
       if (refusalToWrite && isUploaded && sha256 !== undefined && !this.#isBeside(sha256)) {
         return { status: 409, error: `Upload the content of ${quoteText(name)} first` };
       }

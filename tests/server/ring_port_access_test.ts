@@ -126,6 +126,8 @@ function rowsFor({ stamp, preview }: Prepared): Readonly<
       ["- A--- r", ...change({ name: "team/new" }, { name: "open/new" })],
       ["- AW-- r", ...change({ name: "team/new" })],
       ["- ---- -", ...change({ name: keyFileOf("W") })],
+      // An undo may open or close any folder that its command has changed.
+      ["- ---- r", ...change({ name: "team/new", more: '{"restores":{"undoes":"0abcdefghi"}}' })],
       // Otherwise a key could read any content whose hash is known.
       [
         "- ---- r",
