@@ -40,6 +40,8 @@ export interface Write {
   readonly sources: readonly Source[];
   /** The version of the same file that it restores; `"lost"` if this server does not have it. */
   readonly version?: Version | "lost";
+  /** The latest other version with the restored content: that may have got a password meanwhile. */
+  readonly latest?: Version;
 }
 
 /** The permission of a write. `isRequest` if the client has asked for it: then no source narrows it. */

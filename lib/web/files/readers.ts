@@ -83,30 +83,30 @@ export class ReaderFinder {
     };
   }
 
-  /** The version that a line of an undo or a restore names. `here` is the newest record of the file. */
-  findRestored(line: ListedFile, here: FileRecord | undefined): Pick<Write, "version"> {
-    const stamp = factOf(line, "restores")?.stamp;
-    if (stamp === undefined || line.sha256 === undefined) return {};
-    const version = this.#versionsOf(line.name, here).find(({ record }) => record.stamp === stamp);
-    return { version: version?.record.sha256 === line.sha256 ? version : "lost" };
+  /** The versions that decide about a line of an undo, a restore or a backup. `here` is the newest record of the file. */
+  findRestored(line: ListedFile, here: FileRecord | undefined): Pick<Write, "version" | "latest"> {
+    const restores = factOf(line, "restores");
+    if (restores === undefined || line.sha256 === undefined) return {};
+    const versions = this.#versionsOf(line.name, here)
+      .filter(({ record }) => record.sha256 === line.sha256);
+    const version = versions.find(({ record }) => record.stamp === restores.stamp);
+    const [latest] = line.sha256 === here?.sha256 ? [] : versions;
+    return {
+      ...(restores.stamp !== undefined && { version: version ?? "lost" }),
+      ...(latest !== undefined && latest !== version && { latest }),
+    };
   }
 
   /** The readers that limit a write: it may have no reader who is missing in one of them. */
-  async findAll({ line, here, sources, version }: Write): Promise<readonly SourceReaders[]> {
+  async findAll({ line, sources, version, latest }: Write): Promise<readonly SourceReaders[]> {
     if (version === "lost") return [{ users: [], place: line.name, isPrivate: true }];
     const found: SourceReaders[] = [];
     for (const source of sources) found.push(...await this.#ofSource(source));
     if (line.readers !== undefined) found.push(line.readers);
     if (version !== undefined) found.push(...this.#ofVersion(version));
-    if (factOf(line, "restores") !== undefined) {
-      // The file may have had the same content later, with a password.
-      const last = this.#versionsOf(line.name, here)
-        .find(({ record }) => record.sha256 === line.sha256);
-      const isLater = last !== undefined && last.record.stamp !== version?.record.stamp &&
-        line.sha256 !== here?.sha256;
-      const later = isLater ? this.#ofVersion(last) : [];
-      found.push(...later.filter(({ isPrivate }) => !isPrivate || version === undefined));
-    }
+    // A private copy may have had the same content by chance. That does not close the version that it has replaced.
+    const later = latest === undefined ? [] : this.#ofVersion(latest);
+    found.push(...later.filter(({ isPrivate }) => !isPrivate || version === undefined));
     return found.flatMap((readers) => stillHolding(this.#backend, readers) ?? []);
   }
 
