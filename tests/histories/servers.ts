@@ -9,7 +9,7 @@ import { Secret } from "../../lib/protocol/secret.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import type { Store } from "../../lib/storage/store.ts";
-import { hurry, waitUntil } from "./clock.ts";
+import { hurry, skip, waitUntil } from "./clock.ts";
 import { noteRequest } from "./coverage.ts";
 import {
   type Fields,
@@ -25,6 +25,9 @@ const ip = "127.0.0.1";
 
 /** The `--max-bytes` of a ring with little room: enough for two large files, but not for their versions. */
 export const littleRoomBytes = 150_000;
+
+/** How long a server is off at least, in milliseconds. After a shorter time, it would wait in real time. */
+const restartMs = 1100;
 
 /** A request of S3. */
 export interface S3Request {
@@ -75,7 +78,8 @@ export class Server {
   /** Starts the server, at the same port of the ring as before. */
   async start(): Promise<void> {
     const { promise: store, resolve: onStore } = Promise.withResolvers<Store>();
-    const server = await hurry(`${this.name} starts`, startServer({ ...this.#options, onStore }));
+    if (this.#options.port !== 0) skip(restartMs);
+    const server = await startServer({ ...this.#options, onStore });
     server.finished.catch((error) => this.crashes.push(`${this.name} has ended: ${error}`));
     this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
     this.#running = { server, store: await store, url: new URL(server.web ?? "") };
