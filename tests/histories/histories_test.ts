@@ -1,8 +1,11 @@
 /** Plays the tour, the shortest histories that once failed, and a few random ones. `deno task histories` plays more. */
 import { assert, assertEquals } from "@std/assert";
 import { needs } from "../permission.ts";
+import { applyMutant } from "../simulator/mutants/mutant.ts";
 import { exemptions, listFeatures, listUnused } from "./features.ts";
+import { plantedBugs } from "./planted_bugs.ts";
 import { formatPlayed, Player } from "./players.ts";
+import { rules } from "./rules.ts";
 import type { Played, Script } from "./script.ts";
 import { tour } from "./tour.ts";
 
@@ -18,6 +21,13 @@ function assertHolds(played: Played): void {
 function assertComplete({ script }: Played, { steps }: Script): void {
   assertEquals(steps.filter(({ id }) => script.steps.every((step) => step.id !== id)), []);
 }
+
+Deno.test("every bug can be planted, and every rule has one", needs("read"), () => {
+  for (const bug of plantedBugs) {
+    applyMutant(bug, Deno.readTextFileSync(new URL(`../../${bug.file}`, import.meta.url)));
+  }
+  assertEquals(new Set(plantedBugs.map(({ rule }) => rule)), new Set(Object.keys(rules)));
+});
 
 Deno.test("histories of the whole product hold", permissions, async (test) => {
   await using player = new Player();

@@ -3,6 +3,7 @@
  * explains how. The exit code is 1 if a history does not hold.
  */
 import { parseArgs } from "@std/cli";
+import { type PlantedBug, plantedBugs } from "./planted_bugs.ts";
 import { formatPlayed, Player } from "./players.ts";
 import type { Played } from "./script.ts";
 
@@ -16,20 +17,34 @@ deno task histories [FLAGS]
   --quick          try the doors only after the last step; until then, only a GET of each file
   --shrink N       shrink the first history of at most so many kinds of findings (5)
   --replay FILE    play the JSON that follows "script:" in the output
+  --planted [TEXT] plant each bug whose name has this text, and play until it is found
   --verbose        print every history as commands, and how often each kind of step was refused
 `;
+
+/** The random histories to play. */
+interface Options {
+  readonly first: number;
+  readonly seeds: number;
+  readonly steps: number;
+  readonly jobs: number;
+  readonly shrinks: number;
+  readonly isQuick: boolean;
+  readonly isVerbose: boolean;
+}
 
 if (import.meta.main) Deno.exit(await main(Deno.args));
 
 async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
-    string: ["seeds", "seed", "steps", "jobs", "shrink", "replay"],
+    string: ["seeds", "seed", "steps", "jobs", "shrink", "replay", "planted"],
     boolean: ["quick", "verbose", "help"],
   });
+  const seedsDefault = flags.planted !== undefined ? 500 : flags.seed === undefined ? 100 : 1;
   const numbers = {
-    seeds: Number(flags.seeds ?? (flags.seed === undefined ? 100 : 1)),
+    seeds: Number(flags.seeds ?? seedsDefault),
     first: Number(flags.seed ?? 1),
     steps: Number(flags.steps ?? 30),
+    // A player waits for a third of its time, as for the timers of TCP.
     jobs: Number(flags.jobs ?? navigator.hardwareConcurrency + 1),
     shrinks: Number(flags.shrink ?? 5),
   };
@@ -37,21 +52,62 @@ async function main(args: readonly string[]): Promise<number> {
     console.log(usage);
     return flags.help ? 0 : 2;
   }
-  if (flags.replay === undefined) {
-    return await playSeeds({ ...numbers, isQuick: !!flags.quick, isVerbose: !!flags.verbose });
-  }
-  await using player = new Player();
-  const script = JSON.parse(await Deno.readTextFile(String(flags.replay)));
-  const { played } = await player.run({ type: "replay", script });
-  console.log(formatPlayed(played));
-  return played.findings.length === 0 ? 0 : 1;
+  const options = { ...numbers, isQuick: !!flags.quick, isVerbose: !!flags.verbose };
+  const holds = flags.replay !== undefined
+    ? await replayFile(String(flags.replay))
+    : flags.planted !== undefined
+    ? await huntBugs(String(flags.planted), options)
+    : await playSeeds(options);
+  return holds ? 0 : 1;
 }
 
+async function replayFile(path: string): Promise<boolean> {
+  await using player = new Player();
+  const script = JSON.parse(await Deno.readTextFile(path));
+  const { played } = await player.run({ type: "replay", script });
+  console.log(formatPlayed(played));
+  return played.findings.length === 0;
+}
+
+/** Plays histories with each planted bug whose name has this text, until its rule fails. Returns whether all are found. */
+async function huntBugs(text: string, options: Options): Promise<boolean> {
+  const chosen = plantedBugs.filter(({ name }) => name.includes(text));
+  const waiting = chosen.values();
+  let found = 0;
+  await Promise.all(Array.from({ length: options.jobs }, async () => {
+    for (const bug of waiting) {
+      const result = await hunt(bug, options);
+      if (result !== undefined) found++;
+      console.log(`${(result ?? "SURVIVES").padEnd(20)} ${bug.rule.padEnd(10)} ${bug.name}`);
+    }
+  }));
+  console.log(`${found} of ${chosen.length} planted bugs were found`);
+  return found === chosen.length;
+}
+
+/** Says which seed finds a bug, and with how few steps; `undefined` if none does. */
+async function hunt(
+  { name, rule }: PlantedBug,
+  { first, seeds, steps, shrinks, isQuick, isVerbose }: Options,
+): Promise<string | undefined> {
+  await using player = new Player({ bug: name });
+  for (let seed = first; seed < first + seeds; seed++) {
+    let { played } = await player.run({ type: "seed", seed, steps, isQuick });
+    const findings = played.findings.filter((finding) => finding.rule === rule);
+    if (findings.length === 0) continue;
+    if (shrinks > 0) {
+      ({ played } = await player.run({ type: "shrink", played: { ...played, findings } }));
+    }
+    if (isVerbose) console.log(`${name}:\n${formatPlayed(played)}`);
+    return `seed ${seed}, ${played.script.steps.length} steps`;
+  }
+  return undefined;
+}
+
+/** Plays random histories, and shrinks some that fail. Returns whether all hold. */
 async function playSeeds(
-  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose }:
-    & Record<"seeds" | "first" | "steps" | "jobs" | "shrinks", number>
-    & Record<"isQuick" | "isVerbose", boolean>,
-): Promise<number> {
+  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose }: Options,
+): Promise<boolean> {
   const began = performance.now();
   const waiting = Array.from({ length: seeds }, (_, index) => first + index).values();
   const all: Played[] = [];
@@ -86,7 +142,7 @@ async function playSeeds(
       `${((performance.now() - began) / 1000).toFixed(1)} s, ` +
       `${(sum(cpuTimes) / stepCount).toFixed(1)} ms of CPU time for each`,
   );
-  return held === seeds ? 0 : 1;
+  return held === seeds;
 }
 
 /** Prints how often each kind of step was played, and refused: a kind that is always refused tests little. */

@@ -114,7 +114,7 @@ export class PlaceRules {
   /** The folders that the ring calls private. It also closes some itself, as when a private folder is moved. */
   readonly closedByRing: ReadonlySet<string>;
   readonly #files: ReadonlyMap<string, { readonly content: Content }>;
-  readonly #passwords: readonly { readonly folder: string; readonly member: Member }[];
+  readonly #passwords: readonly { site: string; folder: string; member: Member }[];
 
   constructor(
     files: ReadonlyMap<string, { readonly content: Content }>,
@@ -126,7 +126,8 @@ export class PlaceRules {
       // In a bucket, the file has no effect.
       const counts = this.hasPasswords(name) && !name.startsWith(mountedFolder);
       const password = counts ? passwordIn(content) : undefined;
-      return password ? { ...password, folder: parentOf(name) + password.folder } : [];
+      const site = parentOf(name);
+      return password ? { ...password, site, folder: site + password.folder } : [];
     });
   }
 
@@ -155,8 +156,9 @@ export class PlaceRules {
   }
 
   #passwordsAt(name: string) {
-    // A rule for `/a/*` also applies to `/a`.
-    return this.#passwords.filter(({ folder }) => isWithin(`${name}/`, folder));
+    // A rule for `/a/*` also applies to `/a`, unless its `_headers` is in `a/`.
+    return this.#passwords
+      .filter(({ site, folder }) => isWithin(name, site) && isWithin(`${name}/`, folder));
   }
 }
 

@@ -23,16 +23,20 @@ export class Player implements AsyncDisposable {
   readonly #jobs: WritableStreamDefaultWriter<Uint8Array>;
   readonly #reports: AsyncGenerator<string>;
 
-  /** `flags` are further flags for `deno run`. */
-  constructor(flags: readonly string[] = []) {
+  /** With `bug`, the product has the planted bug of this name. */
+  constructor({ bug }: { readonly bug?: string } = {}) {
     // The commands must find no ring and no keys of the person who runs the histories.
     const variables = Object.entries(Deno.env.toObject())
       .filter(([name]) => !/^(RING_|AWS_|XDG_CONFIG_HOME)/.test(name));
-    const file = fileURLToPath(new URL("./player.ts", import.meta.url));
+    const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
+    const plant = bug === undefined ? [] : ["--preload", pathOf("./plant.ts")];
     this.#child = new Deno.Command(Deno.execPath(), {
       // Deno permits /dev/shm only together with all other permissions.
-      args: ["run", "--allow-all", ...flags, file],
-      ...{ clearEnv: true, env: { ...Object.fromEntries(variables), NO_COLOR: "1" } },
+      args: ["run", "--allow-all", ...plant, pathOf("./player.ts")],
+      ...{
+        clearEnv: true,
+        env: { ...Object.fromEntries(variables), NO_COLOR: "1", PLANTED_BUG: bug ?? "" },
+      },
       ...{ stdin: "piped", stdout: "piped" },
     }).spawn();
     this.#jobs = this.#child.stdin.getWriter();

@@ -1,0 +1,137 @@
+/**
+ * Bugs that are planted in the product, to show that each rule can fail. The first ones bring back the causes of faults that
+ * a release had. `deno task histories --planted` plays random histories until each is found.
+ */
+import type { Mutant } from "../simulator/mutants/mutant.ts";
+import type { RuleName } from "./rules.ts";
+
+/** A patch, and the rule that has to find it. */
+export interface PlantedBug extends Mutant {
+  readonly rule: RuleName;
+}
+
+/** All planted bugs. */
+export const plantedBugs: readonly PlantedBug[] = [
+  {
+    name: "a row is dropped as if it did not hold the body that an earlier drop has moved into it",
+    rule: "bodies",
+    file: "lib/storage/record_table.ts",
+    find: "return this.#holdsBody.get(id) !== undefined;",
+    replace: "return this.#holdsBody.get(id) !== undefined && !this.heirs?.has(`${id}`);",
+    also: [{
+      find: "if (heir !== undefined) this.#moveBody.run(id, heir);",
+      replace: `if (heir !== undefined) this.#moveBody.run(id, heir);
+        (this.heirs ??= new Set()).add(String(heir));
+        queueMicrotask(() => this.heirs.clear());`,
+    }],
+  },
+  {
+    name: "a file that was opened stays open when its folder is made private",
+    rule: "privacy",
+    file: "lib/web/files/permitted_list.ts",
+    find: "for (const folder of this.#declared) await this.#endExceptions(folder);",
+    replace: "",
+  },
+  {
+    name: "an older version of a private file comes back public",
+    rule: "privacy",
+    file: "lib/web/files/permission.ts",
+    find: "if (isDeclared(name)) return name;",
+    replace: "",
+  },
+  {
+    name: "ring gc drops the tombstones that keep deleted names private",
+    rule: "privacy",
+    file: "lib/storage/store_rules.ts",
+    find: `export const privateFact = '"acl":"private"';`,
+    replace: `export const privateFact = "nothing";`,
+  },
+  {
+    name: "a version loses the password that it had at its end",
+    rule: "privacy",
+    file: "lib/web/files/readers.ts",
+    find: "if (version !== undefined) found.push(...this.#ofVersion(version));",
+    replace: "",
+    also: [{ find: "const later = isLater ?", replace: "const later = false ?" }],
+  },
+  {
+    name: "an undo leaves the folder private that its command has closed",
+    rule: "undo",
+    file: "lib/web/files/permitted_list.ts",
+    find: "await this.#takeBack();",
+    replace: "",
+  },
+  {
+    name: "a write whose command is called like a restore opens a private file",
+    rule: "privacy",
+    file: "lib/web/files/permission.ts",
+    find: "if (name.acl !== undefined) return name;",
+    replace: `if (/^(undo|restore) /.test(currentRequester()?.what ?? "")) return {};
+      if (name.acl !== undefined) return name;`,
+  },
+  {
+    name: "versions are dated ten seconds ahead after a restart",
+    rule: "effect",
+    file: "lib/ring/stamp.ts",
+    find: "export const ceilingMs = 1000;",
+    replace: "export const ceilingMs = 10_000;",
+    also: [{ find: "Math.min(stampMillis(highest) - wall, ceilingMs)", replace: "0" }],
+  },
+  {
+    name: "a key that may write one folder may write all",
+    rule: "keys",
+    file: "lib/web/auth/keys.ts",
+    find: "return isWithin(this.written, name) && this.#isCurrent();",
+    replace: "return this.isWriter && this.#isCurrent();",
+  },
+  {
+    name: "a key reads the older versions of a folder that it may only read",
+    rule: "keys",
+    file: "lib/web/files/passwords.ts",
+    find: `const intent = isWrite || isPast ? "write" : "read";`,
+    replace: `const intent = isWrite ? "write" : "read";`,
+  },
+  {
+    name: "the list of the page leaves out its first file",
+    rule: "agreement",
+    file: "lib/web/status/control.ts",
+    find: "const files = found.slice(0, limit);",
+    replace: "const files = found.slice(1, limit);",
+  },
+  {
+    name: "a MOVE of a file leaves its source",
+    rule: "effect",
+    file: "lib/web/dav/dav.ts",
+    find: "if (!isMove) return;",
+    replace: "return;",
+  },
+  {
+    name: "a private folder of a backup is public in a new ring",
+    rule: "backup",
+    file: "lib/web/files/permitted_list.ts",
+    find: `permission = { acl, aclFrom: factOf(line, "aclFrom") ?? "" };`,
+    replace: `if (line.source) permission = { acl, aclFrom: factOf(line, "aclFrom") ?? "" };`,
+  },
+  {
+    name: "a purge leaves the older versions",
+    rule: "purge",
+    file: "lib/storage/version_rules.ts",
+    find: "return isMark ? name.slice(purgedFolder.length) : undefined;",
+    replace: "return undefined;",
+  },
+  {
+    name: "versions end after a week",
+    rule: "purge",
+    file: "lib/storage/version_rules.ts",
+    find: "export const keepMsDefault = 30 * dayMs;",
+    replace: "export const keepMsDefault = 7 * dayMs;",
+  },
+  {
+    name: "WebDAV answers 500 when it refuses a request",
+    rule: "crash",
+    file: "lib/web/dav/dav.ts",
+    find:
+      "if (error instanceof StatusError) return { status: error.status, detail: error.message };",
+    replace: "",
+  },
+];
