@@ -72,7 +72,8 @@ export class ReaderFinder {
     const { name, stamp } = record;
     if (placeOf(name) !== name || !folderOf(this.#backend, name).hasRecords) return undefined;
     const hasPassword = this.#rules.hasPasswordHere(name);
-    const folder = this.#rules.folders.findHere(parentOf(name));
+    const isException = aclOf(record) === "public-read";
+    const folder = isException ? undefined : this.#rules.folders.findHere(parentOf(name));
     const marker = folder === undefined ? undefined : markerOf(this.#backend, folder);
     // An older file was public before, and is public again after the undo.
     const mayOpen = marker !== undefined && isUndoable(marker) && marker.stamp <= stamp;
