@@ -80,7 +80,8 @@ const readLine = objectOf({ name: readName }, {
   modified: readDate,
   more: readFacts,
   moved: readTrue,
-  readers: objectOf({ users: listOf(readDigest, usersMax), place: textUpTo(nameBytesMax + 1) }, {
+  readers: objectOf({ place: textUpTo(nameBytesMax + 1) }, {
+    users: listOf(readDigest, usersMax),
     isPrivate: readTrue,
   }),
 });

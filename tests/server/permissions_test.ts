@@ -215,6 +215,25 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.undo(move);
     await owner.assertReaders({ "a": "everybody", "p/a": "nobody" });
   },
+  "a preview stays closed when its folder is renamed, and its list has no passwords": async (
+    owner,
+  ) => {
+    await owner.put("club/_headers", password);
+    await owner.put("draft");
+    const line = { ...lineOfRecord(await owner.recordOf("draft")), name: "club/new" };
+    const { sha256 = "" } = await owner.ask((client) => client.change([line], { preview: true }));
+    const status = async (headers: Record<string, string>) =>
+      (await ask(portOf(owner.ring), {
+        ...{ target: "/club/new", headers: { ...headers, Cookie: `ring_preview=${sha256}` } },
+      })).status;
+    assertEquals([await status({}), await status(ada)], [401, 200]);
+    const { files } = await owner.ask((client) => client.preview(sha256));
+    assertEquals(files.map(({ readers }) => readers), [{ place: "club/" }]);
+    await owner.move("club/", "other/");
+    assertEquals(await status({}), 401);
+    await owner.ask((client) => client.publish(sha256));
+    await owner.assertReaders({ "club/new": "nobody" });
+  },
   "the line of a backup gets no more readers than it names": async (owner) => {
     await owner.put("club/_headers", password);
     await owner.put("a");

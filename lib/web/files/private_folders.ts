@@ -89,15 +89,15 @@ export function deletedFoldersOf(backend: Pick<Backend, "look">, name: string): 
 }
 
 /** The readers from an earlier time, without the private folder if somebody has opened that since. */
-export function stillHolding<Kept extends Readers>(
+export function stillHolding(
   backend: Pick<Backend, "look">,
-  readers: Kept,
-): Kept | Readers | undefined {
-  const { users, place, isPrivate } = readers;
-  const isOpened = isPrivate && place.endsWith("/") &&
-    aclOf(markerOf(backend, place)) === "public-read";
+  readers: Readers,
+): Readers | undefined {
+  const { isPrivate, ...rest } = readers;
+  const isOpened = isPrivate && rest.place.endsWith("/") &&
+    aclOf(markerOf(backend, rest.place)) === "public-read";
   if (!isOpened) return readers;
-  return users.length === 0 ? undefined : { users, place };
+  return rest.users?.length === 0 ? undefined : rest;
 }
 
 /** Adds the files and folders that were made private to the answer to a write. */

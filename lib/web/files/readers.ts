@@ -42,7 +42,7 @@ export function isCovered({ users, isPrivate }: Readers, guard: Guard | undefine
   if (guard === undefined || "detail" in guard.protection) return false;
   // Otherwise the removal of a password would open a private file.
   if (isPrivate && guard.closed === undefined) return false;
-  return guard.protection.users.every((user) => users.includes(user));
+  return users === undefined || guard.protection.users.every((user) => users.includes(user));
 }
 
 /** The rules as they will be after a change. */
@@ -54,6 +54,12 @@ export async function rulesAfter(
     Iterator.from(lines).map((line) => recordOfListed(line, { stamp: stampLast })),
   );
   return new SiteRules(previewedFiles(backend, records));
+}
+
+/** Keys can read the list of a preview, and could guess passwords from their hashes. */
+function withoutPasswords(readers: Readers): Readers {
+  const { users, ...rest } = readers;
+  return users?.length === 0 ? readers : rest;
 }
 
 /** Finds the readers of files and versions. */
@@ -194,7 +200,7 @@ export class ReaderFinder {
       const guard = isFile ? await rules.guardOf(name) : undefined;
       const readers: Readers | undefined = isFile && aclOf(this.#backend.look(name)) === "private"
         ? { users: [], place: name, isPrivate: true }
-        : guard && readersAt(guard);
+        : guard && withoutPasswords(readersAt(guard));
       kept.push(readers === undefined || line.readers?.isPrivate ? line : { ...line, readers });
     }
     return kept;
