@@ -141,6 +141,31 @@ Deno.test({
   },
 });
 
+testInDirectory(
+  "DiskStore lets no version expire that is about to be restored",
+  async (directory) => {
+    let date = now;
+    const store = openDiskStore(directory, {
+      versions: { date: () => date, evenMs: 0, keepMs: 1000 },
+    });
+    try {
+      const old = bytesOf(100, 1);
+      store.write([inline("a", { stamp: now, body: old }), tombstone("a", now + 1)]);
+      const passTime = async () => {
+        store.write([inline("b", { stamp: date += 5000, body: bytesOf(100, 2) })]);
+        await store.sync();
+        return store.hasBody(sha256Of(old));
+      };
+      const release = store.holdVersions([sha256Of(old)]);
+      assertEquals(await passTime(), true);
+      release();
+      assertEquals(await passTime(), false);
+    } finally {
+      store.close();
+    }
+  },
+);
+
 for (const isInterrupted of [false, true]) {
   const when = isInterrupted ? ", even if it is closed right after the purge" : "";
   testInDirectory(`DiskStore erases all bytes of a purged file${when}`, async (directory) => {
