@@ -13,6 +13,8 @@ export interface Result {
   readonly isOk: boolean;
   /** The output of the command, or the body of the answer. */
   readonly text: string;
+  /** The names of the files that a listener was told about. */
+  readonly heard?: readonly string[];
   /** The view of a new ring into which the step has restored a backup. */
   readonly restored?: View;
 }

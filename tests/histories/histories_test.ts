@@ -33,7 +33,7 @@ Deno.test("histories of the whole product hold", permissions, async (test) => {
   await using player = new Player();
 
   await test.step("every command, method, route and operation of S3 has a step", async () => {
-    const { played, used } = await player.run({ type: "replay", script: tour });
+    const { played, used } = await player.run({ type: "replay", script: tour, isQuick: true });
     assertHolds(played);
     assertComplete(played, tour);
     assertEquals(listUnused(used), []);

@@ -59,10 +59,12 @@ export async function playSeed({ seed, steps, isQuick }: Seeded): Promise<Played
 }
 
 /** Plays a script again. Leaves out the steps that make no sense in their state. */
-export async function replay({ setup, steps }: Script): Promise<Played> {
+export async function replay({ setup, steps }: Script, { isQuick = false } = {}): Promise<Played> {
   await using history = await History.start(setup);
   for (const step of steps) {
-    if (history.holds) await history.play(step, step === steps.at(-1) ? "all" : "touched");
+    if (history.holds) {
+      await history.play(step, step === steps.at(-1) ? "all" : isQuick ? "none" : "touched");
+    }
   }
   return history.played;
 }
@@ -117,7 +119,7 @@ class History implements AsyncDisposable {
   readonly #transcript: string[] = [];
   #findings: readonly Finding[] = [];
   #view: View = {
-    ...{ files: new Map(), stored: [], commands: new Map() },
+    ...{ files: new Map(), stored: [], leftovers: [], commands: new Map() },
     ...{ tombstones: new Set(), privateFolders: new Set() },
   };
 
@@ -212,8 +214,11 @@ class History implements AsyncDisposable {
     const result = await plan.run();
     if (!result.isOk) this.#refused.push(step.id);
     const views = new Map<string, View>();
+    const purged = [...model.ended, ...model.files.values()]
+      .filter(({ name, isPurged }) => isPurged || name === plan.purges)
+      .map(({ content }) => content);
     for (const server of this.#ring.live) {
-      views.set(server.name, await look(server, this.#store));
+      views.set(server.name, await look(server, { store: this.#store, purged }));
     }
     const [after = before] = views.values();
     this.#view = after;
@@ -227,6 +232,7 @@ class History implements AsyncDisposable {
       !plan.otherWrites && !plan.purges;
     model.steps.set(step.id, {
       ...{ time, before: filesBefore, after: model.files, viewBefore: before },
+      ...{ do: step.do, isByOwner: person.name === "owner" },
       command: isOneCommand ? [...commands][0] : undefined,
     });
     const hasNewRule = (done.opens ?? done.closes ?? done.purges) !== undefined ||
@@ -240,12 +246,15 @@ class History implements AsyncDisposable {
     const { sent, listed } = doors === "none"
       ? { sent: [], listed: [] }
       : await this.#tryDoors(step, { ...plan, names });
+    const heard = plan.listener === undefined ? [] : [
+      { person: plan.listener, door: "events", names: result.heard ?? [], covers: () => false },
+    ];
     const read = plan.reads === undefined ? [] : [
       { ...plan.reads, door: "the step", contents: contentsIn(result.text), isExact: false },
     ];
     return {
       ...{ setup: this.#setup, person, intent: plan, result, before, after, model, views },
-      ...{ sent: [...sent, ...read], listed },
+      ...{ sent: [...sent, ...read], listed: [...listed, ...heard] },
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),
     };
   }

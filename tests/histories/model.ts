@@ -94,6 +94,9 @@ export interface Past {
   readonly before: Files;
   readonly after: Files;
   readonly viewBefore: View;
+  readonly isByOwner: boolean;
+  /** Its kind. */
+  readonly do: string;
   /** The ID of its command in the log, if it has changed files in one command. */
   readonly command: string | undefined;
 }

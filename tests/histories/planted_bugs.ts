@@ -92,6 +92,13 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: `const intent = isWrite ? "write" : "read";`,
   },
   {
+    name: "the events of the page name private files",
+    rule: "privacy",
+    file: "lib/web/site.ts",
+    find: "isHidden: (name) => rules.isProtected(name),",
+    replace: "",
+  },
+  {
     name: "the list of the page leaves out its first file",
     rule: "agreement",
     file: "lib/web/status/control.ts",

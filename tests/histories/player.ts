@@ -36,7 +36,7 @@ async function work(job: Job): Promise<Played> {
     case "seed":
       return withUncaught(await playSeed(job));
     case "replay":
-      return withUncaught(await replay(job.script));
+      return withUncaught(await replay(job.script, job));
     case "shrink":
       return await shrink(job.played, (script) => replay(script).then(withUncaught)) ?? job.played;
   }

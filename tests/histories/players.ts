@@ -5,7 +5,7 @@ import type { Played, Script, Seeded } from "./script.ts";
 /** A task for a player. */
 export type Job =
   | { readonly type: "seed" } & Seeded
-  | { readonly type: "replay"; readonly script: Script }
+  | { readonly type: "replay"; readonly script: Script; readonly isQuick?: boolean }
   | { readonly type: "shrink"; readonly played: Played };
 
 /** The result of a job. */

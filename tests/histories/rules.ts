@@ -135,6 +135,7 @@ export const rules = {
   *purge(evidence: Evidence) {
     const { model, views, setup } = evidence;
     for (const [server, view] of views) {
+      for (const content of view.leftovers) yield `${server} still has the body ${content}`;
       const stored = new Set(view.stored.map(({ name, stamp }) => `${stamp} ${name}`));
       for (const version of model.ended) {
         const { name, stamp, content, isPurged } = version;

@@ -58,6 +58,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   ...["list", "get", "client", "versions", "log", "status", "verify", "settings", "logins"]
     .concat("join", "http", "page", "s3", "abort")
     .map((via) => ({ do: "read", via, name: "aaa/x.txt" })),
+  { do: "listen", name: "aaa/x.txt", content: "text15" },
   { do: "remount" },
   { do: "restart" },
   { do: "leave", via: "cli" },

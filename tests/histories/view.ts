@@ -9,6 +9,7 @@ import {
   contentsIn,
   encodePath,
   foldersOf,
+  hashOf,
   isFolder,
   mountedFolder,
   passwordIn,
@@ -37,6 +38,8 @@ export interface View {
   readonly files: ReadonlyMap<string, SeenFile>;
   /** All files and older versions in the store. */
   readonly stored: readonly Stored[];
+  /** The purged contents whose bodies are in the store, although no record or version has them. */
+  readonly leftovers: readonly Content[];
   /** The deleted files that still have a record. */
   readonly tombstones: ReadonlySet<string>;
   /** The ID of the command that has written each file or tombstone, by its stamp. */
@@ -54,11 +57,14 @@ const recordsMax = 1000;
 /** Looks at the store of a server, and sends a GET for each file. `store` has the files of the mounted folder, if there is one. */
 export async function look(
   server: Server,
-  store?: Server,
+  { store, purged = [] }: { store?: Server | undefined; purged?: readonly Content[] } = {},
 ): Promise<View> {
   const listed = server.store.scan({ limit: recordsMax, tombstones: true });
-  const stored = [...listed, ...server.store.versions({ limit: recordsMax })]
-    .filter(({ name, deleted }) => !deleted && !isOwnFile(name))
+  const all = [...listed, ...server.store.versions({ limit: recordsMax })];
+  const leftovers = purged.filter((content) =>
+    server.store.hasBody(hashOf(content)) && all.every(({ sha256 }) => sha256 !== hashOf(content))
+  );
+  const stored = all.filter(({ name, deleted }) => !deleted && !isOwnFile(name))
     .map(({ name, stamp, sha256 }) => (
       { name, stamp, content: contentOf(sha256), hasBody: server.store.hasBody(sha256) }
     ));
@@ -80,6 +86,7 @@ export async function look(
   return {
     files: new Map(await Promise.all(files)),
     stored,
+    leftovers,
     tombstones: new Set(listed.filter(({ deleted }) => deleted).map(({ name }) => name)),
     commands: new Map(
       listed.filter(({ name }) => !isOwnFile(name)).map((

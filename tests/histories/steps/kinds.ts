@@ -7,13 +7,13 @@ import { add, copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { download, mirror, preview, publish, sync } from "./folders.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, undo } from "./past.ts";
 import { race } from "./race.ts";
-import { read } from "./reads.ts";
+import { listen, read } from "./reads.ts";
 import { comeBack, leave, remount, replace, restart, wait } from "./servers.ts";
 import type { StepKind } from "./step.ts";
 
 /** All kinds of steps. */
 export const kinds: ReadonlyMap<string, StepKind> = new Map(Object.entries<StepKind>({
-  ...{ put, add, edit, delete: remove, move, copy, mkdir, rmdir, race, read },
+  ...{ put, add, edit, delete: remove, move, copy, mkdir, rmdir, race, read, listen },
   ...{ private: close, public: open, password, key, link, revoke },
   ...{ sync, preview, publish, download, mirror },
   ...{ undo, restore, revert, purge, gc, backup, recover, rebuild },

@@ -12,8 +12,11 @@ export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page
   weight: 22,
   choose: (dice) => ({ step: dice.command(), via: dice.oneOf("cli", "page", "page") }),
   plan({ step, via }, { actor, model, files, setup }) {
-    const { command, before, after, viewBefore, time } = model.steps.get(step) ?? {};
-    if (!command || !before || !after || !viewBefore || !time) return undefined;
+    const past = model.steps.get(step);
+    if (past?.command === undefined) return undefined;
+    const { command, before, after, viewBefore, time } = past;
+    // Without an ID, `ring undo` takes the last command of this machine that is no undo.
+    const isLast = model.lastChange === step && past.isByOwner && past.do !== "undo";
     const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
     const writes = changed.filter(isInRing).flatMap((name) => {
       // A file that has another content by now stays. With the same content in a newer record, both are right.
@@ -31,7 +34,7 @@ export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page
       ...(isExact ? { returnsTo: viewBefore } : { mayClose: true }),
       run: () =>
         via === "cli"
-          ? actor.ring("undo", command, "--yes")
+          ? actor.ring("undo", ...isLast ? [] : [command], "--yes")
           : askPage(actor, { path: `_ring/undo?id=${command}`, writes }),
     };
   },

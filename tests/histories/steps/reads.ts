@@ -4,9 +4,11 @@
  */
 import { operations } from "../../../lib/web/s3/operations.ts";
 import type { Actor, Result } from "../actor.ts";
-import { hurry } from "../clock.ts";
-import { encodePath, parentOf } from "../names.ts";
-import { visitors } from "../people.ts";
+import { hurry, waitUntil } from "../clock.ts";
+import { noteRequest } from "../coverage.ts";
+import { type Content, encodePath, mountedFolder, parentOf, textOf } from "../names.ts";
+import { type Person, visitors } from "../people.ts";
+import type { Server } from "../servers.ts";
 import type { ByGuest, StepKind } from "./step.ts";
 
 type Read = (actor: Actor, name: string) => Promise<Result>;
@@ -68,7 +70,6 @@ const reads = {
   http: all(request("HEAD", (path) => path), request("OPTIONS", (path) => path)),
   page: all(
     ...pagePaths.map((path) => request("GET", () => `_ring/${path}`)),
-    request("HEAD", () => "_ring/events"),
     request("GET", (path) => `_ring/versions.json?name=${path}`),
     request("GET", (path) => `_ring/at/${new Date(Date.now()).toISOString()}/${parentOf(path)}`),
   ),
@@ -113,3 +114,62 @@ export const read: StepKind<Reading> = {
     return { reads: { person: reader.person, name }, run: () => reads[via](reader, name) };
   },
 };
+
+interface Listening {
+  readonly name: string;
+  readonly content: Content;
+  /** The ID of the step that has made the key or the link of the listener; absent for a stranger. */
+  readonly guest?: number | undefined;
+}
+
+/** Uploads a file while somebody listens to the events of the page. They must not name a file that is closed to them. */
+export const listen: StepKind<Listening> = {
+  weight: 2,
+  choose: (dice) => ({ name: dice.file(), content: dice.content(), guest: dice.guest().by }),
+  plan({ name, content, guest }, { actor, model, setup, files }) {
+    const listener = guest === undefined ? visitors.stranger : model.guests.get(guest);
+    // `fetch` does not accept the certificate of a site, and a bucket has no events.
+    if (!listener || !files.has(name) || setup.hasDomain || name.startsWith(mountedFolder)) {
+      return undefined;
+    }
+    const { server } = actor;
+    const run = async () => {
+      actor.say(`curl -N "$WEB/_ring/events" &    # as ${listener.name}`);
+      await using heard = await openEvents(server, listener);
+      await using all = await openEvents(server, server.owner);
+      const result = await actor.http({
+        method: "PUT",
+        path: encodePath(name),
+        body: textOf(content),
+      });
+      const hasName = ({ text }: Events) => text.includes(JSON.stringify(name));
+      if (result.isOk) await waitUntil("the owner gets the event", () => hasName(all));
+      // The server sends an event to all listeners at once, so one more exchange is enough for it to arrive.
+      await server.get(server.owner, "_ring/health");
+      return { ...result, heard: hasName(heard) ? [name] : [] };
+    };
+    return { writes: [{ name, content }], listener, run };
+  },
+};
+
+/** The events that have arrived so far. */
+interface Events extends AsyncDisposable {
+  readonly text: string;
+}
+
+async function openEvents(server: Server, { fields }: Person): Promise<Events> {
+  noteRequest({ method: "GET", path: "_ring/events" });
+  const response = await fetch(`${server.url}_ring/events`, { headers: fields });
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  const events = {
+    text: "",
+    async [Symbol.asyncDispose]() {
+      await reader?.cancel();
+      await reading;
+    },
+  };
+  const reading = (async () => {
+    for (let part; (part = (await reader?.read())?.value) !== undefined;) events.text += part;
+  })();
+  return events;
+}

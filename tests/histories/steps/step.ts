@@ -36,6 +36,8 @@ export interface Plan extends Intent {
   readonly guest?: number;
   /** Names for which all doors are tried, besides those that change. */
   readonly touches?: readonly string[];
+  /** The person who has listened to events. The names in the result count as listed at a door. */
+  readonly listener?: Person;
   /** The file that the step asks for. The contents in its result count as sent through a door. */
   readonly reads?: { readonly person: Person; readonly name: string };
   run(): Promise<Result>;
