@@ -156,9 +156,14 @@ export class SiteRules {
         aclOf(record) === "private" || factOf(record, "was")?.private !== undefined
       );
     if (isPrivate) return closed;
-    const isLost = versions.some((record) => factOf(record, "was")?.password);
+    const isLost = versions.some((end, index) => {
+      const record = versions[index + 1];
+      return factOf(end, "was")?.password && !(record && this.hadPassword({ record, end }));
+    });
+    // Another `_headers` may have a password for the place now, which has never opened that version.
+    if (isLost) return closed;
     return search(name, (place) => this.#findInPast(place)) ??
-      andThen(this.guardOf(name), (guard) => guard ?? (isLost ? closed : undefined));
+      this.guardOf(name);
   }
 
   /**
