@@ -99,10 +99,13 @@ function isOptional(kind: string): boolean {
   return !["put", "publish", "recover", "comeBack", "add"].includes(kind);
 }
 
-/** The kind of step that a history needs now to stay interesting: it has files, and some of them are protected. */
+/** The kind of step that a history needs now to stay interesting: it has files, some of them protected, and uses its past. */
 function dueKind(dice: Dice): string | undefined {
   const { model } = dice;
   if (model.files.size < 3 && dice.chance(dice.id <= 3 ? 1 : 0.3)) return "put";
+  // These steps forget something. That shows only when the past is brought back.
+  const hasForgotten = ["gc", "purge", "wait"].includes(model.steps.get(dice.id - 1)?.do ?? "");
+  if (hasForgotten && dice.chance(0.4)) return dice.pick(["undo", "restore", "revert"]);
   const isAllPublic = model.files.values().every((file) => model.readersOf(file).has("stranger"));
   return isAllPublic && dice.chance(0.3) ? dice.oneOf("private", "private", "password") : undefined;
 }

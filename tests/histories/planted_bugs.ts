@@ -50,9 +50,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a version loses the password that it had at its end",
     rule: "privacy",
     file: "lib/web/files/readers.ts",
-    find: "if (version !== undefined) found.push(...this.#ofVersion(version));",
-    replace: "",
-    also: [{ find: "const later = isLater ?", replace: "const later = false ?" }],
+    find: "if (password !== undefined) found.push({ users, place: password.place });",
+    replace: "if (password !== undefined) return found;",
   },
   {
     name: "an undo leaves the folder private that its command has closed",
