@@ -108,7 +108,8 @@ export class KeptPermissions {
         const write = { line, here, sources, ...finder.findRestored(line, here) };
         const { isRequest, ...permission } = permissionOfFile(backend, write, single);
         const readers = isRequest || line.sha256 === undefined ? [] : await finder.findAll(write);
-        const was = finder.findEnd(here);
+        let was = finder.findEnd(here);
+        if (was?.password) was = await finder.findEndAfterReading(here);
         list.addFile(withPermission(line, { ...permission, was }), { write, readers });
       }
     }

@@ -90,6 +90,12 @@ export class ReaderFinder {
     };
   }
 
+  /** As {@linkcode findEnd}, which takes a large `_headers` for one with passwords until it has been read. */
+  async findEndAfterReading(record: FileRecord | undefined): Promise<Facts["was"]> {
+    if (record !== undefined) await this.#rules.passwordOf(record.name);
+    return this.findEnd(record);
+  }
+
   /** The versions that decide about a line of an undo, a restore or a backup. `here` is the newest record of the file. */
   findRestored(line: ListedFile, here: FileRecord | undefined): Pick<Write, "version" | "latest"> {
     const restores = factOf(line, "restores");
@@ -110,6 +116,9 @@ export class ReaderFinder {
     const found: SourceReaders[] = [];
     for (const source of sources) found.push(...await this.#ofSource(source));
     if (line.readers !== undefined) found.push(line.readers);
+    // Reads a large `_headers` first: otherwise it would count as one with unknown passwords.
+    const reading = version && this.#rules.passwordOf(line.name);
+    if (reading instanceof Promise) await reading;
     if (version !== undefined) found.push(...this.#ofVersion(version));
     // A private copy may have had the same content by chance. That does not close the version that it has replaced.
     const later = latest === undefined ? [] : this.#ofVersion(latest);
