@@ -98,6 +98,10 @@ async function hunt(
     if (shrinks > 0) {
       ({ played } = await player.run({ type: "shrink", played: { ...played, findings } }));
     }
+    // A history that also fails without the bug does not count.
+    await using sound = new Player();
+    const again = await sound.run({ type: "replay", script: played.script });
+    if (again.played.findings.length > 0) continue;
     if (isVerbose) console.log(`${name}:\n${formatPlayed(played)}`);
     return `seed ${seed}, ${played.script.steps.length} steps`;
   }

@@ -222,6 +222,7 @@ export class Model {
     const rules = new PlaceRules(shown, this.rules);
     return new Map(writes.flatMap(({ name, content }) => {
       const readers = rules.readersAt(name).intersection(this.#inheritedAt(name));
+      if (!readers.has("stranger")) this.guarded.add(name);
       return content === undefined ? [] : [[name, { name, content, stamp: "", readers }]];
     }));
   }
@@ -247,8 +248,10 @@ export class Model {
       }
       // A record that changes without a write only gets another permission.
       const source = write === undefined ? this.files.get(name) : write.source;
+      // A password for a private folder opens the new files in it.
+      const replaced = this.#inheritedAt(name).union(rules.membersAt(name));
       const inherited = this.#carriedTo(name, source)
-        .intersection(write?.isRestored ? everybody : this.#inheritedAt(name));
+        .intersection(write?.isRestored ? everybody : replaced);
       // The ring may close a folder to protect the copies in it. That does not narrow their readers.
       const byOwner = !inherited.has("stranger");
       const readers = inherited.intersection(rules.readersAt(name, { byOwner }));

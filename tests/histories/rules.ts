@@ -84,14 +84,13 @@ export const rules = {
     for (const [server, view] of views) {
       for (const text of differences(after, view)) yield `at ${server}, ${text}`;
     }
-    const isDue = (person: Person, name: string) =>
-      isWriterOf(person, name) || (isReaderOf(person, name) && leafOf(name) !== "_headers");
+
     for (const { person, door, name, contents, isExact, version } of sent) {
       const { content } = version ?? after.files.get(name) ?? {};
       if (!isExact || content === undefined || contents.includes(content)) continue;
       const mustGet = version !== undefined
         ? isWriterOf(person, name) && isKept(version, setup)
-        : isDue(person, name) ||
+        : isShownTo(person, name) ||
           (person.name === person.visitor && after.files.get(name)?.readers.has(person.visitor));
       if (mustGet) yield `${person.name} does not get ${content} of ${name} from ${door}`;
     }
@@ -102,7 +101,9 @@ export const rules = {
       for (const name of after.files.keys()) {
         // A link to one file lists no folder.
         const isInFolder = person.grant?.place !== name;
-        if (!covers(name) || !isDue(person, name) || !isInFolder || names.includes(name)) continue;
+        if (!covers(name) || !isShownTo(person, name) || !isInFolder || names.includes(name)) {
+          continue;
+        }
         yield `${door} lacks ${name} for ${person.name}`;
       }
     }
@@ -163,6 +164,11 @@ export function check(evidence: Evidence): Finding[] {
   );
 }
 
+/** Whether the grant of a person shows a file. */
+function isShownTo(person: Person, name: string): boolean {
+  return (leafOf(name) === "_headers" ? isWriterOf : isReaderOf)(person, name);
+}
+
 function isGuest({ name, visitor }: Person): boolean {
   return name !== "owner" && name !== visitor;
 }
@@ -212,13 +218,16 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
 
 /** The files that are not as they should be after these writes. */
 function* wrongFiles(
-  { before, after, result }: Evidence,
+  { person, before, after, result }: Evidence,
   writes: readonly Write[],
 ): Generator<string> {
   const due = new Map(writes.map((write) => [write.name, write]));
   for (const name of new Set([...changedNames(before, after), ...due.keys()])) {
     const [had, has] = [before.files.get(name)?.content, after.files.get(name)?.content];
-    const { content, isOptional } = due.get(name) ?? { content: had };
+    const { content, source, isOptional } = due.get(name) ?? { content: had };
+    // For a key, a folder has only the files that the key may see.
+    const from = content === undefined ? name : source?.name;
+    const isHidden = from !== undefined && !isShownTo(person, from);
     const now = `${name} has ${has ?? "nothing"}`;
     if (has === content) {
       // A file that was moved is named by its new name.
@@ -228,7 +237,7 @@ function* wrongFiles(
       ];
       const isNamed = has === had || names.some((name) => result.text.normalize().includes(name));
       if (!result.isOk && !isNamed) yield `it fails, and does not say that ${now}`;
-    } else if (has !== had || (result.isOk && !isOptional)) {
+    } else if (has !== had || (result.isOk && !isOptional && !isHidden)) {
       yield `it ${result.isOk ? "succeeds" : "fails"}, but ${now} instead of ${
         content ?? "nothing"
       }`;

@@ -97,7 +97,8 @@ export const put: StepKind<Put> = {
     const isInTheWay = name.endsWith("sub") || files.has(parentOf(name).slice(0, -1));
     return {
       writes: [{ name, content }],
-      ...(acl !== undefined && { opens: name }),
+      // An object in a mounted bucket has no ACL of its own, and an upload ignores it.
+      ...(acl !== undefined && !name.startsWith(mountedFolder) && { opens: name }),
       mustSucceed: isWriterOf(actor.person, name) && !isInTheWay && !setup.hasLittleRoom &&
         acl === undefined && !name.startsWith(mountedFolder),
       run: () => uploads[via](actor, step),
