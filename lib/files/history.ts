@@ -660,15 +660,16 @@ function undoStep(
   const [current] = records;
   const beforeAt = records.findIndex((other, at) => at > index && !isOwn(other));
   const before = records[beforeAt];
-  // The command has stored the same content again.
-  if (before !== undefined && isSameState(before, record, command)) return undefined;
+  const first = records.at(beforeAt === -1 ? -1 : beforeAt - 1) ?? record;
+  // The command has stored the same content again, unless the version between the two was dropped.
+  const isSame = before !== undefined && isSameState(before, record, command);
+  if (isSame && hasReplaced(store, first, before)) return undefined;
   // An undo of this command was interrupted, and has restored this file already.
   if (current !== undefined && originOf(current).what === `undo ${command}`) return undefined;
   // Compares the content and not the stamp: an undo of later commands may have restored what this command had written.
   if (!haveSameContent(record, current)) {
     return { item: record.name, replaces: fileIn(current)?.stamp ?? "", changed: true };
   }
-  const first = records.at(beforeAt === -1 ? -1 : beforeAt - 1) ?? record;
   // If the first write was a deletion, there was a file before it, which may have been purged.
   const isLost = before === undefined
     ? first.deleted || store.mayLack(stampMillis(first.stamp), record.name)
