@@ -156,14 +156,20 @@ export class SiteRules {
         aclOf(record) === "private" || factOf(record, "was")?.private !== undefined
       );
     if (isPrivate) return closed;
-    const isLost = versions.some((end, index) => {
-      const record = versions[index + 1];
-      return factOf(end, "was")?.password && !(record && this.hadPassword({ record, end }));
+    // The passwords at the end of each version that had some; `undefined` if their `_headers` is gone.
+    const ends = versions.flatMap((end, index) =>
+      factOf(end, "was")?.password && index + 1 < versions.length
+        ? [this.#passwordAmong(name, ({ stamp }) => stamp < end.stamp)]
+        : []
+    );
+    const found = search(name, (place) => this.#findInPast(place)) ?? this.guardOf(name);
+    return andThen(found, (guard) => {
+      // The place may have other passwords by now, which have never opened those versions.
+      const isKept = (before: Guard | undefined) =>
+        guard !== undefined && before !== undefined &&
+        usersOf(guard).every((user) => usersOf(before).includes(user));
+      return ends.every(isKept) ? guard : closed;
     });
-    // Another `_headers` may have a password for the place now, which has never opened that version.
-    if (isLost) return closed;
-    return search(name, (place) => this.#findInPast(place)) ??
-      this.guardOf(name);
   }
 
   /**
