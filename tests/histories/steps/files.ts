@@ -76,7 +76,7 @@ export const put: StepKind<Put> = {
   weight: 28,
   choose(dice) {
     const name = dice.chance(0.03) ? "_redirects" : dice.anyName();
-    const content = name === "_redirects" ? "rewrite" : dice.content();
+    const content = name === "_redirects" ? "rewrite" : dice.content(name);
     const via = dice.chance(0.25)
       ? "http"
       : dice.oneOf("http", "page", "cli", "s3", "s3", ...rareUploads(dice));
@@ -315,7 +315,7 @@ export const rmdir: StepKind<{ readonly place: string }> = {
 /** Locks a file over WebDAV, sets a property, and replaces the file with the token of the lock, as Office does. */
 export const edit: StepKind<ByGuest & { readonly name: string; readonly content: Content }> = {
   weight: 3,
-  choose: (dice) => ({ name: dice.file(), content: dice.content(), ...dice.guest() }),
+  choose: (dice) => ({ ...dice.upload(dice.file()), ...dice.guest() }),
   plan({ name, content }, { actor, files }) {
     if (!files.has(name)) return undefined;
     const path = encodePath(name);

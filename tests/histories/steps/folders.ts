@@ -25,7 +25,7 @@ function chooseDeploy(dice: Dice): Deploy {
   const below = () => dice.pick(to === "" ? folders : ["", "sub/"]);
   const name = () =>
     same.length > 0 && dice.chance(0.3) ? dice.pick(same) : to + below() + dice.leaf();
-  const changed = { [name()]: dice.content(), [name()]: dice.content() };
+  const changed = Object.fromEntries([name(), name()].map((one) => [one, dice.content(one)]));
   if (!dice.lacks("password") && dice.chance(0.25)) {
     changed[`${to}_headers`] = choosePassword(dice, below());
   }
@@ -151,9 +151,8 @@ export const mirror: StepKind<Mirrored> = {
   weight: 2,
   choose(dice) {
     if (dice.chance(0.5)) return chooseRoute(dice);
-    return dice.chance(0.6) ? { place: dice.anyName(), content: dice.content() } : {
-      place: dice.file(),
-    };
+    const { name: place, content } = dice.upload(dice.anyName());
+    return dice.chance(0.6) ? { place, content } : { place: dice.file() };
   },
   plan({ id, place, to, content }, { actor, files, setup, ring }) {
     // A disk cannot have a file and a folder of the same name, and a mirror leaves out the mounted folder.

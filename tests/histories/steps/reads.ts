@@ -125,7 +125,7 @@ interface Listening {
 /** Uploads a file while somebody listens to the events of the page. They must not name a file that is closed to them. */
 export const listen: StepKind<Listening> = {
   weight: 2,
-  choose: (dice) => ({ name: dice.file(), content: dice.content(), guest: dice.guest().by }),
+  choose: (dice) => ({ ...dice.upload(dice.file()), guest: dice.guest().by }),
   plan({ name, content, guest }, { actor, model, setup, files }) {
     const listener = guest === undefined ? visitors.stranger : model.guests.get(guest);
     // `fetch` does not accept the certificate of a site, and a bucket has no events.
