@@ -27,9 +27,8 @@ export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page
       const write = comeback(name, before.get(name));
       return { ...write, isOptional: write.isOptional || !isUntouched };
     });
-    // An undo makes no file with the name of a folder, although S3 and `ring move` can. It names the files that stay away.
-    const hasTwins = foldersOf(before.keys()).some((folder) => before.has(folder.slice(0, -1)));
-    const isExact = model.lastChange === step && changed.every(isInRing) && !hasTwins &&
+
+    const isExact = model.lastChange === step && changed.every(isInRing) &&
       !setup.hasLittleRoom &&
       Date.now() - time < 86_400_000;
     return {
