@@ -100,6 +100,8 @@ export class FolderCopy {
     const replaced = [...(await this.#filesAt(copying)).values()].map(deletionOf);
     this.#assertChanged(await this.#resources.changeFiles(replaced, { what: `delete ${to}/` }));
     await forEachInTurns(replaced, ({ name }) => this.#changed.add(name));
+    // The folder above may have lost its last file, and the next try needs it.
+    this.#resources.noteRemoved(to);
     await this.#resources.change(markerFolder + from, () => to);
     // The list of files is outdated now. The next try continues the MOVE.
     throw new ChangedError();
