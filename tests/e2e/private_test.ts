@@ -496,6 +496,20 @@ const cases: readonly Case[] = [
     }),
   ],
   [
+    "a backup whose _headers lacks the password of newer files",
+    async (doors, { s }) => {
+      await doors.run("backup", `early-${s}/`);
+      await doors.send(`PUT /${s}/_headers`, { body: "/*\n  Basic-Auth: ada:wonder\n" });
+      for (const name of ["new.txt", "club/new.txt"]) {
+        await doors.send(`PUT /${s}/${name}`, { body: "new" });
+      }
+      const said = await doors.run("restore", `${s}/`, "--from", `early-${s}/`);
+      assertStringIncludes(said, `can read it: ${s}/new.txt`);
+      assertEquals(await doors.status(`${s}/club/new.txt`, ada), 200);
+    },
+    ({ s }) => ({ [`${s}/new.txt`]: 401, [`${s}/index.html`]: 200 }),
+  ],
+  [
     "a download, which a password opens only where it has come from",
     async (doors, { b, s }) => {
       await doors.run("get", `${b}/`, "-o", `from-${b}`);

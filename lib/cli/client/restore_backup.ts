@@ -3,7 +3,7 @@
  * metadata:
  *
  * 1. It reads the files of the backup, and leaves out those that are damaged.
- * 2. Private folders become private.
+ * 2. Private folders become private, and so do newer files whose password the backup removes.
  * 3. The files are uploaded, and become live at one moment.
  * 4. Empty folders and the properties of WebDAV follow.
  *
@@ -29,6 +29,7 @@ import { optional } from "../flags/parse_flags.ts";
 import { numberText, sizeText } from "../output.ts";
 import { backedFile, listRecords } from "./backup_records.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
+import { keepProtected } from "./backup_passwords.ts";
 import { findRecord } from "./list.ts";
 import { areInBucket, showPlace } from "./place.ts";
 import { Uploads } from "./put.ts";
@@ -116,6 +117,7 @@ export async function restoreBackup(
     replaces: chosen.replacedBy(name),
   }));
   if (lines.length > 0) await context.ask((client) => client.change(lines));
+  await keepProtected(context, { backed, restored: tasks, readersOf });
   await uploads.change(tasks, { path: folder });
   if (!uploads.canRetry) await context.ask((client) => putOwn(client, others));
   const outcome = conclude((putCount) =>

@@ -14,11 +14,14 @@ import { SiteHeaders } from "../../web/files/site_headers.ts";
 import { guardAmong, readersAt } from "../../web/files/site_rules.ts";
 import type { BackedFile } from "./backup_list.ts";
 
-/** Returns a function that finds the readers of a file in the backup in `folder`; `undefined` for everybody. */
+/** Finds the readers of a file by the rules of a backup; `undefined` for everybody. */
+export type ReadersOf = (file: Pick<BackedFile, "name" | "more">) => Readers | undefined;
+
+/** Reads the rules of the backup in `folder`. */
 export async function readBackupReaders(
   folder: string,
   files: readonly BackedFile[],
-): Promise<(file: BackedFile) => Readers | undefined> {
+): Promise<ReadersOf> {
   const rules = new Map<string, SiteHeaders | "damaged">();
   const closed = new Set<string>();
   for (const file of files) {
