@@ -10,6 +10,8 @@
  * The second line deletes a file. `replaces` is the stamp of the current file, or empty if there is none. Without it,
  * any file is replaced. `more` has facts about a file that no reader of the list needs to know, such as those of S3.
  *
+ * `readers` limits who may read a file. With `sameUsers`, it has the last `users` before it: these can be thousands.
+ *
  * The list of a preview has another line at its beginning:
  *
  * ```
@@ -20,7 +22,7 @@
  */
 import { type FileRecord, nameBytesMax } from "../ring/file_record.ts";
 import { addressLengthMax } from "../ring/address.ts";
-import type { ListedFile, PlannedStep, Replaceable } from "../ring/request.ts";
+import type { ListedFile, PlannedStep, Readers, Replaceable } from "../ring/request.ts";
 import {
   emptyOr,
   listOf,
@@ -83,6 +85,7 @@ const readLine = objectOf({ name: readName }, {
   readers: objectOf({ place: textUpTo(nameBytesMax + 1) }, {
     users: listOf(readDigest, usersMax),
     isPrivate: readTrue,
+    sameUsers: readTrue,
   }),
 });
 
@@ -112,8 +115,14 @@ export function encodeList(
   preview?: PreviewFacts,
 ): Uint8Array<ArrayBuffer> {
   let text = preview === undefined ? "" : `${JSON.stringify({ preview })}\n`;
+  let lastUsers: Readers["users"];
   for (const file of files) {
-    const { name, replaces, sha256, size, contentType, modified, more, moved, readers } = file;
+    const { name, replaces, sha256, size, contentType, modified, more, moved } = file;
+    const { users } = file.readers ?? {};
+    const readers = users !== undefined && users === lastUsers
+      ? { ...file.readers, users: undefined, sameUsers: true }
+      : file.readers;
+    if (users !== undefined) lastUsers = users;
     const line = { name, replaces, sha256, size, contentType, modified, more, moved, readers };
     text += `${JSON.stringify(line)}\n`;
   }
@@ -149,6 +158,8 @@ export class ListDecoder {
   #rest: Uint8Array[] = [];
   #lines = 0;
   #files = 0;
+  /** The last users that a line has named. */
+  #users: readonly string[] = [];
   readonly #texts = new SharedTexts();
 
   /** Decodes the lines that end in the next chunk, some at a time: all at once would block the event loop. */
@@ -179,6 +190,11 @@ export class ListDecoder {
       const file = { ...readLine(parseLine(line, number), `line ${number}`) };
       if (file.replaces !== undefined) file.replaces = this.#texts.share(file.replaces);
       if (file.contentType !== undefined) file.contentType = this.#texts.share(file.contentType);
+      if (file.readers !== undefined) {
+        const { sameUsers, ...readers } = file.readers;
+        this.#users = readers.users ?? this.#users;
+        file.readers = sameUsers ? { ...readers, users: this.#users } : readers;
+      }
       yield file;
     }
   }

@@ -78,3 +78,13 @@ Deno.test("the number of files in a change and the size of its list are limited"
   const decode = () => decodeIncoming({ type: "CHANGE", size }, size);
   assertThrows(decode, ProtocolError, "the limit is 67108864");
 });
+
+Deno.test("a list names the same users once, however many files they may read", () => {
+  const [many, few] = [500, 1].map((length) => Array.from({ length }, () => "a".repeat(64)));
+  const files: ListedFile[] = [many, many, undefined, many, few, many, many].map((users, index) => (
+    { name: `club/${index}`, readers: { place: "club/", ...(users && { users }) } }
+  ));
+  const list = encodeList(files);
+  assertEquals([...decodeList(list)], files);
+  assertEquals(Math.round(list.length / (500 * 67)), 2);
+});
