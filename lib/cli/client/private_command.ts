@@ -113,7 +113,8 @@ async function setAcl(
   context.beginCommand(`${verb} ${names.join(" ")}`);
   await context.ask(async (client) => {
     const { changes, keepsPrivate, isPrivate } = await client.status();
-    if (client.secret === undefined) {
+    // A copy of a file with a password can be private in a ring without a secret, too.
+    if (client.secret === undefined && acl === "private") {
       throw new LocalError(
         "This ring has no secret, so everybody can read and change everything. Start its servers with the " +
           "machine's own address (ring server --ip 10.0.0.1), or with --secret-file FILE",
