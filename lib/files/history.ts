@@ -743,11 +743,14 @@ export async function restoreVersion(
   if (sha256 === undefined) return { ...version, type };
   const refusal = backend.putRefusal(item, size);
   if (refusal !== undefined) return { type, item, ...refusal };
-  const record = backend.past.versions(item).find((record) => record.stamp === stamp);
+  const versions = backend.past.versions(item);
+  const record = versions.find((record) => record.stamp === stamp);
+  // The current version is only written again, with its permission.
+  const more = record === versions[0] ? record?.more : record && factsToRestore(record, { stamp });
   const { answer } = await backend.request({
     ...{ type: "PUT", item, sha256, size, contentType, replaces },
     ...(modified === undefined ? {} : { modified }),
-    ...(record && { more: factsToRestore(record, { stamp }) }),
+    ...(more === undefined ? {} : { more }),
     ...(bytes === undefined ? {} : { body: bytes }),
   });
   return { ...answer, type };

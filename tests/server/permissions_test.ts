@@ -234,6 +234,34 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.ask((client) => client.publish(sha256));
     await owner.assertReaders({ "club/new": "nobody" });
   },
+  "a restore of the current version changes nobody's access": async (owner) => {
+    for (const name of ["a", "p/a"]) await owner.put(name);
+    await owner.set("p/", "private");
+    await owner.set("p/a", "public-read");
+    for (const name of ["a", "p/a"]) {
+      await owner.send(
+        `POST _ring/restore?name=${name}&stamp=${(await owner.recordOf(name)).stamp}`,
+      );
+    }
+    await owner.assertReaders({ "a": "everybody", "p/a": "everybody" });
+  },
+  "a backup brings an exception back, unless its folder was closed again": async (owner) => {
+    await owner.put("p/a");
+    await owner.set("p/", "private");
+    await owner.set("p/a", "public-read");
+    const line = lineOfRecord(await owner.recordOf("p/a"));
+    const restore = () =>
+      owner.ask((client) =>
+        client.change([{ ...line, more: withFacts(line.more, { restores: {} }) }])
+      );
+    await owner.send("DELETE p/a");
+    await restore();
+    await owner.assertReaders({ "p/a": "everybody" });
+    await owner.send("DELETE p/a");
+    await owner.set("p/", "private");
+    assertEquals((await restore()).madePrivate, ["p/a"]);
+    await owner.assertReaders({ "p/a": "nobody" });
+  },
   "the line of a backup gets no more readers than it names": async (owner) => {
     await owner.put("club/_headers", password);
     await owner.put("a");
@@ -250,3 +278,14 @@ for (const [name, play] of Object.entries(cases)) {
     await play(new Owner(ring));
   });
 }
+
+testWithNet("an undo reads a large _headers that its server has never used", async () => {
+  await using ring = await startS3Ring({ size: 2 });
+  const owner = new Owner(ring);
+  await owner.put("s/a");
+  await owner.put("s/_headers", `/*\n  X-A: 1\n${"# filler\n".repeat(10_000)}`);
+  const deletion = await owner.send("DELETE s/");
+  ring.servers.reverse();
+  await owner.undo(deletion);
+  await owner.assertReaders({ "s/a": "everybody" });
+});

@@ -113,7 +113,8 @@ export class KeptPermissions {
         list.addFile(withPermission(line, { ...permission, was }), { write, readers });
       }
     }
-    await list.settle();
+    const unsettled = await list.settle();
+    if (unsettled !== undefined) return unsettled;
     const inBucket = list.lines.find((line) =>
       list.madePrivate.has(line.name) && !folderOf(backend, line.name).hasRecords
     );

@@ -50,7 +50,7 @@ export function permissionOfFile(
   write: Write,
   { setsAcl = false }: NameOptions = {},
 ): Permission & { readonly isRequest?: true } {
-  const { line, here, sources, version } = write;
+  const { line, here, sources, version, latest } = write;
   const name = permissionOfName(here);
   if (line.sha256 === undefined) return name;
   const acl = aclOf(line);
@@ -71,7 +71,11 @@ export function permissionOfFile(
   }
   // The line is from a backup, or from a download.
   if (acl === "private") return inheritedFrom(line);
-  return acl !== undefined && wasOpen(backend, line.name) ? { acl } : {};
+  if (acl === undefined) return {};
+  const isStillOpen = line.sha256 === here?.sha256
+    ? aclOf(here) === acl
+    : latest !== undefined && permissionOfVersion(backend, { here, version: latest }).acl === acl;
+  return isStillOpen || wasOpen(backend, line.name) ? { acl } : {};
 }
 
 /** The permission that a record passes on to the next record of its name. */

@@ -8,7 +8,7 @@
  * 5. A request to close a folder ends the exceptions of the files in it.
  */
 import { isInRing } from "../../files/backend.ts";
-import type { FileChange } from "../../files/change.ts";
+import type { FileChange, Refused } from "../../files/change.ts";
 import { folderOf } from "../../files/folder.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { factOf } from "../../protocol/facts.ts";
@@ -18,8 +18,8 @@ import { originOf } from "../../protocol/origin.ts";
 import { placeOf } from "../../protocol/own_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
-import type { Stamp } from "../../ring/stamp.ts";
-import { nextTurn, Turns } from "../../turn.ts";
+import { type Stamp, stampLast } from "../../ring/stamp.ts";
+import { forEachInTurns, nextTurn, Turns } from "../../turn.ts";
 import type { Backend } from "../backend.ts";
 import { type Permission, withPermission, type Write } from "./permission.ts";
 import { aclOf, isUndoable, markerOf, parentOf, PrivateFolders } from "./private_folders.ts";
@@ -30,6 +30,11 @@ const pageRecords = 1000;
 
 /** The note in a marker that its folder was private before. */
 const wasPrivate = { private: 0 } as const;
+
+const unlisted = {
+  status: 503,
+  error: "No server that holds every file can be reached; try again",
+} as const;
 
 /** A file in the list whose content has limited readers. */
 interface Copy {
@@ -48,6 +53,7 @@ export class PermittedList {
   /** The files and folders that are private although the client may not expect it. */
   readonly madePrivate = new Set<string>();
   readonly #backend: Backend;
+  readonly #folders: PrivateFolders;
   readonly #newest: Backend["look"];
   /** Whether this is one write. It is not sent as a list, and closes no folder. */
   readonly #isSingle: boolean;
@@ -65,6 +71,8 @@ export class PermittedList {
   readonly #restored = new Map<string, Stamp>();
   /** The command that the list undoes. */
   #undoes: string | undefined;
+  /** The stamp of the newest content that the list puts into each folder, once that is needed. */
+  #newestByFolder: ReadonlyMap<string, Stamp> | undefined;
   /** The names in `lines`, once they are needed. */
   #names: ReadonlyMap<string, ListedFile> | undefined;
 
@@ -74,6 +82,7 @@ export class PermittedList {
     { newest, isSingle }: { readonly newest: Backend["look"]; readonly isSingle: boolean },
   ) {
     this.#backend = backend;
+    this.#folders = new PrivateFolders(backend, () => undefined);
     this.#newest = newest;
     this.#isSingle = isSingle;
   }
@@ -106,7 +115,10 @@ export class PermittedList {
       source !== undefined;
     const isAsked = aclOf(write.line) === "private" && source === undefined;
     const isPrivate = line.sha256 !== undefined && aclOf(line) === "private";
-    if (isPrivate && isNew && !isAsked) this.madePrivate.add(name);
+    const hasLostException = aclOf(write.line) === "public-read" && aclOf(line) === undefined &&
+      factOf(write.line, "restores") !== undefined &&
+      this.#folders.findHere(parentOf(name)) !== undefined;
+    if ((isPrivate && isNew && !isAsked) || hasLostException) this.madePrivate.add(name);
     const { readers: _, ...rest } = line;
     this.add(line.readers === undefined ? line : rest);
   }
@@ -142,10 +154,14 @@ export class PermittedList {
     this.add(withPermission(line, permission));
   }
 
-  /** Completes the list after its last line. */
-  async settle(): Promise<void> {
+  /** Completes the list after its last line. Returns why the change cannot be made now, if it cannot. */
+  async settle(): Promise<Refused | undefined> {
     if (!this.#isSingle) {
       await this.#takeBack();
+      // Without a list of its files, the exceptions in a folder would stay open.
+      const isUnlisted = this.#declared.length > 0 &&
+        await this.#backend.list({ limit: 1 }) === undefined;
+      if (isUnlisted) return unlisted;
       for (const folder of this.#declared) await this.#endExceptions(folder);
     }
     await this.#revive();
@@ -158,6 +174,7 @@ export class PermittedList {
       this.lines[index] = withPermission(line, { acl: "private", aclFrom: from, was });
       if (placeOf(name) === name) this.madePrivate.add(name);
     }
+    return undefined;
   }
 
   /** Whether a marker is private. An older release has let files come into a deleted private folder as public ones. */
@@ -170,7 +187,9 @@ export class PermittedList {
 
   /** Opens the folders that the undone command has closed as a side effect, and closes those that it has opened. */
   async #takeBack(): Promise<void> {
+    const turns = new Turns();
     for await (const marker of this.#findTakenBack()) {
+      await turns.share();
       const folder = placeOf(marker.name) ?? "";
       if (isUndoable(marker) && await this.#isAsBefore(folder, marker.stamp)) {
         const deletion: ListedFile = { name: marker.name, replaces: marker.stamp };
@@ -179,9 +198,9 @@ export class PermittedList {
         this.#close(folder, { acl: "private", aclFrom: "" });
       }
     }
-    const folders = new PrivateFolders(this.#backend, () => undefined);
     for (const [name, stamp] of this.#restored) {
-      const folder = folders.findHere(parentOf(name));
+      if (turns.isOver) await turns.share();
+      const folder = this.#folders.findHere(parentOf(name));
       const marker = folder === undefined ? undefined : markerOf(this.#backend, folder);
       const isClosedSince = marker !== undefined && marker.stamp > stamp && !marker.deleted;
       if (isClosedSince && !this.#added.has(marker.name)) this.madePrivate.add(folder ?? "");
@@ -206,12 +225,9 @@ export class PermittedList {
 
   /** Whether a folder will have only contents that it had before the stamp `since`. */
   async #isAsBefore(folder: string, since: Stamp): Promise<boolean> {
-    if (!this.#backend.isCurrent) return false;
+    this.#newestByFolder ??= await this.#findNewestByFolder();
+    if (!this.#backend.isCurrent || (this.#newestByFolder.get(folder) ?? "") >= since) return false;
     const names = this.#linesByName;
-    for (const { name, sha256 } of names.values()) {
-      const isNewer = sha256 !== undefined && (this.#restored.get(name) ?? since) >= since;
-      if (isNewer && name.startsWith(folder)) return false;
-    }
     for await (const { name, stamp, sha256 } of this.#recordsIn(folder)) {
       if (names.has(name)) continue;
       // A restore of some files must not open the others.
@@ -224,7 +240,19 @@ export class PermittedList {
     return true;
   }
 
+  async #findNewestByFolder(): Promise<ReadonlyMap<string, Stamp>> {
+    const newest = new Map<string, Stamp>();
+    await forEachInTurns(this.lines, ({ name, sha256 }) => {
+      const stamp = this.#restored.get(name) ?? stampLast;
+      for (const path of sha256 === undefined ? [] : foldersOf(name)) {
+        if (stamp > (newest.get(`${path}/`) ?? "")) newest.set(`${path}/`, stamp);
+      }
+    });
+    return newest;
+  }
+
   async #endExceptions(folder: string): Promise<void> {
+    if (!folderOf(this.#backend, folder).hasRecords) return;
     for await (const record of this.#recordsIn(folder)) {
       if (aclOf(record) !== "public-read" || this.#linesByName.has(record.name)) continue;
       const line = { ...lineOfRecord(record), replaces: record.stamp };

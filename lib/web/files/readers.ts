@@ -37,12 +37,18 @@ import { type Guard, readersAt, SiteRules, usersOf } from "./site_rules.ts";
 /** The readers of a source. `origin` is the file whose passwords count for a source that has left it. */
 export type SourceReaders = Readers & { readonly origin?: string };
 
+/** A cache: all files of a folder have the same list of users, and it may be long. */
+const userSets = new WeakMap<readonly string[], ReadonlySet<string>>();
+
 /** Whether everybody who gets past a guard is among some readers. */
 export function isCovered({ users, isPrivate }: Readers, guard: Guard | undefined): boolean {
   if (guard === undefined || "detail" in guard.protection) return false;
   // Otherwise the removal of a password would open a private file.
   if (isPrivate && guard.closed === undefined) return false;
-  return users === undefined || guard.protection.users.every((user) => users.includes(user));
+  if (users === undefined) return true;
+  const allowed = userSets.get(users) ?? new Set(users);
+  userSets.set(users, allowed);
+  return guard.protection.users.every((user) => allowed.has(user));
 }
 
 /** The rules as they will be after a change. */
@@ -116,12 +122,9 @@ export class ReaderFinder {
     const found: SourceReaders[] = [];
     for (const source of sources) found.push(...await this.#ofSource(source));
     if (line.readers !== undefined) found.push(line.readers);
-    // Reads a large `_headers` first: otherwise it would count as one with unknown passwords.
-    const reading = version && this.#rules.passwordOf(line.name);
-    if (reading instanceof Promise) await reading;
-    if (version !== undefined) found.push(...this.#ofVersion(version));
+    if (version !== undefined) found.push(...await this.#ofVersion(version));
     // A private copy may have had the same content by chance. That does not close the version that it has replaced.
-    const later = latest === undefined ? [] : this.#ofVersion(latest);
+    const later = latest === undefined ? [] : await this.#ofVersion(latest);
     found.push(...later.filter(({ isPrivate }) => !isPrivate || version === undefined));
     return found.flatMap((readers) => stillHolding(this.#backend, readers) ?? []);
   }
@@ -144,7 +147,7 @@ export class ReaderFinder {
     const here = this.#backend.look(name);
     if (stamp === undefined || here?.stamp === stamp) return now;
     const version = this.#versionsOf(name, here).find(({ record }) => record.stamp === stamp);
-    return version === undefined ? now : [...this.#ofVersion(version), ...now];
+    return version === undefined ? now : [...await this.#ofVersion(version), ...now];
   }
 
   /** The record from which a file was copied, if the ring has closed `place` for that reason alone. */
@@ -159,7 +162,8 @@ export class ReaderFinder {
     return records.find((record) => record.sha256 === sha256);
   }
 
-  #ofVersion(version: Version): readonly Readers[] {
+  async #ofVersion(version: Version): Promise<readonly Readers[]> {
+    await this.#rules.readBefore(version);
     const { record, record: { name }, end } = version;
     const was = factOf(end, "was") ?? {};
     const password = this.#rules.passwordBefore(version);

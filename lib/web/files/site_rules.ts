@@ -8,7 +8,13 @@
  */
 import { isInRing, type Refusal } from "../../files/backend.ts";
 import { folderOf } from "../../files/folder.ts";
-import { headersName, isHeadersFile, nameError, quoteText } from "../../protocol/name.ts";
+import {
+  foldersOf,
+  headersName,
+  isHeadersFile,
+  nameError,
+  quoteText,
+} from "../../protocol/name.ts";
 import { factOf } from "../../protocol/facts.ts";
 import { originOf } from "../../protocol/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
@@ -183,6 +189,22 @@ export class SiteRules {
     return this.#passwordAmong(name, (headers) => headers.stamp < end.stamp && !isOwn(headers));
   }
 
+  /** Reads the large versions of `_headers` that {@linkcode passwordBefore} needs: it finds only those in memory. */
+  async readBefore({ record: { name, stamp }, end }: Version): Promise<void> {
+    for (
+      const folder of [
+        "",
+        ...foldersOf(name).slice(0, siteDepthMax).map((path) => `${path}/`),
+      ]
+    ) {
+      // The newest one from before the version, and those from its time.
+      for (const headers of this.#versionsIn(folder)) {
+        if (headers.stamp < end.stamp && headers.size > inlineBytesMax) await this.#parse(headers);
+        if (headers.stamp <= stamp) break;
+      }
+    }
+  }
+
   /** Whether this server still has a `_headers` that protected a version at its end. */
   hadPassword({ record: { name }, end }: Version): boolean {
     return this.#passwordAmong(name, ({ stamp }) => stamp < end.stamp) !== undefined;
@@ -347,9 +369,10 @@ export interface Guard {
 export function readersAt(guard: Guard): Readers {
   const { place, closed } = guard;
   const users = usersOf(guard);
-  return closed === undefined && !("detail" in guard.protection)
+  // Passwords that cannot be read stay in force when the folder is opened.
+  return closed === undefined || "detail" in guard.protection
     ? { users, place }
-    : { users, place: closed ?? place, isPrivate: true };
+    : { users, place: closed, isPrivate: true };
 }
 
 /** Finds what protects a file by rules that are not those of a ring. `closed` is its nearest private folder. */
