@@ -115,8 +115,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a private folder of a backup is public in a new ring",
     rule: "backup",
     file: "lib/web/files/permitted_list.ts",
-    find: `permission = { acl, aclFrom: factOf(line, "aclFrom") ?? "" };`,
-    replace: `if (line.source) permission = { acl, aclFrom: factOf(line, "aclFrom") ?? "" };`,
+    find: `permission = { acl, aclFrom: factOf(line, "aclFrom") ??`,
+    replace: `if (line.source) permission = { acl, aclFrom: factOf(line, "aclFrom") ??`,
   },
   {
     name: "a purge leaves the older versions",

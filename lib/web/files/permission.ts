@@ -70,7 +70,10 @@ export function permissionOfFile(
     return isByItself ? { acl: "private", aclFrom: "" } : {};
   }
   // The line is from a backup, or from a download.
-  if (acl === "private") return inheritedFrom(line);
+  if (acl === "private") {
+    // A new name has no earlier readers that an undo would have to give back.
+    return here === undefined ? { acl, aclFrom: factOf(line, "aclFrom") } : inheritedFrom(line);
+  }
   if (acl === undefined) return {};
   const isStillOpen = line.sha256 === here?.sha256
     ? aclOf(here) === acl

@@ -142,7 +142,9 @@ export class PermittedList {
       permission = keptPermission(here);
       if (here.deleted && line.sha256 !== undefined) this.madePrivate.add(folder);
     } else if (acl === "private") {
-      permission = { acl, aclFrom: factOf(line, "aclFrom") ?? "" };
+      // A backup that comes to a new place closes nothing that an undo would have to open.
+      const isNew = here === undefined && line.source === undefined && await this.#isEmpty(folder);
+      permission = { acl, aclFrom: factOf(line, "aclFrom") ?? (isNew ? undefined : "") };
       if (line.source !== undefined) this.#copied.push(folder);
     } else if (line.sha256 !== undefined) {
       // Only a backup that comes to a new ring brings this permission along.
@@ -180,9 +182,11 @@ export class PermittedList {
   /** Whether a marker is private. An older release has let files come into a deleted private folder as public ones. */
   async #staysPrivate(marker: FileRecord): Promise<boolean> {
     if (aclOf(marker) !== "private") return false;
-    if (isClosing(marker)) return true;
-    const prefix = placeOf(marker.name) ?? "";
-    return (await this.#backend.list({ prefix, limit: 1 }))?.length === 0;
+    return isClosing(marker) || await this.#isEmpty(placeOf(marker.name) ?? "");
+  }
+
+  async #isEmpty(folder: string): Promise<boolean> {
+    return (await this.#backend.list({ prefix: folder, limit: 1 }))?.length === 0;
   }
 
   /** Opens the folders that the undone command has closed as a side effect, and closes those that it has opened. */
