@@ -84,11 +84,11 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "return this.isWriter && this.#isCurrent();",
   },
   {
-    name: "a key reads the older versions of a folder that it may only read",
+    name: "a key that may read one folder may read all",
     rule: "keys",
-    file: "lib/web/files/passwords.ts",
-    find: `const intent = isWrite || isPast ? "write" : "read";`,
-    replace: `const intent = isWrite ? "write" : "read";`,
+    file: "lib/web/auth/keys.ts",
+    find: "(isShared || isWithin(this.folders, name))",
+    replace: "(isShared || this.folders.length > 0)",
   },
   {
     name: "the events of the page name private files",
@@ -138,6 +138,6 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: "lib/web/dav/dav.ts",
     find:
       "if (error instanceof StatusError) return { status: error.status, detail: error.message };",
-    replace: "",
+    replace: `if (error instanceof StatusError) throw new TypeError("planted");`,
   },
 ];
