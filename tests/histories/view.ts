@@ -1,5 +1,5 @@
 /** A view: the files of a ring at one moment, and who can really read them. */
-import { factOf } from "../../lib/protocol/facts.ts";
+import { isClosing } from "../../lib/protocol/marker.ts";
 import { isOwnFile } from "../../lib/protocol/name.ts";
 import { originOf } from "../../lib/protocol/origin.ts";
 import { placeOf } from "../../lib/protocol/own_files.ts";
@@ -94,7 +94,7 @@ export async function look(
       ) => [record.stamp, originOf(record).command ?? ""]),
     ),
     privateFolders: new Set(
-      listed.filter((record) => !record.deleted && factOf(record, "acl") === "private")
+      listed.filter(isClosing)
         .flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder),
     ),
   };

@@ -76,7 +76,7 @@ export const put: StepKind<Put> = {
   weight: 28,
   choose(dice) {
     const name = dice.chance(0.03) ? "_redirects" : dice.anyName();
-    const content = name === "_redirects" ? "rewrite" : dice.content(name);
+    const content = name === "_redirects" ? "rewrite" : dice.content();
     const via = dice.chance(0.25)
       ? "http"
       : dice.oneOf("http", "page", "cli", "s3", "s3", ...rareUploads(dice));

@@ -25,7 +25,7 @@ function chooseDeploy(dice: Dice): Deploy {
   const below = () => dice.pick(to === "" ? folders : ["", "sub/"]);
   const name = () =>
     same.length > 0 && dice.chance(0.3) ? dice.pick(same) : to + below() + dice.leaf();
-  const changed = Object.fromEntries([name(), name()].map((one) => [one, dice.content(one)]));
+  const changed = Object.fromEntries([name(), name()].map((one) => [one, dice.content()]));
   if (!dice.lacks("password") && dice.chance(0.25)) {
     changed[`${to}_headers`] = choosePassword(dice, below());
   }

@@ -1,6 +1,6 @@
 /** Steps that bring back the past, or end it: undo, restore, backups, purge and the removal of tombstones. */
 import type { Actor, Result } from "../actor.ts";
-import type { Files, Version, Write } from "../model.ts";
+import type { Files, Model, Version, Write } from "../model.ts";
 import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../names.ts";
 import { Ring } from "../servers.ts";
 import { look } from "../view.ts";
@@ -15,8 +15,11 @@ export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page
     const past = model.steps.get(step);
     if (past?.command === undefined) return undefined;
     const { command, before, after, viewBefore, time } = past;
-    // Without an ID, `ring undo` takes the last command of this machine that is no undo.
-    const isLast = model.lastChange === step && past.isByOwner && past.do !== "undo";
+    // Without an ID, `ring undo` takes the last command of this machine that has changed a content, and is no undo.
+    const isLast = model.lastChange === step && past.isByOwner && past.do !== "undo" &&
+      namesIn(before, after).filter(isInRing).some((name) =>
+        before.get(name)?.content !== after.get(name)?.content
+      );
     const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
     const writes = changed.filter(isInRing).flatMap((name) => {
       // A file that has another content by now stays. With the same content in a newer record, both are right.
@@ -25,10 +28,14 @@ export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page
         id <= step || later.before.get(name) === later.after.get(name)
       );
       const write = comeback(name, before.get(name));
-      return { ...write, isOptional: write.isOptional || !isUntouched };
+      return {
+        ...write,
+        isOptional: write.isOptional || !isUntouched || isFromBucket(model, name),
+      };
     });
 
-    const isExact = model.lastChange === step && changed.every(isInRing) &&
+    const isExact = model.lastChange === step &&
+      changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
       !setup.hasLittleRoom &&
       Date.now() - time < 86_400_000;
     return {
@@ -63,8 +70,7 @@ export const restore: StepKind<Earlier & { readonly via: "cli" | "page" }> = {
       .filter((name) => isWithin(name, place) && isInRing(name))
       .map((name) => {
         const write = comeback(name, past.before.get(name));
-        // The only copy of a file that was moved out of a bucket stays.
-        return files.get(name)?.isFromBucket ? { ...write, isOptional: true } : write;
+        return isFromBucket(model, name) ? { ...write, isOptional: true } : write;
       });
     const time = new Date(past.time).toISOString();
     return {
@@ -223,6 +229,11 @@ async function askPage(
 /** Everything, or a file or a folder among these files. */
 function choosePlace(dice: Dice, files: Files = new Map()): string {
   return dice.pick(dice.pick([[""], [...files.keys()], foldersOf(files.keys())]));
+}
+
+/** A file that was moved out of a bucket may be the only copy. So an undo or a restore may leave it. */
+function isFromBucket(model: Model, name: string): boolean {
+  return model.versionsOf(name).some((version) => version.isFromBucket);
 }
 
 /** Files in a bucket have no versions, and are in no backup. */

@@ -115,16 +115,15 @@ export class Dice {
     return this.pick(left.length > 0 ? left : words);
   }
 
-  /** A content for a file. An older version of a large `_headers` counts as one with unknown passwords, so none is large. */
-  content(name = ""): Content {
-    const isLarge = this.chance(0.1) && !name.endsWith("_headers");
+  content(): Content {
+    const isLarge = this.chance(0.1);
     if (this.#hasThreeContents) return isLarge ? "large3" : this.pick(["text1", "text2"]);
     return `${isLarge ? "large" : "text"}${++this.#contentCount}`;
   }
 
   /** A name with a content for it. */
   upload(name: string): { name: string; content: Content } {
-    return { name, content: this.content(name) };
+    return { name, content: this.content() };
   }
 
   /** The last part of the name of a new file. */
