@@ -111,11 +111,12 @@ export class PrivateFolders {
   readonly #recordOf: Backend["look"];
   /** The private folder that each folder is, or is in. It is valid while `activity.ownFiles` is `version`. */
   readonly #folders = { version: -1, privateOf: new Map<string, string | undefined>() };
-  readonly #asked = new RecentAnswers<Acl | undefined>();
+  readonly #asked: RecentAnswers<Acl | undefined>;
 
   /** `recordOf` returns the record or the tombstone of a file, from a cache if there is one. */
   constructor(backend: Backend, recordOf: Backend["look"]) {
     this.#backend = backend;
+    this.#asked = new RecentAnswers(backend);
     this.#recordOf = recordOf;
   }
 

@@ -68,7 +68,7 @@ export class SiteRules {
   readonly folders: PrivateFolders;
   readonly #parseHeaders = parser((text) => new SiteHeaders(text));
   readonly #parseRedirects = parser((text) => new Redirects(text));
-  readonly #asked = new RecentAnswers<SiteHeaders | undefined>();
+  readonly #asked: RecentAnswers<SiteHeaders | undefined>;
   /** The versions of each `_headers`, as a cache until any file changes: an undo asks for them for each of its files. */
   readonly #past = new Map<string, readonly FileRecord[]>();
   #pastVersion: number | undefined;
@@ -76,6 +76,7 @@ export class SiteRules {
   /** `recordOf` returns the record or the tombstone of a file, from a cache if there is one. */
   constructor(backend: Backend, recordOf = (name: string) => backend.look(name)) {
     this.#backend = backend;
+    this.#asked = new RecentAnswers(backend);
     this.#files = new FileCache(backend, () => "no-cache", { bytesMax: parsedBytesMax });
     this.folders = new PrivateFolders(backend, recordOf);
   }
