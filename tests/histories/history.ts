@@ -217,9 +217,7 @@ class History implements AsyncDisposable {
     const result = await plan.run();
     if (!result.isOk) this.#refused.push(step.id);
     const views = new Map<string, View>();
-    const purged = [...model.ended, ...model.files.values()]
-      .filter(({ name, isPurged }) => isPurged || name === plan.purges)
-      .map(({ content }) => content);
+    const purged = model.versionsOf(plan.purges ?? "").map(({ content }) => content);
     for (const server of this.#ring.live) {
       views.set(server.name, await look(server, { store: this.#store, purged }));
     }

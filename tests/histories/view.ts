@@ -38,7 +38,7 @@ export interface View {
   readonly files: ReadonlyMap<string, SeenFile>;
   /** All files and older versions in the store. */
   readonly stored: readonly Stored[];
-  /** The purged contents whose bodies are in the store, although no record or version has them. */
+  /** The contents that the last step has purged, and whose bodies are in the store, although no record or version has them. */
   readonly leftovers: readonly Content[];
   /** The deleted files that still have a record. */
   readonly tombstones: ReadonlySet<string>;

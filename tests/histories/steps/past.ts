@@ -15,11 +15,11 @@ export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page
     const past = model.steps.get(step);
     if (past?.command === undefined) return undefined;
     const { command, before, after, viewBefore, time } = past;
-    // Without an ID, `ring undo` takes the last command of this machine that has changed a content, and is no undo.
-    const isLast = model.lastChange === step && past.isByOwner && past.do !== "undo" &&
-      namesIn(before, after).filter(isInRing).some((name) =>
-        before.get(name)?.content !== after.get(name)?.content
-      );
+    // A command that has only stored the same contents again counts as none.
+    const isLastChange = model.lastChange === step && namesIn(before, after).filter(isInRing)
+      .some((name) => before.get(name)?.content !== after.get(name)?.content);
+    // Without an ID, `ring undo` takes the last command of this machine that is no undo.
+    const isLast = isLastChange && past.isByOwner && past.do !== "undo";
     const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
     const writes = changed.filter(isInRing).flatMap((name) => {
       // A file that has another content by now stays. With the same content in a newer record, both are right.
@@ -34,7 +34,7 @@ export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page
       };
     });
 
-    const isExact = model.lastChange === step &&
+    const isExact = isLastChange &&
       changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
       !setup.hasLittleRoom &&
       Date.now() - time < 86_400_000;
