@@ -55,6 +55,8 @@ export class Mirror {
   async run(signal: AbortSignal): Promise<void> {
     const { path, folder, ring, notes, alarm } = this.#parts;
     const fail = (error: unknown) => {
+      // The command has closed the state meanwhile.
+      if (signal.aborted) return;
       notes.noteFailure(path, error);
       this.#isEqualTold = false;
     };
