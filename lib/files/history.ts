@@ -260,12 +260,15 @@ export class History {
     if (undo === "") {
       for await (const command of this.#lastOf(client)) {
         const { what = "" } = command;
+        const plan = await this.#planUndoOf(command);
+        const changesContent = plan.steps.some(({ item, to, lost, changed }) =>
+          !lost && !changed && !haveSameContent(to, this.versions(item)[0])
+        );
         // To undo an older command instead could delete a whole site.
-        const how = howToTakeBack(what);
+        const how = changesContent ? undefined : howToTakeBack(what);
         if (how !== undefined) {
           return refused(409, `The last command that is not undone yet is "${what}", ${how}`);
         }
-        const plan = await this.#planUndoOf(command);
         if (plan.steps.length > 0 || plan.status !== 200) return plan;
       }
       const keepsNone = this.#read((store) => store.versionBytesMax) === 0;
