@@ -2,7 +2,7 @@
  * Private files stay private, whichever way they take, until somebody opens them on purpose: over HTTP, WebDAV, S3, with
  * the commands, and with the actions of the page.
  */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { needs } from "../permission.ts";
 import type { Ring } from "../server/ring.ts";
 import { ask, type HttpAnswer } from "../web/exchange.ts";
@@ -353,6 +353,9 @@ const cases: readonly Case[] = [
       using wire = await doors.ring.connect();
       await wire.ask({ type: "DELETE", item: `_ring/folders/${b}` });
       assertEquals(await doors.status(`${b}/a.txt`), 401);
+      await doors.run("backup", `left-${b}/`);
+      const list = await Deno.readTextFile(doors.machine.path(`left-${b}/.ringbackup`));
+      assertMatch(list, new RegExp(`"_ring/folders/${b}".*"acl":"private"`));
       await doors.send(`PUT /${b}/http.txt`, { body: "new" });
     },
     ({ b }) => ({ [`${b}/a.txt`]: 401, [`${b}/http.txt`]: 401 }),

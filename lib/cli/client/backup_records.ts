@@ -1,10 +1,11 @@
 /** The records of a ring that belong into a backup, and its lines for them. `ring backup` and the way back use them. */
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
-import { accessFolder, isOwnFile } from "../../protocol/name.ts";
+import { markerLine } from "../../protocol/marker.ts";
+import { accessFolder, foldersOf, isOwnFile } from "../../protocol/name.ts";
 import { factsBesideOrigin } from "../../protocol/origin.ts";
-import { copiedFolders } from "../../protocol/own_files.ts";
-import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
+import { copiedFolders, placeOf } from "../../protocol/own_files.ts";
+import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { type BackedFile, backupListName } from "../files/backup_list.ts";
 import { type DiskRules, separatePaths } from "../files/disk_paths.ts";
 import { privateListName } from "../files/private_list.ts";
@@ -54,7 +55,29 @@ export async function listRing(client: RingClient): Promise<RingFiles> {
       "all servers of the ring first",
     ]),
   ];
-  return { records, places: [...places], missing };
+  return {
+    records: [...records, ...missingMarkers(records, places)],
+    places: [...places],
+    missing,
+  };
+}
+
+/**
+ * The markers of private folders that have files, and only a tombstone as their marker: a file has come at the moment
+ * at which the folder was deleted or moved.
+ */
+function missingMarkers(records: readonly FileRecord[], places: ReadonlySet<string>): FileRecord[] {
+  const unmarked = new Set(places.values().filter((place) => place.endsWith("/")));
+  for (const { name } of records) unmarked.delete(placeOf(name) ?? "");
+  const markers: FileRecord[] = [];
+  for (const { name, stamp } of unmarked.size === 0 ? [] : records) {
+    for (const folder of foldersOf(name).map((path) => `${path}/`)) {
+      if (!unmarked.delete(folder)) continue;
+      const { name, more = "" } = markerLine(folder, "private");
+      markers.push({ name, stamp, sha256: emptySha256, size: 0, contentType: "", more });
+    }
+  }
+  return markers;
 }
 
 /** The lines of the list for these files, with their paths. */
