@@ -265,7 +265,10 @@ export class Model {
       });
     }
     for (const { name, source } of writes) {
-      if (source !== undefined && this.guarded.has(source.name)) this.guarded.add(name);
+      // An older version may have been public, while its place is closed now.
+      const isGuarded = source !== undefined &&
+        (this.guarded.has(source.name) || !earlier.readersAt(source.name).has("stranger"));
+      if (isGuarded) this.guarded.add(name);
     }
     for (const name of changed) this.#end(name);
     for (const name of this.#tombstones.keys()) {
