@@ -204,12 +204,22 @@ function withMoves<Transfer extends Put | Get>(
   transfers: readonly Transfer[],
   deletions: readonly { readonly name: string; readonly sha256: string }[],
 ): readonly Transfer[] {
-  const byContent = Map.groupBy(deletions.toReversed(), ({ sha256 }) => sha256);
-  return transfers.map((step) => {
-    const sha256 = step.type === "put" ? step.sha256 : step.record.sha256;
-    const from = step.from ?? byContent.get(sha256)?.pop()?.name;
-    return from === undefined ? step : { ...step, from };
-  });
+  const taken = new Set<string>();
+  const pair = (steps: readonly Transfer[], keyOf: (name: string, sha256: string) => string) => {
+    const left = deletions.filter(({ name }) => !taken.has(name)).reverse();
+    const byKey = Map.groupBy(left, ({ name, sha256 }) => keyOf(name, sha256));
+    return steps.map((step) => {
+      if (step.from !== undefined) return step;
+      const sha256 = step.type === "put" ? step.sha256 : step.record.sha256;
+      const from = byKey.get(keyOf(step.name, sha256))?.pop()?.name;
+      if (from === undefined) return step;
+      taken.add(from);
+      return { ...step, from };
+    });
+  };
+  // Equal files in a renamed folder keep their names, and so each keeps its own permission.
+  const named = pair(transfers, (name, sha256) => sha256 + name.slice(name.lastIndexOf("/") + 1));
+  return pair(named, (_, sha256) => sha256);
 }
 
 /** Adds the old name to each renamed file that the ring cannot move. Empty files are all equal, and get none. */
