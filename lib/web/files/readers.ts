@@ -135,9 +135,15 @@ export class ReaderFinder {
     const first = readers.length === 1
       ? this.#findOrigin(source.name, readers[0]?.place)
       : undefined;
-    const before = first === undefined ? [] : await this.#ofFile(first);
-    const hadPassword = before.length > 0 && !before.some(({ isPrivate }) => isPrivate);
-    return first && hadPassword ? before.map((one) => ({ ...one, origin: first.name })) : readers;
+    const copy = this.#backend.look(source.name);
+    if (!first || !copy || await this.#rules.passwordOf(source.name) !== undefined) return readers;
+    const before = await this.#ofFile(first);
+    if (before.length === 0 || before.some(({ isPrivate }) => isPrivate)) return readers;
+    // The origin may have stayed, and have other passwords than when it was copied.
+    const then = this.#backend.look(first.name)?.stamp === first.stamp
+      ? await this.#ofVersion({ record: first, end: { ...copy, more: "{}" } })
+      : [];
+    return [...before, ...then].map((one) => ({ ...one, origin: first.name }));
   }
 
   /** The readers of a file. Those of an older version are limited by the place of the file now, too. */
@@ -181,7 +187,16 @@ export class ReaderFinder {
     }
     if (password !== undefined) found.push({ users, place: password.place });
     else if (was.password && !this.#rules.hadPassword(version)) found.push({ users, place: name });
+    else if (closed === undefined) found.push(...this.#ofDeclaredFolder(record));
     return found;
+  }
+
+  /** A password that a private folder has got later does not open the versions that had ended in it. */
+  #ofDeclaredFolder(record: FileRecord): readonly Readers[] {
+    const folder = this.#rules.folders.findHere(parentOf(record.name));
+    const marker = folder === undefined ? undefined : markerOf(this.#backend, folder);
+    if (folder === undefined || marker === undefined || isUndoable(marker)) return [];
+    return aclOf(record) === "public-read" ? [] : [{ users: [], place: folder }];
   }
 
   /** The private folder that an older release has deleted after a version had ended. */
