@@ -84,13 +84,20 @@ export class FolderCopy {
     try {
       assertChanged(result);
     } catch (error) {
-      const names = [...this.#changed].filter((name) => !isOwnFile(name));
       const isFinal = error instanceof ResourceError && !(error instanceof ChangedError);
-      if (!isFinal || names.length === 0) throw error;
-      const shown = names.slice(0, namedMax).map(quoteText).join(", ");
-      const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : "";
-      throw new ResourceError(error.status, `${error.message}. Already changed: ${shown}${more}`);
+      const changes = this.#describeChanges();
+      if (!isFinal || changes === undefined) throw error;
+      throw new ResourceError(error.status, error.message + changes);
     }
+  }
+
+  /** The end of an error, if files have changed before it. */
+  #describeChanges(): string | undefined {
+    const names = [...this.#changed].filter((name) => !isOwnFile(name));
+    if (names.length === 0) return undefined;
+    const shown = names.slice(0, namedMax).map(quoteText).join(", ");
+    const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : "";
+    return `. Already changed: ${shown}${more}`;
   }
 
   /** Makes room for a MOVE in several steps, and notes that it has begun. */
@@ -124,8 +131,8 @@ export class FolderCopy {
       // It was copied before the same MOVE has failed.
       const tag = tagOf({ ...file.source, ...file });
       if (isRepeated && tagOf(replaced) === tag) return;
-      const detail = `Somebody else has just written ${quoteText(name)}, so nothing was changed`;
-      throw new ResourceError(412, detail);
+      const changes = this.#describeChanges() ?? ", so nothing was changed";
+      throw new ResourceError(412, `Somebody else has just written ${quoteText(name)}${changes}`);
     };
     const marker = await this.#resources.ownFile(markerFolder + from);
     add(markerFolder + to, {
