@@ -221,7 +221,7 @@ export class Model {
     }
     const rules = new PlaceRules(shown, this.rules);
     return new Map(writes.flatMap(({ name, content }) => {
-      const readers = rules.readersAt(name).intersection(this.#inheritedAt(name));
+      const readers = rules.readersAt(name).intersection(this.#inheritedAt(name, rules));
       if (!readers.has("stranger")) this.guarded.add(name);
       return content === undefined ? [] : [[name, { name, content, stamp: "", readers }]];
     }));
@@ -248,10 +248,8 @@ export class Model {
       }
       // A record that changes without a write only gets another permission.
       const source = write === undefined ? this.files.get(name) : write.source;
-      // A password for a private folder opens the new files in it.
-      const replaced = this.#inheritedAt(name).union(rules.membersAt(name));
       const inherited = this.#carriedTo(name, source)
-        .intersection(write?.isRestored ? everybody : replaced);
+        .intersection(write?.isRestored ? everybody : this.#inheritedAt(name, rules));
       // The ring may close a folder to protect the copies in it. That does not narrow their readers.
       const byOwner = !inherited.has("stranger");
       const readers = inherited.intersection(rules.readersAt(name, { byOwner }));
@@ -264,7 +262,10 @@ export class Model {
         readers: isImplied ? everybody : readers,
       });
     }
-    for (const { name, source } of writes) {
+    for (const { name, source, isRestored } of writes) {
+      // A file that has the right content already only gets its permission back, or keeps the one that it has.
+      const kept = isRestored && !changed.includes(name) ? files.get(name) : undefined;
+      if (kept && source) files.set(name, { ...kept, readers: kept.readers.union(source.readers) });
       // An older version may have been public, while its place is closed now.
       const isGuarded = source !== undefined &&
         (this.guarded.has(source.name) || !earlier.readersAt(source.name).has("stranger"));
@@ -284,10 +285,14 @@ export class Model {
     }
   }
 
-  /** The readers that a new file gets from the file or the tombstone that it replaces. */
-  #inheritedAt(name: string): Readers {
+  /**
+   * The readers that a new file gets from the file or the tombstone that it replaces. A password in `rules` for a private
+   * folder opens the new files in it.
+   */
+  #inheritedAt(name: string, rules?: PlaceRules): Readers {
     if (name.startsWith(mountedFolder)) return everybody;
-    return this.files.get(name)?.readers ?? this.#tombstones.get(name) ?? everybody;
+    const readers = this.files.get(name)?.readers ?? this.#tombstones.get(name) ?? everybody;
+    return readers.union(rules?.membersAt(name) ?? nobody);
   }
 
   /** The readers that a new file gets from its source. The rule of its own place is not carried along. */
