@@ -1,5 +1,5 @@
 /**
- * Who may read a file after an undo, a restore, a move or a collection, at a real server. The random histories in
+ * The readers of a file after an undo, a restore, a move or a collection, at a real server. The random histories in
  * `../histories/` check that nobody reads too much. These examples also check that nobody reads too little.
  */
 import { assert, assertEquals } from "@std/assert";
