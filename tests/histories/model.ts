@@ -265,7 +265,11 @@ export class Model {
     for (const { name, source, isRestored } of writes) {
       // A file that has the right content already only gets its permission back, or keeps the one that it has.
       const kept = isRestored && !changed.includes(name) ? files.get(name) : undefined;
-      if (kept && source) files.set(name, { ...kept, readers: kept.readers.union(source.readers) });
+      if (kept && source) {
+        const readers = kept.readers.union(source.readers);
+        const isImplied = rules.readersAt(name, { byOwner: true }).isSubsetOf(readers);
+        files.set(name, { ...kept, readers: isImplied ? everybody : readers });
+      }
       // An older version may have been public, while its place is closed now.
       const isGuarded = source !== undefined &&
         (this.guarded.has(source.name) || !earlier.readersAt(source.name).has("stranger"));
