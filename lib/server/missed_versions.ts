@@ -144,6 +144,12 @@ export class MissedVersions {
     return `This server is still getting the older versions of files from the others: ${instead}try again later`;
   }
 
+  /** Handles a change of the circle. A server that comes back may get all files between two regular checks. */
+  handleCircle(): void {
+    const [self] = this.#options.driver.node.circle;
+    if (self?.status === "joining") this.#isAway = true;
+  }
+
   /** Answers an ENDED. */
   list(after: string): EndedAnswer {
     const answer = this.#use((store) => listEnded(store, after));
