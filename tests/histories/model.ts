@@ -268,7 +268,7 @@ export class Model {
       if (kept && source) {
         const readers = kept.readers.union(source.readers);
         const isImplied = rules.readersAt(name, { byOwner: true }).isSubsetOf(readers);
-        files.set(name, { ...kept, readers: isImplied ? everybody : readers });
+        kept.readers = isImplied ? everybody : readers;
       }
       // An older version may have been public, while its place is closed now.
       const isGuarded = source !== undefined &&
