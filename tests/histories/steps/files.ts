@@ -149,7 +149,9 @@ export const remove: StepKind<Delete> = {
   },
   plan({ place, via, what }, scene) {
     const { actor, files } = scene;
-    const writes = deletionsAt(files, place);
+    // For a key, the name of its folder means that folder: a file of that name is beyond it.
+    const isOwnFolder = via === "dav" && actor.person.grant?.place === `${place}/`;
+    const writes = deletionsAt(files, isOwnFolder ? `${place}/` : place);
     if (writes.length === 0 || (via !== "dav" && !actor.person.login)) return undefined;
     if (via === "s3" && !canUseS3(scene, place)) return undefined;
     const run = () => {
