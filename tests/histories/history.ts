@@ -231,8 +231,11 @@ class History implements AsyncDisposable {
     model.apply(done, { before, after });
     const changed = changedNames(before, after);
     const commands = new Set(after.commands.values()).difference(new Set(before.commands.values()));
+    // A request that is repeated within ten seconds continues its command, which then belongs to no single step.
+    const continued = [...model.steps].filter(([, { command = "" }]) => commands.has(command));
+    for (const [id, past] of continued) model.steps.set(id, { ...past, command: undefined });
     const isOneCommand = commands.size === 1 && changed.length > 0 && writes.length > 0 &&
-      !plan.otherWrites && !plan.purges;
+      !plan.otherWrites && !plan.purges && continued.length === 0;
     model.steps.set(step.id, {
       ...{ time, before: filesBefore, after: model.files, viewBefore: before },
       ...{ do: step.do, isByOwner: person.name === "owner" },
