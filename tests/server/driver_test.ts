@@ -97,13 +97,14 @@ Deno.test({
   name: "Driver passes on messages that have arrived before it wakes the core late",
   ...needs("net"),
   fn: async () => {
-    await using fixture = new Fixture();
-    const { driver } = fixture;
     using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
     const [accepted, sender] = await Promise.all([
       listener.accept(),
       Deno.connect({ hostname: "127.0.0.1", port: listener.addr.port }),
     ]);
+    // Created after the connection: on a busy machine, its timer could fire while the test connects.
+    await using fixture = new Fixture();
+    const { driver } = fixture;
     const inputs: string[] = [];
     const handle = driver.handle.bind(driver);
     driver.handle = (input) => {
