@@ -105,7 +105,7 @@ export class MissedVersions {
   /** This server had every version that ended before this time when it was started, in milliseconds since 1970. */
   readonly #start: number;
   readonly #sources = new Map<MemberId, Source>();
-  /** Whether this server lacked files when it looked last. */
+  /** Whether this server has lacked files, and has not begun to fetch the versions of that time. */
   #isAway = true;
   #gap: Gap | undefined;
   /** Cancels the next check. */
@@ -134,7 +134,9 @@ export class MissedVersions {
   /** Whether this server has the older versions that the others have, as far as it has room for them. */
   get isComplete(): boolean {
     if (this.#keepMs === 0 || !this.#options.driver.node.keepsMore) return true;
-    return !this.#isAway && this.#gap === undefined;
+    if (this.#gap !== undefined) return false;
+    // While all other servers are joining, none of them can send versions.
+    return !this.#isAway || (this.#options.driver.isCurrent && this.#others.length === 0);
   }
 
   /** Why this server cannot say yet which older versions there are. */
@@ -146,8 +148,9 @@ export class MissedVersions {
 
   /** Handles a change of the circle. A server that comes back may get all files between two regular checks. */
   handleCircle(): void {
-    const [self] = this.#options.driver.node.circle;
+    const [self, ...others] = this.#options.driver.node.circle;
     if (self?.status === "joining") this.#isAway = true;
+    else if (self?.status === "alive" && others.length === 0) this.#isAway = false;
   }
 
   /** Answers an ENDED. */
@@ -218,7 +221,9 @@ export class MissedVersions {
     // Servers of older releases keep no versions of files, and would log an ENDED as an error.
     if (!driver.node.keepsMore) return;
     const others = this.#others;
-    if (this.#isAway) this.#return(others);
+    // A server that comes back may be alive before the others are. It fetches their versions as soon as one of them is.
+    const areJoining = others.length === 0 && driver.node.circle.length > 1;
+    if (this.#isAway && !areJoining) this.#return(others);
     const alive = new Set(others.map(({ id }) => id));
     // A server that was separated from this one may have versions of its own.
     for (const [id, source] of this.#sources) if (!alive.has(id)) source.isDone = false;

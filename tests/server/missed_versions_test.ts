@@ -10,6 +10,7 @@ import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { memberOf } from "../ring/sample.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
+import { TestClock } from "../test_clock.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 
 const large = 100_000;
@@ -182,4 +183,44 @@ Deno.test({
     assertEquals(store.endedAfter({ after: "0", limit: 1000 }).versions, expected);
     assertEquals(asked.length, new Set(asked).size);
   },
+});
+
+Deno.test("a server that is alive before the other one still fetches the versions of that one", async () => {
+  using clock = new TestClock();
+  const store = new MemoryStore(randomId());
+  const node = { keepsMore: true, circle: [memberOf("A")] };
+  let looks = 0;
+  const versions = new MissedVersions({
+    store,
+    driver: {
+      get isCurrent() {
+        looks += 1;
+        return node.circle[0]?.status === "alive";
+      },
+      node,
+      read: (read) => read(store),
+    },
+    dialler: { dial: () => Promise.reject(new Error("B does not answer yet")) },
+    fetcher: { fetch: () => Promise.resolve({ ok: false }) },
+  });
+  const afterLooks = () => {
+    const until = looks + 6;
+    return clock.advanceUntil(() => looks >= until, { what: "some regular checks" });
+  };
+  versions.start();
+  try {
+    await afterLooks();
+    // Both catch up with each other, and A has finished before its next regular check.
+    node.circle = [memberOf("A", { status: "joining" }), memberOf("B")];
+    versions.handleCircle();
+    node.circle = [memberOf("A"), memberOf("B", { status: "joining" })];
+    await afterLooks();
+    assert(versions.isComplete, "A waits for B, which may be full and never finish");
+    node.circle = [memberOf("A"), memberOf("B")];
+    assert(!versions.isComplete, "A plans restores without the versions of B");
+    await afterLooks();
+    assert(!versions.isComplete, "A plans restores before B has answered");
+  } finally {
+    await versions.close();
+  }
 });
