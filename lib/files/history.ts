@@ -12,8 +12,8 @@ import { Turns } from "../turn.ts";
 import { isLongerThan } from "../protocol/name.ts";
 import { logCommandsMax, logNamesMax, logRecordsMax } from "../protocol/history_messages.ts";
 import { commandTime } from "../protocol/command_id.ts";
-import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/facts.ts";
-import { factsBesideOrigin, type Origin, originOf } from "../protocol/origin.ts";
+import { factOf } from "../protocol/facts.ts";
+import { type Origin, originOf } from "../protocol/origin.ts";
 import { isLoopback } from "../ring/address.ts";
 import {
   describeFile,
@@ -46,6 +46,15 @@ import {
 import { type FileBackend, findRecord } from "./backend.ts";
 import { folderOf } from "./folder.ts";
 import { nameForms, receiveFile, sourceOf } from "./file_request.ts";
+import {
+  factsToRestore,
+  fileAt,
+  haveSameContent,
+  type PastFile,
+  restoreStep,
+  stepTo,
+  undoStep,
+} from "./past_steps.ts";
 
 /** Finds files, also those in buckets. */
 type MountedFiles = Parameters<typeof findRecord>[0];
@@ -113,12 +122,6 @@ export interface PastBackend extends FileBackend {
   /** Opens a body on this server's disk; `undefined` if the disk does not have it. */
   openBody(sha256: string): BodyReader | undefined;
 }
-
-/**
- * The state of a file at a time: its record, `"missing"` if there was none, `"forgotten"` if that is not known any
- * more.
- */
-export type PastFile = FileRecord | "missing" | "forgotten";
 
 /** Names in alphabetical order, each with its current record and its versions, the newest first. */
 export interface PastFiles {
@@ -519,7 +522,7 @@ export class History {
   }
 }
 
-/** Whether two clients are on one machine. Its servers may have different loopback addresses, and log their own. */
+/** Whether two clients are on one machine. A local client can appear with any loopback address. */
 function isSameMachine(a: string, b: string): boolean {
   return a === b || (isLoopback(a) && isLoopback(b));
 }
@@ -545,151 +548,6 @@ function cutText(id: string, cutAt: number): string {
 /** The error for a time from which not all versions are kept. */
 export function forgottenText(keptFrom: number): string {
   return `This server has older versions only since ${utcText(keptFrom)}`;
-}
-
-/** The record that was current at a time. `records` are all records of a name, the newest first. */
-export function recordAt(records: readonly FileRecord[], at: number): FileRecord | undefined {
-  const then = records.find(({ stamp }) => stampMillis(stamp) <= at);
-  const first = records.at(-1);
-  if (then !== undefined || first === undefined) return then;
-  // The object had the same content while an older server had hidden it.
-  return (factOf(first, "since") ?? Infinity) <= at ? first : undefined;
-}
-
-/** The state of a file at a time. `records` are all of its records, the newest first. */
-function fileAt(store: HistoryStore, records: readonly FileRecord[], at: number): PastFile {
-  const then = recordAt(records, at);
-  const index = then === undefined ? -1 : records.indexOf(then);
-  const next = index === -1 ? records.at(-1) : records[index - 1];
-  // A record that is still current is known, however old it is.
-  if (at >= store.versionsFrom || index === 0) return then ?? "missing";
-  if (next === undefined) return "forgotten";
-  const isKnown = then === undefined
-    ? !next.deleted && !store.mayLack(at) && !store.mayLack(stampMillis(next.stamp))
-    : hasReplaced(store, next, then);
-  return isKnown ? then ?? "missing" : "forgotten";
-}
-
-/** The step that brings a file back to a time. `records` are all of its records, the newest first. */
-function restoreStep(
-  store: HistoryStore,
-  records: readonly FileRecord[],
-  at: number,
-): PlannedStep | undefined {
-  const then = fileAt(store, records, at);
-  const [now] = records;
-  if (then !== "forgotten") return stepTo(then === "missing" ? undefined : then, now);
-  return now && { item: now.name, replaces: fileIn(now)?.stamp ?? "", lost: true };
-}
-
-/** The record if it is that of a file, not a tombstone. */
-function fileIn(record: FileRecord | undefined): FileRecord | undefined {
-  return record?.deleted ? undefined : record;
-}
-
-/** Whether two records of a name have the same content. Both may be tombstones, or absent. */
-export function haveSameContent(a: FileRecord | undefined, b: FileRecord | undefined): boolean {
-  const [file, other] = [fileIn(a), fileIn(b)];
-  return file?.sha256 === other?.sha256 && file?.contentType === other?.contentType;
-}
-
-/**
- * The step from the current state of a file to an earlier one; `undefined` if they are equal. `undoes` is the command
- * that the step takes back.
- */
-function stepTo(
-  then: FileRecord | undefined,
-  now: FileRecord | undefined,
-  undoes?: string,
-): PlannedStep | undefined {
-  const [to, current] = [fileIn(then), fileIn(now)];
-  const item = (then ?? now)?.name;
-  if (item === undefined || isSameState(then, now, undoes)) return undefined;
-  const replaces = current?.stamp ?? "";
-  const restores = { ...(to && { stamp: to.stamp }), ...(undoes !== undefined && { undoes }) };
-  if (to !== undefined) {
-    return { item, replaces, to: { ...to, more: factsToRestore(to, restores) } };
-  }
-  return {
-    item,
-    replaces,
-    ...(undoes !== undefined && { more: withFacts(undefined, { restores }) }),
-  };
-}
-
-/**
- * Whether a file needs no step from the record `now` back to `then`. The same content needs one if a command has changed
- * who may read it as a side effect. An undo also takes back a request to open the file, and no undo one to close it.
- */
-function isSameState(
-  then: FileRecord | undefined,
-  now: FileRecord | undefined,
-  undoes: string | undefined,
-): boolean {
-  const [before, after] = [fileIn(then), fileIn(now)];
-  if (!haveSameContent(before, after)) return false;
-  if (before === undefined || after === undefined) return true;
-  const acl = factOf(after, "acl");
-  if (factOf(before, "acl") === acl) return true;
-  return acl === "private" ? factOf(after, "aclFrom") === undefined : undoes === undefined;
-}
-
-/**
- * The facts with which a client stores a version again: without who has written it, and with `restores`, which tells the
- * server whose readers count. Clients of all releases pass them on.
- */
-function factsToRestore(version: FileRecord, restores: Facts["restores"]): string {
-  const facts = withFacts(factsBesideOrigin(version), { restores });
-  return isLongerThan(facts, factsBytesMax) ? withFacts(facts, { parts: undefined }) : facts;
-}
-
-/**
- * The step that undoes what a command has done to a file. `record` is one of its writes, and `past` has all records of
- * that file.
- */
-function undoStep(
-  store: HistoryStore,
-  record: FileRecord,
-  { command, past }: {
-    readonly command: string;
-    readonly past: ReturnType<HistoryStore["recordsOf"]>;
-  },
-): PlannedStep | undefined {
-  const isOwn = (other: FileRecord) => originOf(other).command === command;
-  const records = past.get(record.name) ?? [];
-  const index = records.findIndex(isOwn);
-  // The newest write of the command to this file stands for all of them.
-  if (records[index]?.stamp !== record.stamp) return undefined;
-  const [current] = records;
-  const beforeAt = records.findIndex((other, at) => at > index && !isOwn(other));
-  const before = records[beforeAt];
-  const first = records.at(beforeAt === -1 ? -1 : beforeAt - 1) ?? record;
-  // The command has stored the same content again, unless the version between the two was dropped.
-  const isSame = before !== undefined && isSameState(before, record, command);
-  if (isSame && hasReplaced(store, first, before)) return undefined;
-  // An undo of this command was interrupted, and has restored this file already.
-  if (current !== undefined && originOf(current).what === `undo ${command}`) return undefined;
-  // Compares the content and not the stamp: an undo of later commands may have restored what this command had written.
-  if (!haveSameContent(record, current)) {
-    return { item: record.name, replaces: fileIn(current)?.stamp ?? "", changed: true };
-  }
-  // If the first write was a deletion, there was a file before it, which may have been purged.
-  const isLost = before === undefined
-    ? first.deleted || store.mayLack(stampMillis(first.stamp), record.name)
-    : !hasReplaced(store, first, before);
-  if (isLost) {
-    return { item: record.name, replaces: fileIn(current)?.stamp ?? "", lost: true };
-  }
-  return stepTo(before, current, command);
-}
-
-/**
- * Whether a record has replaced this version directly. There may have been another one between them that is not kept
- * any more.
- */
-function hasReplaced(store: HistoryStore, record: FileRecord, version: FileRecord): boolean {
-  const moment = stampMillis(record.stamp);
-  return !store.mayLack(moment) || store.endOf(version) === moment;
 }
 
 /** Reads the records and versions of the next names that can have versions. */

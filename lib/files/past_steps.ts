@@ -1,0 +1,165 @@
+/** Decides for one file which step an undo or a restore needs. `history.ts` collects these steps into a plan. */
+import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/facts.ts";
+import { isLongerThan } from "../protocol/name.ts";
+import { factsBesideOrigin, originOf } from "../protocol/origin.ts";
+import type { FileRecord } from "../ring/file_record.ts";
+import type { PlannedStep } from "../ring/request.ts";
+import { stampMillis } from "../ring/stamp.ts";
+import type { Store } from "../storage/store.ts";
+
+/** The methods of a store that tell which versions may have been dropped. */
+type KeptVersions = Pick<Store, "endOf" | "mayLack" | "versionsFrom">;
+
+/**
+ * The state of a file at a time: its record, `"missing"` if there was none, `"forgotten"` if that is not known any
+ * more.
+ */
+export type PastFile = FileRecord | "missing" | "forgotten";
+
+/** The record that was current at a time. `records` are all records of a name, the newest first. */
+export function recordAt(records: readonly FileRecord[], at: number): FileRecord | undefined {
+  const then = records.find(({ stamp }) => stampMillis(stamp) <= at);
+  const first = records.at(-1);
+  if (then !== undefined || first === undefined) return then;
+  // The object had the same content while an older server had hidden it.
+  return (factOf(first, "since") ?? Infinity) <= at ? first : undefined;
+}
+
+/** The state of a file at a time. `records` are all of its records, the newest first. */
+export function fileAt(store: KeptVersions, records: readonly FileRecord[], at: number): PastFile {
+  const then = recordAt(records, at);
+  const index = then === undefined ? -1 : records.indexOf(then);
+  const next = index === -1 ? records.at(-1) : records[index - 1];
+  // A record that is still current is known, however old it is.
+  if (at >= store.versionsFrom || index === 0) return then ?? "missing";
+  if (next === undefined) return "forgotten";
+  const isKnown = then === undefined
+    ? !next.deleted && !store.mayLack(at) && !store.mayLack(stampMillis(next.stamp))
+    : hasReplaced(store, next, then);
+  return isKnown ? then ?? "missing" : "forgotten";
+}
+
+/** The step that brings a file back to a time. `records` are all of its records, the newest first. */
+export function restoreStep(
+  store: KeptVersions,
+  records: readonly FileRecord[],
+  at: number,
+): PlannedStep | undefined {
+  const then = fileAt(store, records, at);
+  const [now] = records;
+  if (then !== "forgotten") return stepTo(then === "missing" ? undefined : then, now);
+  return now && { item: now.name, replaces: fileIn(now)?.stamp ?? "", lost: true };
+}
+
+/** The record if it is that of a file, not a tombstone. */
+function fileIn(record: FileRecord | undefined): FileRecord | undefined {
+  return record?.deleted ? undefined : record;
+}
+
+/** Whether two records of a name have the same content. Both may be tombstones, or absent. */
+export function haveSameContent(a: FileRecord | undefined, b: FileRecord | undefined): boolean {
+  const [file, other] = [fileIn(a), fileIn(b)];
+  return file?.sha256 === other?.sha256 && file?.contentType === other?.contentType;
+}
+
+/**
+ * The step from the current state of a file to an earlier one; `undefined` if they are equal. `undoes` is the command
+ * that the step takes back.
+ */
+export function stepTo(
+  then: FileRecord | undefined,
+  now: FileRecord | undefined,
+  undoes?: string,
+): PlannedStep | undefined {
+  const [to, current] = [fileIn(then), fileIn(now)];
+  const item = (then ?? now)?.name;
+  if (item === undefined || isSameState(then, now, undoes)) return undefined;
+  const replaces = current?.stamp ?? "";
+  const restores = { ...(to && { stamp: to.stamp }), ...(undoes !== undefined && { undoes }) };
+  if (to !== undefined) {
+    return { item, replaces, to: { ...to, more: factsToRestore(to, restores) } };
+  }
+  return {
+    item,
+    replaces,
+    ...(undoes !== undefined && { more: withFacts(undefined, { restores }) }),
+  };
+}
+
+/**
+ * Whether going back from the record `now` to `then` would change nothing. If only the permission differs:
+ *
+ * - A file that the ring has made private automatically gets its old permission back.
+ * - A file that a user has made private stays private.
+ * - A file that a user has made public gets its old permission back with an undo, but not with a restore.
+ */
+function isSameState(
+  then: FileRecord | undefined,
+  now: FileRecord | undefined,
+  undoes: string | undefined,
+): boolean {
+  const [before, after] = [fileIn(then), fileIn(now)];
+  if (!haveSameContent(before, after)) return false;
+  if (before === undefined || after === undefined) return true;
+  const acl = factOf(after, "acl");
+  if (factOf(before, "acl") === acl) return true;
+  return acl === "private" ? factOf(after, "aclFrom") === undefined : undoes === undefined;
+}
+
+/**
+ * The metadata that a client sends to restore a version. It omits the author, and adds `restores`: the server needs that
+ * to look up the old permission. Clients of all releases pass it on.
+ */
+export function factsToRestore(version: FileRecord, restores: Facts["restores"]): string {
+  const facts = withFacts(factsBesideOrigin(version), { restores });
+  return isLongerThan(facts, factsBytesMax) ? withFacts(facts, { parts: undefined }) : facts;
+}
+
+/**
+ * The step that undoes what a command has done to a file. `record` is one of its writes, and `past` has all records of
+ * that file.
+ */
+export function undoStep(
+  store: KeptVersions,
+  record: FileRecord,
+  { command, past }: {
+    readonly command: string;
+    readonly past: ReturnType<Store["recordsOf"]>;
+  },
+): PlannedStep | undefined {
+  const isOwn = (other: FileRecord) => originOf(other).command === command;
+  const records = past.get(record.name) ?? [];
+  const index = records.findIndex(isOwn);
+  // The newest write of the command to this file stands for all of them.
+  if (records[index]?.stamp !== record.stamp) return undefined;
+  const [current] = records;
+  const beforeAt = records.findIndex((other, at) => at > index && !isOwn(other));
+  const before = records[beforeAt];
+  const first = records.at(beforeAt === -1 ? -1 : beforeAt - 1) ?? record;
+  // Skips a write that changed nothing. If a version was dropped just before it, the write may have changed the file.
+  const isSame = before !== undefined && isSameState(before, record, command);
+  if (isSame && hasReplaced(store, first, before)) return undefined;
+  // An undo of this command was interrupted, and has restored this file already.
+  if (current !== undefined && originOf(current).what === `undo ${command}`) return undefined;
+  // Compares the content and not the stamp: an undo of later commands may have restored what this command had written.
+  if (!haveSameContent(record, current)) {
+    return { item: record.name, replaces: fileIn(current)?.stamp ?? "", changed: true };
+  }
+  // If the first write was a deletion, there was a file before it, which may have been purged.
+  const isLost = before === undefined
+    ? first.deleted || store.mayLack(stampMillis(first.stamp), record.name)
+    : !hasReplaced(store, first, before);
+  if (isLost) {
+    return { item: record.name, replaces: fileIn(current)?.stamp ?? "", lost: true };
+  }
+  return stepTo(before, current, command);
+}
+
+/**
+ * Whether a record has replaced this version directly. There may have been another one between them that is not kept
+ * any more.
+ */
+function hasReplaced(store: KeptVersions, record: FileRecord, version: FileRecord): boolean {
+  const moment = stampMillis(record.stamp);
+  return !store.mayLack(moment) || store.endOf(version) === moment;
+}
