@@ -56,8 +56,8 @@ export interface Facts {
   /** The permission to read the file. In the marker of a folder (`name.ts`), it is for the whole folder. */
   readonly acl?: Acl | undefined;
   /**
-   * Present if the ring has made a file or a folder private by itself (`lib/web/files/permission.ts`). It is the source of
-   * a copy that would have had more readers. It is empty if the permission counts wherever the content goes.
+   * Present if the ring has made a file or a folder private automatically (`lib/web/files/permission.ts`). It names the
+   * source of the copy. If it is empty, all further copies are private, too.
    */
   readonly aclFrom?: string | undefined;
   /** Whether the name of a file with `public-read` is private again for its next content. */

@@ -20,7 +20,7 @@ export function markerLine(folder: string, acl: Acl): ListedFile {
 
 /**
  * Whether a marker makes the files in its folder private. Its tombstone does, too, unless an older release has written
- * it: that release has let everybody read files that came later.
+ * it: in older releases, new files in a deleted private folder were public.
  */
 export function isClosing(marker: Pick<FileRecord, "deleted" | "more"> | undefined): boolean {
   return marker !== undefined && factOf(marker, "acl") === "private" &&

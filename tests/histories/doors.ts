@@ -2,7 +2,7 @@
  * Doors: all the ways in which somebody can ask a server for the content or the name of a file. This file only asks, and
  * notes what has come back. `rules.ts` decides whether that is right.
  *
- * At each door, everybody asks who must be refused, so no leak of a name is missed. Of those who may get it, one asks, in
+ * Each door is tried by all people without access, so no leak is missed. Of the people with access, one tries it, in
  * turn: that shows whether the door agrees with the others, at a third of the cost.
  *
  * To add a door, add a row to `fileDoors`, `versionDoors` or `listDoors`.
@@ -275,7 +275,7 @@ function askForLists(round: Round): Promise<Listed>[] {
   );
 }
 
-/** Lets everybody ask at a door who must not get the subject, and one of the others, whose turn it is. */
+/** Tries a door as each person without access to the subject, and as one person with access. */
 function knock<Subject, Answer>(
   { people, turn, server, model, setup }: Round,
   { door, subject, mayGet }: {

@@ -119,7 +119,7 @@ export const rules = {
     yield* wrongReaders(evidence);
   },
 
-  /** An undo gives back the state before the command, with who could read it. */
+  /** An undo restores the files and the permissions from before the command. */
   *undo({ intent: { returnsTo }, after }: Evidence) {
     if (returnsTo === undefined) return;
     for (const text of differences(returnsTo, after)) yield `unlike before the command, ${text}`;

@@ -34,7 +34,7 @@ export async function keepProtected(context: ClientContext, restore: Restore): P
   }
 }
 
-/** The lines that close the files which only the ring's `_headers` of this name protects. */
+/** Finds the files that would become public when this `_headers` is replaced. Returns lines that make them private. */
 async function findOpened(
   client: RingClient,
   name: string,

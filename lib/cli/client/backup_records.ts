@@ -63,8 +63,8 @@ export async function listRing(client: RingClient): Promise<RingFiles> {
 }
 
 /**
- * The markers of private folders that have files, and only a tombstone as their marker: a file has come at the moment
- * at which the folder was deleted or moved.
+ * Creates markers for private folders that have files although their marker is deleted. That happens if a file is
+ * uploaded while its folder is deleted or moved.
  */
 function missingMarkers(records: readonly FileRecord[], places: ReadonlySet<string>): FileRecord[] {
   const unmarked = new Set(places.values().filter((place) => place.endsWith("/")));

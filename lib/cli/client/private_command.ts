@@ -156,7 +156,7 @@ async function assertClosed(client: RingClient, lines: readonly ListedFile[]): P
   }
 }
 
-/** Names what not everybody can read in a place that was just opened. */
+/** Prints the files and folders that are still protected after `ring public`. */
 async function reportClosed(client: RingClient, place: string): Promise<void> {
   const found = new Set<string>();
   for await (const { name } of client.list(place, { places: found })) {
@@ -166,11 +166,13 @@ async function reportClosed(client: RingClient, place: string): Promise<void> {
     [...found].filter((closed) => isWithin(closed, place) || isWithin(place, closed)),
     (closed) => `${isWithin(place, closed)}` as const,
   );
-  if (around.length > 0) printNote(`${quoteText(place)} still needs a password, by a _headers`);
+  if (around.length > 0) {
+    printNote(`${quoteText(place)} still needs a password: remove it from _headers`);
+  }
   if (inside.length === 0) return;
   printNote(
     `Not everything in ${quoteText(place)} is public${namesText(inside)}. ` +
-      "`ring public` opens each by its name, unless it has a password",
+      "Open each with `ring public NAME`, or remove its password from _headers",
   );
 }
 

@@ -6,8 +6,8 @@
  *
  * 1. The record stays as private as its name. Only a request to open it ends that (`permission.ts`).
  * 2. Its content has readers if it comes from another file, a version, a preview or a backup (`readers.ts`).
- * 3. The markers of the folders follow the files (`permitted_list.ts`).
- * 4. The record becomes private if its place lets more people in than those readers.
+ * 3. The change gets the folder markers that its files need (`permitted_list.ts`).
+ * 4. The record becomes private if the destination would give the content more readers.
  */
 import type { NameOptions, Source } from "../../files/backend.ts";
 import type { FileChange, Refused } from "../../files/change.ts";

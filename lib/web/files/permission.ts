@@ -1,5 +1,5 @@
 /**
- * The permission in the record of a file, as far as its name decides it. Each kind has its facts (`facts.ts`):
+ * Decides which permission the new record of a file gets from the previous record. Each kind has its facts (`facts.ts`):
  *
  * | kind      | facts                    | made by                          | the next record of the name is      |
  * | --------- | ------------------------ | -------------------------------- | ----------------------------------- |
@@ -22,7 +22,7 @@ import type { ListedFile } from "../../ring/request.ts";
 import type { Backend } from "../backend.ts";
 import { aclOf } from "./private_folders.ts";
 
-/** The facts about who may read a file or a folder. */
+/** The facts that control read access to a file or a folder. */
 export type Permission = Pick<Facts, "acl" | "aclFrom" | "staysPrivate" | "was">;
 
 /** A version of a file, and the record that has replaced or deleted it. */
@@ -44,7 +44,7 @@ export interface Write {
   readonly latest?: Version;
 }
 
-/** The permission of a write. `isRequest` if the client has asked for it: then no source narrows it. */
+/** The permission of a write. `isRequest` means that the client has set it explicitly, so the source cannot limit it. */
 export function permissionOfFile(
   backend: Pick<Backend, "look" | "isCurrent">,
   write: Write,
@@ -71,7 +71,7 @@ export function permissionOfFile(
   }
   // The line is from a backup, or from a download.
   if (acl === "private") {
-    // A new name has no earlier readers that an undo would have to give back.
+    // A new file keeps the permission as it is: an undo deletes the file, and has no permission to restore.
     return here === undefined ? { acl, aclFrom: factOf(line, "aclFrom") } : inheritedFrom(line);
   }
   if (acl === undefined) return {};
@@ -88,7 +88,8 @@ function permissionOfName(record: FileRecord | undefined): Permission {
   return factOf(record, "staysPrivate") ? { acl: "private" } : {};
 }
 
-function isDeclared({ acl, aclFrom }: Permission): boolean {
+/** Whether a user has made a file private. The ring also makes copies private automatically. */
+export function isDeclared({ acl, aclFrom }: Permission): boolean {
   return acl === "private" && aclFrom === undefined;
 }
 
@@ -97,7 +98,7 @@ function inheritedFrom(record: Pick<FileRecord, "more">): Permission {
   return { acl: "private", aclFrom: factOf(record, "aclFrom") ?? "" };
 }
 
-/** Whether the copies of a file are private in a private folder, too: somebody has closed this very file. */
+/** Whether a file is private independently of its folder. Its copies then get the permission `private`, too. */
 function isPrivateByItself(name: string, record: FileRecord | undefined): boolean {
   return placeOf(name) === name && record?.deleted !== true && aclOf(record) === "private" &&
     !factOf(record ?? {}, "aclFrom");
@@ -113,7 +114,7 @@ function permissionOfVersion(
     const staysPrivate = factOf(record, "staysPrivate");
     const isNameClosed = isDeclared(name) && !(staysPrivate && end.stamp === here?.stamp &&
       end.sha256 !== record.sha256);
-    // A folder that is deleted together with the file has the stamp of its end, and so has one that is closed.
+    // Equal stamps mean one change. Making the folder private in that change ends the exception; deleting it does not.
     const isFolderClosed = markersAbove(backend, record.name).some(({ stamp, deleted }) =>
       deleted ? stamp > end.stamp : stamp >= end.stamp
     );

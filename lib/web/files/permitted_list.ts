@@ -1,5 +1,5 @@
 /**
- * The list of a change while it gets its permissions. The markers of its folders follow its files:
+ * Completes the list of a change with permissions, and with the folder markers that these need:
  *
  * 1. A private marker stays private, also as a tombstone. Only a request opens it, such as `ring public`.
  * 2. An undo takes back what its command has done to a folder as a side effect, unless that would open newer files.
@@ -28,7 +28,7 @@ import { isCovered, rulesAfter, type SourceReaders } from "./readers.ts";
 /** How many records of a folder are read at a time. */
 const pageRecords = 1000;
 
-/** The note in a marker that its folder was private before. */
+/** Records in a marker that its folder was private before. */
 const wasPrivate = { private: 0 } as const;
 
 const unlisted = {
@@ -38,7 +38,7 @@ const unlisted = {
 
 /** A file in the list whose content has limited readers. */
 interface Copy {
-  /** Its place in the list. */
+  /** Its index in the list. */
   readonly index: number;
   readonly name: string;
   /** The name that the content had before. */
@@ -59,7 +59,7 @@ export class PermittedList {
   readonly #isSingle: boolean;
   /** The lines that the ring adds, by their names. */
   readonly #added = new Map<string, ListedFile>();
-  /** The places of the markers in `lines`, by their folders. */
+  /** The indexes of the markers in `lines`, by their folders. */
   readonly #markers = new Map<string, number>();
   /** The folders into which files or folders are put. */
   readonly #filled = new Set<string>();
@@ -142,7 +142,7 @@ export class PermittedList {
       permission = keptPermission(here);
       if (here.deleted && line.sha256 !== undefined) this.madePrivate.add(folder);
     } else if (acl === "private") {
-      // A backup that comes to a new place closes nothing that an undo would have to open.
+      // A backup that is restored into an empty folder declares it private, so an undo leaves it private.
       const isNew = here === undefined && line.source === undefined && await this.#isEmpty(folder);
       permission = { acl, aclFrom: factOf(line, "aclFrom") ?? (isNew ? undefined : "") };
       if (line.source !== undefined) this.#copied.push(folder);
@@ -179,7 +179,7 @@ export class PermittedList {
     return undefined;
   }
 
-  /** Whether a marker is private. An older release has let files come into a deleted private folder as public ones. */
+  /** Whether a folder stays private. In older releases, files put into a deleted private folder were public. */
   async #staysPrivate(marker: FileRecord): Promise<boolean> {
     if (aclOf(marker) !== "private") return false;
     return isClosing(marker) || await this.#isEmpty(placeOf(marker.name) ?? "");
@@ -277,7 +277,7 @@ export class PermittedList {
     }
   }
 
-  /** Lets the files decide about the copy of a folder that is private only because they have lost their password. */
+  /** Removes `private` from a copied folder if its source was private only in place of a password. Later steps check each file. */
   #releaseCopiedFolders(): void {
     if (this.#copied.length === 0) return;
     const foldersOfCopies = (isPrivate: boolean) =>
@@ -294,7 +294,7 @@ export class PermittedList {
     }
   }
 
-  /** The copies that somebody could read after the change who could not read their sources. */
+  /** Finds the copies that would have more readers than their sources. */
   async #findOpen(copies: readonly Copy[]): Promise<readonly Copy[]> {
     if (copies.length === 0) return [];
     // A `_headers` in a bucket has no effect.
@@ -304,14 +304,14 @@ export class PermittedList {
     const turns = new Turns();
     for (const copy of copies) {
       await turns.share();
-      // A part of an upload has no place yet.
+      // A part of a multipart upload is in no folder yet.
       const guard = placeOf(copy.name) === undefined ? undefined : await rules.guardOf(copy.name);
       if (!copy.readers.every((readers) => isCovered(readers, guard))) open.push(copy);
     }
     return open;
   }
 
-  /** Closes the outermost new folder of each copy that corresponds to a protected one. Returns whether there is any. */
+  /** Makes each new folder private that is the copy of a protected folder. Returns whether it has found any. */
   async #closeNewFolders(copies: readonly Copy[]): Promise<boolean> {
     const areNew = new Map<string, boolean>();
     for (const copy of copies) {
@@ -327,7 +327,7 @@ export class PermittedList {
     return areNew.values().some(Boolean);
   }
 
-  /** Whether a folder will have only files of this list, and no marker from before. */
+  /** Whether a folder will have only files of this list, and has no older marker. */
   async #isNew(folder: string): Promise<boolean> {
     if (!folderOf(this.#backend, folder).hasRecords) return false;
     const marker = markerOf(this.#backend, folder);
@@ -338,7 +338,7 @@ export class PermittedList {
     return await this.#backend.list({ prefix: folder, limit: 1 }) !== undefined;
   }
 
-  /** Puts a private marker. It takes the place of a line that deletes the marker. */
+  /** Adds a private marker. It replaces a line that deletes the marker. */
   #close(folder: string, permission: Permission): void {
     const index = this.#markers.get(folder);
     const line = this.lines[index ?? -1];

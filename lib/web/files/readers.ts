@@ -1,5 +1,5 @@
 /**
- * Readers: who may read a content, besides clients with the ring's secret or with a key for its place.
+ * Finds the visitors who may read a file or a version. Clients with the ring's secret or a matching key always may.
  *
  * - A current file has the readers of its place, and of its permission.
  * - A version has those that the file had at its end. Its record has its permission. A declared folder stays private,
@@ -40,7 +40,7 @@ export type SourceReaders = Readers & { readonly origin?: string };
 /** A cache: all files of a folder have the same list of users, and it may be long. */
 const userSets = new WeakMap<readonly string[], ReadonlySet<string>>();
 
-/** Whether everybody who gets past a guard is among some readers. */
+/** Whether a guard admits only these readers. */
 export function isCovered({ users, isPrivate }: Readers, guard: Guard | undefined): boolean {
   if (guard === undefined || "detail" in guard.protection) return false;
   // Otherwise the removal of a password would open a private file.
@@ -78,7 +78,7 @@ export class ReaderFinder {
     this.#rules = new SiteRules(backend);
   }
 
-  /** The protection that a record has now and could lose, for the record that ends it. */
+  /** The protection of a record that could be removed later. The next record of the file stores it as `was`. */
   findEnd(record: FileRecord | undefined): Facts["was"] {
     if (record === undefined || record.deleted) return undefined;
     const { name, stamp } = record;
@@ -116,20 +116,20 @@ export class ReaderFinder {
     };
   }
 
-  /** The readers that limit a write: it may have no reader who is missing in one of them. */
+  /** The limits for a write. A visitor may read the new file only if each of them allows it. */
   async findAll({ line, sources, version, latest }: Write): Promise<readonly SourceReaders[]> {
     if (version === "lost") return [{ users: [], place: line.name, isPrivate: true }];
     const found: SourceReaders[] = [];
     for (const source of sources) found.push(...await this.#ofSource(source));
     if (line.readers !== undefined) found.push(line.readers);
     if (version !== undefined) found.push(...await this.#ofVersion(version));
-    // A private copy may have had the same content by chance. That does not close the version that it has replaced.
+    // Ignores a later private version with the same content: it may be an unrelated copy.
     const later = latest === undefined ? [] : await this.#ofVersion(latest);
     found.push(...later.filter(({ isPrivate }) => !isPrivate || version === undefined));
     return found.flatMap((readers) => stillHolding(this.#backend, readers) ?? []);
   }
 
-  /** A file that is private only because it has left a folder with a password has the readers of that folder. */
+  /** The readers of a source. A private copy of a password-protected file counts as having that password. */
   async #ofSource(source: Source): Promise<readonly SourceReaders[]> {
     const readers = await this.#ofFile(source);
     const first = readers.length === 1
@@ -139,7 +139,7 @@ export class ReaderFinder {
     if (!first || !copy || await this.#rules.passwordOf(source.name) !== undefined) return readers;
     const before = await this.#ofFile(first);
     if (before.length === 0 || before.some(({ isPrivate }) => isPrivate)) return readers;
-    // The origin may have stayed, and have other passwords than when it was copied.
+    // The original may still exist, and its passwords may have changed since the copy.
     const then = this.#backend.look(first.name)?.stamp === first.stamp
       ? await this.#ofVersion({ record: first, end: { ...copy, more: "{}" } })
       : [];
@@ -156,7 +156,7 @@ export class ReaderFinder {
     return version === undefined ? now : [...await this.#ofVersion(version), ...now];
   }
 
-  /** The record from which a file was copied, if the ring has closed `place` for that reason alone. */
+  /** The original of a copy, if `place` is private only because of that original. */
   #findOrigin(name: string, place = ""): FileRecord | undefined {
     const backend = this.#backend;
     const closer = place === name ? backend.look(name) : markerOf(backend, place);
@@ -191,7 +191,7 @@ export class ReaderFinder {
     return found;
   }
 
-  /** A password that a private folder has got later does not open the versions that had ended in it. */
+  /** Keeps the old versions in a private folder private, even if the folder gets a password later. */
   #ofDeclaredFolder(record: FileRecord): readonly Readers[] {
     const folder = this.#rules.folders.findHere(parentOf(record.name));
     const marker = folder === undefined ? undefined : markerOf(this.#backend, folder);
@@ -216,7 +216,7 @@ export class ReaderFinder {
     });
   }
 
-  /** Writes into the lines of a preview who may read them: the rules of their places may vanish before it ends. */
+  /** Adds the readers to each line of a preview: its passwords may be removed while the preview exists. */
   async addToPreview(lines: readonly ListedFile[]): Promise<readonly ListedFile[]> {
     const rules = await rulesAfter(this.#backend, lines);
     const kept: ListedFile[] = [];

@@ -26,7 +26,7 @@ import { andThen, type Problem } from "../http/reply.ts";
 import { withSiteFields } from "./conditional.ts";
 import { ByteCache, FileCache, type FoundFile, readWhole, type StoredFile } from "./file_cache.ts";
 import type { Version } from "./permission.ts";
-import { aclOf, deletedFoldersOf, PrivateFolders } from "./private_folders.ts";
+import { aclOf, deletedFoldersOf, parentOf, PrivateFolders } from "./private_folders.ts";
 import { decodeRules, ruleBytesMax } from "./path_table.ts";
 import { RecentAnswers } from "./recent_answers.ts";
 import { Redirects, redirectsName } from "./redirects.ts";
@@ -158,7 +158,7 @@ export class SiteRules {
     const closed = { protection: secretOnly, place: name };
     const versions = this.#backend.past.versions(name);
     const isPrivate = this.#isUnread(name) || deletedFoldersOf(this.#backend, name).length > 0 ||
-      this.folders.findHere(name.slice(0, name.lastIndexOf("/") + 1)) !== undefined ||
+      this.folders.findHere(parentOf(name)) !== undefined ||
       versions.some((record) =>
         aclOf(record) === "private" || factOf(record, "was")?.private !== undefined
       );
@@ -171,7 +171,7 @@ export class SiteRules {
     );
     const found = search(name, (place) => this.#findInPast(place)) ?? this.guardOf(name);
     return andThen(found, (guard) => {
-      // The place may have other passwords by now, which have never opened those versions.
+      // A password that was added later must not open these versions.
       const isKept = (before: Guard | undefined) =>
         guard !== undefined && before !== undefined &&
         usersOf(guard).every((user) => usersOf(before).includes(user));
@@ -180,8 +180,8 @@ export class SiteRules {
   }
 
   /**
-   * Finds the passwords that a version had at its end. Those that the same command has set a little earlier do not count
-   * for an older version: an undo takes back both.
+   * Finds the passwords that protected a version when it was replaced. Ignores passwords that the replacing command has
+   * set: an undo of that command removes them, too.
    */
   passwordBefore({ record: { name, stamp }, end }: Version): Guard | undefined {
     const { command } = originOf(end);
@@ -192,13 +192,9 @@ export class SiteRules {
 
   /** Reads the large versions of `_headers` that {@linkcode passwordBefore} needs: it finds only those in memory. */
   async readBefore({ record: { name, stamp }, end }: Version): Promise<void> {
-    for (
-      const folder of [
-        "",
-        ...foldersOf(name).slice(0, siteDepthMax).map((path) => `${path}/`),
-      ]
-    ) {
-      // The newest one from before the version, and those from its time.
+    const folders = foldersOf(name).slice(0, siteDepthMax).map((path) => `${path}/`);
+    for (const folder of ["", ...folders]) {
+      // Reads each `_headers` that was current during the life of the version.
       for (const headers of this.#versionsIn(folder)) {
         if (headers.stamp < end.stamp && headers.size > inlineBytesMax) await this.#parse(headers);
         if (headers.stamp <= stamp) break;
