@@ -6,6 +6,7 @@
  * in the file. So a key that is made again has another password, and a new secret of the ring makes all keys invalid.
  */
 import { randomBytes } from "node:crypto";
+import { factOf } from "./facts.ts";
 import { accessFolder, nameError } from "./name.ts";
 import { Secret } from "./secret.ts";
 
@@ -24,6 +25,11 @@ export interface AccessKey {
   readonly files?: readonly string[];
   /** When it stops working, in milliseconds since 1970; absent if it works until it is removed. */
   readonly until?: number;
+  /**
+   * Whether it is the key of a link, which guests have: their files are only data (`guest_files.ts`). Other keys are
+   * for the owner's own programs, such as a deploy.
+   */
+  readonly isLink?: true;
   /** Random digits, from which the password is derived. */
   readonly nonce: string;
 }
@@ -54,18 +60,23 @@ export function keyFileOf(name: string): string {
 
 /**
  * The content of the file. It has the lowest version that knows all its fields, as servers refuse later versions: 2 for
- * `add` and `until`, 3 for `bytes` and `files`.
+ * `add` and `until`, 3 for `bytes` and `files`. `isLink` needs no version: older servers ignore it.
  */
 export function encodeKey(key: Omit<AccessKey, "name">): string {
-  const { write, read, nonce, add, until, bytes, files } = key;
+  const { write, read, nonce, add, until, bytes, files, isLink = false } = key;
   const version = (bytes ?? files) !== undefined ? 3 : (add ?? until) !== undefined ? 2 : 1;
-  return `${JSON.stringify({ version, write, read, nonce, add, until, bytes, files })}\n`;
+  return `${JSON.stringify({ version, write, read, nonce, add, until, bytes, files, isLink })}\n`;
 }
 
 /**
  * Reads the file of a key; `undefined` if it is damaged, or from a later version, whose fields may mean other rights.
+ * `record` is the record of the file.
  */
-export function decodeKey(name: string, text: string): AccessKey | undefined {
+export function decodeKey(
+  name: string,
+  text: string,
+  record: { readonly more?: string | undefined } = {},
+): AccessKey | undefined {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -80,13 +91,17 @@ export function decodeKey(name: string, text: string): AccessKey | undefined {
   const { version, write, read, nonce, add, until, bytes, files } = fields;
   if (typeof nonce !== "string" || nonce.length < 32) return undefined;
   if (!areFolders(write) || !areFolders(read)) return undefined;
-  if (version === 1) return { name, write, read, nonce };
+  // Older releases did not store `isLink`. They made links over HTTP, where each write names its program, and
+  // `ring key add` named none. Only links had the fields of the versions 2 and 3.
+  const isLink = fields.isLink ?? (version !== 1 || factOf(record, "what") !== undefined);
+  const key = { name, write, read, nonce, ...(isLink !== false && { isLink: true as const }) };
+  if (version === 1) return key;
   const isValid = (version === 2 || version === 3) && (add === undefined || areFolders(add)) &&
     (files === undefined || areFiles(files)) &&
     [until, bytes].every((number) => number === undefined || Number.isSafeInteger(number));
   return isValid
     ? {
-      ...{ name, write, read, nonce },
+      ...key,
       ...(add !== undefined && { add }),
       ...(typeof until === "number" && { until }),
       ...(typeof bytes === "number" && { bytes }),

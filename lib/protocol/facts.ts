@@ -72,6 +72,8 @@ export interface Facts {
    * `undoes` the command that it takes back. A line of a backup has neither.
    */
   readonly restores?: { readonly stamp?: Stamp; readonly undoes?: string } | undefined;
+  /** Whether a guest has written the content, with a link. It stays with the content, which is only data. */
+  readonly guest?: true | undefined;
   /** The entity tag for S3: the MD5 of the content, or the MD5 of the MD5s of N parts with `-N`. */
   readonly etag?: string | undefined;
   /** The header fields in {@linkcode storedFieldNames}, by their names in lower case. HTTP sends them, too. */
@@ -123,6 +125,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     staysPrivate: readTrue,
     was: objectOf({}, { private: readCount, password: readTrue }),
     restores: objectOf({}, { stamp: readStamp, undoes: readCommand }),
+    guest: readTrue,
     etag: readText,
     headers: (value) => textsIn(value, (name) => storedFieldNames.has(name)),
     key: readText,

@@ -191,3 +191,18 @@ Deno.test("servers that do not know additions and ends refuse such keys", () => 
     assertEquals(decodeKey("ada", encodeKey(later)), { name: "ada", ...later });
   }
 });
+
+Deno.test("a link is told from a key for a deploy, also if an older release has made it", () => {
+  const key = { read: [], write: ["trip/"], nonce: "0".repeat(32) };
+  const overHttp = { more: '{"by":"10.0.0.7","what":"browser"}' };
+  const cases = [
+    [encodeKey({ ...key, isLink: true }), {}, true],
+    [encodeKey(key), overHttp, undefined],
+    [JSON.stringify({ version: 1, ...key }), overHttp, true],
+    [JSON.stringify({ version: 1, ...key }), { more: '{"by":"10.0.0.7"}' }, undefined],
+    [JSON.stringify({ version: 2, ...key, until: 1 }), {}, true],
+  ] as const;
+  for (const [text, record, isLink] of cases) {
+    assertEquals(decodeKey("ada", text, record)?.isLink, isLink, text);
+  }
+});

@@ -56,7 +56,7 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
   }
   const name = freeName(backend, query.get("name") ?? "");
   const { key, body } = createKey({
-    ...{ name, read: [], write: [], ...rights },
+    ...{ name, read: [], write: [], isLink: true, ...rights },
     ...(days !== undefined && { until: Date.now() + days * daySeconds * 1000 }),
   });
   const file = { name: keyFileOf(name), size: body.length };
@@ -141,11 +141,12 @@ export async function unshare({ backend, query }: ActionContext): Promise<Reply>
 export async function listShares(backend: Backend): Promise<Reply> {
   const records = await backend.list({ prefix: accessFolder, after: "", limit: sharesMax });
   if (records === undefined) return incompleteList;
-  const shares = records.flatMap(({ name, sha256 }) => {
+  const shares = records.flatMap((record) => {
+    const { name, sha256 } = record;
     const body = sha256 === undefined ? undefined : backend.openBody(sha256);
     try {
       const text = new TextDecoder().decode(body?.bytes ?? new Uint8Array());
-      const key = decodeKey(name.slice(accessFolder.length), text);
+      const key = decodeKey(name.slice(accessFolder.length), text, record);
       if (key === undefined || (key.until ?? Infinity) < Date.now()) return [];
       const { nonce: _, ...share } = key;
       return [share];
