@@ -30,6 +30,12 @@ export const factsBytesMax = 3800;
 /** A permission, as S3 names it: only clients with the ring's secret may read the file, or everybody. */
 export type Acl = "private" | "public-read";
 
+/** The passwords that the version `stamp` of a `_headers` sets for the file `name`. */
+export interface PasswordFrom {
+  readonly name: string;
+  readonly stamp: Stamp;
+}
+
 /** The checksums of S3, as it names them. */
 export const algorithms = ["CRC32", "CRC32C", "CRC64NVME", "SHA1", "SHA256"] as const;
 
@@ -60,6 +66,8 @@ export interface Facts {
    * source of the copy. If it is empty, all further copies are private, too.
    */
   readonly aclFrom?: string | undefined;
+  /** The password that opens a private copy again (`lib/web/files/readers.ts`). */
+  readonly passwordFrom?: PasswordFrom | undefined;
   /** Whether the name of a file with `public-read` is private again for its next content. */
   readonly staysPrivate?: true | undefined;
   /**
@@ -122,6 +130,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     // A permission that only later versions know is not for everybody.
     acl: (value) => value === "public-read" ? value : "private",
     aclFrom: readText,
+    passwordFrom: objectOf({ name: readText, stamp: readStamp }, {}),
     staysPrivate: readTrue,
     was: objectOf({}, { private: readCount, password: readTrue }),
     restores: objectOf({}, { stamp: readStamp, undoes: readCommand }),

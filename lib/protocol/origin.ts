@@ -53,6 +53,7 @@ export function factsBesideOrigin({ more }: Pick<FileRecord, "more">): string | 
   const none = {
     ...{ by: undefined, command: undefined, what: undefined, from: undefined },
     ...{ since: undefined, staysPrivate: undefined, was: undefined, restores: undefined },
+    passwordFrom: undefined,
   };
   const facts = withFacts(more, none);
   return facts === "{}" ? undefined : facts;

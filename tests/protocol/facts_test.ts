@@ -8,6 +8,7 @@ const all: Required<Facts> = {
   from: "films/a.mp4",
   acl: "public-read",
   aclFrom: "members/",
+  passwordFrom: { name: "members/a", stamp: "01a2b2641bd0-0000-f0b8715cb6c8d7252d560d8b94a050a3" },
   staysPrivate: true,
   was: { private: 1, password: true },
   restores: { stamp: "01a2b1f70225-0002-4367c8d9c529ea25fdea58b16815ba61", undoes: "m3xk2j9a0a" },
@@ -20,6 +21,7 @@ const all: Required<Facts> = {
   sum: { algorithm: "SHA256", value: "AAAA-2", isComposite: true },
   type: "text/plain",
   executable: true,
+  guest: true,
   mounted: true,
 };
 

@@ -174,6 +174,26 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.undo(deletion);
     await owner.assertReaders({ "club/a": "nobody" });
   },
+  "a password opens the files that come back to it, however often and far they were moved": async (
+    owner,
+  ) => {
+    await owner.put("_headers", password.replace("/", "/club/"));
+    for (const name of ["club/a", "club/b", "club/c"]) await owner.put(name);
+    for (let round = 0; round < 2; round++) {
+      await owner.move("club/", "away/");
+      await owner.undo(await owner.move("away/", "further/"));
+      await owner.move("away/", "further/");
+      await owner.move("further/", "club/");
+      await owner.move("club/a", "a");
+      await owner.move("a", "club/a");
+      await owner.assertReaders({ "club/a": "ada", "club/b": "ada" });
+    }
+    await owner.move("club/", "away/");
+    await owner.set("away/a", "private");
+    await owner.put("away/b", "changed");
+    await owner.move("away/", "club/");
+    await owner.assertReaders({ "club/a": "nobody", "club/b": "nobody", "club/c": "ada" });
+  },
   "a draft that was private is public after a rollback of the opened folder": async (owner) => {
     await owner.set("drafts/", "private");
     await owner.put("drafts/a", "first");

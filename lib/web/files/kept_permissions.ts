@@ -107,10 +107,11 @@ export class KeptPermissions {
         const here = newest(line.name);
         const write = { line, here, sources, ...finder.findRestored(line, here) };
         const { isRequest, ...permission } = permissionOfFile(backend, write, single);
-        const readers = isRequest || line.sha256 === undefined ? [] : await finder.findAll(write);
+        const isLimited = !isRequest && line.sha256 !== undefined;
+        const limits = isLimited ? await finder.findLimits(write) : { readers: [] };
         let was = finder.findEnd(here);
         if (was?.password) was = await finder.findEndAfterReading(here);
-        list.addFile(withPermission(line, { ...permission, was }), { write, readers });
+        list.addFile(withPermission(line, { ...permission, was }), { write, ...limits });
       }
     }
     const unsettled = await list.settle();

@@ -23,7 +23,7 @@ import type { Backend } from "../backend.ts";
 import { aclOf } from "./private_folders.ts";
 
 /** The facts that control read access to a file or a folder. */
-export type Permission = Pick<Facts, "acl" | "aclFrom" | "staysPrivate" | "was">;
+export type Permission = Pick<Facts, "acl" | "aclFrom" | "passwordFrom" | "staysPrivate" | "was">;
 
 /** A version of a file, and the record that has replaced or deleted it. */
 export interface Version {
@@ -141,21 +141,21 @@ function markersAbove(backend: Pick<Backend, "look">, name: string): readonly Fi
 
 /** Whether the field `more` may have facts of a permission, or `restores`. Does not parse it. */
 export function hasPermission(more = ""): boolean {
-  return /"(?:acl|aclFrom|staysPrivate|was|restores)":/.test(more);
+  return /"(?:acl|aclFrom|passwordFrom|staysPrivate|was|restores)":/.test(more);
 }
 
 /** Replaces the permission in the field `more` of a write, and removes `restores`, which no record keeps. */
 export function withPermission<Line extends { readonly more?: string }>(
   line: Line,
-  { acl, aclFrom, staysPrivate, was }: Permission,
+  { acl, aclFrom, passwordFrom, staysPrivate, was }: Permission,
 ): Line {
-  const isNone = acl === undefined && was === undefined;
+  const isNone = (acl ?? was ?? passwordFrom) === undefined;
   if (isNone && !hasPermission(line.more)) return line;
-  const facts = { acl, aclFrom, staysPrivate, was, restores: undefined };
+  const facts = { acl, aclFrom, passwordFrom, staysPrivate, was, restores: undefined };
   const more = withFacts(line.more, facts);
   if (!isTooLong({ more })) return { ...line, more };
   // Without the name of its source, the file stays private wherever it goes.
-  return { ...line, more: withFacts(more, { aclFrom: aclFrom && "" }) };
+  return { ...line, more: withFacts(more, { aclFrom: aclFrom && "", passwordFrom: undefined }) };
 }
 
 /** Whether a write has more facts than the other servers accept. */

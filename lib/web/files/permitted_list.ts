@@ -11,7 +11,7 @@ import { isInRing } from "../../files/backend.ts";
 import type { FileChange, Refused } from "../../files/change.ts";
 import { folderOf } from "../../files/folder.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
-import { factOf } from "../../protocol/facts.ts";
+import { factOf, factsOf } from "../../protocol/facts.ts";
 import { isClosing, markerLine, markerNameOf } from "../../protocol/marker.ts";
 import { foldersOf, markerFolder } from "../../protocol/name.ts";
 import { originOf } from "../../protocol/origin.ts";
@@ -23,7 +23,8 @@ import { forEachInTurns, nextTurn, Turns } from "../../turn.ts";
 import type { Backend } from "../backend.ts";
 import { type Permission, withPermission, type Write } from "./permission.ts";
 import { aclOf, isUndoable, markerOf, parentOf, PrivateFolders } from "./private_folders.ts";
-import { isCovered, rulesAfter, type SourceReaders } from "./readers.ts";
+import { isCovered, type Limits, rulesAfter } from "./readers.ts";
+import type { SiteRules } from "./site_rules.ts";
 
 /** How many records of a folder are read at a time. */
 const pageRecords = 1000;
@@ -37,13 +38,12 @@ const unlisted = {
 } as const;
 
 /** A file in the list whose content has limited readers. */
-interface Copy {
+interface Copy extends Limits {
   /** Its index in the list. */
   readonly index: number;
   readonly name: string;
   /** The name that the content had before. */
   readonly from: string;
-  readonly readers: readonly SourceReaders[];
 }
 
 /** Collects the lines of a change. Names of folders have a slash at the end. */
@@ -102,13 +102,13 @@ export class PermittedList {
   /** Adds a file with the permission of its name. `readers` limit who may read its content. */
   addFile(
     line: ListedFile,
-    { write, readers }: { readonly write: Write; readonly readers: readonly SourceReaders[] },
+    { write, readers, passwordFrom }: Limits & { readonly write: Write },
   ): void {
     const { name } = line;
     const { version, here, sources: [source] } = write;
     const index = this.lines.length;
-    const from = readers[0]?.origin ?? source?.name ?? name;
-    if (readers.length > 0) this.#copies.push({ index, name, from, readers });
+    const from = source === undefined ? name : passwordFrom?.name ?? source.name;
+    if (readers.length > 0) this.#copies.push({ index, name, from, readers, passwordFrom });
     if (typeof version === "object") this.#restored.set(name, version.record.stamp);
     this.#undoes ??= factOf(write.line, "restores")?.undoes;
     const isNew = here === undefined || here.deleted || version !== undefined ||
@@ -176,7 +176,30 @@ export class PermittedList {
       this.lines[index] = withPermission(line, { acl: "private", aclFrom: from, was });
       if (placeOf(name) === name) this.madePrivate.add(name);
     }
+    await this.#notePasswords();
     return undefined;
+  }
+
+  /** Notes its password in each copy that goes to a place without one. */
+  async #notePasswords(): Promise<void> {
+    const copies = this.#copies.filter(({ name, passwordFrom }) =>
+      passwordFrom && placeOf(name) === name && folderOf(this.#backend, name).hasRecords
+    );
+    if (copies.length === 0) return;
+    const rules = await this.#rulesAfter();
+    const turns = new Turns();
+    for (const { index, name, passwordFrom } of copies) {
+      await turns.share();
+      if (await rules.passwordOf(name) !== undefined) continue;
+      const line = this.lines[index] ?? { name };
+      this.lines[index] = withPermission(line, { ...factsOf(line), passwordFrom });
+    }
+  }
+
+  #rulesAfter(): Promise<SiteRules> {
+    // A `_headers` in a bucket has no effect.
+    const lines = this.lines.filter(({ name }) => folderOf(this.#backend, name).hasRecords);
+    return rulesAfter(this.#backend, lines.concat(this.added));
   }
 
   /** Whether a folder stays private. In older releases, files put into a deleted private folder were public. */
@@ -297,9 +320,7 @@ export class PermittedList {
   /** Finds the copies that would have more readers than their sources. */
   async #findOpen(copies: readonly Copy[]): Promise<readonly Copy[]> {
     if (copies.length === 0) return [];
-    // A `_headers` in a bucket has no effect.
-    const lines = this.lines.filter(({ name }) => folderOf(this.#backend, name).hasRecords);
-    const rules = await rulesAfter(this.#backend, lines.concat(this.added));
+    const rules = await this.#rulesAfter();
     const open: Copy[] = [];
     const turns = new Turns();
     for (const copy of copies) {

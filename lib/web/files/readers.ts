@@ -6,13 +6,15 @@
  *   also when it is deleted. All other protection can vanish, so the record that ends the version notes it (`was` in
  *   `facts.ts`). If the passwords of that moment cannot be found any more, nobody else may read the version.
  * - A line of a preview or of a backup names its readers.
+ * - A copy that is private only in place of a password has the readers of that password. Its record names the password
+ *   (`passwordFrom` in `facts.ts`), so that the file opens again when it is moved back.
  *
  * Records of older releases have no `was`. The versions of `_headers` and the tombstones of markers stand in for it.
  */
 import type { Source } from "../../files/backend.ts";
 import { folderOf } from "../../files/folder.ts";
 import { recordOfListed } from "../../protocol/change_list.ts";
-import { factOf, type Facts } from "../../protocol/facts.ts";
+import { factOf, type Facts, type PasswordFrom } from "../../protocol/facts.ts";
 import { isClosing } from "../../protocol/marker.ts";
 import { foldersOf, markerFolder } from "../../protocol/name.ts";
 import { placeOf } from "../../protocol/own_files.ts";
@@ -34,8 +36,13 @@ import {
 } from "./private_folders.ts";
 import { type Guard, readersAt, SiteRules, usersOf } from "./site_rules.ts";
 
-/** The readers of a source. `origin` is the file whose passwords count for a source that has left it. */
-export type SourceReaders = Readers & { readonly origin?: string };
+/** The limits for a write. */
+export interface Limits {
+  /** A visitor may read the new file only if each of them allows it. */
+  readonly readers: readonly Readers[];
+  /** The password of its content, if nothing else protects the content or its new name. */
+  readonly passwordFrom?: PasswordFrom | undefined;
+}
 
 /** A cache: all files of a folder have the same list of users, and it may be long. */
 const userSets = new WeakMap<readonly string[], ReadonlySet<string>>();
@@ -116,34 +123,68 @@ export class ReaderFinder {
     };
   }
 
-  /** The limits for a write. A visitor may read the new file only if each of them allows it. */
-  async findAll({ line, sources, version, latest }: Write): Promise<readonly SourceReaders[]> {
-    if (version === "lost") return [{ users: [], place: line.name, isPrivate: true }];
-    const found: SourceReaders[] = [];
-    for (const source of sources) found.push(...await this.#ofSource(source));
+  /** Finds the limits for a write. */
+  async findLimits({ line, here, sources, version, latest }: Write): Promise<Limits> {
+    if (version === "lost") return { readers: [{ users: [], place: line.name, isPrivate: true }] };
+    const found: Readers[] = [];
+    let passwordFrom: PasswordFrom | undefined;
+    for (const source of sources) {
+      const limits = await this.#ofSource(source);
+      found.push(...limits.readers);
+      passwordFrom = limits.passwordFrom;
+    }
     if (line.readers !== undefined) found.push(line.readers);
     if (version !== undefined) found.push(...await this.#ofVersion(version));
     // Ignores a later private version with the same content: it may be an unrelated copy.
     const later = latest === undefined ? [] : await this.#ofVersion(latest);
     found.push(...later.filter(({ isPrivate }) => !isPrivate || version === undefined));
-    return found.flatMap((readers) => stillHolding(this.#backend, readers) ?? []);
+    const readers = found.flatMap((readers) => stillHolding(this.#backend, readers) ?? []);
+    if (found.length !== 1) return { readers };
+    if (version !== undefined) {
+      const hadNoPassword = factOf(version.end, "was")?.password === undefined;
+      return hadNoPassword
+        ? { readers, passwordFrom: factOf(version.record, "passwordFrom") }
+        : { readers };
+    }
+    return passwordFrom && this.#admits(here, passwordFrom)
+      ? { readers, passwordFrom }
+      : { readers };
   }
 
-  /** The readers of a source. A private copy of a password-protected file counts as having that password. */
-  async #ofSource(source: Source): Promise<readonly SourceReaders[]> {
+  /** The limits for a copy of one source. */
+  async #ofSource(source: Source): Promise<Limits> {
     const readers = await this.#ofFile(source);
-    const first = readers.length === 1
-      ? this.#findOrigin(source.name, readers[0]?.place)
-      : undefined;
-    const copy = this.#backend.look(source.name);
-    if (!first || !copy || await this.#rules.passwordOf(source.name) !== undefined) return readers;
-    const before = await this.#ofFile(first);
-    if (before.length === 0 || before.some(({ isPrivate }) => isPrivate)) return readers;
-    // The original may still exist, and its passwords may have changed since the copy.
-    const then = this.#backend.look(first.name)?.stamp === first.stamp
-      ? await this.#ofVersion({ record: first, end: { ...copy, more: "{}" } })
-      : [];
-    return [...before, ...then].map((one) => ({ ...one, origin: first.name }));
+    const { name, stamp } = source;
+    const [only, ...others] = readers;
+    const record = this.#backend.look(name);
+    const isOlder = stamp !== undefined && record !== undefined && stamp !== record.stamp;
+    if (only === undefined || others.length > 0 || isOlder) return { readers };
+    if (!only.isPrivate) return { readers, passwordFrom: await this.#rules.findPasswordFrom(name) };
+    const passwordFrom = record && factOf(record, "passwordFrom");
+    const isReplacement = passwordFrom !== undefined && this.#isClosedAsCopy(only.place) &&
+      await this.#rules.passwordOf(name) === undefined;
+    const password = isReplacement ? await this.#rules.passwordFrom(passwordFrom) : undefined;
+    return password === undefined ? { readers } : { readers: [readersAt(password)], passwordFrom };
+  }
+
+  /** Whether the ring has made a place private for a copy, and no folder above it is private. */
+  #isClosedAsCopy(place: string): boolean {
+    const backend = this.#backend;
+    const closer = place.endsWith("/") ? markerOf(backend, place) : backend.look(place);
+    return backend.isCurrent && Boolean(factOf(closer ?? {}, "aclFrom")) &&
+      this.#rules.folders.findHere(parentOf(place)) === undefined;
+  }
+
+  /** Whether a password may open the next file of a name: the last one was not private, or had this password. */
+  #admits(here: FileRecord | undefined, { stamp, name }: PasswordFrom): boolean {
+    if (here === undefined) return true;
+    const backend = this.#backend;
+    const isPrivate = this.#rules.folders.findHere(here.name) !== undefined ||
+      deletedFoldersOf(backend, here.name).length > 0;
+    if (!isPrivate) return true;
+    const last = backend.past.versions(here.name).find(({ deleted }) => !deleted);
+    const before = last && factOf(last, "passwordFrom");
+    return before?.stamp === stamp && before.name === name;
   }
 
   /** The readers of a file. Those of an older version are limited by the place of the file now, too. */
@@ -154,18 +195,6 @@ export class ReaderFinder {
     if (stamp === undefined || here?.stamp === stamp) return now;
     const version = this.#versionsOf(name, here).find(({ record }) => record.stamp === stamp);
     return version === undefined ? now : [...await this.#ofVersion(version), ...now];
-  }
-
-  /** The original of a copy, if `place` is private only because of that original. */
-  #findOrigin(name: string, place = ""): FileRecord | undefined {
-    const backend = this.#backend;
-    const closer = place === name ? backend.look(name) : markerOf(backend, place);
-    const from = closer && aclOf(closer) === "private" && factOf(closer, "aclFrom");
-    const isInPrivate = this.#rules.folders.findHere(parentOf(place)) !== undefined;
-    if (!from || isInPrivate || !backend.isCurrent) return undefined;
-    const { sha256, deleted } = backend.look(name) ?? { deleted: true };
-    const records = deleted ? [] : backend.past.versions(from + name.slice(place.length));
-    return records.find((record) => record.sha256 === sha256);
   }
 
   async #ofVersion(version: Version): Promise<readonly Readers[]> {

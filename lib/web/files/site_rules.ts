@@ -15,7 +15,7 @@ import {
   nameError,
   quoteText,
 } from "../../protocol/name.ts";
-import { factOf } from "../../protocol/facts.ts";
+import { factOf, type PasswordFrom } from "../../protocol/facts.ts";
 import { originOf } from "../../protocol/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { Readers } from "../../ring/request.ts";
@@ -151,6 +151,23 @@ export class SiteRules {
           ? undefined
           : andThen(this.#newestHeaders(folder), (headers) => protectionIn(headers, path)),
     );
+  }
+
+  /** A reference to the passwords that a file has now. It stays valid when the file or the passwords change. */
+  async findPasswordFrom(name: string): Promise<PasswordFrom | undefined> {
+    const { site } = await this.passwordOf(name) ?? {};
+    const isKnown = site !== undefined && this.#backend.isCurrent;
+    const headers = isKnown ? this.#backend.look(site + headersName) : undefined;
+    return headers && { name, stamp: headers.stamp };
+  }
+
+  /** The passwords that such a reference names; `undefined` if this server no longer has their `_headers`. */
+  passwordFrom({ name, stamp }: PasswordFrom): FoundGuard {
+    return search(name, async ({ folder, path }) => {
+      const record = this.#versionsIn(folder).find((headers) => headers.stamp === stamp);
+      if (record === undefined || record.deleted) return undefined;
+      return protectionIn(await this.#parse(record) ?? unreadable, path);
+    });
   }
 
   /** The older versions of a file have the strictest protection that one of them has had. */
@@ -358,6 +375,8 @@ export interface Guard {
   readonly protection: Protection | Problem;
   /** The file itself, or the folder that is protected, with a slash at its end; empty for all files. */
   readonly place: string;
+  /** The folder of the `_headers` that has the passwords. */
+  readonly site?: string;
   /** The private file or folder, if there is one; also if passwords open it. */
   readonly closed?: string;
 }
@@ -431,7 +450,7 @@ function search(
     return andThen(find({ folder, path: `/${name.slice(end + 1)}` }), (protection) => {
       if (protection !== undefined) {
         const place = "detail" in protection ? folder : placeOf(protection.path, { name, folder });
-        return { protection, place };
+        return { protection, place, site: folder };
       }
       if (end === -1) return undefined;
       return searchFrom(name.lastIndexOf("/", end - 1));
