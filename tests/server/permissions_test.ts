@@ -194,6 +194,15 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.move("away/", "club/");
     await owner.assertReaders({ "club/a": "nobody", "club/b": "nobody", "club/c": "ada" });
   },
+  "a password for one name opens no private file that gets this name": async (owner) => {
+    await owner.put("_headers", password.replace("*", "plan"));
+    await owner.put("plan");
+    await owner.assertReaders({ plan: "ada" });
+    await owner.put("p/tax");
+    await owner.set("p/", "private");
+    await owner.move("p/tax", "plan");
+    await owner.assertReaders({ plan: "nobody" });
+  },
   "a draft that was private is public after a rollback of the opened folder": async (owner) => {
     await owner.set("drafts/", "private");
     await owner.put("drafts/a", "first");

@@ -34,7 +34,7 @@ import {
   parentOf,
   stillHolding,
 } from "./private_folders.ts";
-import { type Guard, readersAt, SiteRules, usersOf } from "./site_rules.ts";
+import { type Guard, opens, readersAt, SiteRules, usersOf } from "./site_rules.ts";
 
 /** The limits for a write. */
 export interface Limits {
@@ -209,9 +209,9 @@ export class ReaderFinder {
       ? this.#findDeletedFolder(version)
       : `${foldersOf(name)[depth - 1] ?? ""}/`;
     const users = password === undefined ? [] : usersOf(password);
-    const isOpened = password !== undefined && password.place.length >= (closed?.length ?? 0);
     const found: Readers[] = [];
     if (closed !== undefined) {
+      const isOpened = password !== undefined && opens(password, closed);
       found.push({ users: isOpened ? users : [], place: closed, isPrivate: true });
     }
     if (password !== undefined) found.push({ users, place: password.place });

@@ -129,7 +129,7 @@ export class SiteRules {
    * Finds what protects a file or a folder, and where. The `_headers` nearest to it decides about passwords. Of a
    * password and a permission, the one for the smaller part of the ring decides; if both are for the same folder, the
    * password. So a folder can be private within one that has passwords, and the owner of a private folder can let some
-   * people in.
+   * people in. No password opens a private file.
    *
    * @param options.outside Ignores each `_headers` in this folder, whose name ends with a slash or is empty.
    */
@@ -410,6 +410,12 @@ export function usersOf({ protection }: Guard): readonly string[] {
 
 type FoundGuard = Guard | undefined | Promise<Guard | undefined>;
 
+/** Whether a password opens a private place of the same file: only a folder that has the password's place in it. */
+export function opens(password: Guard, closed: string): boolean {
+  const isFolder = closed === "" || closed.endsWith("/");
+  return isFolder && password.place.length >= closed.length;
+}
+
 /** Decides between the passwords for a place, and the permission `private` of a place. */
 function nearer(
   password: Guard | undefined,
@@ -418,7 +424,7 @@ function nearer(
   if (typeof place === "object") return { protection: place, place: "" };
   if (place === undefined) return password;
   const decides = password !== undefined &&
-    (password.place.length >= place.length || "detail" in password.protection);
+    (opens(password, place) || "detail" in password.protection);
   return { ...(decides ? password : { protection: secretOnly, place }), closed: place };
 }
 
