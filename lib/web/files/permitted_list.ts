@@ -218,7 +218,9 @@ export class PermittedList {
     for await (const marker of this.#findTakenBack()) {
       await turns.share();
       const folder = placeOf(marker.name) ?? "";
-      if (isUndoable(marker) && await this.#isAsBefore(folder, marker.stamp)) {
+      if (isUndoable(marker) && !await this.#isAsBefore(folder, marker.stamp)) {
+        if (this.#undoes !== undefined) this.madePrivate.add(folder);
+      } else if (isUndoable(marker)) {
         const deletion: ListedFile = { name: marker.name, replaces: marker.stamp };
         this.#added.set(marker.name, withPermission(deletion, { was: wasPrivate }));
       } else if (aclOf(marker) === undefined && factOf(marker, "was") !== undefined) {
@@ -252,6 +254,8 @@ export class PermittedList {
 
   /** Whether a folder will have only contents that it had before the stamp `since`. */
   async #isAsBefore(folder: string, since: Stamp): Promise<boolean> {
+    // An undo leaves the files in a bucket, and they have no versions.
+    if (!folderOf(this.#backend, folder).hasRecords) return false;
     this.#newestByFolder ??= await this.#findNewestByFolder();
     if (!this.#backend.isCurrent || (this.#newestByFolder.get(folder) ?? "") >= since) return false;
     const names = this.#linesByName;
