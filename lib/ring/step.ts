@@ -36,6 +36,8 @@ export type FileRequest =
     readonly item: string;
     /** Present, and true, if the store has the record, but its body turned out to be lost. */
     readonly bodyLost?: true;
+    /** Present, and true, to find a newer write that another server has stored, and not acknowledged yet. */
+    readonly asksAll?: true;
   }
   | {
     readonly type: "DELETE";

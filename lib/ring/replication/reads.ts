@@ -53,7 +53,7 @@ export class Reads {
 
   /** Answers a GET. */
   get(ask: Extract<FileRequest, { type: "GET" }>, answer: Answer): void {
-    const { item, bodyLost } = ask;
+    const { item, bodyLost, asksAll } = ask;
     const { self, membership, fileRecovery, writes, effects } = this.#parts;
     const answerWith = (record: FileRecord | undefined) => {
       if (record === undefined || record.deleted === true) return answerNotFound(answer);
@@ -61,7 +61,7 @@ export class Reads {
     };
     effects.look(item, (own) => {
       const isCurrent = own !== undefined && membership.self?.status === "alive";
-      if (isCurrent && bodyLost !== true) return answerWith(own);
+      if (isCurrent && bodyLost !== true && asksAll !== true) return answerWith(own);
       this.lookUp(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
         const { find } = search;

@@ -13,6 +13,7 @@ import type { NameOptions, Source } from "../../files/backend.ts";
 import type { FileChange, Refused } from "../../files/change.ts";
 import { folderOf } from "../../files/folder.ts";
 import { listedFilesMax } from "../../protocol/change_list.ts";
+import { factsOf } from "../../protocol/facts.ts";
 import { isOwnFile, quoteText } from "../../protocol/name.ts";
 import { placeOf, subjectOf } from "../../protocol/own_files.ts";
 import { changedNamesMax, emptySha256 } from "../../ring/file_record.ts";
@@ -22,7 +23,13 @@ import type { Answered } from "../../storage/store.ts";
 import { Turns } from "../../turn.ts";
 import type { Backend } from "../backend.ts";
 import { findNewest } from "./newest_records.ts";
-import { hasPermission, isTooLong, permissionOfFile, withPermission } from "./permission.ts";
+import {
+  hasPermission,
+  isDeclared,
+  isTooLong,
+  permissionOfFile,
+  withPermission,
+} from "./permission.ts";
 import { PermittedList } from "./permitted_list.ts";
 import { aclOf, deletedFoldersOf, withPrivate } from "./private_folders.ts";
 import { ReaderFinder } from "./readers.ts";
@@ -32,6 +39,8 @@ export interface KeptChange {
   readonly files: readonly ListedFile[];
   /** The files and folders (with a slash at the end) that the ring keeps private. */
   readonly madePrivate: readonly string[];
+  /** The existing files that the client makes private, for {@linkcode KeptPermissions.fetchRivals}. */
+  readonly closed: readonly string[];
 }
 
 /** Gives writes their permissions. */
@@ -63,14 +72,26 @@ export class KeptPermissions {
       await before;
       const kept = await this.ofChange([{ ...ask, name }], options);
       if ("status" in kept) return { answer: { type, item: name, ...kept } };
-      const { files: [{ more } = {}], madePrivate } = kept;
+      const { files: [{ more } = {}], madePrivate, closed } = kept;
       // Not awaited: the next write waits only until this one is under way.
-      return send(more === undefined ? ask : { ...ask, more }).then((answered) => (
-        { ...answered, answer: withPrivate(answered.answer, madePrivate) }
-      ));
+      return send(more === undefined ? ask : { ...ask, more }).then(async (answered) => {
+        await this.fetchRivals(closed);
+        return { ...answered, answer: withPrivate(answered.answer, madePrivate) };
+      });
     } finally {
       if (this.#waiting.get(name) === turn.promise) this.#waiting.delete(name);
       turn.resolve();
+    }
+  }
+
+  /**
+   * Fetches the newest records of files that were just made private. An upload at another server may have missed the
+   * permission, and may still be on its way. The client checks the files after the answer, and closes them again.
+   */
+  async fetchRivals(closed: readonly string[]): Promise<void> {
+    for (const item of closed) {
+      const { body } = await this.#backend.request({ type: "GET", item, asksAll: true });
+      body?.close();
     }
   }
 
@@ -96,6 +117,7 @@ export class KeptPermissions {
     const finder = backend.isCurrent ? this.readers : new ReaderFinder(backend);
     const newest = await findNewest(backend, files);
     const list = new PermittedList(backend, { newest, isSingle: single !== undefined });
+    const closed: string[] = [];
     const turns = new Turns();
     for (const [index, line] of files.entries()) {
       if (turns.isOver) await turns.share();
@@ -109,6 +131,8 @@ export class KeptPermissions {
         const { isRequest, ...permission } = permissionOfFile(backend, write, single);
         const isLimited = !isRequest && line.sha256 !== undefined;
         const limits = isLimited ? await finder.findLimits(write) : { readers: [] };
+        const isSame = here !== undefined && here.sha256 === line.sha256;
+        if (isSame && isDeclared(permission) && !isDeclared(factsOf(here))) closed.push(line.name);
         let was = finder.findEnd(here);
         if (was?.password) was = await finder.findEndAfterReading(here);
         list.addFile(withPermission(line, { ...permission, was }), { write, ...limits });
@@ -130,12 +154,12 @@ export class KeptPermissions {
     }
     const madePrivate = list.madePrivate.values().take(changedNamesMax).toArray();
     const { lines, added } = list;
-    if (added.length === 0) return { files: lines, madePrivate };
+    if (added.length === 0) return { files: lines, madePrivate, closed };
     const hasRoom = single === undefined && lines.length + added.length <= listedFilesMax;
-    if (hasRoom) return { files: lines.concat(added), madePrivate };
+    if (hasRoom) return { files: lines.concat(added), madePrivate, closed };
     // The folders come first, so that no file is public for a moment.
     const [refusal] = (await backend.changeFiles(added, { areKeys: true })).refused.values();
-    return refusal ?? { files: lines, madePrivate };
+    return refusal ?? { files: lines, madePrivate, closed };
   }
 
   /** Why copies may not go into a bucket: more people could read one of them than its source. Changes nothing. */

@@ -37,6 +37,15 @@ Deno.test("GET is answered from this server's own disk while it is alive", () =>
   assertEquals(server.sent("FORWARD"), []);
 });
 
+Deno.test("GET with asksAll sends a FIND, although this server has the file", () => {
+  const server = inRing("B", "C");
+  server.disk.add(recordOf("a", "text"));
+  const request = server.ask({ type: "GET", item: "a", asksAll: true });
+  assertEquals(server.answerTo(request), undefined);
+  comeBack(server, { visited: everywhere });
+  assertEquals(server.answerTo(request)?.status, 200);
+});
+
 Deno.test("GET of a file that is deleted here is 404, without asking others", () => {
   const server = inRing("B", "C");
   server.disk.add(tombstoneOf("a", stampAt(1)));
