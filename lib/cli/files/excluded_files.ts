@@ -3,19 +3,16 @@
  * are left out when a whole folder is uploaded.
  */
 import { basename } from "node:path";
-import ignore from "ignore";
 import type { RingClient } from "../../client/client.ts";
 import { keyNameIn } from "../../protocol/access_key.ts";
-import {
-  type ExclusionReason,
-  exclusionReason,
-  isForNewFiles,
-} from "../../protocol/excluded_names.ts";
-import { foldersOf } from "../../protocol/name.ts";
+import { type ExclusionReason, isForNewFiles } from "../../protocol/excluded_names.ts";
 import { Secret } from "../../protocol/secret.ts";
-import { type ExitCode, exitCode, LocalError } from "../errors.ts";
+import { type ExitCode, exitCode } from "../errors.ts";
 import { countText, namesText } from "../output.ts";
-import { decodeText, isBinary, readTextFile, textBytesMax } from "./read_file.ts";
+import { decodeText, isBinary, textBytesMax } from "./read_file.ts";
+
+/** The file in which a user lists what to leave out, by the rules of `.gitignore`. */
+export const ignoreFileName = ".ringignore";
 
 /** The reasons to leave out a file, the most important first. */
 const reasons = {
@@ -214,75 +211,4 @@ function hasKeyField(text: string): boolean {
     return true;
   }
   return isFound;
-}
-
-/** The file in which a user lists what `ring client` should ignore, by the rules of `.gitignore`. */
-const ignoreFileName = ".ringignore";
-
-/** Decides by their names which files of a folder are uploaded. The names are those in the ring; folders end in a slash. */
-export interface FolderRules {
-  /** Whether the user's list leaves out a file: it is neither uploaded nor deleted. */
-  readonly isIgnored: (name: string) => boolean;
-  /** Whether the user's list names a file or folder to upload, whatever it is: `!.htaccess`. */
-  readonly isWanted: (name: string) => boolean;
-  /** The reason to leave out a file or folder because of the last part of its name. */
-  readonly reasonFor: (name: string) => ExclusionReason | undefined;
-  /** Whether a file of the ring stays although the folder lacks it: such files are never uploaded from a folder. */
-  readonly isKept: (name: string) => boolean;
-}
-
-/**
- * Reads the `.ringignore` of a folder, whose files have names with this prefix. Without the file, nothing is ignored;
- * with `all`, everything is uploaded.
- *
- * @throws {LocalError} if the file cannot be read.
- */
-export async function readFolderRules(
-  folder: string,
-  { prefix, all }: { readonly prefix: string; readonly all: boolean },
-): Promise<FolderRules> {
-  const lines = all ? [] : await readIgnoreFile(folder);
-  // Upper and lower case differ, as for git on Linux, on all systems.
-  const rules = ignore({ ignorecase: false }).add(lines).add(all ? [] : `/${ignoreFileName}`);
-  // `!*` and `!*/` name no file: they only take back a line such as `*`.
-  const wanted = ignore({ ignorecase: false })
-    .add(lines.filter((line) => /^!.*[\p{L}\p{N}]/u.test(line)).map((line) => line.slice(1)));
-  const isWanted = (name: string) => {
-    const path = name.slice(prefix.length);
-    return all || (rules.test(path).unignored && wanted.ignores(path));
-  };
-  const reasonFor = (name: string) => {
-    const reason = exclusionReason(basename(name));
-    return reason === undefined || isWanted(name) ? undefined : reason;
-  };
-  return {
-    isIgnored: (name) => {
-      const path = name.slice(prefix.length);
-      // Most folders have no list, and to ask the rules takes as long as to find the file.
-      return (lines.length > 0 || path.startsWith(ignoreFileName)) && rules.ignores(path);
-    },
-    ...{ isWanted, reasonFor },
-    isKept: (name) =>
-      [name, ...foldersOf(name).map((folder) => `${folder}/`)].some((part) => {
-        const reason = part.length > prefix.length ? reasonFor(part) : undefined;
-        return reason !== undefined && !isForNewFiles(reason);
-      }),
-  };
-}
-
-/** The lines of a `.ringignore`. */
-async function readIgnoreFile(folder: string): Promise<readonly string[]> {
-  const path = `${folder.replace(/\/+$/, "")}/${ignoreFileName}`;
-  try {
-    await Deno.lstat(path);
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return [];
-    throw error;
-  }
-  const text = await readTextFile(path, "rules");
-  // With a damaged rule, files that should be ignored would be uploaded.
-  if (text.includes("\ufffd")) {
-    throw new LocalError(`Cannot read the rules in ${JSON.stringify(path)}: save them as UTF-8`);
-  }
-  return text.split(/\r\n?|\n/);
 }

@@ -8,9 +8,9 @@ import type { FolderWriter } from "./folder_writer.ts";
 import type { LocalBodies } from "./local_bodies.ts";
 import { type LocalTree, type Obstacle, obstacles, parentOf } from "./local_tree.ts";
 import type { MirroredFolder } from "./mirrored_folder.ts";
+import type { MirroredNames } from "./mirrored_names.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { Notes } from "./notes.ts";
-import type { Selection } from "./selection.ts";
 import type { MirrorState, SyncedFile } from "./state.ts";
 
 /**
@@ -26,7 +26,7 @@ export interface MirrorParts {
   /** The folder as the user has named it. */
   readonly path: string;
   readonly tree: LocalTree;
-  readonly selection: Selection;
+  readonly selection: MirroredNames;
   readonly folder: MirroredFolder;
   readonly writer: FolderWriter;
   readonly bodies: LocalBodies;

@@ -4,7 +4,7 @@
  */
 import { foldersOf, nameError } from "../../protocol/name.ts";
 import { Turns } from "../../turn.ts";
-import { exclusionLines, readConfidential } from "../files/excluded_files.ts";
+import { exclusionLines, exclusionSentence } from "../files/excluded_files.ts";
 import { hashFile } from "../files/read_file.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { type FoundFile, isMissing } from "./local_tree.ts";
@@ -149,7 +149,7 @@ export class DueNames {
       const content = await this.#read(name, { found, synced, now });
       if ("ms" in content) return { ...content, facts: found.facts };
       const { sha256, facts, isExecutable } = content;
-      if (sha256 !== synced?.sha256 && sha256 !== remote?.sha256 && this.#isSecret(name, facts)) {
+      if (sha256 !== synced?.sha256 && sha256 !== remote?.sha256 && this.#isSecret(name)) {
         folder.changed.delete(name);
         return skipped;
       }
@@ -241,11 +241,13 @@ export class DueNames {
   }
 
   /** Whether a file must not be sent, because it contains a private key or the like. */
-  #isSecret(name: string, { size }: FileFacts): boolean {
-    const { tree, selection, notes } = this.#parts;
-    if (selection.isWanted(name)) return false;
-    if (readConfidential(tree.pathOf(name), size).confidential === undefined) return false;
-    for (const line of exclusionLines([{ name, reason: "key" }])) notes.note(line);
+  #isSecret(name: string): boolean {
+    const { selection, notes } = this.#parts;
+    const reason = selection.reasonForContent(name);
+    if (reason === undefined) return false;
+    const file = { name, reason };
+    const lines = reason === "key" ? exclusionLines([file]) : [exclusionSentence(file)];
+    for (const line of lines) notes.note(line);
     return true;
   }
 

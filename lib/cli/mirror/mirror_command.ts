@@ -19,10 +19,10 @@ import { LocalBodies } from "./local_bodies.ts";
 import { exists, LocalTree } from "./local_tree.ts";
 import { Mirror } from "./mirror.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
+import { MirroredNames } from "./mirrored_names.ts";
 import { MirroredRing } from "./mirrored_ring.ts";
 import { Notes } from "./notes.ts";
 import type { FolderStep, RingStep } from "./plan.ts";
-import { Selection } from "./selection.ts";
 import { MirrorState } from "./state.ts";
 
 /** How long another server may take to say which version it has, in milliseconds. */
@@ -33,8 +33,15 @@ const returnMs = 1000;
 
 type MirrorAction = ClientAction & { type: "mirror" };
 
-/** Mirrors a folder until a signal ends it; with `--dry-run`, prints what it would do first. */
-export async function mirrorFolder(context: ClientContext, action: MirrorAction): Promise<Outcome> {
+/**
+ * Mirrors a folder until `signal` aborts, by default until the process gets a signal. With `--dry-run`, prints what it
+ * would do first.
+ */
+export async function mirrorFolder(
+  context: ClientContext,
+  action: MirrorAction,
+  { signal }: { readonly signal?: AbortSignal } = {},
+): Promise<Outcome> {
   const { folder, prefix, dryRun, data } = action;
   // Fails early if the secret or the certificates cannot be read.
   await context.connectOptions();
@@ -52,24 +59,30 @@ export async function mirrorFolder(context: ClientContext, action: MirrorAction)
   }
   prepareFolder(folder, { dryRun });
   if (dryRun) return await showPlan(context, action);
-  const end = new AbortController();
-  // A signal does not wait for transfers: the next start finishes them.
-  const ended = new Promise<void>((resolve) => {
-    for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, resolve);
-  }).then(() => end.abort());
+  const end = signal ?? abortAtSignal();
+  // The end does not wait for transfers: the next start finishes them.
+  const ended = new Promise((resolve) => end.addEventListener("abort", resolve));
   context.print(`mirroring ${folder}; Ctrl-C ends this`);
-  while (!end.signal.aborted) {
+  while (!end.aborted) {
     {
       using session = openMirror(context, action);
       const mirror = new Mirror(session);
-      await Promise.race([mirror.run(end.signal), ended]);
+      await Promise.race([mirror.run(end), ended]);
       await mirror.save();
     }
-    if (end.signal.aborted) break;
+    if (end.aborted) break;
     context.note(`${folder} is gone, perhaps with its disk: nothing changes until it is back`);
-    while (!end.signal.aborted && !exists(MirroredFolder.statePath(folder))) await delay(returnMs);
+    while (!end.aborted && !exists(MirroredFolder.statePath(folder))) await delay(returnMs);
   }
   return { exitCode: exitCode.done, json: { command: "mirror" } };
+}
+
+function abortAtSignal(): AbortSignal {
+  const end = new AbortController();
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    Deno.addSignalListener(signal, () => end.abort());
+  }
+  return end.signal;
 }
 
 /**
@@ -156,7 +169,7 @@ function openMirror(
   const alarm = new Alarm();
   const notes = new Notes(context);
   const ring = new MirroredRing(context, { prefix, state, alarm });
-  const selection = new Selection({ tree, state, ring });
+  const selection = new MirroredNames({ tree, state, ring, secrets: context.secrets });
   const folder = opened.use(new MirroredFolder({ tree, selection, state, notes, alarm }));
   const writer = new FolderWriter(tree);
   const bodies = new LocalBodies(root, { data });

@@ -4,11 +4,12 @@
  */
 import { Turns } from "../../turn.ts";
 import { localFailure } from "../errors.ts";
+import type { Reason } from "../files/selection.ts";
 import { FolderActivity, isJustWritten } from "../files/watched_folder.ts";
 import type { Alarm } from "./alarm.ts";
 import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
+import type { MirroredNames } from "./mirrored_names.ts";
 import type { Notes } from "./notes.ts";
-import type { Reason, Selection } from "./selection.ts";
 import { isSameFile, type MirrorState } from "./state.ts";
 
 /** How often all files are looked at, in milliseconds: normally, and if the system cannot watch the folder. */
@@ -32,7 +33,7 @@ const toldReasons: Readonly<Record<"scan" | "event", readonly Reason[]>> = {
 /** The parts that a folder uses. */
 export interface MirroredFolderOptions {
   readonly tree: LocalTree;
-  readonly selection: Selection;
+  readonly selection: MirroredNames;
   readonly state: MirrorState;
   readonly notes: Notes;
   /** Rings when something has changed. */
@@ -158,7 +159,7 @@ export class MirroredFolder implements Disposable {
   }
 
   #handleEvent(event: Deno.FsEvent): void {
-    const { tree, selection, alarm } = this.#options;
+    const { tree, alarm } = this.#options;
     const own = `${tree.root}/${ownFolder}/`;
     const paths = event.paths.filter((path) => !path.startsWith(own));
     if (event.flag === "rescan") this.requireScan();
@@ -166,7 +167,6 @@ export class MirroredFolder implements Disposable {
     const at = this.#touchedAt = performance.now();
     this.#activity.handleEvent({ ...event, paths }, at);
     for (const name of paths.map((path) => tree.nameOf(path)).filter((name) => name !== "")) {
-      selection.noteName(name);
       const isWritten = event.kind === "access" || this.#touched.get(name)?.isWritten === true;
       this.#touched.set(name, { at, isWritten });
     }
@@ -201,6 +201,7 @@ export class MirroredFolder implements Disposable {
   async #visit(name: string, { at, isWritten, search }: Touch & { search: Search }): Promise<void> {
     await search.turns.share();
     const { tree, selection, state, notes } = this.#options;
+    selection.noteName(name);
     try {
       const found = tree.look(name);
       const { type } = found;
@@ -229,6 +230,7 @@ export class MirroredFolder implements Disposable {
       if (type !== "folder") return;
       const entries = tree.list(folder);
       for (const { name } of entries) selection.noteName(name);
+      if (folder !== "" && !this.#takesPart(`${folder}/`, search)) return;
       for (const { name, isDirectory } of entries) {
         if (search.seen.has(name) || !this.#takesPart(isDirectory ? `${name}/` : name, search)) {
           continue;

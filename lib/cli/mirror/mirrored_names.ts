@@ -1,33 +1,39 @@
 /**
- * Decides which names take part in a mirror, in both directions: those that `ring sync` would upload, without the mirror's
- * own folder and the data of ring servers.
+ * Applies the selection (`../files/selection.ts`) to the names of a mirror, in both directions. Events name single files, so
+ * this remembers the reasons of their folders.
  */
 import { basename } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/excluded_names.ts";
-import { isDataDirectory } from "../../storage/data_directory.ts";
-import { type FolderRules, readFolderRules } from "../files/excluded_files.ts";
+import { ignoreFileName, readConfidential } from "../files/excluded_files.ts";
+import { type Reason, Selection } from "../files/selection.ts";
 import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { MirrorState } from "./state.ts";
 
-const rulesName = ".ringignore";
-
-/** Why a name is left out; `ignored` if the user's list says so. */
-export type Reason = ExclusionReason | "ignored";
+/** The parts and settings of {@linkcode MirroredNames}. */
+export interface MirroredNamesOptions {
+  readonly tree: LocalTree;
+  readonly state: MirrorState;
+  readonly ring: MirroredRing;
+  /** The paths of the files that give access to the ring. */
+  readonly secrets: readonly string[];
+}
 
 /** The names of one mirror. */
-export class Selection {
+export class MirroredNames {
   readonly #tree: LocalTree;
   readonly #state: MirrorState;
   readonly #ring: MirroredRing;
-  #rules: FolderRules | undefined;
+  readonly #secrets: readonly string[];
+  #selection: Selection | undefined;
   #version = "";
-  /** Folders with the data of ring servers. */
-  readonly #serverFolders = new Set<string>();
+  /** The folders that are left out because of an entry, such as those with the data of ring servers. */
+  readonly #marked = new Map<string, ExclusionReason>();
   /** The reasons for the folders that were asked about since {@linkcode refresh}. */
   readonly #folders = new Map<string, Reason | undefined>();
 
-  constructor({ tree, state, ring }: { tree: LocalTree; state: MirrorState; ring: MirroredRing }) {
+  constructor({ tree, state, ring, secrets }: MirroredNamesOptions) {
+    this.#secrets = secrets;
     this.#tree = tree;
     this.#state = state;
     this.#ring = ring;
@@ -45,18 +51,24 @@ export class Selection {
    */
   async refresh(): Promise<boolean> {
     this.#folders.clear();
-    const found = this.#tree.look(rulesName);
+    const found = this.#tree.look(ignoreFileName);
     const version = found.type === "absent" ? "" : JSON.stringify(found);
-    if (this.#rules !== undefined && version === this.#version) return false;
-    this.#rules = await readFolderRules(this.#tree.root, { prefix: "", all: false });
+    if (this.#selection !== undefined && version === this.#version) return false;
+    this.#selection = await Selection.read(this.#tree.root, {
+      prefix: "",
+      scope: "site",
+      secrets: this.#secrets,
+    });
     this.#version = version;
     return true;
   }
 
-  /** Notes that the folder has this name: it may show that its parent has the data of a server. */
+  /** Notes that the folder has this name: it may be a reason to leave out its parent. */
   noteName(name: string): void {
-    if (!isDataDirectory([basename(name)])) return;
-    this.#serverFolders.add(parentOf(name));
+    const parent = parentOf(name);
+    const reason = this.#selection?.reasonForFolder(parent, [basename(name)]);
+    if (reason === undefined) return;
+    this.#marked.set(parent, reason);
     this.#folders.clear();
   }
 
@@ -74,23 +86,31 @@ export class Selection {
     return isOnlyIfNew(reason) && this.#state.hasFolder(name) ? undefined : reason;
   }
 
-  /** Whether the user's list names a file to upload, whatever it contains. */
-  isWanted(name: string): boolean {
-    return this.#version !== "" && this.#rules?.isWanted(name) === true;
+  /**
+   * Why a file of the folder must not be sent, although its name takes part.
+   *
+   * @throws An error of the system if the file cannot be read.
+   */
+  reasonForContent(name: string): ExclusionReason | undefined {
+    const path = this.#tree.pathOf(name);
+    const info = Deno.statSync(path);
+    this.#selection?.refreshSecrets();
+    return this.#selection?.reasonForFile(info) ??
+      this.#selection?.reasonForContent(name, readConfidential(path, info.size));
   }
 
   /** The strongest reason to leave out a name or one of its folders. `ending` is a slash for a folder. */
   #reasonFor(name: string, ending: "" | "/"): Reason | undefined {
     const parent = parentOf(name);
-    if (this.#serverFolders.has(parent) || this.#serverFolders.has(name)) return "ring";
-    if (parent === "" && [ownFolder, rulesName].includes(name.toLowerCase())) return "ignored";
+    const marked = this.#marked.get(parent) ?? this.#marked.get(name);
+    if (marked !== undefined) return marked;
+    if (parent === "" && [ownFolder, ignoreFileName].includes(name.toLowerCase())) return "ignored";
     if (parent !== "" && !this.#folders.has(parent)) {
       this.#folders.set(parent, this.#reasonFor(parent, "/"));
     }
     const above = this.#folders.get(parent);
     if (above !== undefined && !isOnlyIfNew(above)) return above;
-    if (this.#version !== "" && this.#rules?.isIgnored(name + ending)) return "ignored";
-    return this.#rules?.reasonFor(name + ending) ?? above;
+    return this.#selection?.reasonForName(name + ending) ?? above;
   }
 }
 

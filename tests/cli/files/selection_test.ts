@@ -1,0 +1,74 @@
+/** Each rule of the selection holds for each command that uploads a folder. */
+import { Secret } from "../../../lib/protocol/secret.ts";
+import { type Owner, testAsOwner } from "../owner.ts";
+
+const privateKey = `-----BEGIN PRIVATE KEY-----\n${"A".repeat(64)}\n-----END PRIVATE KEY-----\n`;
+
+/** The files of a folder, and what becomes of each. `ignored` and `listed` are lines of `.ringignore` and `.ringprivate`. */
+const rows: readonly {
+  readonly name: string;
+  readonly becomes?: "public" | "private";
+  readonly text?: string;
+  readonly ignored?: string;
+  readonly listed?: string;
+}[] = [
+  { name: "index.html", becomes: "public" },
+  { name: ".well-known/a.txt", becomes: "public" },
+  { name: ".env" },
+  { name: "a.kdbx" },
+  { name: ".git/config" },
+  { name: ".DS_Store" },
+  { name: "film.part" },
+  { name: "node_modules/a.js" },
+  { name: ".obsidian/app.json" },
+  { name: ".htaccess", becomes: "public", ignored: "!.htaccess" },
+  { name: "key.txt", text: privateKey },
+  { name: "example.txt", text: privateKey, becomes: "public", ignored: "!example.txt" },
+  { name: "CVS/Entries" },
+  { name: "CVS/Root" },
+  { name: "shops/CVS/receipt.txt", becomes: "public" },
+  { name: "data/ring.lock" },
+  { name: "data/records" },
+  { name: "copy/.ringbackup" },
+  { name: "drafts/a.txt", ignored: "drafts/" },
+  { name: "Bu\u0308ro/a.txt", ignored: "B\u00fcro/" },
+  { name: "K\u00fcche/a.txt", ignored: "Ku\u0308che/" },
+  { name: "Tu\u0308r/a.txt", ignored: "Tu\u0308r/" },
+];
+
+const commands: Readonly<Record<string, (owner: Owner) => Promise<unknown>>> = {
+  put: (owner) => owner.run("put ~/folder/"),
+  sync: (owner) => owner.run("sync ~/folder/"),
+  mirror: (owner) => owner.mirrorOnce("~/folder"),
+};
+
+/** Saves the files of all rows, and the file of `--secret-file` as it is during a change of the secret. */
+function saveRows(owner: Owner): void {
+  const linesOf = (list: "ignored" | "listed") => rows.flatMap((row) => row[list] ?? []).join("\n");
+  owner.save({
+    ...Object.fromEntries(rows.map(({ name, text = name }) => [`folder/${name}`, text])),
+    "folder/.ringignore": linesOf("ignored"),
+    "folder/.ringprivate": linesOf("listed"),
+    "folder/login": `${owner.secret?.reveal()}\n${Secret.generate()}\n`,
+  });
+  owner.secretFile = owner.path("folder/login");
+}
+
+function namesThatBecome(becomes: "public" | "private"): string[] {
+  return rows.filter((row) => row.becomes === becomes).map(({ name }) => name.normalize()).sort();
+}
+
+for (const [name, run] of Object.entries(commands)) {
+  testAsOwner(`ring ${name} follows each rule of the selection`, async (owner) => {
+    saveRows(owner);
+    await run(owner);
+    await owner.assertFiles({ public: namesThatBecome("public") });
+  });
+}
+
+testAsOwner("a rule keeps files in the ring, however its accents are encoded", async (owner) => {
+  owner.save({ "a/B\u00fcro/a.txt": "a", "b/b.txt": "b", "b/.ringignore": "Bu\u0308ro/" });
+  await owner.run("put ~/a/");
+  await owner.run("sync ~/b/");
+  await owner.assertFiles({ public: ["B\u00fcro/a.txt", "b.txt"] });
+});

@@ -1,0 +1,178 @@
+/** The owner of a ring, who types commands. The server and the commands run in this process, with real folders. */
+import { assertEquals } from "@std/assert";
+import { dirname, join } from "node:path";
+import { runAction } from "../../lib/cli/client/client_command.ts";
+import { ClientContext, type Outcome } from "../../lib/cli/client/client_context.ts";
+import { parseClientCommand, shortCommandFlags } from "../../lib/cli/flags/client_flags.ts";
+import { mirrorFolder } from "../../lib/cli/mirror/mirror_command.ts";
+import { commandId } from "../../lib/protocol/command_id.ts";
+import type { Acl } from "../../lib/protocol/facts.ts";
+import { markerLine } from "../../lib/protocol/marker.ts";
+import { encodeReference } from "../../lib/protocol/name.ts";
+import { Secret } from "../../lib/protocol/secret.ts";
+import type { ServerOptions } from "../../lib/server/options.ts";
+import { eventually } from "../eventually.ts";
+import { needs } from "../permission.ts";
+import { ip, Ring } from "../server/ring.ts";
+import { ask, type HttpRequest } from "../web/exchange.ts";
+
+/** Collects all that a command prints. */
+export class CollectingContext extends ClientContext {
+  output = "";
+
+  override printExactly(line: string): void {
+    this.output += `${line}\n`;
+  }
+
+  override note(text: string): void {
+    this.printExactly(text);
+  }
+
+  override another(what: string): ClientContext {
+    const print = (line: string) => this.printExactly(line);
+    return Object.assign(super.another(what), { printExactly: print, note: print });
+  }
+}
+
+/** A running `ring mirror`. */
+export interface RunningMirror extends AsyncDisposable {
+  /** Waits until it has printed this. */
+  says(text: RegExp): Promise<void>;
+  readonly output: string;
+}
+
+/** A ring with a secret, and a local folder. In the words of a command, `~/` stands for that folder. */
+export class Owner {
+  /** The file of `--secret-file`; `undefined` in a ring without a secret. */
+  secretFile: string | undefined;
+
+  constructor(readonly ring: Ring, readonly home: string, readonly secret: Secret | undefined) {
+    if (secret === undefined) return;
+    this.secretFile = this.path("secret");
+    this.save({ secret: secret.reveal() });
+  }
+
+  path(name: string): string {
+    return join(this.home, name);
+  }
+
+  /** Saves local files; `undefined` deletes a file or a folder. */
+  save(texts: Readonly<Record<string, string | undefined>>): void {
+    for (const [name, text] of Object.entries(texts)) {
+      if (text === undefined) Deno.removeSync(this.path(name), { recursive: true });
+      else {
+        Deno.mkdirSync(dirname(this.path(name)), { recursive: true });
+        Deno.writeTextFileSync(this.path(name), text);
+      }
+    }
+  }
+
+  /** A context for calls of the owner. */
+  context(): CollectingContext {
+    return this.#parse("status").context;
+  }
+
+  /** Runs a command, such as `sync ~/site/`. */
+  async run(line: string): Promise<Outcome & { readonly output: string }> {
+    const { action, context } = this.#parse(line);
+    const outcome = await runAction(action, context);
+    // The ID of the next command has to be a later one.
+    const id = commandId(Date.now()).slice(0, 8);
+    await eventually(() => !commandId(Date.now()).startsWith(id));
+    return { ...outcome, output: context.output };
+  }
+
+  /** Starts `ring mirror` with these words, and waits for its first comparison. */
+  async mirror(line: string): Promise<RunningMirror> {
+    const { action, context } = this.#parse(`mirror ${line}`);
+    if (action.type !== "mirror") throw new TypeError(line);
+    const end = new AbortController();
+    const running = mirrorFolder(context, action, { signal: end.signal });
+    const says = async (text: RegExp) => {
+      let hasEnded = false;
+      const said = eventually(() => hasEnded || text.test(context.output), { what: `${text}` });
+      await Promise.race([said, running]).finally(() => hasEnded = true);
+      await said;
+    };
+    await says(/equal with the ring/);
+    return {
+      says,
+      get output() {
+        return context.output;
+      },
+      async [Symbol.asyncDispose]() {
+        end.abort();
+        await running;
+      },
+    };
+  }
+
+  /** Runs `ring mirror` until both sides are equal. Returns its output. */
+  async mirrorOnce(line: string): Promise<string> {
+    await using mirror = await this.mirror(line);
+    return mirror.output;
+  }
+
+  /** Makes a folder private, or public. */
+  async mark(folder: string, acl: Acl = "private"): Promise<void> {
+    await this.context().ask((client) => client.change([markerLine(folder, acl)]));
+  }
+
+  /** Sends a request over HTTP with the secret, and returns its status. */
+  async send({ headers, ...request }: HttpRequest): Promise<number> {
+    const Authorization = `Bearer ${this.secret?.reveal()}`;
+    return (await ask(this.#port, { ...request, headers: { Authorization, ...headers } })).status;
+  }
+
+  /** The names of all files of the ring. */
+  async names(): Promise<readonly string[]> {
+    const records = await this.context().ask((client) => Array.fromAsync(client.list()));
+    return records.map(({ name }) => name);
+  }
+
+  /** Checks the names of all files of the ring, by who can read them. */
+  async assertFiles(expected: { public?: string[]; private?: string[] }): Promise<void> {
+    const found: typeof expected = {};
+    for (const name of await this.names()) {
+      const { status } = await ask(this.#port, `/${encodeReference(name)}`);
+      (found[status === 401 ? "private" : "public"] ??= []).push(name);
+    }
+    assertEquals(found, expected);
+  }
+
+  get #port(): number {
+    return Number(new URL(this.ring.server().web ?? "").port);
+  }
+
+  #parse(line: string) {
+    const [name = "", ...words] = line.split(" ").map((word) => word.replace(/^~/, this.home));
+    const secret = this.secretFile === undefined ? [] : ["--secret-file", this.secretFile];
+    const command = parseClientCommand([...words, ...secret], undefined, shortCommandFlags(name));
+    if (command.type !== "ask") throw new TypeError(line);
+    const context = new CollectingContext({ ...command, addresses: [this.ring.server().address] });
+    return { action: command.action, context };
+  }
+}
+
+/** Defines a test that gets the owner of a new ring. */
+export function testAsOwner(
+  name: string,
+  body: (owner: Owner) => Promise<void>,
+  { hasSecret = true, web = {} }: {
+    readonly hasSecret?: boolean;
+    readonly web?: Partial<ServerOptions["web"]>;
+  } = {},
+): void {
+  Deno.test(name, needs("net", "read", "write", "env"), async () => {
+    using stack = new DisposableStack();
+    const home = stack.adopt(
+      Deno.makeTempDirSync(),
+      (path) => Deno.removeSync(path, { recursive: true }),
+    );
+    const secret = hasSecret ? new Secret(Secret.generate()) : undefined;
+    await using ring = await Ring.start({
+      server: { ...(secret && { secret }), web: { ip, port: 0, ...web } },
+    });
+    await body(new Owner(ring, home, secret));
+  });
+}
