@@ -2,20 +2,12 @@
 import { factOf, withFacts } from "../../protocol/facts.ts";
 import { markerLine } from "../../protocol/marker.ts";
 import { quoteText } from "../../protocol/name.ts";
+import { placeOf } from "../../protocol/own_files.ts";
 import type { ListedFile, Readers } from "../../ring/request.ts";
 import { LocalError } from "../errors.ts";
+import type { LocalFiles } from "../files/local_files.ts";
 import { isWithin, privateListName } from "../files/private_list.ts";
 import type { ClientContext } from "./client_context.ts";
-
-/** The field `more` of a private file. A permission that it has stays. */
-export function closedMore(more?: string): string {
-  return withFacts(more, { acl: factOf({ more }, "acl") ?? "private" });
-}
-
-/** The readers of a file if it is in one of these private places: nobody, whatever passwords its new place has. */
-export function readersAmong(name: string, places: readonly string[]): Readers | undefined {
-  return isAmong(name, places) ? { users: [], place: name, isPrivate: true } : undefined;
-}
 
 /** How an upload keeps its private parts private. */
 export interface PrivateParts {
@@ -23,21 +15,39 @@ export interface PrivateParts {
   readonly folders: readonly ListedFile[];
   /** Whether a file has to be private by itself, as its folder in the ring is not. */
   readonly isPrivate: (name: string) => boolean;
+  /** The line of a file in the list of a change, with all that keeps it private. Other lines are returned as they are. */
+  readonly protect: (line: ListedFile) => ListedFile;
 }
 
+/** The plan for an upload without private parts. */
+export const noPrivateParts: PrivateParts = {
+  folders: [],
+  isPrivate: () => false,
+  protect: (line) => line,
+};
+
 /**
- * Plans how to keep these places private: files, folders with a slash at their ends, or all files if the name is empty.
+ * Plans how to keep `places` private: files, folders with a slash at their ends, or all files if the name is empty.
+ * Nobody may read the files in the `moved` places, whatever passwords their new place has.
  *
  * @throws {LocalError} If the ring cannot keep them private.
  */
 export async function planPrivate(
   context: ClientContext,
-  places: readonly string[],
+  { places, moved = [] }: Pick<LocalFiles, "places" | "moved">,
 ): Promise<PrivateParts> {
+  if (places.length === 0) return noPrivateParts;
   const folders: ListedFile[] = [];
   const alone: string[] = [];
-  const plan = { folders, isPrivate: (name: string) => isAmong(name, alone) };
-  if (places.length === 0) return plan;
+  const isPrivate = (name: string) => isAmong(name, alone);
+  const protect = (line: ListedFile): ListedFile => {
+    const { name, more } = line;
+    const readers: Readers = { users: [], place: name, isPrivate: true };
+    const closed = isAmong(name, moved) ? { ...line, readers } : line;
+    // A permission that the file has stays.
+    const acl = factOf(line, "acl") ?? "private";
+    return isPrivate(name) ? { ...closed, more: withFacts(more, { acl }) } : closed;
+  };
   return await context.ask(async (client) => {
     const { changes, keepsPrivate } = await client.status();
     if (!changes || !keepsPrivate) {
@@ -56,8 +66,18 @@ export async function planPrivate(
       if (isNew) folders.push(markerLine(place, "private"));
       else if (!isAmong(place, [...known])) alone.push(place);
     }
-    return plan;
+    return { folders, isPrivate, protect };
   });
+}
+
+/** Makes the new folders of a plan private. */
+export async function closeFolders(
+  context: ClientContext,
+  { folders }: PrivateParts,
+): Promise<void> {
+  if (folders.length === 0) return;
+  await context.ask((client) => client.change(folders));
+  for (const { name } of folders) context.notePrivate(placeOf(name) ?? name);
 }
 
 function isAmong(name: string, places: readonly string[]): boolean {

@@ -21,7 +21,7 @@ import { readTextFile } from "./read_file.ts";
 export const privateListName = ".ringprivate";
 
 const introduction = "# Only clients with the ring's secret may read these folders and files. " +
-  "`ring put` and `ring sync`\n# keep them private. `./` is this whole folder.\n";
+  "`ring put`, `sync` and `mirror`\n# keep them private. `./` is this whole folder.\n";
 
 /** The beginning of the line that names the folder of the ring that was downloaded. Older releases ignore it. */
 const originStart = "# They come from ";
@@ -102,6 +102,30 @@ export async function findPrivate(
       }
     }
     if (folder === resolve(folder, "..")) return found;
+  }
+}
+
+/** Collects the private places of an upload, by their names in the ring. An empty name means all files. */
+export class ListedPlaces {
+  readonly places = new Set<string>();
+  /** Those that were downloaded from another place of the ring. No password may open them. */
+  readonly moved = new Set<string>();
+  readonly #lists = new Map<string, PrivateList>();
+
+  /**
+   * Adds the private parts of a folder or a file that is uploaded as `to`. Call it again for each folder inside that has
+   * a list of its own.
+   *
+   * @throws {LocalError} If a list cannot be read.
+   */
+  async add(path: string, to: string): Promise<void> {
+    const parts = await findPrivate(path, { to, lists: this.#lists });
+    for (const { place, isMoved } of parts) {
+      const name = (to + place).normalize();
+      if (isMoved) this.moved.add(name);
+      const folders = ["", ...foldersOf(name).map((folder) => `${folder}/`)];
+      if (!folders.some((folder) => this.places.has(folder))) this.places.add(name);
+    }
   }
 }
 

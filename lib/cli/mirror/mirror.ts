@@ -62,6 +62,7 @@ export class Mirror {
     };
     folder.watch();
     const end = new AbortController();
+    signal.addEventListener("abort", () => alarm.ring(), { signal: end.signal });
     const following = ring.follow(AbortSignal.any([end.signal, signal]), fail);
     while (folder.isThere && !signal.aborted) {
       let nextMs = lookMs.busy;

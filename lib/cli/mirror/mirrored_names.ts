@@ -4,7 +4,9 @@
  */
 import { basename } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/excluded_names.ts";
+import { foldersOf } from "../../protocol/name.ts";
 import { ignoreFileName, readConfidential } from "../files/excluded_files.ts";
+import { isWithin, ListedPlaces, privateListName } from "../files/private_list.ts";
 import { type Reason, Selection } from "../files/selection.ts";
 import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
@@ -97,6 +99,23 @@ export class MirroredNames {
     this.#selection?.refreshSecrets();
     return this.#selection?.reasonForFile(info) ??
       this.#selection?.reasonForContent(name, readConfidential(path, info.size));
+  }
+
+  /**
+   * The private places that these files are in, by the lists in their folders and above. The names are those in the ring.
+   *
+   * @throws {LocalError} if a list cannot be read.
+   */
+  async findListed(names: readonly string[]): Promise<Record<"places" | "moved", string[]>> {
+    const listed = new ListedPlaces();
+    if (names.length > 0) await listed.add(this.#tree.root, this.#ring.nameInRing(""));
+    for (const folder of new Set(names.flatMap(foldersOf))) {
+      if (this.#tree.look(`${folder}/${privateListName}`).type === "absent") continue;
+      await listed.add(this.#tree.pathOf(folder), this.#ring.nameInRing(`${folder}/`));
+    }
+    const isUsed = (place: string) =>
+      names.some((name) => isWithin(this.#ring.nameInRing(name), place));
+    return { places: [...listed.places].filter(isUsed), moved: [...listed.moved].filter(isUsed) };
   }
 
   /** The strongest reason to leave out a name or one of its folders. `ending` is a slash for a folder. */

@@ -19,6 +19,7 @@ import {
 } from "../client/change.ts";
 import type { ClientContext } from "../client/client_context.ts";
 import { putPacks } from "../client/packs.ts";
+import { closeFolders, planPrivate, type PrivateParts } from "../client/private_places.ts";
 import type { UploadTask } from "../client/put.ts";
 import { UploadLimit } from "../client/upload_limit.ts";
 import { optional } from "../flags/parse_flags.ts";
@@ -39,6 +40,7 @@ interface PlannedChange extends FileChange {
 interface Command {
   readonly context: ClientContext;
   readonly contents: Contents;
+  readonly privateParts: PrivateParts;
   /** The errors of the files that could not be changed. */
   readonly failed: Map<string, unknown>;
 }
@@ -86,7 +88,11 @@ export class RingChanges {
     const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
     const names = conflicts.map(({ name }) => name).join(", ");
     const context = this.#parts.context.another(`mirror ${path}${names && conflictText}${names}`);
-    const command = { context, contents, failed: new Map<string, unknown>() };
+    const puts = steps.filter(({ type }) => type === "put").map(({ name }) => name);
+    const listed = await this.#parts.selection.findListed(puts);
+    const privateParts = await planPrivate(context, listed);
+    await closeFolders(context, privateParts);
+    const command = { context, contents, privateParts, failed: new Map<string, unknown>() };
     const count = { put: 0, remove: 0 };
     const done = ({ steps }: PlannedChange, answer: Changed) => {
       for (const step of steps) {
@@ -98,7 +104,8 @@ export class RingChanges {
       for (const { name } of steps) command.failed.set(name, error);
     };
     // Only the list of a change can name facts, or a content that the ring has.
-    const needsList = first.type === "put" && (first.isExecutable || first.from !== undefined);
+    const needsList = first.type === "put" &&
+      (first.isExecutable || first.from !== undefined || listed.places.length > 0);
     if (areRenamed) {
       const changes = steps.map((step) => this.#changeOf(step, contents));
       await changeInTurn(context, changes, { done, fail });
@@ -201,7 +208,7 @@ export class RingChanges {
 
   /** Makes the changes for some steps, and uploads the contents that the ring does not have. */
   async #prepare(steps: readonly RingStep[], command: Command): Promise<readonly PlannedChange[]> {
-    const { context, contents } = command;
+    const { context, contents, privateParts } = command;
     const puts = steps.filter((step) => step.type === "put");
     const removals = new Map(
       steps.filter((step) => step.type === "remove").map((step) => [step.name, step]),
@@ -221,14 +228,17 @@ export class RingChanges {
       const file = source === undefined ? staged.get(step) : renamed(source, change.name);
       const size = contents.get(step.name)?.facts.size;
       if (file === undefined || size === undefined || command.failed.has(step.name)) continue;
-      const line = lineOf(step, { ...file, name: change.name, size });
-      if (removal === undefined) others.push({ ...change, lines: [line] });
-      else {
+      const plain = lineOf(step, { ...file, name: change.name, size });
+      const line = privateParts.protect(plain);
+      // A single PUT can neither move a file, nor make it private.
+      const never = () => Promise.reject(new FileChangedError(step.name));
+      if (removal === undefined) {
+        others.push({ ...change, lines: [line], ...(line !== plain && { alone: never }) });
+      } else {
         // With `moved`, the ring keeps a private file private.
         const old = { name: this.#parts.ring.nameInRing(removal.name), replaces: removal.replaces };
         const lines = [line, source === undefined ? old : { ...old, moved: true as const }];
-        const alone = () => Promise.reject(new FileChangedError(step.name));
-        moves.push({ name: change.name, lines, alone, steps: [step, removal] });
+        moves.push({ name: change.name, lines, alone: never, steps: [step, removal] });
       }
     }
     const deletions = removals.values().map((step) => this.#changeOf(step, contents));
@@ -281,7 +291,7 @@ export class RingChanges {
   /** Uploads small files together, if the ring supports that, and calls `done` for each. Returns the others. */
   async #stagePacks(
     steps: readonly Put[],
-    { context, contents }: Omit<Command, "failed">,
+    { context, contents }: Pick<Command, "context" | "contents">,
     done: (step: Put, kept: KeptFile) => void,
   ): Promise<readonly Put[]> {
     if (steps.length < 2) return steps;

@@ -34,6 +34,11 @@ const rows: readonly {
   { name: "Bu\u0308ro/a.txt", ignored: "B\u00fcro/" },
   { name: "K\u00fcche/a.txt", ignored: "Ku\u0308che/" },
   { name: "Tu\u0308r/a.txt", ignored: "Tu\u0308r/" },
+  { name: "payroll/2026/a.txt", becomes: "private", listed: "payroll/" },
+  { name: "docs/salaries.txt", becomes: "private", listed: "docs/salaries.txt" },
+  { name: "docs/manual.txt", becomes: "public" },
+  { name: "Lo\u0308hne/.ringprivate", text: "./" },
+  { name: "Lo\u0308hne/a.txt", becomes: "private" },
 ];
 
 const commands: Readonly<Record<string, (owner: Owner) => Promise<unknown>>> = {
@@ -62,9 +67,26 @@ for (const [name, run] of Object.entries(commands)) {
   testAsOwner(`ring ${name} follows each rule of the selection`, async (owner) => {
     saveRows(owner);
     await run(owner);
-    await owner.assertFiles({ public: namesThatBecome("public") });
+    await owner.assertFiles({
+      public: namesThatBecome("public"),
+      private: namesThatBecome("private"),
+    });
   });
 }
+
+testAsOwner(
+  "a running mirror keeps a download private, and a secret that is replaced",
+  async (owner) => {
+    owner.save({ "folder/login": `${owner.secret?.reveal()}\n${Secret.generate()}\n` });
+    owner.secretFile = owner.path("folder/login");
+    await using mirror = await owner.mirror("~/folder");
+    Deno.copyFileSync(owner.path("folder/login"), owner.path("new"));
+    Deno.renameSync(owner.path("new"), owner.path("folder/login"));
+    owner.save({ "folder/copy/.ringprivate": "a.txt", "folder/copy/a.txt": "a" });
+    await mirror.says(/put copy\/a.txt/);
+    await owner.assertFiles({ private: ["copy/a.txt"] });
+  },
+);
 
 testAsOwner("a rule keeps files in the ring, however its accents are encoded", async (owner) => {
   owner.save({ "a/B\u00fcro/a.txt": "a", "b/b.txt": "b", "b/.ringignore": "Bu\u0308ro/" });
