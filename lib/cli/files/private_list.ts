@@ -10,11 +10,15 @@
  * `ring get` writes it. When files from there are uploaded again, also into another ring, these parts are private before
  * they arrive (`../client/private_places.ts`). The list itself is never uploaded.
  *
+ * People edit the list, too. A slip must not open anything: a line that names nothing as it stands counts for each file
+ * or folder that it probably means.
+ *
  * The list does not tell private places from those with a password. So only the folder that they come from may protect
  * them with a password: at any other place they become private.
  */
-import { join, relative, resolve, sep } from "node:path";
-import { foldersOf } from "../../protocol/name.ts";
+import { dirname, join, relative, resolve, sep } from "node:path";
+import { foldersOf, quoteText } from "../../protocol/name.ts";
+import { LocalError } from "../errors.ts";
 import { readTextFile } from "./read_file.ts";
 
 /** The name of the file. */
@@ -144,16 +148,86 @@ async function readList(path: string): Promise<PrivateList> {
     await Deno.lstat(path);
   } catch (error) {
     // A folder above this one may be closed to the user.
-    const isAbsent = error instanceof Deno.errors.NotFound ||
-      error instanceof Deno.errors.PermissionDenied;
-    if (isAbsent) return { places: [] };
+    if (isUnreadable(error)) return { places: [] };
     throw error;
   }
   const text = await readTextFile(path, "private list");
-  const lines = text.replace(/^\ufeff/, "").split(/\r\n?|\n/).map((line) => line.normalize());
+  if (text.includes("\ufffd")) {
+    throw new LocalError(`Cannot read the private list in ${quoteText(path)}: save it as UTF-8`);
+  }
+  const lines = text.normalize().split(/\r\n?|\n/);
+  const reader = new LineReader(dirname(path));
   return {
     places: lines.filter((line) => line.trim() !== "" && !line.startsWith("#"))
-      .map((line) => line.replace(/^\.\//, "")),
+      .flatMap((line) => reader.placesOf(line)),
     origin: lines.find((line) => line.startsWith(originStart))?.slice(originStart.length),
   };
+}
+
+/** Finds the files and folders that the lines of a list mean. */
+class LineReader {
+  readonly #folder: string;
+  /** The entries of the folders that were read, by their paths and then by {@linkcode looseName}. */
+  readonly #entries = new Map<string, ReadonlyMap<string, readonly Deno.DirEntry[]>>();
+
+  constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  /**
+   * The places of a line. If the folder has nothing like it, that is the line itself: its file may come later.
+   *
+   * @throws {LocalError} If the line is a pattern.
+   */
+  placesOf(line: string): readonly string[] {
+    const exact = line.replace(/^\.\//, "");
+    const similar = this.#findSimilar(exact.split("/").filter((part) => part !== ""));
+    if (similar.includes(exact)) return [exact];
+    // Spaces, quotes, a comment, the backslashes of Windows, and a star for all files of a folder.
+    const plain = line.replace(/(^|\s)#\s.*/, "").trim().replace(/^["'](.*)["']$/, "$1");
+    if (plain === "") return [];
+    const path = plain.replaceAll("\\", "/").replace(/(^|\/)\*+$/, "/");
+    const parts = path.split("/").filter((part) => part !== "" && part !== ".");
+    const meant = new Set([...similar, ...this.#findSimilar(parts)]);
+    if (meant.size > 0) return [...meant];
+    if (!path.includes("*")) return [exact];
+    throw new LocalError(
+      `Cannot use the line ${quoteText(line)} in ${join(this.#folder, privateListName)}: ` +
+        "patterns do not work there; name each file or folder",
+    );
+  }
+
+  /** The files and folders whose paths have these parts, apart from case, accents and spaces at their ends. */
+  #findSimilar(parts: readonly string[]): readonly string[] {
+    const found = parts.reduce(
+      (folders, part) =>
+        folders.filter((path) => path === "" || path.endsWith("/")).flatMap((folder) =>
+          (this.#entriesOf(folder).get(looseName(part)) ?? [])
+            .map(({ name, isDirectory }) => `${folder}${name}${isDirectory ? "/" : ""}`)
+        ),
+      [""],
+    );
+    return found.map((path) => path.normalize());
+  }
+
+  #entriesOf(folder: string): ReadonlyMap<string, readonly Deno.DirEntry[]> {
+    return this.#entries.getOrInsertComputed(folder, () => {
+      try {
+        const entries = Deno.readDirSync(join(this.#folder, folder));
+        return Map.groupBy(entries, ({ name }) => looseName(name));
+      } catch (error) {
+        // Nothing is uploaded from such a folder.
+        if (isUnreadable(error)) return new Map();
+        throw error;
+      }
+    });
+  }
+}
+
+function looseName(name: string): string {
+  return name.normalize().trim().toLowerCase();
+}
+
+function isUnreadable(error: unknown): boolean {
+  return error instanceof Deno.errors.NotFound || error instanceof Deno.errors.PermissionDenied;
 }

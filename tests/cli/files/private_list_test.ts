@@ -1,5 +1,5 @@
 /** The list of private folders and files in a backup. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import {
   findPrivate,
   privateListName,
@@ -60,4 +60,31 @@ testInDirectory("another `ring get` keeps the lines about other files", async (f
   assertEquals([...Deno.readDirSync(folder)], []);
   await writePrivateList(folder, { places: [""], got: [] });
   assertEquals(await placesIn(folder, true), [""]);
+});
+
+testInDirectory("a slip in a line of a private list opens nothing", async (folder) => {
+  for (const name of ["payroll", "hr/Lo\u0308hne", "odd ", "A", "a"]) {
+    Deno.mkdirSync(`${folder}/${name}`, { recursive: true });
+  }
+  Deno.writeTextFileSync(`${folder}/tax.txt`, "");
+  const placesOf = (text: string | Uint8Array) => {
+    const bytes = typeof text === "string" ? new TextEncoder().encode(text) : text;
+    Deno.writeFileSync(`${folder}/${privateListName}`, bytes);
+    return placesIn(folder, true);
+  };
+  const rows: readonly (readonly [place: string, lines: readonly string[]])[] = [
+    ["payroll/", ["payroll/ ", "payroll", "payroll\t", " payroll/", "/payroll/", "./payroll"]],
+    ["payroll/", ["Payroll/", "payroll/*", "payroll/**", '"payroll/"', "payroll/ # wages"]],
+    ["payroll/", ["\ufeffpayroll/\r\n", "payroll\u00a0", "  # wages\npayroll//"]],
+    ["hr/L\u00f6hne/", ["hr/L\u00f6hne", "hr\\Lo\u0308hne\\"]],
+    ["tax.txt", ["tax.txt ", "tax.txt/"]],
+    ["odd /", ["odd /", "odd"]],
+    ["a/", ["a/"]],
+    ["", ["./", "./ ", ".", "/", "*"]],
+  ];
+  for (const [place, lines] of rows) {
+    for (const line of lines) assertEquals(await placesOf(line), [place], JSON.stringify(line));
+  }
+  await assertRejects(() => placesOf("*.txt"), Error, "name each file or folder");
+  await assertRejects(() => placesOf(Uint8Array.of(0x4c, 0xf6, 0x68)), Error, "save it as UTF-8");
 });
