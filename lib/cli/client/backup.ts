@@ -21,7 +21,7 @@ import { exitCode, LocalError, localFailure } from "../errors.ts";
 import { describeFailure, type Failure, failureJson } from "../failure.ts";
 import { type BackedFile, readBackupList, writeBackupList } from "../files/backup_list.ts";
 import { type DiskRules, findDiskRules, pathOn } from "../files/disk_paths.ts";
-import { beginBackup, finishBackup, listBackups } from "../files/kept_backups.ts";
+import { beginBackup, closeFolder, finishBackup, listBackups } from "../files/kept_backups.ts";
 import { writePrivateList } from "../files/private_list.ts";
 import { hashFile } from "../files/read_file.ts";
 import { saveFile } from "../files/write_file.ts";
@@ -150,6 +150,7 @@ class Backup {
           `${quoteText(name)}; ${hint}`,
       );
     }
+    closeFolder(this.#folder);
     await this.#writeList();
     return [];
   }

@@ -11,9 +11,12 @@
  * `rsync --link-dest`. So a file in a backup is never changed, only replaced.
  */
 import { dirname, join } from "node:path";
+import { logger } from "../../log.ts";
 import { quoteText } from "../../protocol/name.ts";
 import { LocalError, localFailure } from "../errors.ts";
 import { backupListName, readBackupList } from "./backup_list.ts";
+
+const log = logger("client");
 
 const incompleteName = "incomplete";
 
@@ -45,13 +48,12 @@ export async function beginBackup(folder: string): Promise<string> {
   }
   const incomplete = join(folder, incompleteName);
   const last = listBackups(folder).at(-1);
-  if (last === undefined) {
-    Deno.mkdirSync(incomplete, { recursive: true });
-    return incomplete;
-  }
   // The list comes last, so without it some files are missing.
-  if (await readBackupList(incomplete) !== undefined) return incomplete;
-  removeFolder(incomplete);
+  const isBegun = last === undefined || await readBackupList(incomplete) !== undefined;
+  if (!isBegun) removeFolder(incomplete);
+  Deno.mkdirSync(incomplete, { recursive: true });
+  closeFolder(incomplete);
+  if (isBegun) return incomplete;
   const files = await readBackupList(last) ?? [];
   const paths = files.filter(({ text }) => text === undefined).map(({ path }) => path);
   const folders = new Set<string>();
@@ -68,6 +70,16 @@ export async function beginBackup(folder: string): Promise<string> {
     }
   }
   return incomplete;
+}
+
+/** Lets only its owner open the folder of a backup, which also has the private files. Call it before the first file. */
+export function closeFolder(path: string): void {
+  try {
+    Deno.chmodSync(path, 0o700);
+  } catch (error) {
+    // FAT and many network drives keep no permissions.
+    log.debug(() => `cannot set the permissions of ${path}: ${error}`);
+  }
 }
 
 /** Gives a complete backup its name, and deletes the oldest ones. Returns its folder. */
