@@ -58,7 +58,7 @@ function open(backend: Backend, record: FileRecord): Answered {
   }
   const body = backend.openBody(record.sha256);
   if (body !== undefined) {
-    return { answer: { ...answer, status: 200, ...describeFile(record) }, body };
+    return { answer: { ...answer, status: 200, ...describeFile(record) }, body, more: record.more };
   }
   return { answer: { ...answer, status: 503, error: "This server has lost the file; try again" } };
 }
