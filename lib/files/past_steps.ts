@@ -1,5 +1,6 @@
 /** Decides for one file which step an undo or a restore needs. `history.ts` collects these steps into a plan. */
 import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/facts.ts";
+import { isFromGuest } from "../protocol/guest_files.ts";
 import { isLongerThan } from "../protocol/name.ts";
 import { factsBesideOrigin, originOf } from "../protocol/origin.ts";
 import type { FileRecord } from "../ring/file_record.ts";
@@ -101,6 +102,7 @@ function isSameState(
   const [before, after] = [fileIn(then), fileIn(now)];
   if (!haveSameContent(before, after)) return false;
   if (before === undefined || after === undefined) return true;
+  if (isFromGuest(before) !== isFromGuest(after)) return false;
   const acl = factOf(after, "acl");
   if (factOf(before, "acl") === acl) return true;
   return acl === "private" ? factOf(after, "aclFrom") === undefined : undoes === undefined;

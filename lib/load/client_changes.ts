@@ -21,8 +21,10 @@ const clientsMax = 1000;
 
 /** The client whose request is being handled. */
 export interface Requester extends Origin {
-  /** Its IP address. */
+  /** Its IP address, or the name of its key. */
   readonly by: string;
+  /** Whether it has a link: its files are only data (`lib/protocol/guest_files.ts`). */
+  readonly isGuest?: boolean;
 }
 
 const requester = new AsyncLocalStorage<Requester>();

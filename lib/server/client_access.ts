@@ -19,8 +19,8 @@ export type RefusalToWrite = (name: string) => Refused | undefined;
 export interface ClientAccess {
   /** The files as the client sees them. */
   readonly files: Backend;
-  /** The name of its key; absent if it has the ring's secret, as are the next two. */
-  readonly keyName?: string;
+  /** Its key; absent if it has the ring's secret, as are the next two. */
+  readonly key?: Key;
   /**
    * Returns the answer to a message that the client may not send; `undefined` if it may. The files in the list of a
    * change are known only when the list was read: {@linkcode refusalToWrite} checks them then.
@@ -33,7 +33,7 @@ export interface ClientAccess {
 export function accessWith(key: Key, backend: Backend): ClientAccess {
   return {
     files: keyFiles(backend, key),
-    keyName: key.name,
+    key,
     refusalOf: (message) => refuseMessage(key, message),
     refusalToWrite: (name) =>
       key.mayWrite(name) ? undefined : { status: 403, error: refusalToWrite(key, name) },

@@ -4,13 +4,18 @@
  *
  * Such a key has no folders to read or write. So every other part of the ring refuses it by itself, and only this file
  * accepts something.
+ *
+ * An added file is only data (`../protocol/guest_files.ts`). A server of an older version does not know that, and may
+ * join the ring at any time. So pages and scripts are stored as plain text, and no file gets the name of a rule.
  */
 import { lookHere } from "../files/backend.ts";
 import { contentTypeOf } from "../protocol/content_type.ts";
+import { isActiveType, isRuleName, plainTextType } from "../protocol/guest_files.ts";
 import { foldersOf, nameError } from "../protocol/name.ts";
 import { nextTurn } from "../turn.ts";
 import type { Key } from "./auth/keys.ts";
 import type { Backend } from "./backend.ts";
+import { keepsMarks } from "./files/guest_marks.ts";
 import { putFile } from "./files/writes.ts";
 import type { Problem, Reply } from "./http/reply.ts";
 import type { WebRequest } from "./http/request.ts";
@@ -28,9 +33,6 @@ const namesMax = 1000;
 
 /** How many files are read at once while the size of a folder is found out. */
 const countedAtOnce = 1000;
-
-/** Content types that can have scripts. These would run with the permissions of the person who opens the file. */
-const activeTypes = /html|xml|script/;
 
 /** The bytes in the folder of a key, as far as this server knows. */
 interface Room {
@@ -80,8 +82,9 @@ export async function addFile(
     room.stored = stored;
     if (!hasRoom()) return noRoom;
   }
-  const isActive = activeTypes.test(contentTypeOf(name));
-  const free = findFreeName(backend, folder + name + (isActive ? ".txt" : ""));
+  const isActive = isActiveType(contentTypeOf(name));
+  const ending = isActive && !keepsMarks(backend, folder) ? ".txt" : "";
+  const free = findFreeName(backend, folder + name + ending);
   if (free === undefined) return { status: 409, detail: `There are too many files named ${name}` };
   headers["if-none-match"] = "*";
   // The name decides.
@@ -91,7 +94,10 @@ export async function addFile(
   const size = length === undefined ? bytesMax : Number(length);
   room.underWay += size;
   try {
-    const reply = await putFile(backend, request, { name: free, fileBytesMax: bytesMax });
+    const reply = await putFile(backend, request, {
+      ...{ name: free, fileBytesMax: bytesMax },
+      contentType: isActiveType(contentTypeOf(free)) ? plainTextType : undefined,
+    });
     if (!("detail" in reply)) room.stored = (room.stored ?? 0) + size;
     return reply;
   } finally {
@@ -99,20 +105,21 @@ export async function addFile(
   }
 }
 
-/** Why a file may not have this name. Names such as `_headers` change how a site is served. */
+/** Why a file may not have this name. Programs hide files that begin with a dot, and read their settings from them. */
 function nameProblem(folder: string, name: string): Problem | undefined {
-  const detail = foldersOf(name).length > 0 || /^[._]/.test(name)
-    ? "The name of the file has a slash, or begins with a dot or an underscore"
+  const detail = foldersOf(name).length > 0 || name.startsWith(".")
+    ? "The name of the file has a slash, or begins with a dot"
     : nameError(folder + name);
   return detail === undefined ? undefined : { status: 400, detail };
 }
 
-/** The name, or the name with a number: the first one that no file has. */
+/** The name, or the name with a number: the first one that no file has, and that is not the name of a rule. */
 function findFreeName(backend: Backend, name: string): string | undefined {
   const dot = name.lastIndexOf(".");
   const end = dot > name.lastIndexOf("/") + 1 ? dot : name.length;
   for (let number = 1; number <= namesMax; number++) {
     const tried = number === 1 ? name : `${name.slice(0, end)} (${number})${name.slice(end)}`;
+    if (isRuleName(tried)) continue;
     if (typeof lookHere(backend, tried, { isGuess: true }) === "string") return tried;
   }
   return undefined;

@@ -111,14 +111,20 @@ testWithNet("people who are asked for files only add them, and replace nothing",
     });
   assertEquals((await add("a.txt")).status, 201);
   assertEquals((await add("b.html", { "Content-Type": "text/html" })).status, 201);
-  assertEquals((await add("_headers")).status, 400);
+  for (const name of ["_DSC0042.JPG", "Speech.docx", "_headers", "404.html"]) {
+    assertEquals((await add(name)).status, 201);
+  }
+  assertEquals((await add(".envrc")).status, 400);
   assertEquals((await add("sub/a.txt")).status, 400);
   const text = async (name: string) =>
     (await site.ask({ target: `/inbox/${encodeURIComponent(name)}`, headers: owner })).text;
   assertEquals(await text("a.txt"), "from others");
   assertEquals(await text("a (2).txt"), "new");
-  const page = await site.ask({ target: "/inbox/b.html.txt", headers: owner });
-  assertEquals(page.header("content-type"), "text/plain; charset=utf-8");
+  for (const name of ["_DSC0042.JPG", "Speech.docx", "_headers (2)", "404 (2).html"]) {
+    assertEquals([name, await text(name)], [name, "new"]);
+  }
+  // Older servers send the type in the record.
+  assertEquals(site.backend.look("inbox/b.html")?.contentType, "text/plain; charset=utf-8");
   assertEquals((await site.ask({ target: "/inbox/a.txt", headers: guest })).status, 403);
   const list = await site.ask({ target: "/_ring/files.json", headers: guest });
   assertEquals(JSON.parse(list.text).files, []);

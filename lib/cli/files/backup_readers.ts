@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { factOf } from "../../protocol/facts.ts";
+import { isFromGuest } from "../../protocol/guest_files.ts";
 import { isClosing } from "../../protocol/marker.ts";
 import { foldersOf, headersName, isHeadersFile } from "../../protocol/name.ts";
 import { placeOf } from "../../protocol/own_files.ts";
@@ -26,6 +27,7 @@ export async function readBackupReaders(
   const closed = new Set<string>();
   for (const file of files) {
     const place = placeOf(file.name);
+    if (isFromGuest(file)) continue;
     if (isHeadersFile(file.name)) rules.set(file.name, await readHeaders(folder, file));
     else if (place?.endsWith("/") && isClosing(file)) closed.add(place);
   }

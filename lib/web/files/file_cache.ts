@@ -13,6 +13,7 @@ import {
   type NameOptions,
 } from "../../files/backend.ts";
 import { type Folder, folderOf } from "../../files/folder.ts";
+import { isFromGuest } from "../../protocol/guest_files.ts";
 import { nameError } from "../../protocol/name.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { FileRequest } from "../../ring/step.ts";
@@ -141,8 +142,16 @@ export class FileCache {
     }
   }
 
-  /** The file of this name on this server's disk, even if there may be a newer one elsewhere. */
-  getFromDisk(name: string): StoredFile | undefined {
+  /**
+   * A file that changes the replies for other files, such as `_headers` or a sidecar, even if there may be a newer one
+   * elsewhere. A guest's file counts as missing.
+   */
+  getRuleFromDisk(name: string): StoredFile | undefined {
+    const file = this.#getFromDisk(name);
+    return file === undefined || isFromGuest(file.record) ? undefined : file;
+  }
+
+  #getFromDisk(name: string): StoredFile | undefined {
     const valid = this.#getValid(name);
     if (valid !== undefined) return valid;
     const { filesVersion } = this.#backend;
@@ -225,7 +234,9 @@ export class FileCache {
   }
 
   #represent(record: ClientFile, start: Uint8Array | undefined): Representation {
-    return representStored(record, { start, cacheControl: this.#cacheControlOf(record.name) });
+    // A hash in the name of a guest's file says nothing about its content.
+    const cacheControl = this.#cacheControlOf(isFromGuest(record) ? "" : record.name);
+    return representStored(record, { start, cacheControl });
   }
 
   #isAskedAgain(name: string): boolean {

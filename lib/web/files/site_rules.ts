@@ -8,6 +8,7 @@
  */
 import { isInRing, type Refusal } from "../../files/backend.ts";
 import { folderOf } from "../../files/folder.ts";
+import { isFromGuest } from "../../protocol/guest_files.ts";
 import {
   foldersOf,
   headersName,
@@ -94,7 +95,7 @@ export class SiteRules {
     name: string,
     parse: (file: Pick<StoredFile, "record" | "bytes">) => Parsed | undefined,
   ): Parsed | undefined | Promise<Parsed | undefined> {
-    const file = this.#files.getFromDisk(name);
+    const file = this.#files.getRuleFromDisk(name);
     if (file === undefined) return undefined;
     const { record, record: { size, sha256 } } = file;
     const known = parse(file);
@@ -165,7 +166,7 @@ export class SiteRules {
   passwordFrom({ name, stamp }: PasswordFrom): FoundGuard {
     return search(name, async ({ folder, path }) => {
       const record = this.#versionsIn(folder).find((headers) => headers.stamp === stamp);
-      if (record === undefined || record.deleted) return undefined;
+      if (record === undefined || !hasRules(record)) return undefined;
       return protectionIn(await this.#parse(record) ?? unreadable, path);
     });
   }
@@ -246,7 +247,7 @@ export class SiteRules {
   /** Whether a file needs a password, as far as this server has the files. */
   hasPasswordHere(name: string): boolean {
     const find = ({ folder, path }: Place) => {
-      const file = this.#files.getFromDisk(folder + headersName);
+      const file = this.#files.getRuleFromDisk(folder + headersName);
       // A large file is not in memory.
       return protectionIn(file && (this.#parseHeaders(file) ?? unreadable), path);
     };
@@ -257,7 +258,7 @@ export class SiteRules {
   #findInPast({ folder, path }: Place): FoundProtection {
     if (headersFile.test(path)) return secretOnly;
     for (const record of this.#versionsIn(folder)) {
-      const headers = record.deleted ? undefined : this.#parseSmall(record) ?? unreadable;
+      const headers = hasRules(record) ? this.#parseSmall(record) ?? unreadable : undefined;
       const protection = protectionIn(headers, path);
       if (protection !== undefined) return protection;
     }
@@ -295,7 +296,7 @@ export class SiteRules {
       if (nameError(name) !== undefined) return undefined;
       return this.#asked.get(name, async () => this.#read(await this.#files.find(name)));
     }
-    const file = this.#files.getFromDisk(name);
+    const file = this.#files.getRuleFromDisk(name);
     return file && (this.#parseHeaders(file) ?? this.#read(file));
   }
 
@@ -304,8 +305,8 @@ export class SiteRules {
     if (found === "missing") return undefined;
     if ("detail" in found) return found;
     const { record, reader } = found;
-    // Passwords in a bucket do not count: the servers that have every file do not read them.
-    if (!isInRing(record)) {
+    // Passwords in a bucket or from a guest do not count: the servers that have every file do not read them.
+    if (!isInRing(record) || isFromGuest(record)) {
       reader?.close();
       return undefined;
     }
@@ -349,6 +350,11 @@ export function refuseHeaders(
     if (problem === undefined) return undefined;
     return { status: 409, error: `Cannot use ${quoteText(name)}. ${problem}` };
   })();
+}
+
+/** Whether a version of a `_headers` had an effect. */
+function hasRules(record: FileRecord): boolean {
+  return record.deleted !== true && !isFromGuest(record);
 }
 
 /** Refuses requests for files that might need a password. */

@@ -42,12 +42,12 @@ Deno.test("FileCache reads again only the file that was written", async () => {
 Deno.test("FileCache looks for a missing file again only when it was written", () => {
   const backend = new LookedBackend();
   const cache = new FileCache(backend, () => "no-cache");
-  assertEquals(cache.getFromDisk("a.txt"), undefined);
+  assertEquals(cache.getRuleFromDisk("a.txt"), undefined);
   backend.put("b.txt", "1");
-  assertEquals(cache.getFromDisk("a.txt"), undefined);
+  assertEquals(cache.getRuleFromDisk("a.txt"), undefined);
   assertEquals(backend.looked, ["a.txt"]);
   const record = backend.put("a.txt", "1");
-  assertEquals(cache.getFromDisk("a.txt")?.record, record);
+  assertEquals(cache.getRuleFromDisk("a.txt")?.record, record);
 });
 
 /** A body on a disk, which counts how often it is read and closed. */

@@ -1,0 +1,40 @@
+/**
+ * Guest fields: the header fields that keep browsers from running a guest's file (`lib/protocol/guest_files.ts`).
+ *
+ * - A page is shown in a sandbox: without scripts, forms and cookies.
+ * - A script or a style is sent as plain text. With `nosniff`, browsers then refuse to load it into a page, as a worker,
+ *   or as a service worker. A sandbox alone does not prevent this.
+ */
+import { contentTypeOf } from "../../protocol/content_type.ts";
+import { isCodeType, isPageType, plainTextType } from "../../protocol/guest_files.ts";
+import type { ReplyFields } from "../http/reply.ts";
+
+/** The `Content-Security-Policy` that lets no script of a file run. */
+export function sandboxFor(contentType: string): string {
+  // Chromium's player requests the file again, and sends the login only if the origin stays.
+  const isPlayed = /^(?:audio|video)\/[\w.-]+$/.test(contentType);
+  return isPlayed ? "sandbox allow-same-origin" : "sandbox";
+}
+
+/** The content type with which a guest's file is sent. */
+export function guestTypeOf(file: { readonly name: string; readonly contentType: string }): string {
+  const { name, contentType } = file;
+  if (isCodeType(contentType)) return plainTextType;
+  // An added page is stored as plain text, for the sake of older servers (`../additions.ts`).
+  const isAddedPage = contentType === plainTextType && isPageType(contentTypeOf(name));
+  return isAddedPage ? contentTypeOf(name) : contentType;
+}
+
+/**
+ * The header fields of a site, as far as they apply to a guest's file, whose reply has the policy `sandbox`. They can
+ * add another policy, and cannot change the content type.
+ */
+export function limitSiteFields(fields: ReplyFields, sandbox: string): ReplyFields {
+  const { "Content-Type": _, "Content-Security-Policy": policy, ...others } = fields;
+  return {
+    ...others,
+    // Browsers enforce each policy in a list.
+    "Content-Security-Policy": policy ? `${sandbox}, ${policy}` : sandbox,
+    "X-Content-Type-Options": "nosniff",
+  };
+}
