@@ -227,6 +227,11 @@ export class History {
     return [...found.values()].flat().sort(compareStamps);
   }
 
+  /** When a version ended, in milliseconds since 1970; `undefined` if this server does not have it. */
+  endOf(version: FileRecord): number | undefined {
+    return this.#read((store) => store.endOf(version));
+  }
+
   /** The next names after `after`, each with all its {@linkcode versions}. `next` is present if there are more. */
   filesAfter(query: { readonly prefix: string; readonly after: string }): PastFiles {
     return this.#read((store) => readFiles(store, query));
@@ -551,7 +556,7 @@ export function forgottenText(keptFrom: number): string {
 }
 
 /** Reads the records and versions of the next names that can have versions. */
-function readFiles(
+export function readFiles(
   store: HistoryStore,
   { prefix, after }: { readonly prefix: string; readonly after: string },
 ): PastFiles {

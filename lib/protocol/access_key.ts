@@ -6,6 +6,7 @@
  * in the file. So a key that is made again has another password, and a new secret of the ring makes all keys invalid.
  */
 import { randomBytes } from "node:crypto";
+import { isStamp, type Stamp } from "../ring/stamp.ts";
 import { factOf } from "./facts.ts";
 import { accessFolder, nameError } from "./name.ts";
 import { Secret } from "./secret.ts";
@@ -30,6 +31,11 @@ export interface AccessKey {
    * for the owner's own programs, such as a deploy.
    */
   readonly isLink?: true;
+  /**
+   * For a link: the stamp of a file that its folder had when it was made, or else a later one. Deletions after this
+   * stamp, or after that of the key, can end the link (`lib/server/link_ends.ts`).
+   */
+  readonly met?: Stamp;
   /** Random digits, from which the password is derived. */
   readonly nonce: string;
 }
@@ -60,12 +66,13 @@ export function keyFileOf(name: string): string {
 
 /**
  * The content of the file. It has the lowest version that knows all its fields, as servers refuse later versions: 2 for
- * `add` and `until`, 3 for `bytes` and `files`. `isLink` needs no version: older servers ignore it.
+ * `add` and `until`, 3 for `bytes` and `files`. Older servers may ignore `isLink` and `met`.
  */
 export function encodeKey(key: Omit<AccessKey, "name">): string {
-  const { write, read, nonce, add, until, bytes, files, isLink = false } = key;
+  const { write, read, nonce, add, until, bytes, files, isLink = false, met } = key;
   const version = (bytes ?? files) !== undefined ? 3 : (add ?? until) !== undefined ? 2 : 1;
-  return `${JSON.stringify({ version, write, read, nonce, add, until, bytes, files, isLink })}\n`;
+  const fields = { version, write, read, nonce, add, until, bytes, files, isLink, met };
+  return `${JSON.stringify(fields)}\n`;
 }
 
 /**
@@ -88,13 +95,17 @@ export function decodeKey(
     return undefined;
   }
   const fields: Partial<Record<string, unknown>> = { ...value };
-  const { version, write, read, nonce, add, until, bytes, files } = fields;
+  const { version, write, read, nonce, add, until, bytes, files, met } = fields;
   if (typeof nonce !== "string" || nonce.length < 32) return undefined;
   if (!areFolders(write) || !areFolders(read)) return undefined;
   // Older releases did not store `isLink`. They made links over HTTP, where each write names its program, and
   // `ring key add` named none. Only links had the fields of the versions 2 and 3.
   const isLink = fields.isLink ?? (version !== 1 || factOf(record, "what") !== undefined);
-  const key = { name, write, read, nonce, ...(isLink !== false && { isLink: true as const }) };
+  const key = {
+    ...{ name, write, read, nonce },
+    ...(isLink !== false && { isLink: true as const }),
+    ...(typeof met === "string" && isStamp(met) && { met }),
+  };
   if (version === 1) return key;
   const isValid = (version === 2 || version === 3) && (add === undefined || areFolders(add)) &&
     (files === undefined || areFiles(files)) &&

@@ -82,6 +82,11 @@ export interface Facts {
   readonly restores?: { readonly stamp?: Stamp; readonly undoes?: string } | undefined;
   /** Whether a guest has written the content, with a link. It stays with the content, which is only data. */
   readonly guest?: true | undefined;
+  /**
+   * Only in a deletion: the depth of the folder that the client has removed, 1 for one at the top; or 0 if it has removed
+   * only this file (`lib/files/place_end.ts`).
+   */
+  readonly removes?: number | undefined;
   /** The entity tag for S3: the MD5 of the content, or the MD5 of the MD5s of N parts with `-N`. */
   readonly etag?: string | undefined;
   /** The header fields in {@linkcode storedFieldNames}, by their names in lower case. HTTP sends them, too. */
@@ -135,6 +140,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     was: objectOf({}, { private: readCount, password: readTrue }),
     restores: objectOf({}, { stamp: readStamp, undoes: readCommand }),
     guest: readTrue,
+    removes: readCount,
     etag: readText,
     headers: (value) => textsIn(value, (name) => storedFieldNames.has(name)),
     key: readText,

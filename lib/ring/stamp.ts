@@ -46,6 +46,11 @@ export function stampMillis(stamp: Stamp): number {
   return parseInt(stamp.slice(0, 12), 16);
 }
 
+/** The lowest stamp with this time, in milliseconds since 1970. */
+export function stampAt(millis: number): Stamp {
+  return millis.toString(16).padStart(12, "0") + stampZero.slice(12);
+}
+
 /** The server that made this stamp. */
 export function stampOwner(stamp: Stamp): MemberId {
   return stamp.slice(timeDigits + 1);

@@ -1,6 +1,7 @@
 /** `ring delete`: deletes files, or all files in a folder of the ring. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { removalFacts } from "../../files/place_end.ts";
 import { quoteText } from "../../protocol/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
@@ -61,7 +62,10 @@ export async function deleteFiles(
   });
   // A file in a folder is deleted only if it is still the one that the list has shown.
   const records = files.flatMap(({ record }) => record ?? []);
-  await changeFiles(context, records.map(deletionOf), { ...reports, deploy });
+  await changeFiles(context, records.map((record) => removalOf(record, names)), {
+    ...reports,
+    deploy,
+  });
   const others = files.filter(({ record }) => record === undefined).map(({ name }): FileChange => ({
     ...{ name, lines: [{ name }] },
     alone: (client) => client.delete(name),
@@ -76,6 +80,14 @@ export async function deleteFiles(
     ...{ names, isGone: true, hasChanged: failures.length < results.length },
     deleted: records.filter(({ name }) => !failed.has(name)),
   });
+}
+
+/** The deletion of a file, which says whether its folder is among the `names` to delete: links to that end. */
+function removalOf(record: FileRecord, names: readonly string[]): FileChange {
+  const { lines, ...deletion } = deletionOf(record);
+  const [place] = names.filter((name) => name.endsWith("/") && record.name.startsWith(name)).sort();
+  const more = place === undefined ? {} : { more: removalFacts(place) };
+  return { ...deletion, lines: lines.map((line) => ({ ...line, ...more })) };
 }
 
 /** Deletes one file, whichever version it has. */

@@ -104,7 +104,9 @@ export class FolderCopy {
   async #beginMove(copying: FolderCopying): Promise<void> {
     const { from, to, isRepeated } = copying;
     if (isRepeated) return;
-    const replaced = [...(await this.#filesAt(copying)).values()].map(deletionOf);
+    const replaced = [...(await this.#filesAt(copying)).values()].map((file) =>
+      deletionOf(file, to)
+    );
     this.#assertChanged(await this.#resources.changeFiles(replaced, { what: `delete ${to}/` }));
     await forEachInTurns(replaced, ({ name }) => this.#changed.add(name));
     // The folder above may have lost its last file, and the next try needs it.
@@ -146,12 +148,12 @@ export class FolderCopy {
       const name = nameOfCopy(record.name, copying);
       const isCopied = kindOf(name)?.isCopied !== false && name !== markerFolder + to;
       if (isCopied) add(name, contentOf(record, name));
-      if (isMove) moved.push({ ...deletionOf(record), ...(isCopied && { moved: true }) });
+      if (isMove) moved.push({ ...deletionOf(record, from), ...(isCopied && { moved: true }) });
     }
     for (const change of moved) files.push(change);
     if (!isRepeated) {
       for (const record of there.values()) {
-        if (this.#mayReplace(record)) files.push(deletionOf(record));
+        if (this.#mayReplace(record)) files.push(deletionOf(record, to));
       }
     }
     return files;

@@ -1,0 +1,111 @@
+/**
+ * Finds out from records whether a file or a folder has been deleted or renamed, even if its name is in use again.
+ *
+ * A file ends with its tombstone. A folder has no record, so the deletions in it decide, by their fact `removes`:
+ *
+ * | the client has removed           | `removes`        | the folder ends                 |
+ * | -------------------------------- | ---------------- | ------------------------------- |
+ * | the folder, or a folder above it | up to its depth  | always                          |
+ * | one file, or a folder in it      | 0, or more       | never: it stays, as on the page |
+ * | files, without saying more       | absent           | if it has no file left          |
+ *
+ * The last row is for S3, syncs, mirrors and older releases, where a folder is only the beginning of names.
+ */
+import { factOf, withFacts } from "../protocol/facts.ts";
+import { markerNameOf } from "../protocol/marker.ts";
+import { foldersOf } from "../protocol/name.ts";
+import type { FileRecord } from "../ring/file_record.ts";
+import { type Stamp, stampLast, stampMillis } from "../ring/stamp.ts";
+import type { Store } from "../storage/store.ts";
+import { nameForms, searchedForms } from "./file_request.ts";
+import { readFiles } from "./history.ts";
+
+/** How many files of a folder are searched for one that proves that the folder is still the same. */
+const provingFilesMax = 100;
+
+/** A file, or a folder with a slash at its end, that has existed at the stamp `since`. */
+export interface KnownPlace {
+  readonly place: string;
+  readonly since: Stamp;
+  /** Whether the folder collects files: it is emptied all the time, and so ends only when a client removes it. */
+  readonly isInbox?: boolean;
+}
+
+/** The facts of a deletion that is part of the removal of `place`: one file, or a folder with a slash at its end. */
+export function removalFacts(place: string): string {
+  return withFacts(undefined, { removes: place.endsWith("/") ? depthOf(place) : 0 });
+}
+
+/** Whether a deletion in a place ends it always, never, or if no file is left. */
+export function effectOf(
+  deletion: { readonly name: string; readonly more?: string | undefined },
+  { place, isInbox = false }: Omit<KnownPlace, "since">,
+): "ends" | "none" | "endsIfLast" {
+  if (!place.endsWith("/") || deletion.name === markerNameOf(place)) return "endsIfLast";
+  const removes = factOf(deletion, "removes");
+  if (removes === undefined) return isInbox ? "none" : "endsIfLast";
+  return removes > 0 && removes <= depthOf(place) ? "ends" : "none";
+}
+
+/** Whether a folder has a file from before `since`, so that {@linkcode findEnd} need not read all its records. */
+export function hasOldFile(store: Store, { place, since }: KnownPlace): boolean {
+  return place.endsWith("/") &&
+    store.scan({ prefix: place, limit: provingFilesMax, tombstones: false })
+      .some(({ stamp }) => stamp <= since);
+}
+
+/**
+ * Finds the stamp of the first deletion that has ended a place. Without such an `end`, the place has lasted up to the
+ * stamp `newest` at least.
+ */
+export function findEnd(
+  store: Store,
+  known: KnownPlace,
+): { readonly end: Stamp | undefined; readonly newest: Stamp } {
+  const lives: { readonly from: Stamp; readonly until: Stamp }[] = [];
+  const deletions: FileRecord[] = [];
+  for (const records of recordsAt(store, known.place)) {
+    for (const [index, record] of records.entries()) {
+      const until = records[index - 1]?.stamp ?? stampLast;
+      if (!record.deleted) lives.push({ from: record.stamp, until });
+      else if (record.stamp > known.since) deletions.push(record);
+    }
+  }
+  const marker = known.place.endsWith("/") ? store.look(markerNameOf(known.place)) : undefined;
+  if (marker?.deleted && marker.stamp > known.since) deletions.push(marker);
+  const hasFiles = lives.some(({ until }) => until === stampLast);
+  lives.sort((a, b) => compare(a.from, b.from));
+  /** The place has had files up to this stamp, as far as the lives before `next` show. */
+  let [filledUntil, next] = ["", 0];
+  const end = deletions.sort((a, b) => compare(a.stamp, b.stamp)).find((deletion) => {
+    for (let life; (life = lives[next]) !== undefined && life.from <= deletion.stamp; next++) {
+      if (life.until > filledUntil) filledUntil = life.until;
+    }
+    // A file may have been there whose version is dropped.
+    const isKnown = !hasFiles || stampMillis(deletion.stamp) >= store.versionsFrom;
+    const effect = effectOf(deletion, known);
+    return effect === "endsIfLast" ? isKnown && filledUntil <= deletion.stamp : effect === "ends";
+  });
+  return { end: end?.stamp, newest: lives.at(-1)?.from ?? known.since };
+}
+
+/** The record and the versions of each name at a place, the newest first. */
+function* recordsAt(store: Store, place: string): Generator<readonly FileRecord[]> {
+  if (!place.endsWith("/")) return yield* store.recordsOf(nameForms(place)).values();
+  for (const prefix of searchedForms(place)) {
+    for (let after: string | undefined = ""; after !== undefined;) {
+      const { files, next } = readFiles(store, { prefix, after });
+      yield* files.values();
+      after = next;
+    }
+  }
+}
+
+/** 1 for a folder at the top of the ring. */
+function depthOf(folder: string): number {
+  return foldersOf(folder).length;
+}
+
+function compare(a: Stamp, b: Stamp): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
