@@ -31,7 +31,7 @@ import { Panel } from "./panel.js";
 import { ask } from "./question.js";
 import { makeFolder, moveSelected, moveTo, rename } from "./renaming.js";
 import { Ring } from "./ring.js";
-import { isAdder, isGuest, showRights } from "./rights.js";
+import { isAdder, isGuest, leaveIfEnded, showRights } from "./rights.js";
 import { addRoute, fileRoute, parts, readRoute } from "./route.js";
 import { Selection } from "./selection.js";
 import { ServersView } from "./servers_view.js";
@@ -379,7 +379,10 @@ function showWhere() {
 /** @param {boolean} isHeard whether the stream of events from the server that the page came from is open */
 async function handleOwn(isHeard) {
   // The files are read again when the server answers again, as the page has missed events meanwhile.
-  if (!isHeard) return files.stopLoading();
+  if (!isHeard) {
+    files.stopLoading();
+    return await leaveIfEnded(ring.status);
+  }
   const loaded = files.load();
   // Reads the history after the files, because the history of a large ring keeps the server busy for a while.
   if (readRoute().part === "files") await loaded;

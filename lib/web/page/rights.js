@@ -1,4 +1,5 @@
 /** Rights of this user: people with a link or a key see only the controls that they can use. */
+import { home, ringUrl } from "./addresses.js";
 import { find, setText } from "./element.js";
 
 /** @typedef {import("./ring.js").OwnStatus} OwnStatus */
@@ -13,12 +14,26 @@ export function isAdder({ rights } = {}) {
 }
 
 /**
- * Whether this user has a key for some folders only, and so cannot undo commands or see the servers.
+ * Whether this user has a link, or a key for some folders only, and so cannot undo commands or see the servers.
  *
  * @param {OwnStatus | undefined} status
  */
-export function isGuest({ rights } = {}) {
-  return rights !== undefined && !rights.write.includes("");
+export function isGuest({ rights, isLink = false } = {}) {
+  return rights !== undefined && (isLink || !rights.write.includes(""));
+}
+
+/**
+ * Leaves the page, with all that it shows, if the link of this user has ended. The server closes the stream of events
+ * then.
+ *
+ * @param {OwnStatus | undefined} status the status from before
+ */
+export async function leaveIfEnded({ isLink, user } = {}) {
+  if (!isLink) return;
+  const answer = await fetch(ringUrl(home, "status.json")).catch(() => undefined);
+  const hasEnded = answer?.status === 401 || (answer?.ok && (await answer.json()).needsLogin);
+  // A ticket that is not valid gets the page that says so.
+  if (hasEnded) location.replace(ringUrl(home, `login?ticket=${user}:`));
 }
 
 /**
