@@ -1,12 +1,9 @@
 /**
- * The scrub: reads and checks all files of a server, and gets damaged ones from other servers.
+ * The scrub: reads and checks all files of a server, and passes damaged ones to `lost_bodies.ts`.
  *
  * Otherwise a file that is never read could decay unnoticed, until no server has a good copy left. A pass goes through
  * all files in small steps, at a bounded rate. Later passes end at once unless another program has changed something
  * on the disk: a server at rest would use most of its CPU time for them. Once a day a pass reads everything again.
- *
- * A pass takes many minutes with a million files. So after each start a quick search for missing small bodies comes first:
- * older releases have deleted such bodies while files still needed them.
  *
  * A VERIFY is a pass at full speed. The store can track only one pass at a time. So steps and VERIFYs run one after the
  * other, and after a VERIFY the background pass starts from the beginning.
@@ -15,14 +12,14 @@ import { verifyNamesMax } from "../protocol/messages.ts";
 import { nameError } from "../protocol/name.ts";
 import { logger } from "../log.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { ClientAnswer, EndedVersion, VerifyAnswer } from "../ring/request.ts";
+import type { VerifyAnswer } from "../ring/request.ts";
 import { every } from "../shared_timer.ts";
 import { isTooManyOpenFiles } from "../storage/disk_error.ts";
 import { type Store, StoreFullError } from "../storage/store.ts";
 import { fileNameOf } from "../storage/version_rules.ts";
 import { nextTurn } from "../turn.ts";
 import type { Driver } from "./driver.ts";
-import type { Fetcher } from "./fetcher.ts";
+import { LostBodies, type LostBodiesOptions } from "./lost_bodies.ts";
 
 /** The default for the shortest time from the start of one pass to the next, in milliseconds. */
 export const scrubIntervalDefaultMs = 30_000;
@@ -45,33 +42,15 @@ const stepRecordsMax = 64;
 /** The shortest pause between two steps, in milliseconds. */
 const pauseMsMin = 10;
 
-/** How many lost names are logged. They are remembered, so that they are not logged again at every pass. */
-const lostNamesMax = 1024;
-
-/** How many hashes of lost bodies are remembered. */
-const lostBodiesMax = 100_000;
-
 /** How often to check after a start whether this server has reached the others, in milliseconds. */
 const joinedLookMs = 250;
 
 const log = logger("scrub");
 
 /** Dependencies and settings of {@linkcode Scrub}. */
-export interface ScrubOptions {
-  readonly store: Pick<
-    Store,
-    | "id"
-    | "place"
-    | "scan"
-    | "scrub"
-    | "versions"
-    | "findLost"
-    | "look"
-    | "hasBody"
-    | "keepVersions"
-  >;
-  readonly driver: Pick<Driver, "repair" | "fail" | "isCurrent" | "members">;
-  readonly fetcher: Pick<Fetcher, "fetch">;
+export interface ScrubOptions extends LostBodiesOptions {
+  readonly store: LostBodiesOptions["store"] & Pick<Store, "place" | "scan" | "scrub" | "versions">;
+  readonly driver: LostBodiesOptions["driver"] & Pick<Driver, "fail" | "isCurrent">;
   /** The shortest time from the start of one pass to the next, in milliseconds. */
   readonly intervalMs?: number | undefined;
 }
@@ -91,12 +70,9 @@ interface Step {
 
 /** Checks the files of one server. */
 export class Scrub {
+  readonly lost: LostBodies;
   readonly #options: ScrubOptions;
   readonly #intervalMs: number;
-  /** Names that were logged as lost. */
-  readonly #lost = new Set<string>();
-  /** The hashes of bodies that no server had. Some may have been uploaded again since. */
-  readonly #lostBodies = new Set<string>();
   /** Ends the wait for the search after the start. */
   #stopWaiting = () => {};
   /** Where the background pass continues. */
@@ -113,6 +89,7 @@ export class Scrub {
   #closed = false;
 
   constructor(options: ScrubOptions) {
+    this.lost = new LostBodies(options);
     this.#options = options;
     this.#intervalMs = options.intervalMs ?? scrubIntervalDefaultMs;
   }
@@ -125,18 +102,6 @@ export class Scrub {
       void this.#inTurn(() => this.#search());
     });
     this.#sleep(this.#intervalMs);
-  }
-
-  /** Adds to the answer to a LIST which of its bodies were found to be lost, and are still missing. */
-  withLost(answer: ClientAnswer): ClientAnswer {
-    if (answer.type !== "LIST" || this.#lostBodies.size === 0) return answer;
-    const lost = new Set(answer.files.map(({ sha256 }) => sha256)).intersection(this.#lostBodies);
-    for (const sha256 of lost) {
-      if (!this.#options.store.hasBody(sha256)) continue;
-      lost.delete(sha256);
-      this.#lostBodies.delete(sha256);
-    }
-    return lost.size === 0 ? answer : { ...answer, lost: [...lost] };
   }
 
   /**
@@ -154,6 +119,7 @@ export class Scrub {
   /** Ends the background pass and all VERIFYs; resolves when the store is not used any more. */
   close(): Promise<void> {
     this.#closed = true;
+    this.lost.close();
     this.#stopWaiting();
     clearTimeout(this.#timer);
     return this.#last;
@@ -171,34 +137,13 @@ export class Scrub {
     this.#timer = setTimeout(() => void this.#inTurn(() => this.#runStep()), milliseconds);
   }
 
-  /** Finds the files and versions whose small bodies are missing, and gets these from other servers. */
   async #search(): Promise<void> {
-    const { store } = this.#options;
     try {
-      for (let after: string | undefined = ""; after !== undefined && !this.#closed;) {
-        const { names, versions, next } = store.findLost(after);
-        for (let at = 0; at < names.length && !this.#closed; at += stepRecordsMax) {
-          await this.#repair(names.slice(at, at + stepRecordsMax));
-          await nextTurn();
-        }
-        for (const version of versions) await this.#fetchVersion(version);
-        after = next;
-        await nextTurn();
-      }
+      await this.lost.search();
     } catch (error) {
       const reason = this.#obstacle(error);
       if (reason !== undefined) log.warn(`Cannot check what is stored, for now: ${reason}`);
     }
-  }
-
-  /** Gets the body of a version from another server. If none has it, the next pass drops the version. */
-  async #fetchVersion(version: EndedVersion): Promise<void> {
-    const { store, driver, fetcher } = this.#options;
-    if (this.#closed) return;
-    const others = driver.members.filter(({ id, status }) => id !== store.id && status === "alive");
-    const sources = others.map(({ address }) => address);
-    const { body } = await fetcher.fetch({ record: version.record, sources });
-    if (body !== undefined && !this.#closed) store.keepVersions([{ ...version, body }]);
   }
 
   /** Runs one step of the background pass, and schedules the next one. */
@@ -275,39 +220,11 @@ export class Scrub {
       checked: new Set([...checked.map(({ name }) => name), ...damaged]).size,
       bytes: bytesOf([...upTo(lastVersion, versions), ...checked]),
       damaged,
-      lost: damaged.length > 0 || totalsRepaired ? await this.#repair(damaged) : [],
+      lost: damaged.length > 0 || totalsRepaired ? await this.lost.repair(damaged) : [],
       // Damaged records explain why the totals were wrong.
       isShort: totalsRepaired && damaged.length === 0,
       ...(next === undefined ? {} : { next }),
     };
-  }
-
-  /** Gets damaged files from other servers; returns the names of those that no server has. */
-  async #repair(damaged: readonly string[]): Promise<readonly string[]> {
-    // If a name is invalid, it is damaged itself. Then the digests show that the record is missing, and other servers
-    // send it.
-    const names = damaged.filter((name) => nameError(name) === undefined);
-    const lost = await this.#options.driver.repair(names);
-    if (lost === undefined) return [];
-    for (const name of damaged) this.#report(name, lost.includes(name));
-    return lost;
-  }
-
-  #report(name: string, isLost: boolean): void {
-    const text = `${JSON.stringify(name)} was damaged or missing on this disk`;
-    if (!isLost) {
-      this.#lost.delete(name);
-      return log.warn(`${text}, and was repaired`);
-    }
-    const sha256 = this.#options.store.look(name)?.sha256;
-    if (sha256 !== undefined && this.#lostBodies.size < lostBodiesMax) this.#lostBodies.add(sha256);
-    if (this.#lost.has(name) || this.#lost.size >= lostNamesMax) return;
-    this.#lost.add(name);
-    const command = sha256 === undefined ? "NAME --from BACKUP" : "/ --lost --from BACKUP";
-    log.warn(`${text}, and no other server has it. To bring it back: ring restore ${command}`);
-    if (this.#lost.size === lostNamesMax) {
-      log.warn("Further lost files are not logged: `ring verify` counts them");
-    }
   }
 
   /** Why a step cannot be done now. For other errors the server ends, and this returns `undefined`. */
