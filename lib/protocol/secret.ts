@@ -6,8 +6,7 @@
  *
  * While a ring changes its secret there are two: both are accepted, and the first one is used for proofs.
  */
-import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypto";
-import { Buffer } from "node:buffer";
+import { createHmac, hash, randomBytes, timingSafeEqual } from "node:crypto";
 
 /** The fewest and the most characters of a secret. */
 export const secretLengthMin = 16;
@@ -27,6 +26,8 @@ export class SecretError extends Error {
 /** A secret. Its text is private, so that it cannot get into a log by mistake. */
 export class Secret {
   readonly #text: string;
+  /** The SHA-256 of the text. */
+  readonly #hash: Uint8Array;
   readonly #others: readonly Secret[];
   /** The name of the key that this is the password of; absent for the secret of a ring. */
   readonly user: string | undefined;
@@ -48,6 +49,7 @@ export class Secret {
       throw new SecretError("has spaces, line ends or characters that are not ASCII");
     }
     this.#text = text;
+    this.#hash = hashOf(text);
     this.#others = others;
     this.user = user;
   }
@@ -101,7 +103,8 @@ export class Secret {
 
   /** Whether a text is one of the accepted secrets. The comparison takes constant time. */
   is(text: string): boolean {
-    return this.all.filter((secret) => isSame(text, secret.#text)).length > 0;
+    const given = hashOf(text);
+    return this.all.filter((secret) => timingSafeEqual(given, secret.#hash)).length > 0;
   }
 
   /** All accepted secrets, this one first. */
@@ -120,6 +123,7 @@ function isSame(one: string, other: string): boolean {
   return timingSafeEqual(hashOf(one), hashOf(other));
 }
 
-function hashOf(text: string): Buffer {
-  return createHash("sha256").update(text).digest();
+function hashOf(text: string): Uint8Array {
+  // `hash` takes a third of the time if it returns a text.
+  return Uint8Array.fromHex(hash("sha256", text, "hex"));
 }
