@@ -99,7 +99,7 @@ export class Actor {
   async http(request: HttpRequest): Promise<Answered> {
     const { method, path, fields = {}, body } = request;
     const sent = { ...request, fields: { ...this.#program, ...fields } };
-    const answer = await this.server.send(this.person, sent, this.#options.lane);
+    const answer = await this.server.send(this.person, sent, this.#options.lane ?? 0);
     const words = [
       ...["curl", "-u", this.person.login?.user ?? this.person.name, "-X", method],
       ...Object.entries(fields).flatMap(([name, value]) => ["-H", `${name}: ${value}`]),
@@ -112,7 +112,7 @@ export class Actor {
   async s3(operation: string, request: S3Request): Promise<Answered> {
     const { name, query = {}, fields = {}, body } = request;
     const sent = { ...request, fields: { ...this.#program, ...fields } };
-    const answer = await this.server.sendS3(this.person, sent, this.#options.lane);
+    const answer = await this.server.sendS3(this.person, sent, this.#options.lane ?? 0);
     const [bucket = "", ...key] = name.split("/");
     const options = Object.entries({ bucket, key: key.join("/"), ...query, ...fields })
       .filter(([, value]) => value !== "")

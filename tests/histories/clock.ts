@@ -34,8 +34,11 @@ const timers = new Map<Handle, Timer>();
 
 let skippedMs = 0;
 
+const origin = Math.floor(performance.timeOrigin);
+
 Date.now = () => real.date() + skippedMs;
-performance.now = () => real.now() + skippedMs;
+// In whole milliseconds: the real function takes ten times as long, and servers call it for each file that they read.
+performance.now = () => Date.now() - origin;
 Object.assign(globalThis, {
   setTimeout(callback: (...args: unknown[]) => void, ms = 0, ...args: unknown[]): Handle {
     const fire = () => {

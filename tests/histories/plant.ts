@@ -1,16 +1,29 @@
-/** Plants the bug that the variable `PLANTED_BUG` names while the modules of a player are loaded. No file is changed. */
+/**
+ * Patches the product while the modules of a player are loaded: with the shortcuts, and with the bug that the variable
+ * `PLANTED_BUG` names, if any. No file is changed.
+ */
 import { readFileSync } from "node:fs";
 import { registerHooks, stripTypeScriptTypes } from "node:module";
 import { applyMutant } from "../simulator/mutants/mutant.ts";
 import { plantedBugs } from "./planted_bugs.ts";
+import { shortcuts } from "./shortcuts.ts";
 
-const bug = plantedBugs.find(({ name }) => name === Deno.env.get("PLANTED_BUG"));
-if (bug === undefined) throw new Error("PLANTED_BUG is not the name of a planted bug");
-const file = new URL(`../../${bug.file}`, import.meta.url);
-const patched = applyMutant(bug, readFileSync(file, "utf8"));
-const source = stripTypeScriptTypes(patched, { mode: "transform" });
+const bugName = Deno.env.get("PLANTED_BUG");
+const bugs = plantedBugs.filter(({ name }) => name === bugName);
+if (bugName && bugs.length === 0) throw new Error("PLANTED_BUG is not the name of a planted bug");
+
+/** The patched texts, by the URLs of their files. */
+const texts = new Map<string, string>();
+for (const patch of [...shortcuts, ...bugs]) {
+  const file = new URL(`../../${patch.file}`, import.meta.url);
+  texts.set(file.href, applyMutant(patch, texts.get(file.href) ?? readFileSync(file, "utf8")));
+}
 
 registerHooks({
-  load: (url, context, load) =>
-    url === file.href ? { source, format: "module", shortCircuit: true } : load(url, context),
+  load(url, context, load) {
+    const text = texts.get(url);
+    if (text === undefined) return load(url, context);
+    const source = stripTypeScriptTypes(text, { mode: "transform" });
+    return { source, format: "module", shortCircuit: true };
+  },
 });

@@ -29,10 +29,9 @@ export class Player implements AsyncDisposable {
     const variables = Object.entries(Deno.env.toObject())
       .filter(([name]) => !/^(RING_|AWS_|XDG_CONFIG_HOME)/.test(name));
     const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
-    const plant = bug === undefined ? [] : ["--preload", pathOf("./plant.ts")];
     this.#child = new Deno.Command(Deno.execPath(), {
       // Deno permits /dev/shm only together with all other permissions.
-      args: ["run", "--allow-all", ...plant, pathOf("./player.ts")],
+      args: ["run", "--allow-all", "--preload", pathOf("./plant.ts"), pathOf("./player.ts")],
       ...{
         clearEnv: true,
         env: { ...Object.fromEntries(variables), NO_COLOR: "1", PLANTED_BUG: bug ?? "" },

@@ -1,4 +1,4 @@
-/** The real servers of one history, and the requests that reach them over loopback. */
+/** The real servers of one history, and the requests that reach them. */
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
 import { RingClient } from "../../lib/client/client.ts";
@@ -20,6 +20,7 @@ import {
 import { encodePath, site } from "./names.ts";
 import { type Person, personWithKey, visitors } from "./people.ts";
 import type { Setup } from "./script.ts";
+import { WebService } from "./web_service.ts";
 
 const ip = "127.0.0.1";
 
@@ -45,7 +46,7 @@ export class Server {
   readonly crashes: string[] = [];
   readonly owner: Person;
   #options: ServerOptions;
-  #running: { server: RunningServer; store: Store; url: URL } | undefined;
+  #running: { server: RunningServer; store: Store; url: URL; web: WebService } | undefined;
   /** Each of two writers at the same time needs a connection of its own. */
   readonly #connections = new Map<number, HttpConnection>();
   readonly #clients = new Map<Person, Promise<RingClient>>();
@@ -82,7 +83,8 @@ export class Server {
     const server = await startServer({ ...this.#options, onStore });
     server.finished.catch((error) => this.crashes.push(`${this.name} has ended: ${error}`));
     this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
-    this.#running = { server, store: await store, url: new URL(server.web ?? "") };
+    const url = new URL(server.web ?? "");
+    this.#running = { server, store: await store, url, web: new WebService(url) };
   }
 
   /** Stops the server as Ctrl-C does, unless it has stopped. */
@@ -102,13 +104,13 @@ export class Server {
     this.#clients.clear();
   }
 
-  /** Sends a request over HTTP. */
-  async send(person: Person, request: HttpRequest, lane = 0): Promise<HttpAnswer> {
-    const connection = this.#connections.get(lane) ?? new HttpConnection(this.url);
-    this.#connections.set(lane, connection);
+  /** Sends a request of HTTP over the connection with the number `lane`. Without a lane and a body, it needs no socket. */
+  async send(person: Person, request: HttpRequest, lane?: number): Promise<HttpAnswer> {
     const sent = { ...request, fields: { ...person.fields, ...request.fields } };
     noteRequest(sent);
-    const answer = await connection.send(sent);
+    const answer = lane === undefined && sent.body === undefined
+      ? await this.#require().web.answer(sent)
+      : await this.#connectionOf(lane ?? 0).send(sent);
     if (answer.status === 500) {
       this.crashes.push(`${request.method} /${request.path} gets 500: ${answer.text}`);
     }
@@ -121,7 +123,7 @@ export class Server {
   }
 
   /** Sends a request of S3. It is signed if the person has a login. */
-  sendS3({ login }: Person, request: S3Request, lane = 0): Promise<HttpAnswer> {
+  sendS3({ login }: Person, request: S3Request, lane?: number): Promise<HttpAnswer> {
     const { method, name, query = {}, body } = request;
     const [path, date] = [encodePath(name), signatureDate(Date.now())];
     const payload = hash("sha256", body ?? "", "hex");
@@ -171,6 +173,10 @@ export class Server {
       return await Array.fromAsync(body, (chunk) => Buffer.from(chunk));
     });
     return Buffer.concat(chunks ?? []).toString();
+  }
+
+  #connectionOf(lane: number): HttpConnection {
+    return this.#connections.getOrInsertComputed(lane, () => new HttpConnection(this.url));
   }
 
   #require() {

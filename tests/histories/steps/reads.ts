@@ -145,7 +145,7 @@ export const listen: StepKind<Listening> = {
       const hasName = ({ text }: Events) => text.includes(JSON.stringify(name));
       if (result.isOk) await waitUntil("the owner gets the event", () => hasName(all));
       // The server sends an event to all listeners at once, so one more exchange is enough for it to arrive.
-      await server.get(server.owner, "_ring/health");
+      await server.send(server.owner, { method: "GET", path: "_ring/health" }, 0);
       return { ...result, heard: hasName(heard) ? [name] : [] };
     };
     return { writes: [{ name, content }], listener, run };

@@ -1,0 +1,69 @@
+/**
+ * Passes requests to the service of a web server without a socket and without `node:http`, in half of the time. The
+ * rules send thirty requests after each step. The requests of the steps themselves take the whole way.
+ *
+ * Importing this file makes all web servers of the process tell it their service, for good.
+ */
+import { Buffer } from "node:buffer";
+import { Socket } from "node:net";
+import type { Service } from "../../lib/web/http/connection.ts";
+import { callHandler, encodeHead, prepareReply, releaseReply } from "../../lib/web/http/reply.ts";
+import { WebServer } from "../../lib/web/http/web_server.ts";
+import type { HttpAnswer, HttpRequest } from "./http_connection.ts";
+
+/** The services of the web servers that are running, by their ports. */
+const services = new Map<number, Service>();
+
+const { serve, close } = WebServer.prototype;
+
+WebServer.prototype.serve = function (service, ...rest) {
+  services.set(this.port, service);
+  serve.call(this, service, ...rest);
+};
+
+WebServer.prototype.close = function () {
+  services.delete(this.port);
+  return close.call(this);
+};
+
+const noBody = new Uint8Array();
+
+/** The service at the address of a web front. */
+export class WebService {
+  readonly #host: string;
+  readonly #service: Service;
+  /** Handlers read only these two properties of a socket. */
+  readonly #socket: Socket;
+
+  constructor({ host, hostname, port, protocol }: URL) {
+    const service = services.get(Number(port));
+    if (service === undefined) throw new Error(`No web server is running at ${host}`);
+    [this.#host, this.#service] = [host, service];
+    this.#socket = Object.defineProperties(new Socket(), {
+      remoteAddress: { value: hostname },
+      encrypted: { value: protocol === "https:" },
+    });
+  }
+
+  /** Answers a request that has no body. */
+  async answer({ method, path, fields }: HttpRequest): Promise<HttpAnswer> {
+    const headers = { host: this.#host, ...fields };
+    const request = { method, url: `/${path}`, headers, socket: this.#socket, body: noBody };
+    const reply = await callHandler(this.#service.handle, request);
+    try {
+      const { status, fields, body = noBody } = prepareReply(request, reply);
+      if (typeof body === "function") throw new Error(`The answer to /${path} has no end`);
+      const bytes = body instanceof Uint8Array ? body : await join(body);
+      return { status, head: encodeHead(status, fields), text: decoder.decode(bytes) };
+    } finally {
+      releaseReply(reply);
+    }
+  }
+}
+
+const decoder = new TextDecoder();
+
+/** Copies each chunk at once, because its memory may be used again for the next one. */
+async function join(chunks: AsyncIterable<Uint8Array | string>): Promise<Uint8Array> {
+  return Buffer.concat(await Array.fromAsync(chunks, (chunk) => Buffer.from(chunk)));
+}
