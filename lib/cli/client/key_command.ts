@@ -27,7 +27,7 @@ import { readRingFolders } from "../flags/ring_names.ts";
 import { printLine, printNote, printText, sizeText } from "../output.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
 import { dateText } from "./list.ts";
-import { findPublic } from "./private_command.ts";
+import { findPublic } from "./public_places.ts";
 
 const folderFlags: readonly Flag[] = [
   {

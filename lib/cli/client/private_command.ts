@@ -3,8 +3,8 @@ import type { RingClient } from "../../client/client.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { type Acl, factOf, withFacts } from "../../protocol/facts.ts";
-import { isClosing, markerLine } from "../../protocol/marker.ts";
-import { foldersOf, markerFolder, printable, quoteText } from "../../protocol/name.ts";
+import { markerLine } from "../../protocol/marker.ts";
+import { foldersOf, printable, quoteText } from "../../protocol/name.ts";
 import { placeOf } from "../../protocol/own_files.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { type ExitCode, exitCode, LocalError } from "../errors.ts";
@@ -17,6 +17,8 @@ import { compareAndChange } from "./change.ts";
 import type { ClientContext } from "./client_context.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
 import { findRecord } from "./list.ts";
+import { type Opening, planOpening, reportOpening } from "./opened_files.ts";
+import { findPrivateAbove, listPrivateFolders } from "./public_places.ts";
 
 const flags = [{ title: "Flags, with defaults in brackets", flags: ringFlags }];
 
@@ -50,6 +52,9 @@ ring public: let everybody read a private folder again who can reach a server
 
 Usage
   ring public photos/
+
+This lists the files that it opens. Secrets that a deploy would leave out stay private,
+such as .env, *.kdbx and private keys.
 `,
   groups: flags,
 };
@@ -76,10 +81,7 @@ export function runPublic(args: readonly string[]): Promise<ExitCode> {
 }
 
 async function listPrivate(client: RingClient): Promise<void> {
-  const folders = new Set<string>();
-  for await (const marker of client.list(markerFolder, { tombstones: true })) {
-    if (isClosing(marker)) folders.add(placeOf(marker.name) ?? "");
-  }
+  const folders = await listPrivateFolders(client);
   const places = new Map([...folders].map((folder) => [folder, "private"]));
   for await (const file of client.list()) {
     const acl = factOf(file, "acl");
@@ -104,7 +106,7 @@ async function listPrivate(client: RingClient): Promise<void> {
  *
  * @throws {LocalError} If that would have no effect.
  */
-async function setAcl(
+export async function setAcl(
   context: ClientContext,
   names: readonly string[],
   acl: Acl,
@@ -125,22 +127,35 @@ async function setAcl(
         "A server of an older version is in the ring, which would show private files: update it first",
       );
     }
-    const lines = await compareAndChange(context, async () => {
+    const { lines, openings } = await compareAndChange(context, async () => {
       const lines: ListedFile[] = [];
       for (const name of names) lines.push(await lineOf(client, name, acl));
-      await client.change(lines);
+      const openings = acl === "private" ? [] : await planOpenings(client, lines);
+      await client.change([...openings.flatMap(({ lines }) => lines), ...lines]);
       if (acl === "private") await assertClosed(client, lines);
-      return lines;
+      return { lines, openings };
     });
     for (const { name } of lines) {
       const place = placeOf(name) ?? name;
-      printLine(printable(`${verb} ${place}`));
-      if (acl !== "private") await reportClosed(client, place);
+      context.print(`${verb} ${place}`);
+      const opening = openings.find(({ folder }) => folder === place);
+      if (acl !== "private") await reportClosed(context, client, { place, opening });
     }
     if (isPrivate && acl !== "private") {
       printNote("It stays private as long as the servers are started with --private");
     }
   });
+}
+
+/** Plans to open those folders of a change that are private now. */
+async function planOpenings(client: RingClient, lines: readonly ListedFile[]): Promise<Opening[]> {
+  const openings: Opening[] = [];
+  const named = lines.map(({ name }) => placeOf(name) ?? name);
+  for (const place of named) {
+    const isPrivate = isFolderName(place) && await findPrivateAbove(client, place) !== undefined;
+    if (isPrivate) openings.push(await planOpening(client, place, { named }));
+  }
+  return openings;
 }
 
 /**
@@ -156,21 +171,27 @@ async function assertClosed(client: RingClient, lines: readonly ListedFile[]): P
   }
 }
 
-/** Prints the files and folders that are still protected after `ring public`. */
-async function reportClosed(client: RingClient, place: string): Promise<void> {
+/** Prints the files that `ring public` has opened, and the files and folders that are still protected. */
+async function reportClosed(
+  context: ClientContext,
+  client: RingClient,
+  { place, opening }: { readonly place: string; readonly opening: Opening | undefined },
+): Promise<void> {
   const found = new Set<string>();
   for await (const { name } of client.list(place, { places: found })) {
     if (!isWithin(name, place)) break;
   }
+  if (opening !== undefined) reportOpening(context, opening, [...found]);
+  for (const secret of opening?.secrets ?? []) found.delete(secret);
   const { true: around = [], false: inside = [] } = Object.groupBy(
     [...found].filter((closed) => isWithin(closed, place) || isWithin(place, closed)),
     (closed) => `${isWithin(place, closed)}` as const,
   );
   if (around.length > 0) {
-    printNote(`${quoteText(place)} still needs a password: remove it from _headers`);
+    context.note(`${quoteText(place)} still needs a password: remove it from _headers`);
   }
   if (inside.length === 0) return;
-  printNote(
+  context.note(
     `Not everything in ${quoteText(place)} is public${namesText(inside)}. ` +
       "Open each with `ring public NAME`, or remove its password from _headers",
   );
@@ -208,28 +229,4 @@ async function lineOf(client: RingClient, name: string, acl: Acl): Promise<Liste
     );
   }
   return markerLine(`${folder}/`, acl);
-}
-
-/** The folders among these that everybody can read. Each has a slash at its end, or is empty for all files. */
-export async function findPublic(
-  client: RingClient,
-  folders: readonly string[],
-): Promise<readonly string[]> {
-  const { isPrivate, sites } = await client.status();
-  if (isPrivate || sites === undefined) return [];
-  const found: string[] = [];
-  for (const folder of folders) {
-    if (await findPrivateAbove(client, folder) === undefined) found.push(folder);
-  }
-  return found;
-}
-
-/** The private folder that contains a folder, with a slash at its end. */
-async function findPrivateAbove(client: RingClient, folder: string): Promise<string | undefined> {
-  for (const above of foldersOf(folder)) {
-    const name = markerFolder + above;
-    const { value: marker } = await client.list(name, { tombstones: true }).next();
-    if (marker?.name.normalize() === name.normalize() && isClosing(marker)) return `${above}/`;
-  }
-  return undefined;
 }

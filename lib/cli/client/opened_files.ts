@@ -1,0 +1,114 @@
+/**
+ * The files that `ring public` opens with a folder. A private folder can have all of a person's files. Those that a deploy
+ * would leave out as secrets stay private, by the same change that opens the others.
+ */
+import { Buffer } from "node:buffer";
+import { basename } from "node:path";
+import type { RingClient } from "../../client/client.ts";
+import { collectFiles } from "../../client/files_limit.ts";
+import { lineOfRecord } from "../../protocol/change_list.ts";
+import { exclusionReason } from "../../protocol/excluded_names.ts";
+import { factOf, withFacts } from "../../protocol/facts.ts";
+import { markerLine } from "../../protocol/marker.ts";
+import { foldersOf, quoteText } from "../../protocol/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile } from "../../ring/request.ts";
+import { LocalError } from "../errors.ts";
+import { confidentialIn } from "../files/excluded_files.ts";
+import { isWithin } from "../files/private_list.ts";
+import { textBytesMax } from "../files/read_file.ts";
+import { countText, numberText } from "../output.ts";
+import type { ClientContext } from "./client_context.ts";
+import { pipelined } from "./get.ts";
+
+/** How many names of a list are printed. */
+const printedMax = 50;
+
+/** The effect of opening a private folder. */
+export interface Opening {
+  readonly folder: string;
+  /** The files that nothing but the privacy of the folder protects, as far as their records tell. */
+  readonly files: readonly string[];
+  /** The files and folders with secrets. */
+  readonly secrets: readonly string[];
+  /** The lines of a change that make the secrets private by themselves. */
+  readonly lines: readonly ListedFile[];
+}
+
+/**
+ * Plans to open a folder that is private now. Its name has a slash at its end, or is empty for all files. Downloads the
+ * small files, to search them for keys. In a bucket, only their names count. A secret among the `named` places is opened.
+ *
+ * @throws {LocalError} If a secret cannot stay private.
+ */
+export async function planOpening(
+  client: RingClient,
+  folder: string,
+  { named }: { readonly named: readonly string[] },
+): Promise<Opening> {
+  const records = (await collectFiles(client.list(folder)))
+    .filter((record) => factOf(record, "acl") === undefined);
+  const secrets = new Map<string, ListedFile>();
+  const close = (record: FileRecord, place: string) => {
+    if (named.includes(place) || named.includes(record.name)) return;
+    secrets.set(
+      place,
+      place.endsWith("/") ? markerLine(place, "private") : closing(client, record),
+    );
+  };
+  const others: FileRecord[] = [];
+  for (const record of records) {
+    const place = findSecretPlace(record.name, folder);
+    if (place === undefined) others.push(record);
+    else close(record, place);
+  }
+  const small = others.filter((record) => record.size <= textBytesMax && !factOf(record, "mounted"))
+    .map((record) => ({ name: record.name, path: record.name, record }));
+  for await (const { file: { name, record }, download } of pipelined(client, { files: small })) {
+    const chunks = await Array.fromAsync((await download).body, (chunk) => Buffer.from(chunk));
+    if (record && confidentialIn(Buffer.concat(chunks), name) !== undefined) close(record, name);
+  }
+  const files = others.map(({ name }) => name).filter((name) => !secrets.has(name));
+  return { folder, files, secrets: [...secrets.keys()], lines: [...secrets.values()] };
+}
+
+/** The outermost part of a name below `folder` that is usually a secret, such as `.ssh/`. */
+function findSecretPlace(name: string, folder: string): string | undefined {
+  return [...foldersOf(name).map((path) => `${path}/`), name]
+    .slice(foldersOf(folder).length)
+    .find((place) => {
+      const reason = exclusionReason(basename(place));
+      return reason === "confidential" || reason === "versionControl";
+    });
+}
+
+/** The line that makes a file private by itself. */
+function closing(client: RingClient, record: FileRecord): ListedFile {
+  const isMounted = factOf(record, "mounted");
+  if (isMounted || client.secret?.user !== undefined) {
+    throw new LocalError(
+      `Nothing was opened, as ${quoteText(record.name)} may be a secret, and cannot stay private ` +
+        `${isMounted ? "in a bucket" : "with a key"}: move it to another folder first`,
+    );
+  }
+  const line = lineOfRecord(record);
+  return { ...line, replaces: record.stamp, more: withFacts(line.more, { acl: "private" }) };
+}
+
+/** Lists the files that were opened, and the secrets. `closed` are the places that are still protected. */
+export function reportOpening(
+  context: ClientContext,
+  { folder, files, secrets }: Opening,
+  closed: readonly string[],
+): void {
+  const opened = files.filter((name) => !closed.some((place) => isWithin(name, place)));
+  if (opened.length > 0) {
+    context.note(`Everybody can now read ${countText(opened.length, ["file", "files"])}:`);
+    for (const name of opened.slice(0, printedMax)) context.note(`  ${name}`);
+    const more = opened.length - printedMax;
+    if (more > 0) context.note(`  and ${numberText(more)} more: ring list ${folder}`.trimEnd());
+  }
+  if (secrets.length === 0) return;
+  context.note("These stay private, as they may be secrets; `ring public NAME` opens one:");
+  for (const name of secrets) context.note(`  ${name}`);
+}

@@ -1,0 +1,52 @@
+/** Public places: finds out what everybody can read, and which folders are private. */
+import type { RingClient } from "../../client/client.ts";
+import { isClosing } from "../../protocol/marker.ts";
+import { foldersOf, markerFolder } from "../../protocol/name.ts";
+import { placeOf } from "../../protocol/own_files.ts";
+
+/**
+ * The names among these that are neither in a private folder nor in a private ring. The name of a folder has a slash at
+ * its end, or is empty for all files. Does not look at passwords, nor at the permission of a single file.
+ */
+export async function findPublic(
+  client: RingClient,
+  names: readonly string[],
+): Promise<readonly string[]> {
+  const { isPrivate, sites } = await client.status();
+  if (isPrivate || sites === undefined) return [];
+  const found: string[] = [];
+  const known = new Map<string, Promise<string | undefined>>();
+  for (const name of names) {
+    const folder = name.replace(/[^/]*$/, "");
+    const above = known.getOrInsertComputed(folder, () => findPrivateAbove(client, folder));
+    if (await above === undefined) found.push(name);
+  }
+  return found;
+}
+
+/**
+ * The private folder that contains a name, with a slash at its end. A name with a slash at its end contains itself.
+ */
+export async function findPrivateAbove(
+  client: RingClient,
+  name: string,
+): Promise<string | undefined> {
+  for (const above of foldersOf(name)) {
+    const name = markerFolder + above;
+    const { value: marker } = await client.list(name, { tombstones: true }).next();
+    if (marker?.name.normalize() === name.normalize() && isClosing(marker)) return `${above}/`;
+  }
+  return undefined;
+}
+
+/** The folders below `prefix` that are private by themselves, each with a slash at its end. */
+export async function listPrivateFolders(
+  client: RingClient,
+  prefix = "",
+): Promise<ReadonlySet<string>> {
+  const folders = new Set<string>();
+  for await (const marker of client.list(markerFolder + prefix, { tombstones: true })) {
+    if (isClosing(marker)) folders.add(placeOf(marker.name)?.normalize() ?? "");
+  }
+  return folders;
+}
