@@ -35,6 +35,7 @@ import {
 import { storedContentType, withoutUtf8 } from "../protocol/content_type.ts";
 import { factOf } from "../protocol/facts.ts";
 import { isOwnFile, quoteText } from "../protocol/name.ts";
+import { isPrivacyLine } from "../protocol/privacy.ts";
 import { ProtocolError } from "../protocol/protocol_error.ts";
 import type { Address } from "../ring/address.ts";
 import {
@@ -72,6 +73,7 @@ import type { Dialler } from "./dialler.ts";
 import type { Driver } from "./driver.ts";
 import type { RefusalToWrite } from "./client_access.ts";
 import type { ObjectIndex } from "./object_index.ts";
+import type { PrivacyKeeper } from "./privacy_keeper.ts";
 
 /**
  * How many previews are searched on other servers at the same time. There is a limit because anybody can ask for one
@@ -103,6 +105,11 @@ const listType = storedContentType("list", { isUtf8: true });
 
 const changeAnswer = { type: "CHANGE", item: changeName } as const;
 
+const onlyOwner = {
+  status: 403,
+  error: "Only the ring's secret makes the whole ring private, or opens a part of a private ring",
+} as const;
+
 const log = logger("fetch");
 
 /** Dependencies of {@linkcode SiteChanges}. */
@@ -114,6 +121,7 @@ export interface SiteChangesOptions {
   readonly dialler: Dialler;
   readonly counter: ChangeCounter;
   readonly objects: ObjectIndex;
+  readonly privacyKeeper: PrivacyKeeper;
   /** The address by which other servers know the machine of a client. */
   readonly machineOf: (client: string) => string;
 }
@@ -226,6 +234,7 @@ export class SiteChanges {
     const { backend } = this.#options;
     const refused = await findRefused(files, (file) => {
       const { name, sha256 } = file;
+      if (isPrivacyLine(file)) return refusalToWrite && onlyOwner;
       const folder = permittedFolder(file);
       if (folder !== undefined) return refusalToWrite?.(folder);
       const refusal = refusalToWrite?.(name);
@@ -268,7 +277,8 @@ export class SiteChanges {
   async #changeHeld(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
     const refusal = await this.#refuseHeaders(changes);
     if (refusal !== undefined) return refusal;
-    const kept = await this.#options.permissions.ofChange(changes);
+    const lines = await this.#options.privacyKeeper.complete(changes);
+    const kept = "status" in lines ? lines : await this.#options.permissions.ofChange(lines);
     if ("status" in kept) return { ...changeAnswer, ...kept };
     const { files, madePrivate } = kept;
     // The list had only markers of folders that are private already.

@@ -40,7 +40,7 @@ export interface WebOptions {
   readonly secret?: Secret;
   /** Whether other servers can join with the output of `ring invite`. */
   readonly takesInvitations?: boolean;
-  /** Whether reading requires the secret, too. */
+  /** Whether the server makes the ring private when it starts. Only `Backend.privacy` says whether it is private now. */
   readonly isPrivate?: boolean;
   /** How many clients at one address may listen to events, 0 for any number; half of all listeners if absent. */
   readonly listenersPerAddressMax?: number;

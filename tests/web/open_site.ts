@@ -1,4 +1,5 @@
 /** A site that listens on free ports, over a fake backend. */
+import { Secret } from "../../lib/protocol/secret.ts";
 import type { Side } from "../../lib/web/web_options.ts";
 import { Site } from "../../lib/web/site.ts";
 import type { WebOptions } from "../../lib/web/web_options.ts";
@@ -40,6 +41,7 @@ export async function openSite(
   const [port = 0, ringPort = port] = webs.map(({ port }) => port);
   backend.files = `http://127.0.0.1:${port}/`;
   backend.web = `http://127.0.0.1:${ringPort}/`;
+  backend.privacy.isRequested = options.isPrivate ?? false;
   const site = new Site(backend, options);
   webs.forEach((web, index) => {
     const side = sides[index] ?? "whole";
@@ -60,6 +62,24 @@ export async function openSite(
       await Promise.all(webs.map((web) => web.close()));
     },
   };
+}
+
+/** As {@linkcode openSite}. A private ring gets a secret, and each request of `ask` has it. */
+export async function openSiteAsOwner(
+  options: WebOptions,
+  files: Readonly<Record<string, string>>,
+): Promise<OpenSite> {
+  if (!options.isPrivate) return await openSite(options, files);
+  const text = Secret.generate();
+  const site = await openSite({ ...options, secret: new Secret(text) }, files);
+  const askAsOwner: OpenSite["ask"] = (asked) => {
+    const request = typeof asked === "string" ? { target: asked } : asked;
+    return site.ask({
+      ...request,
+      headers: { ...request.headers, Authorization: `Bearer ${text}` },
+    });
+  };
+  return { ...site, ask: askAsOwner };
 }
 
 /** Lets a site answer the requests of a web server. */

@@ -137,6 +137,12 @@ export class PrivateFolders {
     return this.#backend.isCurrent ? this.findHere(name) : this.#findElsewhere(name);
   }
 
+  /** Whether a file has the permission `public-read`; `false` if the server cannot find out now. */
+  isException(name: string): boolean | Promise<boolean> {
+    if (this.#backend.isCurrent) return aclOf(this.#recordOf(name)) === "public-read";
+    return this.#asked.get(name, () => this.#ask(name)).then((acl) => acl === "public-read");
+  }
+
   #privateOf(folder: string): string | undefined {
     if (folder === "") return undefined;
     const { ownFiles } = this.#backend.activity;

@@ -18,6 +18,7 @@ import { factOf, type Facts, type PasswordFrom } from "../../protocol/facts.ts";
 import { isClosing } from "../../protocol/marker.ts";
 import { foldersOf, markerFolder } from "../../protocol/name.ts";
 import { placeOf } from "../../protocol/own_files.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/privacy.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile, Readers } from "../../ring/request.ts";
 import { stampLast } from "../../ring/stamp.ts";
@@ -43,6 +44,9 @@ export interface Limits {
   /** The password of its content, if nothing else protects the content or its new name. */
   readonly passwordFrom?: PasswordFrom | undefined;
 }
+
+/** The readers of a file that a private ring has not published. */
+const privateInRing: Readers = { users: [], place: "", isPrivate: true };
 
 /** A cache: all files of a folder have the same list of users, and it may be long. */
 const userSets = new WeakMap<readonly string[], ReadonlySet<string>>();
@@ -133,6 +137,7 @@ export class ReaderFinder {
       found.push(...limits.readers);
       passwordFrom = limits.passwordFrom;
     }
+    if (await this.#isPublishing(line.name, sources)) found.push(privateInRing);
     if (line.readers !== undefined) found.push(line.readers);
     if (version !== undefined) found.push(...await this.#ofVersion(version));
     // Ignores a later private version with the same content: it may be an unrelated copy.
@@ -149,6 +154,26 @@ export class ReaderFinder {
     return passwordFrom && this.#admits(here, passwordFrom)
       ? { readers, passwordFrom }
       : { readers };
+  }
+
+  /**
+   * Whether a copy leaves the private part of a private ring. Copies within that part need no permission of their own:
+   * otherwise `ring public` could not open a folder that was filled by moves.
+   */
+  async #isPublishing(name: string, sources: readonly Source[]): Promise<boolean> {
+    if (sources.length === 0) return false;
+    await this.#backend.privacy.learn();
+    const privacy = this.#backend.privacy.now;
+    // A part of a multipart upload is in no folder yet.
+    const mayBeRead = placeOf(name) === undefined || isPublished(privacy, name);
+    if (!privacy.published?.length || !mayBeRead) return false;
+    for (const { name } of sources) {
+      if (placeOf(name) !== name || isPublished(privacy, name)) continue;
+      if (!isPublishedAlone(privacy, name) || !await this.#rules.folders.isException(name)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** The limits for a copy of one source. */

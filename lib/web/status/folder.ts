@@ -1,6 +1,7 @@
 /** The folders of the ring as its page shows them: one at a time, with the number of files in each subfolder. */
 import { isOnDisk } from "../../files/folder.ts";
 import { factOf } from "../../protocol/facts.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/privacy.ts";
 import { modifiedAt } from "../../ring/file_record.ts";
 import { nextTurn } from "../../turn.ts";
 import type { Backend } from "../backend.ts";
@@ -86,15 +87,20 @@ interface Access {
 /** Says which entries of a folder are private, and whether the folder itself is. */
 function accessIn(backend: Backend, folder: string) {
   const folders = new PrivateFolders(backend, (name) => backend.look(name));
+  const privacy = backend.privacy.now;
   const accessTo = (name: string): Access =>
-    folders.findHere(name) === undefined ? {} : { isPrivate: true };
+    isPublished(privacy, name) && folders.findHere(name) === undefined ? {} : { isPrivate: true };
   const here = accessTo(folder);
   return {
     here,
     of: (entry: Entry): Access => {
       const acl = entry.type === "file" ? factOf(entry, "acl") : undefined;
-      if (acl !== undefined) return acl === "private" ? { isPrivate: true } : {};
-      return entry.type === "file" ? here : accessTo(folder + entry.name);
+      if (acl === "private") return { isPrivate: true };
+      const name = folder + entry.name;
+      if (acl !== undefined && (isPublished(privacy, name) || isPublishedAlone(privacy, name))) {
+        return {};
+      }
+      return entry.type === "file" ? here : accessTo(name);
     },
   };
 }

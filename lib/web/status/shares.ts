@@ -16,6 +16,7 @@ import {
 } from "../../protocol/access_key.ts";
 import { markerLine } from "../../protocol/marker.ts";
 import { accessFolder, isHeadersFile, isOwnFile, nameError } from "../../protocol/name.ts";
+import { privacyLines } from "../../protocol/privacy.ts";
 import { Secret } from "../../protocol/secret.ts";
 import { makeLoginReference } from "../auth/token.ts";
 import type { Backend } from "../backend.ts";
@@ -89,17 +90,14 @@ function rightsIn(query: URLSearchParams): Partial<Omit<AccessKey, "name" | "non
   return nameError(file) ?? { files: [file] };
 }
 
-/** Makes `folder` private or public, as `acl` says. */
-export async function setAccess(
-  { backend, secret, isPrivate, query }: ActionContext,
-): Promise<Reply> {
-  const [folder, acl] = [query.get("folder") ?? "", query.get("acl")];
-  const detail = acl !== "private" && acl !== "public"
+/** Makes `folder` private or public, as `acl` says. An empty name, or `/`, is the whole ring. */
+export async function setAccess({ backend, secret, query }: ActionContext): Promise<Reply> {
+  const [given, asked] = [query.get("folder"), query.get("acl")];
+  const folder = given === "/" ? "" : given ?? "";
+  const detail = asked !== "private" && asked !== "public"
     ? "The parameter acl is private or public"
-    : folder === ""
-    ? `To make everything ${acl}, start the servers ${
-      acl === "private" ? "with" : "without"
-    } --private`
+    : given === null
+    ? "The parameter folder is a folder, or / for the whole ring"
     : folderProblem(folder);
   if (detail !== undefined) return { status: 400, detail };
   if (secret === undefined || !backend.keepsMore) {
@@ -108,21 +106,25 @@ export async function setAccess(
       : "A server of an older version is in the ring, which would show private files: update it first";
     return { status: 409, detail };
   }
-  if (acl === "public") {
-    const above = new PrivateFolders(backend, (name) => backend.look(name)).findHere(
-      parentOf(folder),
-    );
-    const why = isPrivate
-      ? "the servers were started with --private"
-      : above && `it is in ${above}, which is private`;
-    if (why !== undefined) return { status: 409, detail: `It stays private, as ${why}` };
+  const acl = asked === "private" ? "private" : "public-read";
+  const above = acl === "private" || folder === ""
+    ? undefined
+    : new PrivateFolders(backend, (name) => backend.look(name)).findHere(parentOf(folder));
+  if (above !== undefined) {
+    return { status: 409, detail: `It stays private, as it is in ${above}, which is private` };
   }
+  const problem = await backend.privacy.learn();
+  if (problem !== undefined) return problem;
+  const { withPrivateFlag = [] } = folder === "" && acl !== "private" ? backend.status() : {};
   // As a list, so that the exceptions of single files end at the same moment.
-  const marker = markerLine(folder, acl === "private" ? "private" : "public-read");
+  const lines = [
+    ...folder === "" ? [] : [markerLine(folder, acl)],
+    ...privacyLines(backend.privacy.now, folder, acl),
+  ];
   const options = { isWhole: true, areKeys: true, isInRing: true };
-  const [refusal] = (await backend.changeFiles([marker], options)).refused.values();
+  const [refusal] = (await backend.changeFiles(lines, options)).refused.values();
   return refusal === undefined
-    ? jsonReply({ folder })
+    ? jsonReply({ folder, ...(withPrivateFlag.length > 0 && { withPrivateFlag }) })
     : { status: refusal.status, detail: refusal.error ?? "The ring could not do this" };
 }
 

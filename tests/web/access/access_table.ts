@@ -235,6 +235,7 @@ async function openRing({ hasSecret = true, ...options }: TableOptions) {
     until: Date.now() + hourMs,
     isPublished: () => false,
   });
+  backend.privacy.isRequested = options.isPrivate ?? false;
   const site = new Site(backend, { ...options, ...hasSecret && { secret } });
   // Without a secret, nobody can write to a private folder over S3.
   if (hasSecret) assertEquals((await answer(site, putWeird)).status, 200);

@@ -7,7 +7,7 @@ import { encodeName } from "../../../lib/web/http/request.ts";
 import { testWithNet } from "../../permission.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
 import type { HttpAnswer, HttpRequest } from "../exchange.ts";
-import { openSite } from "../open_site.ts";
+import { openSite, openSiteAsOwner } from "../open_site.ts";
 
 const encoder = new TextEncoder();
 const large = crypto.getRandomValues(new Uint8Array(64 * 1024)).toHex();
@@ -310,7 +310,7 @@ testWithNet(
         [{ cacheControl: "max-age=60", isPrivate: true }, "private, no-cache"],
       ] as const
     ) {
-      await using site = await openSite({ ...options, spa: true }, { "index.html": "app" });
+      await using site = await openSiteAsOwner({ ...options, spa: true }, { "index.html": "app" });
       const page = await site.ask({ target: "/users/7", headers: { "Accept": "text/html" } });
       assertEquals([page.text, page.header("cache-control")], ["app", expected]);
       const headers = { "If-None-Match": page.header("etag") ?? "" };
@@ -422,7 +422,7 @@ testWithNet("browsers keep hashed assets for a year, without any setting", async
     [{ cacheControl: "max-age=60" }, "max-age=60", "max-age=60"],
   ];
   for (const [options, hashed, others] of cases) {
-    await using site = await openSite(options, files);
+    await using site = await openSiteAsOwner(options, files);
     const target = `/${name}`;
     const etag = (await site.ask(target)).header("etag") ?? "";
     const requests: readonly [HttpRequest, number, string][] = [
@@ -432,7 +432,7 @@ testWithNet("browsers keep hashed assets for a year, without any setting", async
       [{ target, headers: { "Range": "bytes=0-1" } }, 206, hashed],
       [{ target, headers: { "If-None-Match": etag } }, 304, hashed],
       [{ target: "/assets/app.js" }, 200, others],
-      [{ target: "/assets/app.00c0ffee.js" }, 404, "no-cache"],
+      [{ target: "/assets/app.00c0ffee.js" }, 404, options.isPrivate ? others : "no-cache"],
     ];
     for (const [request, status, expected] of requests) {
       const answer = await site.ask(request);

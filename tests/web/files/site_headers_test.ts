@@ -4,7 +4,7 @@ import { decodeRules } from "../../../lib/web/files/path_table.ts";
 import { headersProblem, SiteHeaders } from "../../../lib/web/files/site_headers.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
 import { testWithNet } from "../../permission.ts";
-import { openSite } from "../open_site.ts";
+import { openSite, openSiteAsOwner } from "../open_site.ts";
 
 Deno.test("a path gets the fields of all its rules in _headers; the longest path decides", () => {
   const headers = new SiteHeaders(`
@@ -172,7 +172,7 @@ testWithNet("a site sends the fields in its _headers, in every form", async () =
     [{ isPrivate: true }, "private, max-age=60", "private, no-cache"],
   ];
   for (const [options, assets, pages] of cases) {
-    await using site = await openSite(options, files);
+    await using site = await openSiteAsOwner(options, files);
     const etag = (await site.ask("/assets/a.js")).header("etag") ?? "";
     const requests = [
       [{ target: "/" }, 200, pages],
@@ -181,7 +181,7 @@ testWithNet("a site sends the fields in its _headers, in every form", async () =
       [{ target: "/assets/a.js", headers: { "If-None-Match": etag } }, 304, assets],
       [{ target: "/assets/a.js", headers: { "Range": "bytes=0-0" } }, 206, assets],
       // The missing file may be put later.
-      [{ target: "/assets/b.js" }, 404, "no-cache"],
+      [{ target: "/assets/b.js" }, 404, pages],
     ] as const;
     for (const [request, status, cacheControl] of requests) {
       const answer = await site.ask(request);
