@@ -30,6 +30,9 @@ export const specialLeaves: readonly string[] = [
   ...["sub", "caf\u00e9.txt", "cafe\u0301.txt"],
 ];
 
+/** The names of the files that change the answers for other files. */
+export const ruleLeaves: readonly string[] = ["_headers", "_redirects", "404.html"];
+
 /** Whether a file or a folder is at a place, or below it. */
 export function isWithin(name: string, place: string): boolean {
   return isFolder(place) ? name.startsWith(place) : name === place;

@@ -1,7 +1,7 @@
 /** The people who use a ring in a history: its owner, visitors, and guests with a key or a link. */
 import { Buffer } from "node:buffer";
 import type { Fields } from "./http_connection.ts";
-import { isWithin, type Member, passwords } from "./names.ts";
+import { isWithin, leafOf, type Member, passwords, ruleLeaves } from "./names.ts";
 
 /** Somebody who has no key: a stranger, or a person who knows a password of a `_headers`. */
 export type Visitor = "stranger" | Member;
@@ -53,8 +53,9 @@ export function isReaderOf({ grant }: Person, name: string): boolean {
   return grant !== undefined && grant.kind !== "add" && isWithin(name, grant.place);
 }
 
-/** Whether the grant of a person allows to change a file, and to read its older versions. */
-export function isWriterOf({ grant }: Person, name: string): boolean {
+/** Whether the grant of a person allows to change a file, and to read its older versions. A link changes no rules. */
+export function isWriterOf({ grant, link }: Person, name: string): boolean {
+  if (link !== undefined && ruleLeaves.includes(leafOf(name))) return false;
   return grant?.kind === "write" && isWithin(name, grant.place);
 }
 
