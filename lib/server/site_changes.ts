@@ -72,6 +72,7 @@ import { addDeploy, decodeDeploys, deployAfter, deploysName } from "./deploys.ts
 import type { Dialler } from "./dialler.ts";
 import type { Driver } from "./driver.ts";
 import type { RefusalToWrite } from "./client_access.ts";
+import type { LinkEnds } from "./link_ends.ts";
 import type { ObjectIndex } from "./object_index.ts";
 import type { PrivacyKeeper } from "./privacy_keeper.ts";
 
@@ -121,6 +122,7 @@ export interface SiteChangesOptions {
   readonly dialler: Dialler;
   readonly counter: ChangeCounter;
   readonly objects: ObjectIndex;
+  readonly links: LinkEnds;
   readonly privacyKeeper: PrivacyKeeper;
   /** The address by which other servers know the machine of a client. */
   readonly machineOf: (client: string) => string;
@@ -268,7 +270,8 @@ export class SiteChanges {
     });
     const release = this.#options.driver.read((store) => store.holdVersions(bodies));
     try {
-      return await this.#changeHeld(changes, deploy);
+      const send = (lines: readonly ListedFile[]) => this.#changeHeld(lines, deploy);
+      return await this.#options.links.handleWrite(changes, send);
     } finally {
       release();
     }

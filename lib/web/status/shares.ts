@@ -4,7 +4,9 @@
  *
  * Each share is a key of the ring (`../../protocol/access_key.ts`), so it is known to every server, `ring key list` shows
  * it, and it ends as soon as the key is removed. The link logs a browser in with this key.
+ * It also ends with its folder (`lib/server/link_ends.ts`).
  */
+import { findRecord, isInRing } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import {
   type AccessKey,
@@ -14,22 +16,42 @@ import {
   keyNameError,
   passwordOf,
 } from "../../protocol/access_key.ts";
+import { lineOfRecord } from "../../protocol/change_list.ts";
+import { type Acl, withFacts } from "../../protocol/facts.ts";
 import { markerLine } from "../../protocol/marker.ts";
 import { accessFolder, isHeadersFile, isOwnFile, nameError } from "../../protocol/name.ts";
 import { privacyLines } from "../../protocol/privacy.ts";
 import { Secret } from "../../protocol/secret.ts";
+import type { ListedFile } from "../../ring/request.ts";
+import { type Stamp, stampLast } from "../../ring/stamp.ts";
 import { makeLoginReference } from "../auth/token.ts";
 import type { Backend } from "../backend.ts";
 import { incompleteList } from "../files/listing.ts";
-import { parentOf, PrivateFolders } from "../files/private_folders.ts";
-import { jsonReply, type Reply } from "../http/reply.ts";
+import { markFolder, parentOf, PrivateFolders } from "../files/private_folders.ts";
+import { jsonReply, type Problem, type Reply } from "../http/reply.ts";
+import { queryOf, type WebRequest } from "../http/request.ts";
 import type { ActionContext } from "./actions.ts";
+import { describePlace, isFolder } from "./shared_place.ts";
 
 /** The path of the list of all shares and other keys. */
 export const sharesPath = "_ring/shares.json";
 
 /** The most keys in the list. */
 const sharesMax = 1000;
+
+/** How many files of a folder a new link looks at. While one of them is there, the folder is the same. */
+const metMax = 100;
+
+const noSecret: Problem = {
+  status: 409,
+  detail: "This ring has no secret, so everybody in your network can use all files",
+};
+
+const olderServer: Problem = {
+  status: 409,
+  detail:
+    "A server of an older version is in the ring, which would show private files: update it first",
+};
 
 const daySeconds = 24 * 3600;
 
@@ -42,22 +64,23 @@ const kinds = ["read", "write", "add"] as const;
 /**
  * Shares `folder` with the person `name`. `kind` is `read`, `write`, or `add` for somebody who only adds files. With
  * `days`, the share ends by itself, and `bytes` limits the size of a folder to which files are added. With `file` in place
- * of `folder`, shares one file for reading.
+ * of `folder`, shares one file for reading. With `private`, makes the folder or the file private first.
  */
 export async function share({ backend, secret, query }: ActionContext): Promise<Reply> {
-  if (secret === undefined) {
-    const detail = "This ring has no secret, so everybody in your network can use all files";
-    return { status: 409, detail };
-  }
+  if (secret === undefined) return noSecret;
   const rights = rightsIn(query);
   if (typeof rights === "string") return { status: 400, detail: rights };
   const days = query.has("days") ? Number(query.get("days")) : undefined;
   if (days !== undefined && !(Number.isInteger(days) && days > 0 && days <= daysMax)) {
     return { status: 400, detail: `The number of days is from 1 to ${daysMax}` };
   }
+  const place = query.get("file") ?? query.get("folder") ?? "";
+  const refusal = query.has("private") ? await close(backend, place) : undefined;
+  if (refusal !== undefined) return refusal;
+  const met = await meetPlace(backend, place);
   const name = freeName(backend, query.get("name") ?? "");
   const { key, body } = createKey({
-    ...{ name, read: [], write: [], isLink: true, ...rights },
+    ...{ name, read: [], write: [], isLink: true, met, ...rights },
     ...(days !== undefined && { until: Date.now() + days * daySeconds * 1000 }),
   });
   const file = { name: keyFileOf(name), size: body.length };
@@ -68,8 +91,42 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
   }
   const login = new Secret(passwordOf(secret, key), [], name);
   const link = makeLoginReference(login, (days ?? daysMax) * daySeconds);
-  const place = query.get("file") ?? query.get("folder") ?? "";
-  return jsonReply({ name, link: `${link}&folder=${encodeURIComponent(place)}` });
+  const { isPrivate, privateInside = [] } = await describePlace(backend, place) ?? {};
+  return jsonReply({
+    ...{ name, link: `${link}&folder=${encodeURIComponent(place)}`, isPrivate },
+    // People who only add files see none.
+    ...(privateInside.length > 0 && key.add === undefined && { privateInside }),
+  });
+}
+
+/** Makes a folder or a file private; or returns why that cannot be done. */
+async function close(backend: Backend, place: string): Promise<Problem | undefined> {
+  if (!backend.keepsMore) return olderServer;
+  if (isFolder(place)) {
+    return await backend.privacy.learn() ?? await setAcl(backend, place, "private");
+  }
+  const found = await findRecord(backend, place);
+  if (found.outcome === "unknown") return { status: found.status, detail: found.error };
+  if (found.outcome === "missing") return { status: 404, detail: "There is no such file" };
+  const { record } = found;
+  if (!isInRing(record)) {
+    return { status: 409, detail: "A file in a bucket cannot be private: make its folder private" };
+  }
+  const line = lineOfRecord(record);
+  const more = withFacts(line.more, { acl: "private", aclFrom: undefined });
+  return await change(backend, [{ ...line, replaces: record.stamp, more }]);
+}
+
+/**
+ * Returns the stamp by which a link tells its file or folder from a later one (`AccessKey.met`). A folder gets a marker,
+ * so that it stays when people delete its files one by one.
+ */
+async function meetPlace(backend: Backend, place: string): Promise<Stamp> {
+  if (place.endsWith("/")) await markFolder(backend, place);
+  const files = await backend.list({ prefix: place, limit: isFolder(place) ? metMax : 1 }) ?? [];
+  const stamps = files.filter((file) => isInRing(file) && (isFolder(place) || file.name === place))
+    .map(({ stamp }) => stamp);
+  return stamps.sort().at(-1) ?? stampLast;
 }
 
 /** The rights that a request for a share asks for, or why they are not valid. */
@@ -100,12 +157,8 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
     ? "The parameter folder is a folder, or / for the whole ring"
     : folderProblem(folder);
   if (detail !== undefined) return { status: 400, detail };
-  if (secret === undefined || !backend.keepsMore) {
-    const detail = secret === undefined
-      ? "This ring has no secret, so everybody in your network can use all files"
-      : "A server of an older version is in the ring, which would show private files: update it first";
-    return { status: 409, detail };
-  }
+  if (secret === undefined) return noSecret;
+  if (!backend.keepsMore) return olderServer;
   const acl = asked === "private" ? "private" : "public-read";
   const above = acl === "private" || folder === ""
     ? undefined
@@ -116,16 +169,26 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
   const problem = await backend.privacy.learn();
   if (problem !== undefined) return problem;
   const { withPrivateFlag = [] } = folder === "" && acl !== "private" ? backend.status() : {};
-  // As a list, so that the exceptions of single files end at the same moment.
-  const lines = [
+  return await setAcl(backend, folder, acl) ??
+    jsonReply({ folder, ...(withPrivateFlag.length > 0 && { withPrivateFlag }) });
+}
+
+function setAcl(backend: Backend, folder: string, acl: Acl): Promise<Problem | undefined> {
+  return change(backend, [
     ...folder === "" ? [] : [markerLine(folder, acl)],
     ...privacyLines(backend.privacy.now, folder, acl),
-  ];
+  ]);
+}
+
+/** Changes permissions. As a list, so that the exceptions of single files end at the same moment. */
+async function change(
+  backend: Backend,
+  lines: readonly ListedFile[],
+): Promise<Problem | undefined> {
   const options = { isWhole: true, areKeys: true, isInRing: true };
   const [refusal] = (await backend.changeFiles(lines, options)).refused.values();
-  return refusal === undefined
-    ? jsonReply({ folder, ...(withPrivateFlag.length > 0 && { withPrivateFlag }) })
-    : { status: refusal.status, detail: refusal.error ?? "The ring could not do this" };
+  return refusal &&
+    { status: refusal.status, detail: refusal.error ?? "The ring could not do this" };
 }
 
 /** Ends a share. */
@@ -139,24 +202,33 @@ export async function unshare({ backend, query }: ActionContext): Promise<Reply>
   return { status: answer.status, detail: answer.error ?? "The share could not be ended" };
 }
 
-/** Lists all shares and other keys that have not ended. */
-export async function listShares(backend: Backend): Promise<Reply> {
+/**
+ * Lists all shares and other keys that work, and the links that have `ended` with their file or folder. With the parameter
+ * `folder` or `file`, also describes that `place`.
+ */
+export async function listShares(backend: Backend, { url }: WebRequest): Promise<Reply> {
+  const query = new URLSearchParams(queryOf(url));
+  const asked = query.get("file") ?? query.get("folder");
   const records = await backend.list({ prefix: accessFolder, after: "", limit: sharesMax });
   if (records === undefined) return incompleteList;
-  const shares = records.flatMap((record) => {
+  const keys = records.filter(isInRing).flatMap((record) => {
     const { name, sha256 } = record;
-    const body = sha256 === undefined ? undefined : backend.openBody(sha256);
+    const body = backend.openBody(sha256);
     try {
       const text = new TextDecoder().decode(body?.bytes ?? new Uint8Array());
       const key = decodeKey(name.slice(accessFolder.length), text, record);
       if (key === undefined || (key.until ?? Infinity) < Date.now()) return [];
-      const { nonce: _, ...share } = key;
-      return [share];
+      const share = { ...key, nonce: undefined, met: undefined };
+      return [{ share, hasEnded: backend.linkStateOf(record).hasEnded }];
     } finally {
       body?.close();
     }
   });
-  return jsonReply({ shares });
+  const [shares, ended] = [false, true].map((wanted) =>
+    keys.filter(({ hasEnded }) => hasEnded === wanted).map(({ share }) => share)
+  );
+  const place = asked === null ? undefined : await describePlace(backend, asked);
+  return jsonReply({ shares, ...(ended?.length && { ended }), place });
 }
 
 /** Why a folder cannot be shared; `undefined` if it can. */

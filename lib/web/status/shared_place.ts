@@ -1,0 +1,80 @@
+/** Tells the owner who can read a file or a folder, and what a link to it would open. */
+import { isClosing } from "../../protocol/marker.ts";
+import { foldersOf, markerFolder } from "../../protocol/name.ts";
+import { placeOf } from "../../protocol/own_files.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/privacy.ts";
+import type { Backend } from "../backend.ts";
+import { PrivateFolders } from "../files/private_folders.ts";
+
+/** How many markers are searched for private folders at a time, and how many of these folders are named. */
+const pageMarkers = 1000;
+const namedMax = 100;
+
+/** The facts about a file, or a folder: with a slash at its end, or empty for all files. */
+export interface SharedPlace {
+  /** Whether nobody can read it without a link or a login. */
+  readonly isPrivate: boolean;
+  /** The private folders in it. A link that shows the folder shows these, too. */
+  readonly privateInside: readonly string[];
+  /** Present if it is public, and is a web site or a part of one. Visitors lose it when it becomes private. */
+  readonly site?: "whole" | "part";
+}
+
+/** Finds the facts about a place; `undefined` if the server cannot list all files now. */
+export async function describePlace(
+  backend: Backend,
+  place: string,
+): Promise<SharedPlace | undefined> {
+  const privateInside = isFolder(place) ? await findPrivateInside(backend, place) : [];
+  if (privateInside === undefined) return undefined;
+  if (isPrivatePlace(backend, place)) return { isPrivate: true, privateInside };
+  const site = findSite(backend, place);
+  return { isPrivate: false, privateInside, ...(site && { site }) };
+}
+
+/** Whether a place is a folder, or all files. */
+export function isFolder(place: string): boolean {
+  return place === "" || place.endsWith("/");
+}
+
+function isPrivatePlace(backend: Backend, place: string): boolean {
+  const { now } = backend.privacy;
+  if (!isPublished(now, place) && !isPublishedAlone(now, place)) return true;
+  return new PrivateFolders(backend, (name) => backend.look(name)).findHere(place) !== undefined;
+}
+
+async function findPrivateInside(
+  backend: Backend,
+  folder: string,
+): Promise<readonly string[] | undefined> {
+  const found: string[] = [];
+  for (let after: string | undefined = ""; after !== undefined && found.length < namedMax;) {
+    const markers = await backend.list({
+      prefix: markerFolder + folder,
+      after,
+      limit: pageMarkers,
+    });
+    if (markers === undefined) return undefined;
+    found.push(...markers.filter(isClosing).flatMap(({ name }) => placeOf(name) ?? []));
+    after = markers.length < pageMarkers ? undefined : markers.at(-1)?.name;
+  }
+  return found.slice(0, namedMax);
+}
+
+/** A site is the folder of a host name, or a folder with a start page that everybody can read. */
+function findSite(backend: Backend, place: string): SharedPlace["site"] {
+  const hasStartPage = (folder: string) => {
+    const record = backend.look(`${folder}index.html`);
+    return record !== undefined && !record.deleted && !isPrivatePlace(backend, record.name);
+  };
+  const served = (backend.status().sites ?? []).map(({ folder }) => folder)
+    .filter((folder) => folder !== "");
+  const isWhole = isFolder(place)
+    ? hasStartPage(place) || served.some((folder) => folder.startsWith(place))
+    : /(?:^|\/)index\.html$/.test(place);
+  if (isWhole) return "whole";
+  const above = ["", ...foldersOf(place).map((folder) => `${folder}/`)];
+  return above.some((folder) => served.includes(folder) || hasStartPage(folder))
+    ? "part"
+    : undefined;
+}

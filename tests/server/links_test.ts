@@ -1,0 +1,238 @@
+/** The rights of links and their end, at real servers. `../histories/links.ts` has the same rules for random histories. */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { RingClient } from "../../lib/client/client.ts";
+import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
+import { commandId } from "../../lib/protocol/command_id.ts";
+import { linkNoteOf } from "../../lib/protocol/link_note.ts";
+import { Secret } from "../../lib/protocol/secret.ts";
+import type { Store } from "../../lib/storage/store.ts";
+import { eventually } from "../eventually.ts";
+import { testWithNet } from "../permission.ts";
+import { ip, Ring } from "./ring.ts";
+
+type Fields = Readonly<Record<string, string>>;
+
+/** A ring, and the requests of its owner. */
+class Home implements AsyncDisposable {
+  #commands = 0;
+
+  private constructor(readonly ring: Ring, readonly secret: Secret, readonly stores: Store[]) {}
+
+  static async start(files: readonly string[], size = 1): Promise<Home> {
+    const [secret, stores] = [new Secret(Secret.generate()), [] as Store[]];
+    const server = { secret, web: { ip, port: 0 }, onStore: (store: Store) => stores.push(store) };
+    const home = new Home(await Ring.start({ size, server }), secret, stores);
+    for (const name of files) await home.do(`PUT ${name}`);
+    return home;
+  }
+
+  /** Sends a request such as `GET a.txt`, or `MOVE a/ b/`, to the last server. */
+  async send(request: string, { body, ...fields }: Fields = {}) {
+    const [method = "", path = "", to] = request.split(" ");
+    const { web } = this.ring.server(this.ring.servers.length - 1);
+    const answer = await fetch(`${web}${path}`, {
+      ...{ method, body: body ?? (method === "PUT" ? path : null), redirect: "manual" },
+      headers: { ...fields, ...(to !== undefined && { destination: `/${to}` }) },
+    });
+    return { status: answer.status, headers: answer.headers, text: await answer.text() };
+  }
+
+  /** Sends a request as the owner, in a command of its own. */
+  async do(request: string, fields: Fields = {}) {
+    const id = commandId(Date.now()).slice(0, 8) + (++this.#commands).toString(36).padStart(2, "0");
+    const authorization = `Bearer ${this.secret.reveal()}`;
+    const answer = await this.send(request, {
+      ...{ authorization, "ring-command": `${id} at%20home`, ...fields },
+    });
+    assert(answer.status < 300, `${request}: ${answer.status} ${answer.text}`);
+    return { id, text: answer.text };
+  }
+
+  async json(request: string) {
+    return JSON.parse((await this.do(request)).text);
+  }
+
+  /** Makes a link, and opens it. Returns the fields of that browser. */
+  async share(query: string): Promise<Fields> {
+    const { link } = await this.json(`POST _ring/share?name=Oma&${query}`);
+    const { headers } = await this.send(`GET ${link}`);
+    return { cookie: headers.getSetCookie().map((cookie) => cookie.split(";")[0]).join("; ") };
+  }
+
+  async works(guest: Fields): Promise<boolean> {
+    return (await this.send("GET _ring/status.json", guest)).text.includes('"rights"');
+  }
+
+  /** Acts at the ring's port of the first server. */
+  async ask(act: (client: RingClient) => Promise<unknown>): Promise<void> {
+    const options = { secret: this.secret, timeoutMs: 20_000 };
+    const client = await RingClient.connect(this.ring.server().address, options);
+    try {
+      await act(client);
+    } finally {
+      client.close();
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.ring[Symbol.asyncDispose]();
+  }
+}
+
+testWithNet("a link makes its place private only on request, and says what it opens", async () => {
+  await using home = await Home.start(["www/index.html", "www/css/a.css", "in/tax/a", "b.txt"]);
+  await home.do("POST _ring/access?folder=in/tax/&acl=private");
+  const placeOf = async (query: string) =>
+    (await home.json(`GET _ring/shares.json?${query}`)).place;
+  assertEquals(await placeOf("folder=in/"), { isPrivate: false, privateInside: ["in/tax/"] });
+  assertEquals((await placeOf("folder=www/")).site, "whole");
+  assertEquals((await placeOf("folder=www/css/")).site, "part");
+  const made = await home.json("POST _ring/share?folder=in/&kind=read");
+  assertEquals([made.isPrivate, made.privateInside], [false, ["in/tax/"]]);
+
+  const adder = await home.share("folder=in/&kind=add&private");
+  assertEquals((await home.send("PUT _ring/add/passport.jpg", adder)).status, 201);
+  assertEquals((await home.send("GET in/passport.jpg")).status, 401);
+  const reader = await home.share("file=b.txt&kind=read&private");
+  assertEquals((await home.send("GET b.txt", reader)).status, 200);
+  await home.do("POST _ring/unshare?name=Oma-2");
+  assertEquals((await home.send("GET b.txt", reader)).status, 401);
+});
+
+testWithNet("a link ends with its place at every server, and an undo brings it back", async () => {
+  await using home = await Home.start([], 2);
+  const removals = [
+    ["folder=a/b/&kind=read", "MOVE a/b/ c/"],
+    ["folder=a/b/&kind=write", "MOVE a/ d/"],
+    ["folder=a/b/&kind=add", "DELETE a/"],
+    ["file=a/b/1&kind=read", "MOVE a/b/1 a/b/2"],
+    ["file=a/b/1&kind=read", "DELETE a/b/"],
+  ] as const;
+  for (const [query, removal] of removals) {
+    await home.do("PUT a/b/1");
+    const guest = await home.share(`${query}&private`);
+    const { id } = await home.do(removal);
+    assertEquals([removal, await home.works(guest)], [removal, false]);
+    await home.do(`POST _ring/undo?id=${id}`);
+    assertEquals([removal, await home.works(guest)], [removal, true]);
+    await home.do(removal);
+    await home.do("PUT a/b/1");
+    await home.ask((client) => client.collect());
+    assertEquals([removal, await home.works(guest)], [removal, false]);
+  }
+  const { shares, ended } = await home.json("GET _ring/shares.json");
+  assertEquals([shares.length, ended.length], [0, removals.length]);
+});
+
+testWithNet("an undo does not let a link into a later folder", async () => {
+  await using home = await Home.start(["new/for-oma"]);
+  const guest = await home.share("folder=new/&kind=write&private");
+  const renamed = await home.do("MOVE new/ summer/");
+  await home.do("PUT new/other");
+  const deleted = await home.do("DELETE new/");
+  await home.do(`POST _ring/undo?id=${deleted.id}`);
+  assertEquals(await home.works(guest), false);
+  await home.do(`POST _ring/undo?id=${renamed.id}`);
+  assertEquals(await home.works(guest), false);
+});
+
+testWithNet(
+  "a folder that is only emptied keeps its links, unless it goes with its files",
+  async () => {
+    await using home = await Home.start(["a/1"]);
+    const [reader, adder] = [
+      await home.share("folder=a/&kind=read"),
+      await home.share("folder=a/&kind=add"),
+    ];
+    await home.do("MOVE a/1 1");
+    await home.do(`POST _ring/undo?id=${(await home.do("PUT a/wrong")).id}`);
+    await home.do("PUT a/sub/2");
+    await home.do("DELETE a/sub/");
+    await home.do("PUT a/3");
+    assertEquals([await home.works(reader), await home.works(adder)], [true, true]);
+    // As a mirror or a program for S3 removes a folder.
+    await home.ask((client) => client.delete("a/3"));
+    await home.do("PUT a/4");
+    assertEquals([await home.works(reader), await home.works(adder)], [false, true]);
+  },
+);
+
+testWithNet("a link ends if a server that did not know it has removed its folder", async () => {
+  await using home = await Home.start(["new/for-oma"]);
+  const met = home.stores[0]?.look("new/for-oma")?.stamp ?? "";
+  await home.ask((client) => client.delete("new/for-oma"));
+  await home.do("PUT new/other");
+  // The key arrives from the other side of a partition, where the folder still had its file.
+  const { key, body } = createKey({ name: "Oma", read: ["new/"], write: [], isLink: true, met });
+  await home.ask((client) => client.put(keyFileOf("Oma"), { size: body.length, body }));
+  assertEquals(home.stores[0]?.look(linkNoteOf("Oma")), undefined);
+  const authorization = `Bearer ${passwordOf(home.secret, key)}`;
+  assertEquals(await home.works({ authorization }), false);
+});
+
+testWithNet(
+  "a key of the owner stays with the name of its folder, and keeps its past",
+  async () => {
+    await using home = await Home.start(["www/old"]);
+    await home.do("DELETE www/");
+    const { key, body } = createKey({ name: "ci", read: [], write: ["www/"] });
+    await home.ask((client) => client.put(keyFileOf("ci"), { size: body.length, body }));
+    await home.do("PUT www/new");
+    await home.do("DELETE www/");
+    const fields = { authorization: `Bearer ${passwordOf(home.secret, key)}` };
+    assertStringIncludes(
+      (await home.send("GET _ring/versions.json?name=www/old", fields)).text,
+      ip,
+    );
+    assertStringIncludes((await home.send("GET _ring/status.json", fields)).text, ip);
+  },
+);
+
+testWithNet("a link shows nothing that was deleted or replaced before it was made", async () => {
+  const asset = "a/app.3f9a2c1b.js";
+  await using home = await Home.start(["a/gone", "a/kept", asset]);
+  const { versions: [old] } = await home.json("GET _ring/versions.json?name=a/kept");
+  const before = new Date().toISOString();
+  await eventually(() => new Date().toISOString() > before);
+  await home.do("DELETE a/gone");
+  await home.do(`DELETE ${asset}`, { "ring-command": `${commandId(Date.now())} sync%20a/` });
+  await home.do("PUT a/kept", { body: "second" });
+  const guest = await home.share("folder=a/&kind=write&private");
+  await home.do("PUT a/kept", { body: "third" });
+  const refused = [
+    ...["GET _ring/versions.json?name=a/gone", `GET ${asset}`],
+    ...[`GET _ring/at/${before}/a/gone`, `GET _ring/at/${before}/a/kept`],
+    `POST _ring/restore?name=a/kept&stamp=${old.stamp}`,
+  ];
+  for (const request of refused) {
+    assertEquals([request, (await home.send(request, guest)).status], [request, 404]);
+  }
+  const read = async (path: string) => JSON.parse((await home.send(`GET ${path}`, guest)).text);
+  assertEquals((await read(`_ring/at/${before}/a/`)).entries, []);
+  const { versions } = await read("_ring/versions.json?name=a/kept");
+  assertEquals(versions.map(({ size }: { size: number }) => size), [5, 6]);
+  const restore = `POST _ring/restore?name=a/kept&stamp=${versions[1].stamp}`;
+  assertEquals((await home.send(restore, guest)).status, 200);
+});
+
+testWithNet("a guest sees no addresses, and gets no events after the end", async () => {
+  await using home = await Home.start(["a/1"], 2);
+  const guest = await home.share("folder=&kind=write");
+  const stream = await fetch(`${home.ring.server(1).web}_ring/events`, { headers: guest });
+  await home.do("PUT a/1");
+  await home.do("LOCK a/1", {
+    body:
+      '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype>' +
+      `<owner>ada@${ip}</owner></lockinfo>`,
+  });
+  const paths = ["status.json", "locks.json", "log.json", "metrics", "versions.json?name=a/1"];
+  for (const request of [...paths.map((path) => `GET _ring/${path}`), "PROPFIND a/1"]) {
+    const { text } = await home.send(request, { ...guest, depth: "0" });
+    assertEquals([request, text.includes(ip) || text.includes("at home")], [request, false]);
+  }
+  await home.do("POST _ring/unshare?name=Oma");
+  await home.do("PUT a/late");
+  const events = await stream.text();
+  assertStringIncludes(events, '"name":"a/1"');
+  assertEquals([events.includes(ip), events.includes("a/late")], [false, false]);
+});
