@@ -5,6 +5,7 @@ import { copyLine } from "./copy_line.js";
 import { element, setText } from "./element.js";
 import { lastPart } from "./names.js";
 import { reachWarning } from "./phone.js";
+import { ask, choose } from "./question.js";
 import { readJson } from "./read_json.js";
 import { formatMoment, formatSize } from "./units.js";
 
@@ -22,12 +23,12 @@ import { formatMoment, formatSize } from "./units.js";
  */
 
 /**
- * The access to a folder or a file without a link.
+ * The facts about a folder or a file, as `shares.json` has them (`../status/shared_place.ts`).
  *
- * @typedef {object} Access
+ * @typedef {object} Facts
  * @property {boolean} isPrivate whether it needs a link or a login
- * @property {boolean} isRingPrivate whether all files do (`--private`)
- * @property {() => void} onAccess called when the user has changed it
+ * @property {readonly string[]} [privateInside]
+ * @property {"whole" | "part"} [site] whether it is a public web site, or a part of one
  */
 
 /** The kinds of shares, with what people can do then. */
@@ -53,6 +54,20 @@ const times = /** @type {const} */ ([
   ["", "until you end it"],
 ]);
 
+/** The most characters in the name of a share, and the most private folders that are named. */
+const nameLengthMax = 24;
+const namedMax = 3;
+
+/** The effect of making a public place private, by its part in a web site; and of leaving it public. */
+const closingEffects = {
+  none: "Then only people with a link or a login can read it.",
+  part:
+    "Then only people with a link or a login can read it. Visitors of your web site no longer can.",
+  whole: "This is a public web site. It goes offline for everybody who has no link.",
+};
+const publicEffect =
+  "It stays public: everybody can read it without the link, also what is added, and also after End.";
+
 /** How large a folder may become by additions, in bytes. */
 const sizes = [10e9, 1e9, 100e9, 1000e9].map((
   bytes,
@@ -62,51 +77,90 @@ const sizes = [10e9, 1e9, 100e9, 1000e9].map((
  * Shows who can use a folder or a file, or a part of the folder, and shares it with more people.
  *
  * @param {string} place a file, a folder with a slash at its end, or empty for all files
- * @param {Access} access
+ * @param {{ isPrivate: boolean, isRingPrivate?: boolean, onAccess: () => void }} access `onAccess` is called when the user has changed who can read
+ *   it
  */
-export async function openSharing(place, access) {
+export async function openSharing(place, { isPrivate, onAccess }) {
   const title = `Share ${lastPart(place).replace(/\/$/, "") || "all files"}`;
   const list = element("ul", { class: "shares", "aria-label": "Links" });
   const result = element("div", { role: "status" });
   const close = element("button", { type: "button", class: "quiet" }, "Close");
-  const form = shareForm(place, async (query) => {
+  const placeQuery = { [isFile(place) ? "file" : "folder"]: place };
+  /** @type {Facts} */
+  let facts = { isPrivate };
+  const access = accessLine(place, () => {
+    onAccess();
+    return loading = load();
+  });
+  const { form, show } = shareForm(place, async (choices) => {
+    await loading;
+    const query = new URLSearchParams({ ...placeQuery, ...choices });
+    if (facts.isPrivate) query.delete("private");
+    if (query.has("private") && (facts.site === "whole" || place === "")) {
+      const answer = await askAboutSite(place);
+      if (answer === undefined) return;
+      if (answer.isOther) query.delete("private");
+    }
     const answer = await send(ringUrl(home, `share?${query}`), { method: "POST" });
     if ("error" in answer) return result.replaceChildren(`No link was made: ${answer.error}`);
-    const { name, link } = await answer.reply.json();
+    const { name, link, isPrivate } = await answer.reply.json();
+    if (isPrivate !== facts.isPrivate) onAccess();
     const line = copyLine(new URL(link, home).href);
     const text =
       `Send this link to ${name}. It is shown only now, and works for everybody who has it.`;
+    form.querySelector("input")?.setRangeText("", 0, nameLengthMax);
     result.replaceChildren(element("p", {}, text), line, ...reachWarning());
     line.querySelector("button")?.focus();
-    await showShares();
+    await (loading = load());
   });
   const dialog = element(
     "dialog",
     { "aria-labelledby": "sharing-title" },
     element("h2", { id: "sharing-title" }, title),
-    ...[accessLine(place, access), form, result, list],
+    ...[access.line, form, result, list],
     element("div", { class: "buttons" }, close),
   );
   close.addEventListener("click", () => dialog.close());
   dialog.addEventListener("close", () => dialog.remove());
 
-  async function showShares() {
-    /** @type {readonly Share[]} */
-    const shares = (await readJson("shares.json"))?.shares ?? [];
-    list.replaceChildren(...shares.flatMap((share) => {
-      const rights = describeRights(share, place);
+  async function load() {
+    /** @type {{ shares?: readonly Share[], ended?: readonly Share[], place?: Facts }} */
+    const { shares = [], ended = [], place: found = facts } =
+      await readJson(`shares.json?${new URLSearchParams(placeQuery)}`) ?? {};
+    facts = found;
+    access.show(facts);
+    show(facts);
+    list.replaceChildren(...[...shares, ...ended].flatMap((share) => {
+      const rights = describeRights(share, { place, hasEnded: ended.includes(share) });
       return rights === undefined ? [] : [shareItem(share, rights, (text) => {
         result.replaceChildren(text);
         close.focus();
-        showShares();
+        loading = load();
       })];
     }));
   }
 
+  access.show(facts);
+  show(facts);
   document.body.append(dialog);
   dialog.showModal();
   form.querySelector("input")?.focus();
-  await showShares();
+  let loading = load();
+  await loading;
+}
+
+/**
+ * Asks before a web site goes offline. The other answer keeps it public.
+ *
+ * @param {string} place
+ */
+function askAboutSite(place) {
+  return choose({
+    title: place === "" ? "Make all files private?" : "Take this web site offline?",
+    text: `If ${place || "the whole ring"} is private, visitors can no longer open its pages. ` +
+      "If it stays public, everybody can read it without the link, also the files that people add.",
+    ...{ confirm: "Make it private", other: "Keep it public" },
+  });
 }
 
 /** @param {string} place */
@@ -115,36 +169,66 @@ function isFile(place) {
 }
 
 /**
+ * The choices for a new link. `show` says what these mean for a place with certain facts.
+ *
  * @param {string} place
- * @param {(query: URLSearchParams) => Promise<void>} onSubmit gets the parameters of the action `share`
+ * @param {(choices: Record<string, string>) => Promise<void>} onSubmit gets parameters of the action `share`
  */
 function shareForm(place, onSubmit) {
-  const name = element("input", { id: "sharing-name", autocomplete: "off", maxlength: 24 });
+  const name = element("input", {
+    ...{ id: "sharing-name", autocomplete: "off", maxlength: nameLengthMax },
+  });
   const kind = choice("What they can do", kinds);
   const days = choice("How long", times);
   const bytes = choice("How much", sizes);
+  const closes = element("input", { type: "checkbox" });
+  const effect = element("small");
+  const closing = element(
+    "label",
+    { class: "notify" },
+    closes,
+    element("span", {}, "Make it private with the link", effect),
+  );
+  const inside = element("small", { class: "bad" });
   const form = element(
     "form",
     { class: "sharing" },
     element("label", { for: "sharing-name" }, "With whom?"),
-    ...[name, kind, days, bytes],
+    ...[name, kind, days, bytes, closing, inside],
     element("button", { class: "primary" }, "Make a link"),
   );
+  /** @type {Facts} */
+  let shown = { isPrivate: false };
+  /** @param {Facts} facts */
+  const show = (facts) => {
+    const { isPrivate, privateInside = [], site } = shown = facts;
+    bytes.hidden = kind.value !== "add";
+    closing.hidden = isPrivate;
+    setText(effect, closes.checked ? closingEffects[site ?? "none"] : publicEffect);
+    effect.className = closes.checked && site !== "whole" ? "soft" : "bad";
+    inside.hidden = privateInside.length === 0 || kind.value === "add";
+    setText(inside, describeInside(privateInside));
+  };
   kind.hidden = isFile(place);
-  bytes.hidden = true;
-  kind.addEventListener("change", () => bytes.hidden = kind.value !== "add");
+  closes.checked = true;
+  form.addEventListener("change", () => show(shown));
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    onSubmit(
-      new URLSearchParams({
-        ...{ [isFile(place) ? "file" : "folder"]: place, name: name.value, kind: kind.value },
-        ...(days.value !== "" && { days: days.value }),
-        ...(kind.value === "add" && { bytes: bytes.value }),
-      }),
-    );
-    name.value = "";
+    onSubmit({
+      ...{ name: name.value, kind: kind.value },
+      ...(days.value !== "" && { days: days.value }),
+      ...(kind.value === "add" && { bytes: bytes.value }),
+      ...(closes.checked && { private: "" }),
+    });
   });
-  return form;
+  return { form, show };
+}
+
+/** @param {readonly string[]} folders the private ones in a shared folder */
+function describeInside(folders) {
+  const more = folders.length > namedMax ? " and more" : "";
+  const names = folders.slice(0, namedMax).join(", ");
+  return `The link also opens the private folder${folders.length > 1 ? "s" : ""} ${names}${more}.`;
 }
 
 /**
@@ -152,15 +236,16 @@ function shareForm(place, onSubmit) {
  * folders around it, and of what is in it, count, too.
  *
  * @param {Share} share
- * @param {string} place
+ * @param {{ place: string, hasEnded: boolean }} options
  */
-function describeRights(share, place) {
+function describeRights(share, { place, hasEnded }) {
   /** @type {(outer: string, inner: string) => boolean} */
   const contains = (outer, inner) => isFile(outer) ? outer === inner : inner.startsWith(outer);
   const rights = verbs.flatMap(([field, verb]) =>
     (share[field] ?? []).map((name) => ({ verb, name }))
   );
   if (!rights.some(({ name }) => contains(name, place) || contains(place, name))) return undefined;
+  if (hasEnded) return `no longer works, as ${rights[0]?.name} was renamed or deleted`;
   const { bytes, until } = share;
   return [
     ...rights.map(({ verb, name }) => `${verb} ${name || "all files"}`),
@@ -196,29 +281,58 @@ function shareItem({ name }, rights, onEnd) {
  * Says who can read a place without a link. A folder has a switch for that.
  *
  * @param {string} place
- * @param {Access} access
+ * @param {() => Promise<void>} onChange
  */
-function accessLine(place, { isPrivate, isRingPrivate, onAccess }) {
-  /** @param {boolean} isPrivate */
-  const describe = (isPrivate) =>
-    isPrivate
-      ? "It is private: only people with a link or a login can read it."
-      : "It is public: everybody who knows the address of a file can read it, also without a link.";
-  const said = element("small", { class: "soft" }, describe(isPrivate || isRingPrivate));
-  if (isRingPrivate || place === "" || isFile(place)) return element("p", {}, said);
+function accessLine(place, onChange) {
+  const said = element("small", { class: "soft" });
   const input = element("input", { type: "checkbox", role: "switch" });
   const problem = element("small", { class: "bad", role: "alert" });
-  input.checked = isPrivate;
+  let isChanging = false;
+  /** @param {Facts} facts */
+  const show = ({ isPrivate }) => {
+    if (!isChanging) input.checked = isPrivate;
+    setText(
+      said,
+      isPrivate
+        ? "It is private: only people with a link or a login can read it."
+        : "It is public now: everybody who knows the address of a file can read it.",
+    );
+  };
+  if (isFile(place)) return { line: element("p", {}, said), show };
   input.addEventListener("change", async () => {
     const query = new URLSearchParams({ folder: place, acl: input.checked ? "private" : "public" });
-    const answer = await send(ringUrl(home, `access?${query}`), { method: "POST" });
-    setText(problem, "error" in answer ? answer.error : "");
-    if ("error" in answer) input.checked = !input.checked;
-    else onAccess();
-    setText(said, describe(input.checked));
+    isChanging = true;
+    const answer = place === "" && !await confirmForRing(input.checked)
+      ? { error: "" }
+      : await send(ringUrl(home, `access?${query}`), { method: "POST" });
+    isChanging = false;
+    if ("error" in answer) {
+      input.checked = !input.checked;
+      return setText(problem, answer.error);
+    }
+    const { withPrivateFlag: [server] = [] } = await answer.reply.json();
+    const warning =
+      `${server} was started with --private: its next start makes the ring private again.`;
+    setText(problem, server === undefined ? "" : warning);
+    await onChange();
   });
-  const words = element("span", {}, "Keep this folder private", said, problem);
-  return element("label", { class: "notify" }, input, words);
+  const label = place === "" ? "Keep all files private" : "Keep this folder private";
+  const words = element("span", {}, label, said, problem);
+  return { line: element("label", { class: "notify" }, input, words), show };
+}
+
+/**
+ * Asks before the whole ring becomes private or public.
+ *
+ * @param {boolean} isPrivate
+ */
+async function confirmForRing(isPrivate) {
+  const access = isPrivate ? "private" : "public";
+  const text = isPrivate
+    ? "Visitors can then no longer open the pages of your web site."
+    : "Everybody can then read all files, except those in private folders.";
+  const question = { title: `Make all files ${access}?`, text, confirm: `Make them ${access}` };
+  return await ask(question) !== undefined;
 }
 
 /**
