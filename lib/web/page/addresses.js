@@ -35,19 +35,23 @@ export function publicUrl(name, status = {}) {
   );
   if (domain !== undefined) return domain.url + encodeName(path.slice(domain.folder.length));
   const [site] = sites;
-  if (site === undefined || !hasOwnPort(status)) return fileUrl(path);
+  if (site === undefined || (status.page === undefined && !lacksFiles(status))) {
+    return fileUrl(path);
+  }
   const url = new URL(site.url);
   url.hostname = location.hostname;
   return url.href + encodeName(path);
 }
 
 /**
- * Whether the server has separate ports for the page and the files. Then the page cannot read the files.
+ * Whether the page cannot read the files: it has a port of its own (`--ring-http-port`), which redirects to that of the
+ * files, in a ring that shares its logins with the site.
  *
  * @param {import("./ring.js").OwnStatus} [status]
  */
-export function hasOwnPort({ web, sites: [site] = [] } = {}) {
-  return web !== undefined && site !== undefined && isIp(new URL(site.url).hostname) &&
+export function lacksFiles({ web, page, sites: [site] = [] } = {}) {
+  return page === undefined && web !== undefined && site !== undefined &&
+    isIp(new URL(site.url).hostname) &&
     new URL(web).port !== new URL(site.url).port;
 }
 

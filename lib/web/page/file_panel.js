@@ -1,5 +1,5 @@
 /** The panel of a file: its preview, its address, and buttons for actions. */
-import { downloadAttributes, fileUrl, hasOwnPort, publicUrl } from "./addresses.js";
+import { downloadAttributes, fileUrl, lacksFiles, publicUrl } from "./addresses.js";
 import { copyLine } from "./copy_line.js";
 import { element } from "./element.js";
 import { ReadError, readFiles } from "./folder.js";
@@ -117,7 +117,7 @@ export class FilePanel {
     }
     const { contentType = "" } = this.#file;
     const buttons = this.#buttons(this.#file);
-    if (hasOwnPort(this.#ring.status)) return [buttons];
+    if (lacksFiles(this.#ring.status)) return [buttons];
     return [previewOf(fileUrl(name), { name: title, contentType }), buttons];
   }
 
@@ -159,7 +159,9 @@ export class FilePanel {
   /** @param {Entry} file */
   #buttons(file) {
     const { name } = file;
-    const open = { class: "button", href: fileUrl(name), target: "_blank", rel: "noopener" };
+    // At its own origin the page sends files without their scripts, so it opens public ones on the site.
+    const href = fileUrl(name) + (this.#ring.status?.page === undefined ? "" : "?open");
+    const open = { class: "button", href, target: "_blank", rel: "noopener" };
     return element(
       "div",
       { class: "buttons" },

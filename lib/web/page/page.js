@@ -3,7 +3,7 @@
  * page.
  */
 import { firstList } from "./first_list.js"; // first, as it sends a request
-import { fileUrl, hasOwnPort, home, ringUrl } from "./addresses.js";
+import { fileUrl, home, lacksFiles, ringUrl } from "./addresses.js";
 import { announce } from "./announcer.js";
 import { Circle, keyOf } from "./circle.js";
 import { noteClock, restoreAll, undoCommand } from "./command.js";
@@ -353,7 +353,7 @@ function handleMembers(members, previous) {
   if (previous.length > 0 && states[0] !== states[1]) history.refresh();
   showRing();
   showElsewhere();
-  files.areReadable = !hasOwnPort(ring.status);
+  files.areReadable = !lacksFiles(ring.status);
   files.isForAdding = isAdder(ring.status);
   files.needsLogin = ring.status?.needsLogin === true;
   showRights(ring, files);
