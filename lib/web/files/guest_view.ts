@@ -13,13 +13,12 @@ import type { Reply } from "../http/reply.ts";
 
 /** The status for a guest: it has only this server, without its address. Fields that are not named here are left out. */
 export function statusForGuest(status: StatusAnswer): StatusAnswer {
-  const { type, version, id, members, readOnly, undoBytes, changes, isPrivate } = status;
+  const { type, version, id, members, readOnly, undoBytes, isPrivate } = status;
   return {
     ...{ type, status: status.status, version, id, address: "", files: 0, bytes: 0, digest: "" },
     members: members.filter((member) => member.id === id).map(withoutAddress),
     ...(readOnly && { readOnly }),
     ...(undoBytes !== undefined && { undoBytes }),
-    ...(changes && { changes }),
     ...(isPrivate && { isPrivate }),
   };
 }

@@ -187,7 +187,7 @@ function shareForm(place, onSubmit) {
     "label",
     { class: "notify" },
     closes,
-    element("span", {}, "Make it private with the link", effect),
+    element("span", {}, "Make it private when the link is made", effect),
   );
   const inside = element("small", { class: "bad" });
   const form = element(
