@@ -107,10 +107,11 @@ function tableOf(command: KeyCommand): FlagTable {
   };
 }
 
-const [addCommand] = keyCommands;
+/** The flags of each of the commands. The help on the first one is that on all. */
+export const keyFlags: readonly FlagTable[] = keyCommands.map(tableOf);
 
 /** The help on `ring key`. */
-export const keyHelp: string = addCommand === undefined ? "" : helpText(tableOf(addCommand));
+export const keyHelp: string = keyFlags[0] === undefined ? "" : helpText(keyFlags[0]);
 
 /** Runs `ring key` with the arguments that follow these words; returns the exit code. */
 export async function runKey([word = "", ...args]: readonly string[]): Promise<ExitCode> {

@@ -47,7 +47,8 @@ export type ClientCommand =
   | { readonly type: "help" }
   | { readonly type: "ask"; readonly action: ClientAction } & ClientOptions;
 
-const connectionFlags: readonly Flag<ClientOptions>[] = withVariables([
+/** The flags with which every command reaches a ring. */
+export const connectionFlags: readonly Flag<ClientOptions>[] = withVariables([
   {
     name: "ip",
     synonyms: ["host", "hostname", "server", "address", "addr"],
@@ -201,15 +202,23 @@ export function parseClientCommand(
       table.command,
     );
   }
-  const tls = tlsFiles(given) ?? (given.has("tls") ? {} : undefined);
   return {
     type: "ask",
     action,
+    ...readConnection(given, variables),
+    ...given.options(outputFlags),
+  };
+}
+
+/** Reads {@linkcode connectionFlags}. The options for the output have their defaults. */
+export function readConnection(given: GivenFlags, variables?: Variables): ClientOptions {
+  const tls = tlsFiles(given) ?? (given.has("tls") ? {} : undefined);
+  return {
     timeoutMs: timeoutMsDefault,
     json: false,
     verbose: false,
     quiet: false,
-    ...given.options([...connectionFlags, ...outputFlags]),
+    ...given.options(connectionFlags),
     ...clientSecret(given, readEnvironment(variables)),
     ...optional("tls", tls),
   };
