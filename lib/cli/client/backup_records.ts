@@ -11,6 +11,7 @@ import { type DiskRules, separatePaths } from "../files/disk_paths.ts";
 import { privateListName } from "../files/private_list.ts";
 import { optional } from "../flags/parse_flags.ts";
 import { countText } from "../output.ts";
+import { recordsOfPrivacy, unpublishedPlaces } from "./backup_privacy.ts";
 import { countHidden } from "./get.ts";
 
 /** The files of the ring that belong into a backup. */
@@ -41,7 +42,8 @@ export async function listRecords(
 export async function listRing(client: RingClient): Promise<RingFiles> {
   const places = new Set<string>();
   const records = await listRecords(client, "", { places });
-  const { mounts = [] } = await client.status();
+  const status = await client.status();
+  const { mounts = [] } = status;
   const keys = await Array.fromAsync(client.list(accessFolder));
   const hidden = await countHidden(client, ["/"]);
   const missing = [
@@ -55,9 +57,10 @@ export async function listRing(client: RingClient): Promise<RingFiles> {
       "all servers of the ring first",
     ]),
   ];
+  const files = records.filter(({ name }) => !isOwnFile(name));
   return {
-    records: [...records, ...missingMarkers(records, places)],
-    places: [...places],
+    records: [...records, ...missingMarkers(records, places), ...recordsOfPrivacy(status)],
+    places: [...places.union(unpublishedPlaces(status, files))],
     missing,
   };
 }

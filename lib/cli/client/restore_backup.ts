@@ -3,7 +3,7 @@
  * metadata:
  *
  * 1. It reads the files of the backup, and leaves out those that are damaged.
- * 2. Private folders become private, and so do newer files whose password the backup removes.
+ * 2. The ring (`backup_privacy.ts`) and private folders become private, and so do newer files whose password the backup removes.
  * 3. The files are uploaded, and become live at one moment.
  * 4. Empty folders and the properties of WebDAV follow.
  *
@@ -16,6 +16,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { factOf, withFacts } from "../../protocol/facts.ts";
 import { isHeadersFile, quoteText } from "../../protocol/name.ts";
 import { placeOf, subjectOf } from "../../protocol/own_files.ts";
+import { privacyFolder } from "../../protocol/privacy.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable } from "../../ring/request.ts";
 import { LocalError, localFailure } from "../errors.ts";
@@ -30,6 +31,7 @@ import { numberText, sizeText } from "../output.ts";
 import { backedFile, listRecords } from "./backup_records.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { keepProtected } from "./backup_passwords.ts";
+import { planRestoredPrivacy } from "./backup_privacy.ts";
 import { findRecord } from "./list.ts";
 import { areInBucket, showPlace } from "./place.ts";
 import { Uploads } from "./put.ts";
@@ -56,7 +58,7 @@ export async function restoreBackup(
   { name, folder: given, dryRun }: ClientAction & { type: "restoreBackup" },
 ): Promise<Outcome> {
   // Fails early if the secret or the certificates cannot be read.
-  await context.connectOptions();
+  const { secret } = await context.connectOptions();
   const { folder, backed } = await openBackup(given);
   const { chosen, status } = await context.ask(async (client) => ({
     chosen: await choose(client, { backed, name, folder }),
@@ -74,6 +76,8 @@ export async function restoreBackup(
   const failures = await check(context, { folder, files: checked, mounts: status.mounts });
   const damaged = new Set(failures.map(({ path }) => path));
   const readersOf = await readBackupReaders(folder, backed);
+  const mayClose = name === "/" && secret !== undefined && secret.user === undefined;
+  const privacy = planRestoredPrivacy(backed, { status, mayClose });
   const tasks = chosen.files.map((file) => {
     const { name, path, size, contentType, modified, more } = file;
     const facts = { contentType, modified, ...optional("more", more) };
@@ -81,7 +85,7 @@ export async function restoreBackup(
     if (dryRun) return task;
     const kept = {
       more: withFacts(more, { restores: {} }),
-      ...optional("readers", readersOf(file)),
+      ...optional("readers", privacy.readersOf(file) ?? readersOf(file)),
     };
     return { ...task, facts: { ...facts, ...kept } };
   }).filter(({ path }) => !damaged.has(path));
@@ -116,7 +120,9 @@ export async function restoreBackup(
     ...{ name, sha256, size, contentType, modified, ...optional("more", more) },
     replaces: chosen.replacedBy(name),
   }));
-  if (lines.length > 0) await context.ask((client) => client.change(lines));
+  const closing = [...privacy.lines, ...lines];
+  if (closing.length > 0) await context.ask((client) => client.change(closing));
+  if (privacy.remark !== undefined) context.remark(privacy.remark);
   await keepProtected(context, { backed, restored: tasks, readersOf });
   await uploads.change(tasks, { path: folder });
   if (!uploads.canRetry) await context.ask((client) => putOwn(client, others));
@@ -191,6 +197,7 @@ function isAbove(folder: string, name: string): boolean {
 
 /** Whether a file of a backup is the one with this name, is in that folder, or belongs to one of these. */
 function belongsTo(name: string, file: BackedFile): boolean {
+  if (file.name.startsWith(privacyFolder)) return false;
   if (name === "/") return true;
   const place = placeOf(file.name) ?? subjectOf(file.name).name;
   const isOfFolder = file.text !== undefined && `${place}/` === name;
