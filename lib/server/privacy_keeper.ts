@@ -230,11 +230,12 @@ export class PrivacyKeeper {
   }
 }
 
-/** The place that a line asks to make private; empty for the whole ring. */
+/** The place whose publications a line ends: it makes the place private, or sets the privacy of the whole ring. */
 function closedBy(line: ListedFile): string | undefined {
-  if (line.sha256 === undefined) return undefined;
   if (line.name === privateRingName) return "";
-  if (aclOf(line) !== "private" || !isDeclared(factsOf(line))) return undefined;
+  if (line.sha256 === undefined || aclOf(line) !== "private" || !isDeclared(factsOf(line))) {
+    return undefined;
+  }
   // Copies and backups name the marker that they replace.
   const place = placeOf(line.name);
   return place === line.name || line.replaces === undefined ? place : undefined;

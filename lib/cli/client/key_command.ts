@@ -173,10 +173,9 @@ async function addKey(client: RingClient, given: GivenFlags): Promise<void> {
   const password = passwordOf(secret, key);
   printLine(`password ${password}`);
   for (const folder of await findPublic(client, key.read)) {
-    const remedy = folder === "" ? "start the servers with --private" : `ring private ${folder}`;
     printNote(printable(
       `/${folder} is public: everybody who can reach a server can read it without this key. ` +
-        `To change that: ${remedy}`,
+        `To change that: ring private ${folder || "/"}`,
     ));
   }
   if (Deno.stdout.isTerminal()) {

@@ -44,10 +44,13 @@ export interface Opening {
 export async function planOpening(
   client: RingClient,
   folder: string,
-  { named }: { readonly named: readonly string[] },
+  { named, isOpened }: {
+    readonly named: readonly string[];
+    /** Whether the change would let more people read a file in the folder. */
+    readonly isOpened: (file: FileRecord) => boolean;
+  },
 ): Promise<Opening> {
-  const records = (await collectFiles(client.list(folder)))
-    .filter((record) => factOf(record, "acl") === undefined);
+  const records = (await collectFiles(client.list(folder))).filter(isOpened);
   const secrets = new Map<string, ListedFile>();
   const close = (record: FileRecord, place: string) => {
     if (named.includes(place) || named.includes(record.name)) return;

@@ -6,6 +6,8 @@ import { type Acl, factOf, withFacts } from "../../protocol/facts.ts";
 import { markerLine } from "../../protocol/marker.ts";
 import { foldersOf, printable, quoteText } from "../../protocol/name.ts";
 import { placeOf } from "../../protocol/own_files.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/privacy.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { type ExitCode, exitCode, LocalError } from "../errors.ts";
 import { isWithin } from "../files/private_list.ts";
@@ -18,6 +20,13 @@ import type { ClientContext } from "./client_context.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
 import { findRecord } from "./list.ts";
 import { type Opening, planOpening, reportOpening } from "./opened_files.ts";
+import {
+  type AccessChange,
+  canPublish,
+  describePrivacy,
+  describePrivacyChange,
+  planPrivacy,
+} from "./private_ring.ts";
 import { findPrivateAbove, listPrivateFolders } from "./public_places.ts";
 
 const flags = [{ title: "Flags, with defaults in brackets", flags: ringFlags }];
@@ -37,6 +46,7 @@ ring private: let only people with the ring's secret read a folder, or with a ke
 
 Usage
   ring private photos/       also for files that come later
+  ring private /             the whole ring, at every server
   ring private               list what is private
   ring public photos/        let everybody read it again
 `,
@@ -51,7 +61,8 @@ export const publicFlags: FlagTable = {
 ring public: let everybody read a private folder again who can reach a server
 
 Usage
-  ring public photos/
+  ring public photos/    also one folder of a ring that is private as a whole
+  ring public /          the whole ring; folders that were made private stay private
 
 This lists the files that it opens. Secrets that a deploy would leave out stay private,
 such as .env, *.kdbx and private keys.
@@ -81,22 +92,29 @@ export function runPublic(args: readonly string[]): Promise<ExitCode> {
 }
 
 async function listPrivate(client: RingClient): Promise<void> {
+  const status = await client.status();
   const folders = await listPrivateFolders(client);
+  const isInPrivate = (name: string) => foldersOf(name).some((path) => folders.has(`${path}/`));
   const places = new Map([...folders].map((folder) => [folder, "private"]));
+  for (const place of status.published ?? []) {
+    if (isFolderName(place) && !isInPrivate(place)) places.set(place, "public ");
+  }
   for await (const file of client.list()) {
     const acl = factOf(file, "acl");
     const isException = acl === "public-read" &&
-      foldersOf(file.name).some((folder) => folders.has(`${folder}/`));
+      (isPublished(status, file.name)
+        ? isInPrivate(file.name)
+        : isPublishedAlone(status, file.name));
     if (acl === "private" || isException) {
       places.set(file.name, isException ? "public " : "private");
     }
   }
+  if (status.isPrivate && status.withPrivateFlag !== undefined) printLine("private  /");
   for (const place of [...places.keys()].sort()) {
     printLine(printable(`${places.get(place)}  ${place}`));
   }
-  if ((await client.status()).isPrivate) {
-    printNote("Everything is private, as the server was started with --private");
-  } else if (places.size === 0) {
+  for (const sentence of describePrivacy(status)) printNote(sentence);
+  if (!status.isPrivate && places.size === 0) {
     printNote("Nothing is private by itself: `ring private photos/` makes a folder private");
   }
 }
@@ -114,7 +132,7 @@ export async function setAcl(
   const verb = acl === "private" ? "private" : "public";
   context.beginCommand(`${verb} ${names.join(" ")}`);
   await context.ask(async (client) => {
-    const { changes, keepsPrivate, isPrivate } = await client.status();
+    const status = await client.status();
     // A copy of a file with a password can be private in a ring without a secret, too.
     if (client.secret === undefined && acl === "private") {
       throw new LocalError(
@@ -122,38 +140,58 @@ export async function setAcl(
           "machine's own address (ring server --ip 10.0.0.1), or with --secret-file FILE",
       );
     }
-    if (!changes || !keepsPrivate) {
+    if (!status.changes || !status.keepsPrivate) {
       throw new LocalError(
         "A server of an older version is in the ring, which would show private files: update it first",
       );
     }
-    const { lines, openings } = await compareAndChange(context, async () => {
+    const { change, openings } = await compareAndChange(context, async () => {
       const lines: ListedFile[] = [];
-      for (const name of names) lines.push(await lineOf(client, name, acl));
-      const openings = acl === "private" ? [] : await planOpenings(client, lines);
-      await client.change([...openings.flatMap(({ lines }) => lines), ...lines]);
+      for (const name of names) if (name !== "/") lines.push(await lineOf(client, name, acl));
+      const places = lines.map(({ name }) => placeOf(name) ?? name);
+      const change = { places: names.includes("/") ? ["", ...places] : places, acl, status };
+      const ofRing = planPrivacy(client, change);
+      const openings = acl === "private" ? [] : await planOpenings(client, change);
+      // The openings of a folder and of the whole ring can have the same secrets.
+      const all = [...openings.flatMap(({ lines }) => lines), ...lines, ...ofRing];
+      const list = [...new Map(all.map((line) => [line.name, line])).values()];
+      if (list.length > 0) await client.change(list);
       if (acl === "private") await assertClosed(client, lines);
-      return { lines, openings };
+      return { change, openings };
     });
-    for (const { name } of lines) {
-      const place = placeOf(name) ?? name;
-      context.print(`${verb} ${place}`);
+    for (const place of change.places) {
+      context.print(`${verb} ${place || "/"}`);
       const opening = openings.find(({ folder }) => folder === place);
       if (acl !== "private") await reportClosed(context, client, { place, opening });
     }
-    if (isPrivate && acl !== "private") {
-      printNote("It stays private as long as the servers are started with --private");
-    }
+    for (const sentence of describePrivacyChange(client, change)) context.note(sentence);
   });
 }
 
-/** Plans to open those folders of a change that are private now. */
-async function planOpenings(client: RingClient, lines: readonly ListedFile[]): Promise<Opening[]> {
+/** Plans to open those folders of a change that are private now: by themselves, or with the whole ring. */
+async function planOpenings(
+  client: RingClient,
+  { places: named, status }: AccessChange,
+): Promise<Opening[]> {
   const openings: Opening[] = [];
-  const named = lines.map(({ name }) => placeOf(name) ?? name);
-  for (const place of named) {
-    const isPrivate = isFolderName(place) && await findPrivateAbove(client, place) !== undefined;
-    if (isPrivate) openings.push(await planOpening(client, place, { named }));
+  for (const place of named.filter((place) => place === "" || isFolderName(place))) {
+    const isClosed = await findPrivateAbove(client, place) !== undefined;
+    const isPublishing = !isPublished(status, place) && canPublish(client, status);
+    if (!isClosed && !isPublishing) continue;
+    const inner = [...await listPrivateFolders(client, place)].filter((folder) =>
+      !named.includes(folder)
+    );
+    const isOpened = (file: FileRecord) => {
+      const acl = factOf(file, "acl");
+      const wasHidden = !isPublished(status, file.name);
+      if (acl !== undefined) {
+        return acl === "public-read" && wasHidden && !isPublishedAlone(status, file.name);
+      }
+      return isClosed || (wasHidden && !inner.some((folder) => isWithin(file.name, folder)));
+    };
+    const opening = await planOpening(client, place, { named, isOpened });
+    // The secrets stay private if the ring is opened later.
+    openings.push(isPublished(status, place) || isPublishing ? opening : { ...opening, files: [] });
   }
   return openings;
 }
@@ -188,24 +226,17 @@ async function reportClosed(
     (closed) => `${isWithin(place, closed)}` as const,
   );
   if (around.length > 0) {
-    context.note(`${quoteText(place)} still needs a password: remove it from _headers`);
+    context.note(`${quoteText(place || "/")} still needs a password: remove it from _headers`);
   }
   if (inside.length === 0) return;
   context.note(
-    `Not everything in ${quoteText(place)} is public${namesText(inside)}. ` +
+    `Not everything in ${quoteText(place || "/")} is public${namesText(inside)}. ` +
       "Open each with `ring public NAME`, or remove its password from _headers",
   );
 }
 
 /** The line of a change that sets the permission of a file; or of a folder, by its marker. */
 async function lineOf(client: RingClient, name: string, acl: Acl): Promise<ListedFile> {
-  if (name === "/") {
-    const verb = acl === "private" ? "private" : "public";
-    throw new LocalError(
-      `To make everything ${verb}, start the servers ${acl === "private" ? "with" : "without"} ` +
-        "--private. Otherwise name a folder",
-    );
-  }
   const file = isFolderName(name) ? undefined : await findRecord(client, name);
   if (file !== undefined) {
     if (factOf(file, "mounted")) {

@@ -3,20 +3,21 @@ import type { RingClient } from "../../client/client.ts";
 import { isClosing } from "../../protocol/marker.ts";
 import { foldersOf, markerFolder } from "../../protocol/name.ts";
 import { placeOf } from "../../protocol/own_files.ts";
+import { isPublished } from "../../protocol/privacy.ts";
 
 /**
- * The names among these that are neither in a private folder nor in a private ring. The name of a folder has a slash at
+ * The names among these that are neither in a private folder nor in the private part of a private ring. The name of a folder has a slash at
  * its end, or is empty for all files. Does not look at passwords, nor at the permission of a single file.
  */
 export async function findPublic(
   client: RingClient,
   names: readonly string[],
 ): Promise<readonly string[]> {
-  const { isPrivate, sites } = await client.status();
-  if (isPrivate || sites === undefined) return [];
+  const status = await client.status();
+  if (status.sites === undefined) return [];
   const found: string[] = [];
   const known = new Map<string, Promise<string | undefined>>();
-  for (const name of names) {
+  for (const name of names.filter((name) => isPublished(status, name))) {
     const folder = name.replace(/[^/]*$/, "");
     const above = known.getOrInsertComputed(folder, () => findPrivateAbove(client, folder));
     if (await above === undefined) found.push(name);

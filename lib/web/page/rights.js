@@ -59,5 +59,5 @@ export function showRights({ status, hasSecret }, { folder, isPrivate }) {
   classList.toggle("reading", !mayChange(status, folder));
   classList.toggle("adding", isAdder(status));
   classList.toggle("owner", hasSecret === true && needsLogin !== true && rights === undefined);
-  setText(find("access", HTMLElement), isPrivate || status?.isPrivate ? "private" : "public");
+  setText(find("access", HTMLElement), isPrivate ? "private" : "public");
 }

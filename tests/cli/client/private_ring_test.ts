@@ -1,0 +1,151 @@
+/** `ring private /` and `ring public` in a ring that is private as a whole, and its backups. */
+import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { setAcl } from "../../../lib/cli/client/private_command.ts";
+import { describePrivacy } from "../../../lib/cli/client/private_ring.ts";
+import { Secret } from "../../../lib/protocol/secret.ts";
+import type { ServerOptions } from "../../../lib/server/options.ts";
+import { ip, Ring } from "../../server/ring.ts";
+import { Owner, testAsOwner } from "../owner.ts";
+
+/** Runs `ring private` or `ring public`, and returns its output. */
+async function set(owner: Owner, line: string): Promise<string> {
+  const [verb, ...names] = line.split(" ");
+  const context = owner.context();
+  await setAcl(context, names, verb === "private" ? "private" : "public-read");
+  return context.output;
+}
+
+/** Puts files whose contents are their names. */
+async function put(owner: Owner, ...names: string[]): Promise<void> {
+  for (const name of names) await owner.send({ method: "PUT", target: `/${name}`, body: name });
+}
+
+function move(owner: Owner, from: string, to: string): Promise<number> {
+  return owner.send({ method: "MOVE", target: `/${from}`, headers: { Destination: `/${to}` } });
+}
+
+/** Calls `act` with the owner of another ring, who has the same local folder. */
+async function inNewRing(
+  { home }: Owner,
+  act: (owner: Owner) => Promise<void>,
+  web: ServerOptions["web"] = {},
+): Promise<void> {
+  const secret = new Secret(Secret.generate());
+  await using ring = await Ring.start({ server: { secret, web: { ip, port: 0, ...web } } });
+  await act(new Owner(ring, home, secret));
+}
+
+testAsOwner("a private ring shows only what is published, until it is closed", async (owner) => {
+  await put(owner, "tax.txt", "poster.jpg", "www.txt", "www/.env", "www/a.txt");
+  await set(owner, "private /");
+  assertMatch(
+    await set(owner, "public www/ poster.jpg"),
+    /1 file:\n {2}www\/a.txt\n.*\n {2}www\/.env/,
+  );
+  owner.save({ "site/a.txt": "www/a.txt", "site/b.txt": "b" });
+  await owner.run("sync ~/site/ --to www/ --yes");
+  await owner.assertFiles({
+    public: ["poster.jpg", "www/a.txt", "www/b.txt"],
+    private: ["tax.txt", "www.txt", "www/.env"],
+  });
+  await put(owner, "poster.jpg");
+  assertStringIncludes(await set(owner, "private /"), "no longer public: poster.jpg www/");
+  await owner.assertFiles({ private: [...await owner.names()] });
+});
+
+testAsOwner("ring public / leaves private what was made so, and lists the rest", async (owner) => {
+  await set(owner, "private / docs/");
+  await put(owner, "a.txt", "docs/tax.txt", "docs/sub/b.txt", "notes/.env");
+  await assertRejects(() => set(owner, "public docs/sub/"), Error, 'as it is in "docs/"');
+  await move(owner, "docs/tax.txt", "tax.txt");
+  const output = await set(owner, "public /");
+  assertStringIncludes(output, "public /\nEverybody can now read 1 file:\n  a.txt\n");
+  assertMatch(output, /Not everything in "\/" is public: .*"docs\/"/);
+  await owner.assertFiles({
+    public: ["a.txt"],
+    private: ["docs/sub/b.txt", "notes/.env", "tax.txt"],
+  });
+});
+
+testAsOwner("a file that is moved into a published folder stays private", async (owner) => {
+  await set(owner, "private /");
+  await put(owner, "draft.txt", "new/a.txt", "www/old.txt");
+  await set(owner, "public www/");
+  await move(owner, "draft.txt", "www/draft.txt");
+  await move(owner, "www/old.txt", "www/older.txt");
+  // Moves within the private part leave no trace.
+  await move(owner, "new/", "blog/");
+  await set(owner, "public blog/");
+  await owner.assertFiles({
+    public: ["blog/a.txt", "www/older.txt"],
+    private: ["www/draft.txt"],
+  });
+});
+
+testAsOwner("neither an undo nor a restore opens a private ring", async (owner) => {
+  owner.save({ "a.txt": "1" });
+  await owner.run("put ~/a.txt");
+  await owner.run("backup ~/public");
+  owner.save({ "a.txt": "2" });
+  await owner.run("put ~/a.txt");
+  await set(owner, "private /");
+  for (const line of ["undo", "gc", "restore / --from ~/public"]) {
+    await owner.run(line);
+    await owner.assertFiles({ private: ["a.txt"] });
+  }
+});
+
+testAsOwner("the backup of a private ring is private in every other ring", async (owner) => {
+  await set(owner, "private /");
+  await put(owner, "photos/a.jpg", "tax.txt", "www/a.txt");
+  await set(owner, "public www/");
+  await owner.run("backup ~/backup");
+  const same = { public: ["www/a.txt"], private: ["photos/a.jpg", "tax.txt"] };
+  await inNewRing(owner, async (next) => {
+    assertMatch((await next.run("restore / --from ~/backup")).output, /The ring is private now/);
+    await put(next, "zoo.txt");
+    await next.assertFiles({ ...same, private: [...same.private, "zoo.txt"] });
+  });
+  await inNewRing(owner, async (next) => {
+    await next.run("restore photos/ --from ~/backup");
+    await put(next, "zoo.txt");
+    await next.assertFiles({ private: ["photos/a.jpg"], public: ["zoo.txt"] });
+    await next.run("put ~/backup/");
+    await next.assertFiles({ ...same, public: ["www/a.txt", "zoo.txt"] });
+  });
+  await inNewRing(owner, async (next) => {
+    assertMatch((await next.run("restore / --from ~/backup")).output, /ring public www\//);
+    await next.assertFiles({ private: [...await next.names()] });
+  }, { isPrivate: true });
+});
+
+testAsOwner(
+  "ring public / names the server whose flag will close the ring again",
+  async (owner) => {
+    await put(owner, "a.txt");
+    assertMatch(await set(owner, "public /"), /started with --private.*next start/);
+    await owner.assertFiles({ public: ["a.txt"] });
+  },
+  { web: { isPrivate: true } },
+);
+
+testAsOwner("a ring without a secret cannot be private", async (owner) => {
+  await assertRejects(() => set(owner, "private /"), Error, "This ring has no secret");
+}, { hasSecret: false });
+
+testAsOwner("ring private never calls a ring private that an older server shows", async (owner) => {
+  await set(owner, "private /");
+  const status = await owner.context().ask((client) => client.status());
+  const { withPrivateFlag: _, ...ofOlder } = status;
+  const older = ["10.0.0.2:4043"];
+  const cases = [
+    [status, /^Everything is private:/],
+    [{ ...status, older, withPrivateFlag: older }, /^Everything is private:/],
+    [{ ...status, older }, /^10.0.0.2:4043 shows the files to everybody/],
+    [ofOlder, /servers without the flag show the files$/],
+  ] as const;
+  for (const [given, expected] of cases) {
+    const sentences = [...describePrivacy(given)];
+    assertEquals(sentences.map((text) => expected.test(text)), [true], `${sentences}`);
+  }
+});
