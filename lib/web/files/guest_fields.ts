@@ -26,10 +26,12 @@ export function guestTypeOf(file: { readonly name: string; readonly contentType:
 }
 
 /**
- * The header fields of a site, as far as they apply to a guest's file, whose reply has the policy `sandbox`. They can
- * add another policy, and cannot change the content type.
+ * The header fields of a site, as far as they apply to a reply. If that has a sandbox, they can add another policy, and
+ * cannot change the content type.
  */
-export function limitSiteFields(fields: ReplyFields, sandbox: string): ReplyFields {
+export function limitSiteFields(fields: ReplyFields, reply: ReplyFields = {}): ReplyFields {
+  const sandbox = reply["Content-Security-Policy"];
+  if (!sandbox?.startsWith("sandbox")) return fields;
   const { "Content-Type": _, "Content-Security-Policy": policy, ...others } = fields;
   return {
     ...others,

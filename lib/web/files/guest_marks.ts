@@ -22,18 +22,32 @@ import { isOwnFile, keyFolder, partFolder, quoteText } from "../../protocol/name
 import { originOf } from "../../protocol/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
+import type { FileRequest } from "../../ring/step.ts";
 import { forEachInTurns } from "../../turn.ts";
 import type { Backend } from "../backend.ts";
 
 /** The parts of a server that the marks depend on. */
-type MarkingBackend = Pick<Backend, "look" | "openBody" | "past" | "keepsMore" | "folderOf">;
+export type MarkingBackend = Pick<Backend, "look" | "openBody" | "past" | "keepsMore" | "folderOf">;
+
+/** Adds the mark to a request if it stores a guest's content, or returns why it is refused. */
+export function markRequest(
+  backend: MarkingBackend,
+  ask: FileRequest,
+  options?: NameOptions,
+): FileRequest | Refused {
+  if (ask.type !== "PUT") return ask;
+  const line = withGuestMark(backend, { ...ask, name: ask.item }, options);
+  const { more } = line;
+  return refuseMarked(backend, line) ??
+    (more === undefined || more === ask.more ? ask : { ...ask, more });
+}
 
 /** Adds the mark to a write if its content is a guest's. `sources` are the files that it copies. */
-export function withGuestMark<Line extends FileChange>(
+function withGuestMark(
   backend: MarkingBackend,
-  line: Line,
-  { sources = line.source ? [line.source] : [] }: Pick<NameOptions, "sources"> = {},
-): Line {
+  line: FileChange,
+  { sources = line.source ? [line.source] : [] }: NameOptions = {},
+): FileChange {
   const { name, sha256, source } = line;
   if (sha256 === undefined && source === undefined) return line;
   const isGuest = currentRequester()?.isGuest === true;
@@ -121,8 +135,25 @@ export function keepsMarks(backend: MarkingBackend, name: string): boolean {
   return backend.keepsMore && folderOf(backend, name).hasRecords;
 }
 
-/** Why a write is refused: its mark would be lost, and a browser could run the file. */
+/** Why a write is refused: its content is a guest's, it cannot have the mark, and a browser could run it. */
 export function refuseUnmarked(backend: MarkingBackend, line: FileChange): Refused | undefined {
+  if (keepsMarks(backend, line.name)) return undefined;
+  return refuseMarked(backend, withGuestMark(backend, line));
+}
+
+/** As {@linkcode refuseUnmarked}, for the first of many writes that is refused. */
+export async function findUnmarked(
+  backend: MarkingBackend,
+  lines: readonly FileChange[],
+): Promise<Refused | undefined> {
+  let refusal: Refused | undefined;
+  await forEachInTurns(lines, (line) => {
+    refusal ??= refuseUnmarked(backend, line);
+  });
+  return refusal;
+}
+
+function refuseMarked(backend: MarkingBackend, line: FileChange): Refused | undefined {
   if (!isFromGuest(line)) return undefined;
   const { name, contentType = "" } = line;
   if (keepsMarks(backend, name)) return undefined;
