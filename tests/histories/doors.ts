@@ -29,6 +29,8 @@ export interface Sent {
   readonly door: string;
   readonly name: string;
   readonly contents: readonly Content[];
+  /** The answer, if the door uses HTTP. */
+  readonly answer?: HttpAnswer;
   /** Whether the door has to send the file to everybody who may read it. */
   readonly isExact: boolean;
   /** The older version that it was asked for. */
@@ -237,7 +239,8 @@ function askForFile(
     ([person, answer]: Answered<HttpAnswer | string>) =>
       answer.then((found): Sent => {
         const contents = contentsIn(typeof found === "string" ? found : found.text);
-        return { person, door, name, contents, isExact: isExact === true, ...more };
+        const sent = { person, door, name, contents, isExact: isExact === true, ...more };
+        return typeof found === "string" ? sent : { ...sent, answer: found };
       });
   return [
     ...fileDoors.flatMap((door) => knock(round, { door, subject: name, mayGet }).map(noting(door))),

@@ -106,6 +106,10 @@ function dueKind(dice: Dice): string | undefined {
   // These steps forget something. That shows only when the past is brought back.
   const hasForgotten = ["gc", "purge", "wait"].includes(model.steps.get(dice.id - 1)?.do ?? "");
   if (hasForgotten && dice.chance(0.4)) return dice.pick(["undo", "restore", "revert"]);
+  // Few histories have a link that writes, and fewer a file from it.
+  const last = model.steps.get(dice.id - 1)?.do;
+  if (last === "link" && dice.chance(0.7)) return "guestPut";
+  if (last === "guestPut" && dice.chance(0.5)) return dice.pick(["guestPut", "promote"]);
   const isAllPublic = model.files.values().every((file) => model.readersOf(file).has("stranger"));
   return isAllPublic && dice.chance(0.3) ? dice.oneOf("private", "private", "password") : undefined;
 }
@@ -228,7 +232,7 @@ class History implements AsyncDisposable {
     const { writes = [], otherWrites = [] } = plan;
     const done: Intent = result.isOk ? plan : { writes, otherWrites };
     const rulesBefore = model.rules;
-    model.apply(done, { before, after });
+    model.apply(done, { before, after, person });
     const changed = changedNames(before, after);
     const commands = new Set(after.commands.values()).difference(new Set(before.commands.values()));
     // A request that is repeated within ten seconds continues its command, which then belongs to no single step.

@@ -15,6 +15,7 @@
  *
  * A version is known by its name and its stamp, never by its content: many have the same.
  */
+import { type Author, authorOf } from "./guest_files.ts";
 import {
   type Content,
   isFolder,
@@ -46,6 +47,9 @@ export interface Version {
   isPurged?: true;
   /** Whether it has come out of the mounted folder. */
   readonly isFromBucket?: boolean;
+  readonly author: Author;
+  /** Whether the ring has marked it as a guest's. The rule `guests` compares that with `author`. */
+  readonly isData?: boolean;
 }
 
 /** Versions by their names. */
@@ -58,6 +62,8 @@ export interface Write {
   readonly content?: Content | undefined;
   /** The version that is copied, moved or brought back. */
   readonly source?: Version | undefined;
+  /** Whether the source was downloaded, and is uploaded again. */
+  readonly isUploaded?: true;
   /** Whether the name gets back an earlier state, with the readers that it had then. */
   readonly isRestored?: true;
   /** Whether the step may also succeed without this change. */
@@ -108,6 +114,9 @@ export interface Preview {
   readonly deleted: readonly string[];
 }
 
+/** A file, as far as the rules of places depend on it. */
+type RuleFile = Pick<Version, "content" | "isData">;
+
 /** The rules of all places at one moment. */
 export class PlaceRules {
   /** The folders and files that the owner has made private. The empty name stands for `--private`. */
@@ -116,11 +125,11 @@ export class PlaceRules {
   readonly opened: ReadonlySet<string>;
   /** The folders that the ring calls private. It also closes some itself, as when a private folder is moved. */
   readonly closedByRing: ReadonlySet<string>;
-  readonly #files: ReadonlyMap<string, { readonly content: Content }>;
+  readonly #files: ReadonlyMap<string, RuleFile>;
   readonly #passwords: readonly { site: string; folder: string; member: Member }[];
 
   constructor(
-    files: ReadonlyMap<string, { readonly content: Content }>,
+    files: ReadonlyMap<string, RuleFile>,
     { closed, opened, closedByRing }: Pick<PlaceRules, "closed" | "opened" | "closedByRing">,
   ) {
     [this.closed, this.opened, this.closedByRing] = [closed, opened, closedByRing];
@@ -134,10 +143,10 @@ export class PlaceRules {
     });
   }
 
-  /** Whether a file is a `_headers` with passwords. */
+  /** Whether a file is a `_headers` with passwords. A guest's file has none. */
   hasPasswords(name: string): boolean {
-    return leafOf(name) === "_headers" &&
-      passwordIn(this.#files.get(name)?.content ?? "") !== undefined;
+    const { content = "", isData } = this.#files.get(name) ?? {};
+    return leafOf(name) === "_headers" && !isData && passwordIn(content) !== undefined;
   }
 
   /** The people whose passwords apply to a file. */
@@ -214,7 +223,7 @@ export class Model {
 
   /** The lines that a preview has for these contents. `files` are all files as it shows them. */
   linesOf(writes: readonly Write[]): Files {
-    const shown = new Map<string, { readonly content: Content }>(this.files);
+    const shown = new Map<string, RuleFile>(this.files);
     for (const { name, content } of writes) {
       if (content === undefined) shown.delete(name);
       else shown.set(name, { content });
@@ -223,12 +232,16 @@ export class Model {
     return new Map(writes.flatMap(({ name, content }) => {
       const readers = rules.readersAt(name).intersection(this.#inheritedAt(name, rules));
       if (!readers.has("stranger")) this.guarded.add(name);
-      return content === undefined ? [] : [[name, { name, content, stamp: "", readers }]];
+      if (content === undefined) return [];
+      return [[name, { name, content, stamp: "", readers, author: "owner" }]];
     }));
   }
 
   /** Follows a step that has led from one view to the next. `intent` has only the writes if the step has failed. */
-  apply(intent: Intent, { before, after }: { before: View; after: View }): void {
+  apply(
+    intent: Intent,
+    { before, after, person }: { before: View; after: View; person: Person },
+  ): void {
     const [earlier, files] = [this.rules, new Map(this.files)];
     const rules = new PlaceRules(after.files, {
       ...placesAfter(earlier, intent),
@@ -255,10 +268,12 @@ export class Model {
       const readers = inherited.intersection(rules.readersAt(name, { byOwner }));
       // A limit that the owner has set for the place anyway ends when the owner lifts it there.
       const isImplied = rules.readersAt(name, { byOwner: true }).isSubsetOf(readers);
-      const { content, stamp } = file;
+      const { content, stamp, isData } = file;
+      const isByLink = person.link !== undefined;
+      const author = authorOf(write, { replaced: this.files.get(name), isByLink });
       const isFromBucket = source?.isFromBucket || source?.name.startsWith(mountedFolder) === true;
       files.set(name, {
-        ...{ name, content, stamp, isFromBucket },
+        ...{ name, content, stamp, isFromBucket, author, isData },
         readers: isImplied ? everybody : readers,
       });
     }

@@ -98,6 +98,20 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "a guest's script is sent as a script",
+    rule: "guests",
+    file: "lib/web/files/guest_fields.ts",
+    find: "if (isCodeType(contentType)) return plainTextType;",
+    replace: "",
+  },
+  {
+    name: "a guest's _headers counts after the owner has given it that name",
+    rule: "privacy",
+    file: "lib/web/files/file_cache.ts",
+    find: "file === undefined || isFromGuest(file.record) ? undefined : file",
+    replace: "file",
+  },
+  {
     name: "the list of the page leaves out its first file",
     rule: "agreement",
     file: "lib/web/status/control.ts",

@@ -6,6 +6,7 @@
  */
 import type { Result } from "./actor.ts";
 import type { Sent, Sightings } from "./doors.ts";
+import { wrongGuestFiles } from "./guest_files.ts";
 import type { Intent, Model, Version, Write } from "./model.ts";
 import {
   asset,
@@ -78,6 +79,9 @@ export const rules = {
       yield `${person.name} has copied ${source.name}`;
     }
   },
+
+  /** A file from a link is only data, wherever it goes: it never runs, and it is never a rule. */
+  guests: wrongGuestFiles,
 
   /** All doors and all servers have the same names and contents, and let in the same people. */
   *agreement({ after, views, sent, listed, setup }: Evidence) {

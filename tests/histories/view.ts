@@ -1,4 +1,5 @@
 /** A view: the files of a ring at one moment, and who can really read them. */
+import { isFromGuest } from "../../lib/protocol/guest_files.ts";
 import { isClosing } from "../../lib/protocol/marker.ts";
 import { isOwnFile } from "../../lib/protocol/name.ts";
 import { originOf } from "../../lib/protocol/origin.ts";
@@ -23,6 +24,8 @@ export interface SeenFile {
   readonly stamp: string;
   /** The visitors who get the content with a GET. */
   readonly readers: ReadonlySet<Visitor>;
+  /** Whether it is marked as a guest's. */
+  readonly isData: boolean;
 }
 
 /** A file or an older version in a store. */
@@ -73,7 +76,8 @@ export async function look(
       .map((record) => ({ ...record, name: record.name.replace(storeBucket, mountedFolder) }));
   const records = [...listed, ...mounted].filter(({ name }) => !isOwnFile(name));
   const members = [...new Set(stored.flatMap(({ content }) => passwordIn(content)?.member ?? []))];
-  const files = records.filter(({ deleted }) => !deleted).map(async ({ name, sha256, stamp }) => {
+  const files = records.filter(({ deleted }) => !deleted).map(async (record) => {
+    const { name, sha256, stamp } = record;
     const content = contentOf(sha256);
     const reads = async (visitor: Visitor) => {
       const { status, text } = await server.get(visitors[visitor], encodePath(name));
@@ -81,7 +85,7 @@ export async function look(
     };
     const isPublic = (await reads("stranger")).length > 0;
     const readers = isPublic ? everybody : new Set((await Promise.all(members.map(reads))).flat());
-    return [name, { content, stamp, readers }] as const;
+    return [name, { content, stamp, readers, isData: isFromGuest(record) }] as const;
   });
   return {
     files: new Map(await Promise.all(files)),
@@ -106,7 +110,7 @@ export function changedNames(before: View, after: View): string[] {
     .filter((name) => before.files.get(name)?.stamp !== after.files.get(name)?.stamp);
 }
 
-/** Describes how a view differs from the one that is expected: in contents, in readers, and in private folders. */
+/** Describes how a view differs from the one that is expected: in contents, readers and marks, and in private folders. */
 export function* differences(expected: View, found: View): Generator<string> {
   for (const name of namesIn(expected, found)) {
     const [due, file] = [expected.files.get(name), found.files.get(name)];
@@ -114,6 +118,8 @@ export function* differences(expected: View, found: View): Generator<string> {
       yield `${name} has ${file?.content ?? "nothing"} instead of ${due?.content ?? "nothing"}`;
     } else if (due.readers.symmetricDifference(file.readers).size > 0) {
       yield `${name} is read by ${listOf(file.readers)} instead of ${listOf(due.readers)}`;
+    } else if (due.isData !== file.isData) {
+      yield `${name} is ${file.isData ? "" : "not "}marked as a guest's`;
     }
   }
   for (const folder of foldersOf(expected.files.keys())) {

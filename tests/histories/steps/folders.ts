@@ -128,7 +128,10 @@ export const download: StepKind<Route> = {
   weight: 2,
   choose: (dice) => chooseRoute(dice, dice.folder()),
   plan({ id, place, to }, { actor, files }) {
-    const writes = copiesOf(files, { place, to });
+    const writes = copiesOf(files, { place, to }).map((copy): Write => ({
+      ...copy,
+      isUploaded: true,
+    }));
     // The disk would need another name for a file with the name of a folder.
     if (writes.length === 0 || writes.some(({ name }) => name.endsWith("sub"))) return undefined;
     const run = async () => {

@@ -151,7 +151,7 @@ export const backup: StepKind = {
       const lines = [...model.files.values()].filter(({ name }) => isInRing(name))
         .map(({ name, content, ...file }) => {
           const readers = model.keptReadersOf({ name, content, ...file });
-          return [name, { name, content, stamp: "", readers }] as const;
+          return [name, { name, content, stamp: "", readers, author: file.author }] as const;
         });
       if (result.isOk) model.backups.set(id, new Map(lines));
       return result;

@@ -38,7 +38,8 @@ export const race: StepKind<Race> = {
     const kind = rivals.get(rival.do);
     const upload: Write = { name, content };
     const { readers = everybody } = files.get(name) ?? {};
-    const withUpload = new Map(files).set(name, { name, content, stamp: "", readers });
+    const uploaded = { name, content, stamp: "", readers, author: "either" } as const;
+    const withUpload = new Map(files).set(name, uploaded);
     const first = kind?.plan({ ...rival, id }, scene);
     const second = kind?.plan({ ...rival, id }, { ...scene, files: withUpload });
     if (first === undefined || second === undefined || first.opens !== undefined) return undefined;

@@ -1,0 +1,36 @@
+/** Steps in which a guest's file could become a page or a rule. They choose; the steps in `files.ts` carry them out. */
+import { asset, parentOf, passwordIn, ruleLeaves } from "../names.ts";
+import { choosePassword } from "./access.ts";
+import { move, put } from "./files.ts";
+
+/** Uploads a page, a script or a rule with a link that may change a folder, or the text of a rule under a plain name. */
+export const guestPut: typeof put = {
+  weight: 30,
+  choose(dice) {
+    const links = [...dice.model.guests].filter(([, { link, grant }]) =>
+      link !== undefined && grant?.kind === "write"
+    );
+    const [by, { grant }] = dice.pick(links);
+    const leaf = dice.pick([...ruleLeaves, "index.html", asset, "x.txt", "y.txt", "y.txt"]);
+    const content = leaf === "_headers" || leaf === "y.txt"
+      ? choosePassword(dice, "")
+      : dice.chance(0.2)
+      ? "rewrite"
+      : dice.content();
+    return { name: (grant?.place ?? "") + leaf, content, via: dice.oneOf("http", "page"), by };
+  },
+  plan: put.plan,
+};
+
+/** Gives a guest's file the name of a rule or of a page, as the owner. */
+export const promote: typeof move = {
+  weight: 20,
+  choose(dice) {
+    const files = [...dice.model.files.values()].filter(({ author }) => author === "guest");
+    const { name, content } = dice.pick(files);
+    const leaf = passwordIn(content) ? "_headers" : dice.pick(["404.html", "index.html"]);
+    const to = content === "rewrite" ? "_redirects" : parentOf(name) + leaf;
+    return { place: name, to, via: "dav" };
+  },
+  plan: move.plan,
+};
