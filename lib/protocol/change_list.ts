@@ -245,15 +245,29 @@ export function lineOfRecord(record: FileRecord): ListedFile {
   };
 }
 
+/** The last result of {@linkcode moreOfListed}. All lines of a deploy have the same facts, and share one text. */
+let lastMore: {
+  readonly origin?: string | undefined;
+  readonly facts?: string;
+  readonly more: string;
+} = { more: "" };
+
+/** The field `more` with the facts of a line, and the origin of its change. */
+function moreOfListed(change: Pick<FileRecord, "more">, facts: string): string {
+  const { more: origin } = change;
+  if (origin !== lastMore.origin || facts !== lastMore.facts) {
+    lastMore = { origin, facts, more: encodeMore(originOf(change), facts) };
+  }
+  return lastMore.more;
+}
+
 /** The record of a listed file after a change, which has this stamp and origin. */
 export function recordOfListed(
   { name, sha256, size = 0, contentType = "", modified, more: facts }: ListedFile,
   change: Pick<FileRecord, "stamp" | "more">,
 ): FileRecord {
   const { stamp } = change;
-  const more = facts === undefined || facts === "{}"
-    ? change.more
-    : encodeMore(originOf(change), facts);
+  const more = facts === undefined || facts === "{}" ? change.more : moreOfListed(change, facts);
   // Literals with all fields are the smallest objects, and a server holds 100,000 of them.
   if (more !== undefined && sha256 !== undefined && modified !== undefined) {
     return { name, stamp, sha256, size, contentType, modified, more };

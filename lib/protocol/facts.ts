@@ -49,7 +49,7 @@ export const storedFieldNames: ReadonlyMap<string, string> = new Map(
   ),
 );
 
-/** The facts about a file. Each may be absent: a file from `ring sync` has only the first three. */
+/** The facts about a file. Each may be absent: a file from `ring put` has only the first three. */
 export interface Facts {
   /** The IP address of the client that has made the write. */
   readonly by?: string | undefined;
@@ -113,6 +113,8 @@ export interface Facts {
   readonly since?: number | undefined;
   /** The content type as a client of S3 has sent it, if HTTP sends another, such as with `charset=utf-8`. */
   readonly type?: string | undefined;
+  /** The kind of writer that the file belongs to (`lib/web/files/put_by.ts`). A deploy deletes only its own files. */
+  readonly putBy?: "sync" | "mirror" | "link" | undefined;
   /** Whether the file has the executable bit in the folders of `ring mirror`. */
   readonly executable?: true | undefined;
   /** Whether the file is in a bucket. Only lists for clients have this; `etag` is then the tag from the bucket. */
@@ -149,6 +151,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     sum: readSum,
     since: readCount,
     type: readText,
+    putBy: oneOf(["sync", "mirror", "link"] as const),
     executable: readTrue,
     mounted: readTrue,
   } satisfies { readonly [Key in keyof Facts]-?: Reader<Facts[Key]> },

@@ -5,7 +5,8 @@
  * and `ring undo` uses them to find the writes of a command.
  */
 import type { FileRecord } from "../ring/file_record.ts";
-import { type Facts, factsOf, withFacts } from "./facts.ts";
+import { factOf, type Facts, factsOf, withFacts } from "./facts.ts";
+import { isFromGuest } from "./guest_files.ts";
 import { isLongerThan } from "./name.ts";
 
 // Older programs import these from here.
@@ -48,13 +49,29 @@ export function originOf({ more }: Pick<FileRecord, "more">): Origin {
   return origin;
 }
 
+/**
+ * The kind of writer that a file belongs to; `undefined` for a tombstone, and if it is none of them. Mirrors of older
+ * releases have left only the text of their command. That text can only spare a file.
+ */
+export function putByOf(record: Pick<FileRecord, "more" | "deleted"> | undefined): Facts["putBy"] {
+  if (record === undefined || record.deleted) return undefined;
+  const putBy = factOf(record, "putBy");
+  if (putBy !== undefined) return putBy;
+  if (isFromGuest(record)) return "link";
+  return originOf(record).what?.startsWith("mirror ") ? "mirror" : undefined;
+}
+
 /** The facts in a record that stay with the file when it is written again; `undefined` if there are none. */
-export function factsBesideOrigin({ more }: Pick<FileRecord, "more">): string | undefined {
+export function factsBesideOrigin(record: Pick<FileRecord, "more">): string | undefined {
   const none = {
     ...{ by: undefined, command: undefined, what: undefined, from: undefined },
     ...{ since: undefined, staysPrivate: undefined, was: undefined, restores: undefined },
     passwordFrom: undefined,
   };
-  const facts = withFacts(more, none);
+  // An older mirror has not written this fact, and its origin ends here.
+  const facts = withFacts(record.more, {
+    ...none,
+    ...(putByOf(record) === "mirror" && { putBy: "mirror" }),
+  });
   return facts === "{}" ? undefined : facts;
 }

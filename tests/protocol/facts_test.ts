@@ -20,6 +20,7 @@ const all: Required<Facts> = {
   since: 1_700_000_000_000,
   sum: { algorithm: "SHA256", value: "AAAA-2", isComposite: true },
   type: "text/plain",
+  putBy: "mirror",
   executable: true,
   guest: true,
   mounted: true,

@@ -43,7 +43,13 @@ export async function upload(
     using source = await openFile(path);
     const { size, body, modified = 0 } = source;
     if (tree.isUnchanged(name, facts)) {
-      const answer = await client.put(ring.nameInRing(name), { size, body, modified, ...options });
+      const answer = await client.put(ring.nameInRing(name), {
+        size,
+        body,
+        modified,
+        mirrored: true,
+        ...options,
+      });
       if (answer.sha256 === sha256) return answer;
     }
   } catch (error) {

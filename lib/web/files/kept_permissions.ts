@@ -15,6 +15,7 @@ import { folderOf } from "../../files/folder.ts";
 import { listedFilesMax } from "../../protocol/change_list.ts";
 import { factsOf } from "../../protocol/facts.ts";
 import { isOwnFile, quoteText } from "../../protocol/name.ts";
+import { putByOf } from "../../protocol/origin.ts";
 import { placeOf, subjectOf } from "../../protocol/own_files.ts";
 import { changedNamesMax, emptySha256 } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -32,6 +33,7 @@ import {
 } from "./permission.ts";
 import { PermittedList } from "./permitted_list.ts";
 import { aclOf, deletedFoldersOf, withPrivate } from "./private_folders.ts";
+import { withPutBy } from "./put_by.ts";
 import { ReaderFinder } from "./readers.ts";
 
 /** The list of a change with its permissions. */
@@ -96,10 +98,11 @@ export class KeptPermissions {
   }
 
   /** Whether a write needs no facts about its permission, as most do. */
-  #isPlain({ item, more }: Extract<FileRequest, { type: "PUT" | "DELETE" }>): boolean {
+  #isPlain({ type, item, more }: Extract<FileRequest, { type: "PUT" | "DELETE" }>): boolean {
     const backend = this.#backend;
     if (placeOf(item) !== item || !backend.isCurrent || hasPermission(more)) return false;
     const here = backend.look(item);
+    if (type === "PUT" && putByOf(here) !== undefined) return false;
     return aclOf(here) === undefined &&
       deletedFoldersOf(backend, item).length === 0 && this.readers.findEnd(here) === undefined;
   }
@@ -135,7 +138,10 @@ export class KeptPermissions {
         if (isSame && isDeclared(permission) && !isDeclared(factsOf(here))) closed.push(line.name);
         let was = finder.findEnd(here);
         if (was?.password) was = await finder.findEndAfterReading(here);
-        list.addFile(withPermission(line, { ...permission, was }), { write, ...limits });
+        list.addFile(withPermission(withPutBy(backend, write), { ...permission, was }), {
+          write,
+          ...limits,
+        });
       }
     }
     const unsettled = await list.settle();
