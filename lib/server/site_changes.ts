@@ -34,7 +34,8 @@ import {
 } from "../protocol/change_list.ts";
 import { storedContentType, withoutUtf8 } from "../protocol/content_type.ts";
 import { factOf } from "../protocol/facts.ts";
-import { isOwnFile, quoteText } from "../protocol/name.ts";
+import { isClosing, markerNameOf } from "../protocol/marker.ts";
+import { foldersOf, isOwnFile, quoteText } from "../protocol/name.ts";
 import { isPrivacyLine } from "../protocol/privacy.ts";
 import { ProtocolError } from "../protocol/protocol_error.ts";
 import type { Address } from "../ring/address.ts";
@@ -57,7 +58,7 @@ import type {
   RefusedFile,
   Replaceable,
 } from "../ring/request.ts";
-import { stampLast, stampZero } from "../ring/stamp.ts";
+import { stampLast, stampMillis, stampZero } from "../ring/stamp.ts";
 import type { BodyName } from "../ring/step.ts";
 import { sha256Of } from "../storage/body.ts";
 import { type Answered, randomId } from "../storage/store.ts";
@@ -421,6 +422,13 @@ export class SiteChanges {
       const error = `${quoteText(purged.name)} was purged since: make the preview again`;
       return { ...changeAnswer, status: 409, error };
     }
+    const closed = this.#findClosedSince(files, { folder, since: until - besideMs });
+    if (closed !== undefined) {
+      const error = `It would delete files in ${
+        quoteText(closed)
+      }, which was made private since: make the preview again`;
+      return { ...changeAnswer, status: 409, error };
+    }
     const refusal = await this.#refusalOf(files, refusalToWrite);
     if (refusal !== undefined) return refusal;
     const deploy = { folder, ...(since !== undefined && { since }) };
@@ -575,6 +583,19 @@ export class SiteChanges {
   #hasBody({ sha256, size = 0 }: ListedFile): boolean {
     return sha256 === undefined || size === 0 ||
       this.#options.driver.read((store) => store.hasBody(sha256));
+  }
+
+  /** A folder below that of a preview in which it deletes files, and which has become private since a time. */
+  #findClosedSince(
+    files: readonly ListedFile[],
+    { folder, since }: { readonly folder: string; readonly since: number },
+  ): string | undefined {
+    const folders = files.filter(({ sha256 }) => sha256 === undefined)
+      .flatMap(({ name }) => foldersOf(name).slice(foldersOf(folder).length));
+    return new Set(folders).values().map((path) => `${path}/`).find((place) => {
+      const marker = this.#names.look(markerNameOf(place));
+      return marker !== undefined && isClosing(marker) && stampMillis(marker.stamp) > since;
+    });
   }
 
   /** Whether a file was purged since a preview with it was made. `until` is when the preview ends. */
