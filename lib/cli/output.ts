@@ -82,6 +82,11 @@ export function countText(count: number, [one, many]: readonly [string, string])
   return `${numberText(count)} ${count === 1 ? one : many}`;
 }
 
+/** Quotes a word of a command that the user may copy into a shell. */
+export function shellWord(word: string): string {
+  return /^[\p{L}\p{M}\p{N}_@%+:,./-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
 /** The length of the longest text of a column. */
 export function widthOf(texts: readonly (string | undefined)[]): number {
   return texts.reduce((width, text = "") => Math.max(width, text.length), 0);

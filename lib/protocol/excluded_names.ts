@@ -65,6 +65,19 @@ export function exclusionReason(name: string): ExclusionReason | undefined {
   return patterns.find(([, pattern]) => pattern.test(name))?.[0];
 }
 
+/** Reasons that hold only for a web site. */
+const siteReasons: readonly ExclusionReason[] = ["confidential", "packages", "hidden"];
+
+/** Lock files and temporary files that a site leaves out as hidden ones, and the state of another mirror. */
+const passingNames = /^(\.ring|[.~].*\.(tmp|lock|lck)|.*\.kdbx\.lock|\.goutputstream-.*)$/i;
+
+/** As {@linkcode exclusionReason}, for a private folder: it has all of a person's files. */
+export function privateExclusionReason(name: string): ExclusionReason | undefined {
+  if (passingNames.test(name)) return "system";
+  return patterns.find(([reason, pattern]) => !siteReasons.includes(reason) && pattern.test(name))
+    ?.[0];
+}
+
 /**
  * Whether files are left out for this reason only if they are new. Those that the ring has already are part of a site,
  * and go on being updated.

@@ -5,6 +5,7 @@ import { runAction } from "../../lib/cli/client/client_command.ts";
 import { ClientContext, type Outcome } from "../../lib/cli/client/client_context.ts";
 import { parseClientCommand, shortCommandFlags } from "../../lib/cli/flags/client_flags.ts";
 import { mirrorFolder } from "../../lib/cli/mirror/mirror_command.ts";
+import { type AccessKey, createKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
 import { commandId } from "../../lib/protocol/command_id.ts";
 import type { Acl } from "../../lib/protocol/facts.ts";
 import { markerLine } from "../../lib/protocol/marker.ts";
@@ -116,6 +117,20 @@ export class Owner {
   /** Makes a folder private, or public. */
   async mark(folder: string, acl: Acl = "private"): Promise<void> {
     await this.context().ask((client) => client.change([markerLine(folder, acl)]));
+  }
+
+  /** Makes a key or a link, and returns its password. */
+  async addKey(rights: Omit<AccessKey, "nonce">): Promise<string> {
+    const { key, body } = createKey(rights);
+    await this.context().ask((client) =>
+      client.put(keyFileOf(key.name), { size: body.length, body })
+    );
+    return passwordOf(this.secret ?? new Secret(Secret.generate()), key);
+  }
+
+  /** Runs later commands with this password of a key, or with the secret. */
+  logIn(password = this.secret?.reveal()): void {
+    this.save({ secret: password });
   }
 
   /** Sends a request over HTTP with the secret, and returns its status. */

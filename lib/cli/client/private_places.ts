@@ -1,9 +1,10 @@
 /** Private places: the folders and files of an upload that a private list names (`../files/private_list.ts`). */
+import type { RingClient } from "../../client/client.ts";
 import { factOf, withFacts } from "../../protocol/facts.ts";
 import { markerLine } from "../../protocol/marker.ts";
 import { quoteText } from "../../protocol/name.ts";
 import { placeOf } from "../../protocol/own_files.ts";
-import type { ListedFile, Readers } from "../../ring/request.ts";
+import type { ListedFile, Readers, StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../errors.ts";
 import type { LocalFiles } from "../files/local_files.ts";
 import { isWithin, privateListName } from "../files/private_list.ts";
@@ -68,6 +69,28 @@ export async function planPrivate(
     }
     return { folders, isPrivate, protect };
   });
+}
+
+/**
+ * Checks that a ring can have private folders.
+ *
+ * @throws {LocalError} If it has no secret, or a server of an older version.
+ */
+export function assertKeepsPrivate(
+  { secret }: RingClient,
+  { changes, keepsPrivate }: StatusAnswer,
+): void {
+  if (secret === undefined) {
+    throw new LocalError(
+      "This ring has no secret, so everybody can read and change everything. Start its servers with the " +
+        "machine's own address (ring server --ip 10.0.0.1), or with --secret-file FILE",
+    );
+  }
+  if (!changes || !keepsPrivate) {
+    throw new LocalError(
+      "A server of an older version is in the ring, which would show private files: update it first",
+    );
+  }
 }
 
 /** Makes the new folders of a plan private. */

@@ -5,14 +5,17 @@
  * here about each name, the entries of each folder, each file and its content. All names are those in the ring. The name
  * of a folder ends in a slash.
  */
+import { Buffer } from "node:buffer";
 import { basename } from "node:path";
 import ignore, { type Ignore } from "ignore";
 import {
   type ExclusionReason,
   exclusionReason,
   isForNewFiles,
+  privateExclusionReason,
 } from "../../protocol/excluded_names.ts";
 import { foldersOf } from "../../protocol/name.ts";
+import type { Secret } from "../../protocol/secret.ts";
 import { ifFound, isDataDirectory } from "../../storage/data_directory.ts";
 import { LocalError } from "../errors.ts";
 import { backupListName } from "./backup_list.ts";
@@ -23,8 +26,14 @@ import { readTextFile } from "./read_file.ts";
 /** Why a name is left out. `ignored` is for names in the user's list, and for the lists of ring itself. */
 export type Reason = ExclusionReason | "ignored";
 
-/** The files that take part: those that belong on a web site, or with `--all` all of them. */
-export type Scope = "site" | "all";
+/**
+ * The files that take part, apart from those that give access to the ring:
+ *
+ * - `site`: those that belong on a web site.
+ * - `private`: all of a person's files, also hidden ones and passwords, but no temporary files and no version control.
+ * - `all`: every file, for `--all`.
+ */
+export type Scope = "site" | "private" | "all";
 
 /** The settings of a {@linkcode Selection}. */
 export interface SelectionOptions {
@@ -33,6 +42,8 @@ export interface SelectionOptions {
   readonly scope: Scope;
   /** The paths of the files that give access to the ring. */
   readonly secrets: readonly string[];
+  /** The secret in use. The scope `private` takes the keys of everything else, so it searches files for this one. */
+  readonly secret?: Secret | undefined;
 }
 
 /** The rules for the files of one folder. */
@@ -40,10 +51,15 @@ export class Selection {
   readonly #prefix: string;
   readonly #scope: Scope;
   readonly #secrets: SecretFiles;
+  readonly #secret: Secret | undefined;
   /** The user's list, by the rules of `.gitignore`. Most folders have none, and to ask it takes as long as to find a file. */
   readonly #list: { readonly ignored: Ignore; readonly wanted: Ignore } | undefined;
 
-  private constructor(lines: readonly string[], { prefix, scope, secrets }: SelectionOptions) {
+  private constructor(
+    lines: readonly string[],
+    { prefix, scope, secrets, secret }: SelectionOptions,
+  ) {
+    this.#secret = secret;
     this.#prefix = prefix.normalize();
     this.#scope = scope;
     this.#secrets = new SecretFiles(secrets);
@@ -86,8 +102,15 @@ export class Selection {
   /** Why a file is left out because of its content, which is the result of `readConfidential`. */
   reasonForContent(
     name: string,
-    { confidential }: { readonly confidential?: string | undefined },
+    { confidential, bytes = new Uint8Array() }: {
+      readonly confidential?: string | undefined;
+      readonly bytes?: Uint8Array;
+    },
   ): ExclusionReason | undefined {
+    if (this.#scope === "private") {
+      const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      return this.#secret?.all.some((one) => content.includes(one.reveal())) ? "ring" : undefined;
+    }
     return confidential === undefined || this.isWanted(name) ? undefined : "key";
   }
 
@@ -122,7 +145,8 @@ export class Selection {
   }
 
   #reasonForLastPart(name: string): ExclusionReason | undefined {
-    const reason = exclusionReason(basename(name));
+    const reasonOf = this.#scope === "private" ? privateExclusionReason : exclusionReason;
+    const reason = reasonOf(basename(name));
     return reason === undefined || this.isWanted(name) ? undefined : reason;
   }
 

@@ -9,6 +9,7 @@ import type { LocalBodies } from "./local_bodies.ts";
 import { type LocalTree, type Obstacle, obstacles, parentOf } from "./local_tree.ts";
 import type { MirroredFolder } from "./mirrored_folder.ts";
 import type { MirroredNames } from "./mirrored_names.ts";
+import type { MirroredPlace } from "./mirrored_place.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { Notes } from "./notes.ts";
 import type { MirrorState, SyncedFile } from "./state.ts";
@@ -25,6 +26,7 @@ export interface MirrorParts {
   readonly context: ClientContext;
   /** The folder as the user has named it. */
   readonly path: string;
+  readonly place: MirroredPlace;
   readonly tree: LocalTree;
   readonly selection: MirroredNames;
   readonly folder: MirroredFolder;

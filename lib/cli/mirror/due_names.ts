@@ -46,7 +46,8 @@ type Examined =
   | { readonly type: "gone"; readonly entry: Entry }
   /** The file is not complete or not hashed yet; `ms` is the time until it may be. */
   | { readonly type: "waits"; readonly ms: number; readonly facts?: FileFacts }
-  | { readonly type: "skipped" };
+  /** `missed` is the file or the folder of the ring that is left out, if the user may miss it. */
+  | { readonly type: "skipped"; readonly missed?: string | undefined };
 
 const skipped = { type: "skipped" } as const;
 
@@ -71,6 +72,7 @@ export class DueNames {
     const due: Entry[] = [];
     const gone: Entry[] = [];
     const waiting: string[] = [];
+    const missed: string[] = [];
     /** The sizes and dates of the files that wait. */
     const awaited = new Set<string>();
     const contents = new Map<string, Content>();
@@ -86,6 +88,7 @@ export class DueNames {
       }
       try {
         const examined = await this.#examine(name, now);
+        if (examined.type === "skipped" && examined.missed) missed.push(examined.missed);
         if (examined.type === "gone") gone.push(examined.entry);
         if (examined.type === "waits") {
           nextMs = Math.min(nextMs, examined.ms);
@@ -101,6 +104,7 @@ export class DueNames {
         else this.#books.postpone(name, error);
       }
     }
+    this.#parts.notes.noteNotFetched(missed);
     // After `mv log log.1`, a new `log` waits for `log.1`: only the state of `log` shows that `log.1` was renamed.
     const entries = awaited.size === 0 ? due : due.filter(({ name }) => {
       const facts = state.findFile(name)?.facts;
@@ -121,8 +125,9 @@ export class DueNames {
   async #examine(name: string, now: number): Promise<Examined> {
     const { tree, selection, folder, ring, state, notes } = this.#parts;
     if (ring.isInBucket(name) || selection.reasonForFile(name) !== undefined) {
+      const missed = ring.hasNew(name) ? selection.findMissed(name) : undefined;
       this.#books.settle(name);
-      return skipped;
+      return { ...skipped, missed };
     }
     const last = state.find(name);
     const synced = last?.sha256 === undefined ? undefined : last;

@@ -7,9 +7,7 @@ import { quoteText } from "../../protocol/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
 import type { ClientContext, Outcome } from "../client/client_context.ts";
-import { areInBucket } from "../client/place.ts";
 import { exitCode, LocalError, localFailure } from "../errors.ts";
-import type { ClientAction } from "../flags/client_actions.ts";
 import { numberText, sizeText } from "../output.ts";
 import { isServerFolder } from "../server/server_folder.ts";
 import { Alarm } from "./alarm.ts";
@@ -20,6 +18,14 @@ import { exists, LocalTree } from "./local_tree.ts";
 import { Mirror } from "./mirror.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import { MirroredNames } from "./mirrored_names.ts";
+import {
+  assertSamePlace,
+  type MirrorAction,
+  type MirroredPlace,
+  notePlace,
+  placeIn,
+  preparePlace,
+} from "./mirrored_place.ts";
 import { MirroredRing } from "./mirrored_ring.ts";
 import { Notes } from "./notes.ts";
 import type { FolderStep, RingStep } from "./plan.ts";
@@ -31,8 +37,6 @@ const connectMsMax = 2000;
 /** How often to look whether the folder is back, in milliseconds. */
 const returnMs = 1000;
 
-type MirrorAction = ClientAction & { type: "mirror" };
-
 /**
  * Mirrors a folder until `signal` aborts, by default until the process gets a signal. With `--dry-run`, prints what it
  * would do first.
@@ -42,30 +46,29 @@ export async function mirrorFolder(
   action: MirrorAction,
   { signal }: { readonly signal?: AbortSignal } = {},
 ): Promise<Outcome> {
-  const { folder, prefix, dryRun, data } = action;
+  const { folder, dryRun, data } = action;
   // Fails early if the secret or the certificates cannot be read.
   await context.connectOptions();
   const status = await context.ask((client) => client.status());
   await assertMirrors(context, status);
-  if (areInBucket([{ name: prefix }], status.mounts)) {
-    throw new LocalError(
-      `Cannot mirror ${prefix}: its files are in a bucket, which keeps no versions`,
-    );
-  }
   if (data !== undefined && !isServerFolder(data)) {
     throw new LocalError(
       `Cannot use --data ${quoteText(data)}: it is not the folder of a ring server`,
     );
   }
   prepareFolder(folder, { dryRun });
-  if (dryRun) return await showPlan(context, action);
+  const choose = (before?: MirroredPlace) => preparePlace(context, action, { before, status });
+  if (dryRun) return await showPlan(context, action, choose);
+  // Before the signals are caught: Ctrl-C has to end a question.
+  let opened = await openMirror(context, action, choose);
+  const { place } = opened;
   const end = signal ?? abortAtSignal();
   // The end does not wait for transfers: the next start finishes them.
   const ended = new Promise((resolve) => end.addEventListener("abort", resolve));
   context.print(`mirroring ${folder}; Ctrl-C ends this`);
-  while (!end.aborted) {
+  for (;;) {
     {
-      using session = openMirror(context, action);
+      using session = opened;
       const mirror = new Mirror(session);
       await Promise.race([mirror.run(end), ended]);
       await mirror.save();
@@ -73,6 +76,11 @@ export async function mirrorFolder(
     if (end.aborted) break;
     context.note(`${folder} is gone, perhaps with its disk: nothing changes until it is back`);
     while (!end.aborted && !exists(MirroredFolder.statePath(folder))) await delay(returnMs);
+    if (end.aborted) break;
+    opened = await openMirror(context, action, (before) => {
+      assertSamePlace(folder, { before, prefix: place.prefix });
+      return { ...place, isPrivate: place.isPrivate || before?.isPrivate === true };
+    });
   }
   return { exitCode: exitCode.done, json: { command: "mirror" } };
 }
@@ -140,11 +148,15 @@ function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
   }
 }
 
+/** Decides about the place of a mirror. `before` is that in its state. */
+type ChoosePlace = (before: MirroredPlace | undefined) => MirroredPlace | Promise<MirroredPlace>;
+
 /** Opens the state of a mirror, and puts its parts together. */
-function openMirror(
+async function openMirror(
   context: ClientContext,
-  { folder: path, prefix, dryRun, data }: MirrorAction,
-): MirrorParts & Disposable {
+  { folder: path, dryRun, data }: MirrorAction,
+  choose: ChoosePlace,
+): Promise<MirrorParts & Disposable> {
   using opened = new DisposableStack();
   const state = opened.adopt(openState(path, { dryRun }), (state) => {
     try {
@@ -154,22 +166,19 @@ function openMirror(
       context.remark(`Cannot close the state of ${path}: ${error}`);
     }
   });
-  const from = prefix || "/";
-  const before = state.fact("from") || from;
-  if (before !== from) {
-    throw new LocalError(
-      `${quoteText(path)} is a mirror of ${before}: use another folder for ${from}`,
-    );
-  }
-  if (!dryRun) state.noteFact("from", from);
+  const place = await choose(placeIn(state));
+  if (!dryRun) notePlace(state, place);
   const root = Deno.realPathSync(path);
   // A dry run cannot try out the disk.
   const traits = dryRun ? { ignoresCase: false, keepsModes: true } : prepareDisk(root);
   const tree = new LocalTree(root, traits);
   const alarm = new Alarm();
-  const notes = new Notes(context);
-  const ring = new MirroredRing(context, { prefix, state, alarm });
-  const selection = new MirroredNames({ tree, state, ring, secrets: context.secrets });
+  const notes = new Notes(context, place);
+  const ring = new MirroredRing(context, { prefix: place.prefix, state, alarm });
+  const selection = new MirroredNames({
+    ...{ tree, state, ring, scope: place.isPrivate ? "private" : "site" },
+    ...{ secrets: context.secrets, secret: (await context.connectOptions()).secret },
+  });
   const folder = opened.use(new MirroredFolder({ tree, selection, state, notes, alarm }));
   const writer = new FolderWriter(tree);
   const bodies = new LocalBodies(root, { data });
@@ -178,7 +187,7 @@ function openMirror(
   }
   const stack = opened.move();
   return {
-    ...{ context, path, tree, selection, folder, writer, bodies, ring, state, notes, alarm },
+    ...{ context, path, place, tree, selection, folder, writer, bodies, ring, state, notes, alarm },
     [Symbol.dispose]: () => stack.dispose(),
   };
 }
@@ -197,12 +206,16 @@ function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState
 }
 
 /** Prints what the first comparison would change. A folder that does not exist yet counts as an empty one. */
-async function showPlan(context: ClientContext, action: MirrorAction): Promise<Outcome> {
+async function showPlan(
+  context: ClientContext,
+  action: MirrorAction,
+  choose: ChoosePlace,
+): Promise<Outcome> {
   using stack = new DisposableStack();
   const folder = exists(action.folder)
     ? action.folder
     : stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path));
-  const session = stack.use(openMirror(context, { ...action, folder }));
+  const session = stack.use(await openMirror(context, { ...action, folder }, choose));
   await context.ask((client) => session.ring.compare(client));
   const plan = await new Mirror(session).compare();
   const steps = [...plan.ring, ...plan.folder];

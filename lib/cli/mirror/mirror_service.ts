@@ -8,6 +8,7 @@ import { parseClientCommand, shortCommandFlags } from "../flags/client_flags.ts"
 import { helpText } from "../flags/help.ts";
 import { parseFlags } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
+import { shellWord } from "../output.ts";
 import { quoteWord, wordsOf } from "../server/service_command.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 
@@ -42,7 +43,9 @@ function systemdUnit(
 ): string {
   return `\
 # ~/.config/systemd/user/ring-mirror.service, made by \`ring service mirror\`. To start it:
-#   ring mirror ${path}      the first time, to see what it does; end it with Ctrl-C
+#   ring ${
+    words.slice(1).map(shellWord).join(" ").replaceAll("\n", " ")
+  }      the first time, to see what it does; end it with Ctrl-C
 #   systemctl --user enable --now ring-mirror
 # To keep it running while you are logged out: loginctl enable-linger
 [Unit]

@@ -7,18 +7,16 @@ import { type ExclusionReason, isForNewFiles } from "../../protocol/excluded_nam
 import { foldersOf } from "../../protocol/name.ts";
 import { ignoreFileName, readConfidential } from "../files/excluded_files.ts";
 import { isWithin, ListedPlaces, privateListName } from "../files/private_list.ts";
-import { type Reason, Selection } from "../files/selection.ts";
+import { type Reason, Selection, type SelectionOptions } from "../files/selection.ts";
 import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The parts and settings of {@linkcode MirroredNames}. */
-export interface MirroredNamesOptions {
+export interface MirroredNamesOptions extends Omit<SelectionOptions, "prefix"> {
   readonly tree: LocalTree;
   readonly state: MirrorState;
   readonly ring: MirroredRing;
-  /** The paths of the files that give access to the ring. */
-  readonly secrets: readonly string[];
 }
 
 /** The names of one mirror. */
@@ -26,7 +24,7 @@ export class MirroredNames {
   readonly #tree: LocalTree;
   readonly #state: MirrorState;
   readonly #ring: MirroredRing;
-  readonly #secrets: readonly string[];
+  readonly #options: SelectionOptions;
   #selection: Selection | undefined;
   #version = "";
   /** The folders that are left out because of an entry, such as those with the data of ring servers. */
@@ -34,16 +32,18 @@ export class MirroredNames {
   /** The reasons for the folders that were asked about since {@linkcode refresh}. */
   readonly #folders = new Map<string, Reason | undefined>();
 
-  constructor({ tree, state, ring, secrets }: MirroredNamesOptions) {
-    this.#secrets = secrets;
+  constructor({ tree, state, ring, ...options }: MirroredNamesOptions) {
+    this.#options = { ...options, prefix: "" };
     this.#tree = tree;
     this.#state = state;
     this.#ring = ring;
   }
 
-  /** A text that is another one after `.ringignore` has changed; empty without that file. */
+  /** A text that is another one after `.ringignore` or the scope has changed. */
   get version(): string {
-    return this.#version;
+    return this.#options.scope === "site"
+      ? this.#version
+      : `${this.#options.scope} ${this.#version}`;
   }
 
   /**
@@ -56,11 +56,7 @@ export class MirroredNames {
     const found = this.#tree.look(ignoreFileName);
     const version = found.type === "absent" ? "" : JSON.stringify(found);
     if (this.#selection !== undefined && version === this.#version) return false;
-    this.#selection = await Selection.read(this.#tree.root, {
-      prefix: "",
-      scope: "site",
-      secrets: this.#secrets,
-    });
+    this.#selection = await Selection.read(this.#tree.root, this.#options);
     this.#version = version;
     return true;
   }
@@ -86,6 +82,15 @@ export class MirroredNames {
   reasonForFolder(name: string): Reason | undefined {
     const reason = this.#reasonFor(name, "/");
     return isOnlyIfNew(reason) && this.#state.hasFolder(name) ? undefined : reason;
+  }
+
+  /** The outermost part of a name that is left out, if the user may miss it. That of a folder ends in a slash. */
+  findMissed(name: string): string | undefined {
+    const parts = [...foldersOf(name).map((folder) => `${folder}/`), name];
+    const reasons = parts.map((part) => this.#selection?.reasonForName(part));
+    const index = reasons.findIndex((reason) => reason !== undefined && !isOnlyIfNew(reason));
+    const reason = reasons[index];
+    return reason === "confidential" || reason === "versionControl" ? parts[index] : undefined;
   }
 
   /**

@@ -17,8 +17,11 @@ export class Notes {
   /** When each note was printed last. */
   readonly #noted = new Map<string, number>();
   readonly #leftOut = new Set<string>();
+  /** The reason for all files that are left out. */
+  readonly #reason: string;
 
-  constructor(context: ClientContext) {
+  constructor(context: ClientContext, { isPrivate }: { readonly isPrivate: boolean }) {
+    this.#reason = isPrivate ? " of version control" : ", not meant for the web";
     this.#context = context;
   }
 
@@ -38,6 +41,15 @@ export class Notes {
 
   /** Prints the names of files and folders that take no part, each of them once. Those of folders end in a slash. */
   noteLeftOut(names: readonly string[]): void {
+    this.#noteOnce(names, (count) => `Left out ${count}${this.#reason}`);
+  }
+
+  /** Prints the names of files of the ring that the folder does not get, each of them once. */
+  noteNotFetched(names: readonly string[]): void {
+    this.#noteOnce(names, (count) => `Left ${count} in the ring${this.#reason}`);
+  }
+
+  #noteOnce(names: readonly string[], begin: (count: string) => string): void {
     const fresh = [...new Set(names).difference(this.#leftOut)];
     const [first] = fresh;
     if (first === undefined) return;
@@ -45,8 +57,9 @@ export class Notes {
     const count = countText(fresh.length, ["file or folder", "files or folders"]);
     const example = `!${basename(first)}${first.endsWith("/") ? "/" : ""}`;
     this.#context.note(
-      `Left out ${count}, not meant for the web${namesText(fresh)}; ` +
-        `to mirror one of them, name it in .ringignore: ${example}`,
+      `${begin(count)}${
+        namesText(fresh)
+      }; to mirror one of them, name it in .ringignore: ${example}`,
     );
   }
 }

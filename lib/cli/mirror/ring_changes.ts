@@ -22,9 +22,11 @@ import { putPacks } from "../client/packs.ts";
 import { closeFolders, planPrivate, type PrivateParts } from "../client/private_places.ts";
 import type { UploadTask } from "../client/put.ts";
 import { UploadLimit } from "../client/upload_limit.ts";
+import { LocalError } from "../errors.ts";
 import { optional } from "../flags/parse_flags.ts";
 import { numberText, sizeText } from "../output.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
+import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { FileChangedError, inParallel, upload } from "./transfers.ts";
 
@@ -84,11 +86,17 @@ export class RingChanges {
   ): Promise<void> {
     const [first, second] = steps;
     if (first === undefined) return;
-    const { path } = this.#parts;
+    const { path, place: { prefix, isPrivate } } = this.#parts;
     const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
     const names = conflicts.map(({ name }) => name).join(", ");
     const context = this.#parts.context.another(`mirror ${path}${names && conflictText}${names}`);
     const puts = steps.filter(({ type }) => type === "put").map(({ name }) => name);
+    if (
+      isPrivate && puts.length > 0 && !await context.ask((client) => keepPrivate(client, prefix))
+    ) {
+      for (const { name } of steps) this.#books.postpone(name, new LocalError(publicText(prefix)));
+      return;
+    }
     const listed = await this.#parts.selection.findListed(puts);
     const privateParts = await planPrivate(context, listed);
     await closeFolders(context, privateParts);
@@ -342,10 +350,9 @@ function lineOf(
   { sha256, replaces, isExecutable }: Put,
   { name, size, contentType, modified, more }: Described & { name: string; size: number },
 ): ListedFile {
-  const facts = withFacts(more, { executable: isExecutable || undefined });
+  const facts = withFacts(more, { executable: isExecutable || undefined, putBy: "mirror" });
   return {
-    ...{ name, replaces, sha256, size },
+    ...{ name, replaces, sha256, size, more: facts },
     ...{ ...optional("contentType", contentType), ...optional("modified", modified) },
-    ...(facts !== "{}" && { more: facts }),
   };
 }

@@ -37,8 +37,8 @@ interface SyncedDeletion {
   readonly stamp: Stamp;
 }
 
-/** The facts about a whole mirror: the digest of the ring, the folder of the ring, and the version of `.ringignore`. */
-type FactName = "digest" | "from" | "rules";
+/** The facts about a whole mirror: the digest of the ring, its place (`mirrored_place.ts`), and the version of its rules. */
+type FactName = "digest" | "from" | "private" | "rules";
 
 /** Whether a file is unchanged. */
 export function isSameFile(a: FileFacts, b: FileFacts): boolean {

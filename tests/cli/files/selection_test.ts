@@ -8,21 +8,28 @@ const privateKey = `-----BEGIN PRIVATE KEY-----\n${"A".repeat(64)}\n-----END PRI
 const rows: readonly {
   readonly name: string;
   readonly becomes?: "public" | "private";
+  /** Whether a private mirror takes it, although the others do not. */
+  readonly isPersonal?: true;
   readonly text?: string;
   readonly ignored?: string;
   readonly listed?: string;
 }[] = [
   { name: "index.html", becomes: "public" },
   { name: ".well-known/a.txt", becomes: "public" },
-  { name: ".env" },
-  { name: "a.kdbx" },
+  { name: ".env", isPersonal: true },
+  { name: "a.kdbx", isPersonal: true },
   { name: ".git/config" },
   { name: ".DS_Store" },
   { name: "film.part" },
-  { name: "node_modules/a.js" },
-  { name: ".obsidian/app.json" },
+  { name: "node_modules/a.js", isPersonal: true },
+  { name: ".obsidian/app.json", isPersonal: true },
   { name: ".htaccess", becomes: "public", ignored: "!.htaccess" },
-  { name: "key.txt", text: privateKey },
+  { name: "key.txt", text: privateKey, isPersonal: true },
+  { name: ".gitignore", isPersonal: true },
+  { name: ".env.swp" },
+  { name: ".a.kdbx.lock" },
+  { name: "~$letter.docx" },
+  { name: "other/.ring/mirror.db" },
   { name: "example.txt", text: privateKey, becomes: "public", ignored: "!example.txt" },
   { name: "CVS/Entries" },
   { name: "CVS/Root" },
@@ -85,6 +92,19 @@ testAsOwner(
     owner.save({ "folder/copy/.ringprivate": "a.txt", "folder/copy/a.txt": "a" });
     await mirror.says(/put copy\/a.txt/);
     await owner.assertFiles({ private: ["copy/a.txt"] });
+  },
+);
+
+testAsOwner(
+  "a private mirror takes all of a person's files, but not the ring's secret",
+  async (owner) => {
+    saveRows(owner);
+    owner.save({ "folder/notes.txt": `The secret: ${owner.secret?.reveal()}` });
+    await owner.mirrorOnce("~/folder --private");
+    const taken = rows.filter(({ becomes, isPersonal }) => becomes || isPersonal);
+    await owner.assertFiles({
+      private: taken.map(({ name }) => `folder/${name.normalize()}`).sort(),
+    });
   },
 );
 

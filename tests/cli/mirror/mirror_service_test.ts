@@ -19,6 +19,10 @@ Deno.test({
       'ExecStartPre=/usr/bin/test -e "/home/ada/my files/.ring/mirror.db"\n',
     );
     assertStringIncludes(unit, "WorkingDirectory=-/home/ada\n");
+    const ofPrivate = mirrorUnit(["Documents", "--private"], place);
+    for (const start of ["#   ring", "ExecStart=/usr/bin/ring"]) {
+      assertStringIncludes(ofPrivate, `${start} mirror /home/ada/Documents --private`);
+    }
     const list = mirrorUnit(["a&b"], { ...place, os: "darwin" });
     assertStringIncludes(list, "<string>/home/ada/a&amp;b</string>");
     assertThrows(() => mirrorUnit(["a", "--fro", "photos/"], place), UsageError, "--from");
