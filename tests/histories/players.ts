@@ -17,6 +17,13 @@ export interface Report {
   readonly cpuMs: number;
 }
 
+/**
+ * A player runs much code, and little of it often. So the quick compilers of V8 begin early, and the slow one is not
+ * worth its time.
+ */
+const v8Flags = "--v8-flags=--always-sparkplug,--no-lazy-feedback-allocation,--no-flush-bytecode," +
+  "--invocation-count-for-maglev=100,--no-turbofan,--min-semi-space-size=32";
+
 /** A player, which does one job at a time. */
 export class Player implements AsyncDisposable {
   readonly #child: Deno.ChildProcess;
@@ -31,7 +38,7 @@ export class Player implements AsyncDisposable {
     const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
     this.#child = new Deno.Command(Deno.execPath(), {
       // Deno permits /dev/shm only together with all other permissions.
-      args: ["run", "--allow-all", "--preload", pathOf("./plant.ts"), pathOf("./player.ts")],
+      args: ["run", "--allow-all", v8Flags, "--preload", pathOf("./plant.ts"), pathOf("./player.ts")],
       ...{
         clearEnv: true,
         env: { ...Object.fromEntries(variables), NO_COLOR: "1", PLANTED_BUG: bug ?? "" },
