@@ -31,7 +31,10 @@ export async function loadPart(part: string): Promise<void> {
   for (const file of share) await import(`./${file}`);
 }
 
-/** Gives each file, the slowest first, to the share that takes the least time so far. */
+/**
+ * Gives each file, the slowest first, to the share that takes the least time so far. The slowest file of a share runs
+ * last: it computes all the time, so the cores stay busy when other shares have ended.
+ */
 function shareOut(files: readonly string[], count: number): string[][] {
   const shares = Array.from({ length: count }, () => ({ files: [] as string[], seconds: 0 }));
   for (const file of files.toSorted((a, b) => secondsOf(b) - secondsOf(a))) {
@@ -39,7 +42,7 @@ function shareOut(files: readonly string[], count: number): string[][] {
     shortest.files.push(file);
     shortest.seconds += secondsOf(file);
   }
-  return shares.map(({ files }) => files.sort());
+  return shares.map(({ files }) => [...files.slice(1).sort(), ...files.slice(0, 1)]);
 }
 
 function secondsOf(file: string): number {
