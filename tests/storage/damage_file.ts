@@ -1,4 +1,5 @@
 /** Damages a database file at random. */
+import { Buffer } from "node:buffer";
 import type { Random } from "../../lib/simulator/random.ts";
 import { pageBytes } from "../../lib/storage/schema.ts";
 import { bytesOf } from "./sample.ts";
@@ -15,14 +16,14 @@ const damages: readonly ((bytes: Uint8Array, random: Random) => Uint8Array)[] = 
     [false, true].map((isNoise) => (bytes: Uint8Array, random: Random) => {
       const at = random.integer(Math.ceil(bytes.length / pageBytes)) * pageBytes;
       const end = Math.min(bytes.length, at + pages * pageBytes);
-      const harmed = bytes.slice().fill(0, at, end);
+      const harmed = new Uint8Array(bytes).fill(0, at, end);
       if (isNoise) harmed.set(bytesOf(end - at, random.integer(1000)), at);
       return harmed;
     })
   ),
   // A file that was truncated, or has extra bytes at its end.
   (bytes, random) => bytes.slice(0, random.integer(bytes.length)),
-  (bytes) => new Uint8Array([...bytes, ...bytesOf(pageBytes / 2)]),
+  (bytes) => Buffer.concat([bytes, bytesOf(pageBytes / 2)]),
 ];
 
 /** Damages a file in one to three ways. */
