@@ -9,6 +9,8 @@ export interface LinkNote {
   readonly key: Stamp;
   /** The stamp of the deletion that has ended the link. */
   readonly ended?: Stamp | undefined;
+  /** The ID of the command of that deletion, if it is known. Its undo also brings back a folder without files. */
+  readonly command?: string | undefined;
   /** The stamp of the last write that has brought its files back. */
   readonly resumed?: Stamp | undefined;
 }
@@ -32,7 +34,8 @@ export function decodeLinkNote(text: string, key: Stamp): LinkNote | undefined {
   }
   if (!isJsonObject(value)) return { key, ended: key };
   if (value.key !== key) return undefined;
-  return { key, ended: stampIn(value.ended), resumed: stampIn(value.resumed) };
+  const command = typeof value.command === "string" ? value.command : undefined;
+  return { key, ended: stampIn(value.ended), command, resumed: stampIn(value.resumed) };
 }
 
 function stampIn(value: unknown): Stamp | undefined {

@@ -23,7 +23,8 @@ import {
   type LinkNote,
   linkNoteOf,
 } from "../protocol/link_note.ts";
-import { accessFolder, isOwnFile } from "../protocol/name.ts";
+import { accessFolder, foldersOf, isOwnFile } from "../protocol/name.ts";
+import { originOf } from "../protocol/origin.ts";
 import { placeOf } from "../protocol/own_files.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { FileAnswer, ListedFile } from "../ring/request.ts";
@@ -92,20 +93,31 @@ export class LinkEnds {
     lines: readonly Line[],
     send: (lines: readonly Line[]) => Promise<FileAnswer>,
   ): Promise<FileAnswer> {
-    const concerned = lines.filter(concernsLinks);
-    const links = concerned.length === 0
-      ? []
-      : this.#links.filter((link) => concerned.some(({ name }) => isAt(link, name)));
+    if (this.#links.length === 0) return await send(lines);
+    const { touched, removed, undoes } = summarize(lines);
+    const isRemoved = ({ place }: Link) =>
+      foldersOf(place).some((folder) => removed.has(`${folder}/`));
+    const isUndone = (link: Link) => undoes !== undefined && this.#noteOf(link)?.command === undoes;
+    const links = this.#links.filter((link) =>
+      touched.has(link.place) || isRemoved(link) || isUndone(link)
+    );
     if (links.length === 0) return await send(lines);
-    const resumed = links.filter((link) => this.#isBroughtBack(link, lines));
-    const sent = lines.map((line) => this.#keepFolder(line, links));
+    const resumed = links.filter((link) =>
+      touched.has(link.place) ? this.#isBroughtBack(link, lines) : isUndone(link)
+    );
+    const sent = undoes === undefined ? lines : lines.map((line) => this.#keepFolder(line, links));
     const answer = await send(sent);
-    const { status, stamp } = answer;
-    if (status >= 300 || stamp === undefined) return answer;
+    const { status, stamp = stampAt(Date.now()) } = answer;
+    if (status >= 300) return answer;
     await this.#backend.past.whenReady();
     for (const link of links) {
       if (resumed.includes(link)) await this.#resume(link, { lines, stamp });
-      else if (this.#noteOf(link)?.ended === undefined) await this.#end(link, { sent, stamp });
+      else if (this.#noteOf(link)?.ended !== undefined) continue;
+      else if (isRemoved(link) || await this.#hasLostLastFile(link, sent)) {
+        const deletion = lines.find(({ sha256 }) => sha256 === undefined);
+        const { command } = originOf(this.#backend.look(deletion?.name ?? "") ?? {});
+        await this.#note(link, { ended: this.#endOf(link) ?? stamp, command });
+      }
     }
     return answer;
   }
@@ -150,24 +162,17 @@ export class LinkEnds {
     return result.end;
   }
 
-  async #end(
-    link: Link,
-    { sent, stamp }: { readonly sent: readonly ListedFile[]; readonly stamp: Stamp },
-  ): Promise<void> {
+  /** Whether the deletions in a write have ended a link by leaving its place without files. */
+  async #hasLostLastFile(link: Link, lines: readonly ListedFile[]): Promise<boolean> {
     const backend = this.#backend;
-    const effects = new Set(
-      sent.filter(({ name, sha256 }) => sha256 === undefined && isAt(link, name))
-        .map((deletion) => effectOf(deletion, link)),
-    );
-    const hasRecords = backend.isCurrent && folderOf(backend, link.place).hasRecords;
-    const hasEnded = effects.has("ends") ||
-      (effects.has("endsIfLast") && (hasRecords ? this.#endOf(link) : await this.#isEmpty(link)));
-    if (hasEnded) await this.#note(link, { ended: this.#endOf(link) ?? stamp });
-  }
-
-  /** Asks a bucket or another server whether a place has no files. */
-  async #isEmpty(link: Link): Promise<boolean> {
-    const files = await this.#backend.list({ prefix: link.place, limit: 1 });
+    const mayEnd = (line: ListedFile) =>
+      line.sha256 === undefined && isAt(link, line.name) && effectOf(line, link) !== "none";
+    if (!lines.some(mayEnd)) return false;
+    if (backend.isCurrent && folderOf(backend, link.place).hasRecords) {
+      return this.#endOf(link) !== undefined;
+    }
+    // A bucket or another server has to be asked.
+    const files = await backend.list({ prefix: link.place, limit: 1 });
     return files !== undefined && !files.some(({ name }) => isAt(link, name));
   }
 
@@ -206,10 +211,11 @@ export class LinkEnds {
   /** Keeps the folders of links if an undo deletes a file that has come after them, even if it is their only one. */
   #keepFolder<Line extends ListedFile>(line: Line, links: readonly Link[]): Line {
     if (line.sha256 !== undefined || factOf(line, "restores") === undefined) return line;
-    const [first] = this.#backend.past.versions(line.name).filter(({ deleted }) => !deleted);
-    const isLater = links.every((link) =>
-      !isAt(link, line.name) || (first?.stamp ?? "") > link.record.stamp
-    );
+    const around = links.filter((link) => isAt(link, line.name));
+    if (around.length === 0) return line;
+    const records = this.#backend.past.versions(line.name);
+    const first = records[records.findIndex(({ deleted }) => deleted) - 1] ?? records.at(-1);
+    const isLater = around.every(({ record }) => (first?.stamp ?? "") > record.stamp);
     return isLater ? { ...line, more: withFacts(line.more, { removes: 0 }) } : line;
   }
 
@@ -217,6 +223,7 @@ export class LinkEnds {
     const body = encodeLinkNote({
       ...this.#noteOf(link),
       ended: undefined,
+      command: undefined,
       ...state,
       key: link.record.stamp,
     });
@@ -287,6 +294,24 @@ export class LinkEnds {
 export function concernsLinks(line: ListedFile): boolean {
   return (line.sha256 === undefined || factOf(line, "restores") !== undefined) &&
     placeOf(line.name) !== undefined;
+}
+
+/**
+ * The files and folders in which a write deletes or restores something, the folders that it removes, and the command that
+ * it undoes.
+ */
+function summarize(lines: readonly ListedFile[]) {
+  const [touched, removed] = [new Set<string>(), new Set<string>()];
+  let undoes: string | undefined;
+  for (const line of lines.filter(concernsLinks)) {
+    const place = placeOf(line.name.normalize()) ?? "";
+    const folders = foldersOf(place).map((folder) => `${folder}/`);
+    for (const name of [place, ...folders]) touched.add(name);
+    const folder = folders[(factOf(line, "removes") ?? 0) - 1];
+    if (folder !== undefined && line.sha256 === undefined) removed.add(folder);
+    undoes ??= factOf(line, "restores")?.undoes;
+  }
+  return { touched, removed, undoes };
 }
 
 /** Whether a name is that of the file of a link, of a file in its folder, or of the marker of that folder. */

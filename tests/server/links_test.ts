@@ -105,6 +105,7 @@ testWithNet("a link ends with its place at every server, and an undo brings it b
     ["folder=a/b/&kind=read", "MOVE a/b/ c/"],
     ["folder=a/b/&kind=write", "MOVE a/ d/"],
     ["folder=a/b/&kind=add", "DELETE a/"],
+    ["folder=a/empty/&kind=add", "MOVE a/ e/"],
     ["file=a/b/1&kind=read", "MOVE a/b/1 a/b/2"],
     ["file=a/b/1&kind=read", "DELETE a/b/"],
   ] as const;
