@@ -250,8 +250,7 @@ async function download(entries) {
  */
 async function share({ name, isPrivate = files.isPrivate }) {
   const { openSharing } = await loadOnDemand();
-  const isRingPrivate = ring.status?.isPrivate ?? false;
-  await openSharing(name, { isPrivate, isRingPrivate, onAccess: () => files.load() });
+  await openSharing(name, { isPrivate, onAccess: () => files.load() });
 }
 
 /**

@@ -77,7 +77,7 @@ const sizes = [10e9, 1e9, 100e9, 1000e9].map((
  * Shows who can use a folder or a file, or a part of the folder, and shares it with more people.
  *
  * @param {string} place a file, a folder with a slash at its end, or empty for all files
- * @param {{ isPrivate: boolean, isRingPrivate?: boolean, onAccess: () => void }} access `onAccess` is called when the user has changed who can read
+ * @param {{ isPrivate: boolean, onAccess: () => void }} access `onAccess` is called when the user has changed who can read
  *   it
  */
 export async function openSharing(place, { isPrivate, onAccess }) {

@@ -82,11 +82,15 @@ Deno.test({
       return link ?? "";
     };
     await owner.waitForText("#access", "public");
-    await owner.page.click("#share");
-    await owner.page.getByRole("switch", { name: "Keep this folder private" }).check();
+    const look = await share("Oma", "read");
     await owner.waitForText("#access", "private");
+    await owner.page.click("#share");
+    const closing = owner.page.getByRole("switch", { name: "Keep this folder private" });
+    await closing.uncheck();
+    await owner.waitForText("#access", "public");
     await owner.page.keyboard.press("Escape");
-    const [look, add] = [await share("Oma", "read"), await share("Family", "add")];
+    const add = await share("Family", "add");
+    await owner.waitForText("#access", "private");
 
     await using reader = await WatchedPage.open(browser, look);
     await reader.waitForText("#files-body", "1.png");
@@ -120,6 +124,8 @@ Deno.test({
     reader.assertNoComplaint();
     await owner.page.getByLabel("End the share with Tom").press("Enter");
     await owner.waitForText("dialog[open] [role=status]", "The share with Tom has ended.");
+    // The open page leaves by itself.
+    await reader.waitForText("h1", "This link has expired");
     await reader.page.goto(link);
     await reader.waitForText("h1", "This link has expired");
     await reader.page.goto(`${origin}/_ring/#/files/trip/`);
