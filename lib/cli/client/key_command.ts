@@ -10,6 +10,7 @@ import {
   keyNameError,
   passwordOf,
 } from "../../protocol/access_key.ts";
+import { decodeLinkNote, linkNoteOf } from "../../protocol/link_note.ts";
 import { accessFolder, printable } from "../../protocol/name.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { type ExitCode, exitCode, LocalError, UsageError } from "../errors.ts";
@@ -27,6 +28,7 @@ import { readRingFolders } from "../flags/ring_names.ts";
 import { printLine, printNote, printText, sizeText } from "../output.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
 import { dateText } from "./list.ts";
+import { findRecord } from "./list.ts";
 import { findPublic } from "./public_places.ts";
 
 const folderFlags: readonly Flag[] = [
@@ -206,7 +208,20 @@ async function describeKey(client: RingClient, record: FileRecord): Promise<stri
     ...(key.bytes === undefined ? [] : [`up to ${sizeText(key.bytes)}`]),
     ...(key.until === undefined ? [] : [`until ${dateText(new Date(key.until))}`]),
   ];
+  const hasEnded = key?.isLink && await hasLostPlace(client, { name, stamp: record.stamp });
+  if (hasEnded) rights.push("ended: renamed or deleted");
   return [date, name, ...rights].join("  ");
+}
+
+/** Whether the servers have noted that the file or the folder of a link is gone. */
+async function hasLostPlace(
+  client: RingClient,
+  { name, stamp }: Pick<FileRecord, "name" | "stamp">,
+): Promise<boolean> {
+  if (await findRecord(client, linkNoteOf(name)) === undefined) return false;
+  const { body } = await client.get(linkNoteOf(name));
+  const text = await new Response(ReadableStream.from(body)).text();
+  return decodeLinkNote(text, stamp)?.ended !== undefined;
 }
 
 async function removeKey(client: RingClient, given: GivenFlags): Promise<void> {
