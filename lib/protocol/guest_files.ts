@@ -5,6 +5,7 @@
  *    (`lib/web/files/guest_marks.ts`).
  * 2. Replies with a marked file have header fields that keep browsers from running it (`lib/web/files/guest_fields.ts`).
  * 3. The server ignores a marked file when it looks for rules. A link cannot write or delete a file with such a name.
+ * 4. Files that links have written at older servers get the mark later (`lib/server/older_guest_files.ts`).
  */
 import { factOf } from "./facts.ts";
 
@@ -13,9 +14,9 @@ export function isFromGuest(file: { readonly more?: string | undefined }): boole
   return factOf(file, "guest") === true;
 }
 
-/** Whether a file of this name changes the replies for other paths. */
+/** Whether a file of this name changes the replies for other paths, or what a command does with a downloaded folder. */
 export function isRuleName(name: string): boolean {
-  return /(?:^|\/)(?:_headers|_redirects|404\.html)$/.test(name);
+  return /(?:^|\/)(?:_headers|_redirects|404\.html|\.ring(?:private|ignore|backup))$/.test(name);
 }
 
 // Both patterns search the whole text, as browsers use the last one of several types in one field.

@@ -20,6 +20,8 @@ export function sandboxFor(contentType: string): string {
 export function guestTypeOf(file: { readonly name: string; readonly contentType: string }): string {
   const { name, contentType } = file;
   if (isCodeType(contentType)) return plainTextType;
+  // A feed or a sitemap can load an XSLT style, whose scripts then run. Its type is that of any XML.
+  if (/\.xslt?$/i.test(name)) return plainTextType;
   // An added page is stored as plain text, for the sake of older servers (`../additions.ts`).
   const isAddedPage = contentType === plainTextType && isPageType(contentTypeOf(name));
   return isAddedPage ? contentTypeOf(name) : contentType;
