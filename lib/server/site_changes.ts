@@ -65,6 +65,7 @@ import { type Answered, randomId } from "../storage/store.ts";
 import { besideMs } from "../storage/version_rules.ts";
 import { forEachInTurns, nextTurn, Turns } from "../turn.ts";
 import type { ListedPreview, Preview } from "../web/backend.ts";
+import { findUnmarked, type MarkingBackend, withGuestMarks } from "../web/files/guest_marks.ts";
 import type { KeptPermissions } from "../web/files/kept_permissions.ts";
 import { permittedFolder, withPrivate } from "../web/files/private_folders.ts";
 import { refuseHeaders } from "../web/files/site_rules.ts";
@@ -116,7 +117,7 @@ const log = logger("fetch");
 
 /** Dependencies of {@linkcode SiteChanges}. */
 export interface SiteChangesOptions {
-  readonly backend: ChangingBackend;
+  readonly backend: ChangingBackend & MarkingBackend;
   readonly permissions: KeptPermissions;
   readonly driver: Driver;
   readonly lists: ChangeLists;
@@ -204,20 +205,21 @@ export class SiteChanges {
       ...{ key: randomId(), until: Date.now() + besideMs },
     };
     const { backend, permissions } = this.#options;
-    const lines = await permissions.readers.addToPreview(files);
+    const lines = await permissions.readers.addToPreview(await withGuestMarks(backend, files));
     return { ...changeAnswer, status: 200, ...await putList(backend, lines, facts) };
   }
 
   /** Changes files for programs that use HTTP. The ring's own files are allowed, too. */
   async changeFiles(files: readonly FileChange[], options?: ChangeOptions): Promise<ChangeResult> {
     // Files in a bucket change one by one. A refusal in the middle would leave half of a folder there.
-    const refusal = await this.#options.permissions.refusalInBucket(files);
+    const { backend, permissions } = this.#options;
+    const refusal = await findUnmarked(backend, files) ?? await permissions.refusalInBucket(files);
     if (refusal !== undefined) {
       const refused = new Map(files.map(({ name }) => [name, refusal]));
       return { refused, stamps: new Map(), gone: new Set() };
     }
     const parts = {
-      backend: this.#options.backend,
+      backend,
       store: this.#names,
       changeTogether: (files: readonly ListedFile[]) => this.#changeTogether(files),
     };
@@ -281,7 +283,8 @@ export class SiteChanges {
   async #changeHeld(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
     const refusal = await this.#refuseHeaders(changes);
     if (refusal !== undefined) return refusal;
-    const lines = await this.#options.privacyKeeper.complete(changes);
+    const marked = await withGuestMarks(this.#options.backend, changes);
+    const lines = await this.#options.privacyKeeper.complete(marked);
     const kept = "status" in lines ? lines : await this.#options.permissions.ofChange(lines);
     if ("status" in kept) return { ...changeAnswer, ...kept };
     const { files, madePrivate } = kept;
