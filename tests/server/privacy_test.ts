@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
-import { privacyLines } from "../../lib/protocol/privacy.ts";
+import { privacyLines, publishedMax } from "../../lib/protocol/privacy.ts";
 import { Secret } from "../../lib/protocol/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
@@ -95,4 +95,18 @@ Deno.test("a key neither publishes its folder nor opens the ring", permissions, 
     const lines = privacyLines(await ada.status(), place, "public-read");
     await assertRejects(() => ada.change(lines), Error, "only the ring's secret");
   }
+});
+
+Deno.test("a private ring publishes a limited number of places", permissions, async () => {
+  await using ring = await Ring.start({ server: { secret, web: { ...web, isPrivate: true } } });
+  using stack = new DisposableStack();
+  const client = await RingClient.connect(ring.server().address, { secret, timeoutMs: 10_000 });
+  stack.defer(() => client.close());
+  const publish = (places: readonly string[]) =>
+    client.change(
+      places.flatMap((place) => privacyLines({ isPrivate: true }, place, "public-read")),
+    );
+  await publish(Array.from({ length: publishedMax }, (_, index) => `${index}/`));
+  await assertRejects(() => publish(["more/"]), Error, "put them into one public folder");
+  assertEquals((await client.status()).published?.length, publishedMax);
 });

@@ -67,6 +67,17 @@ testAsOwner("ring public / leaves private what was made so, and lists the rest",
   });
 });
 
+testAsOwner(
+  "the folder of a private mirror stays private when the ring is opened",
+  async (owner) => {
+    await set(owner, "private /");
+    owner.save({ "docs/tax.txt": "tax" });
+    await owner.mirrorOnce("~/docs --private");
+    await set(owner, "public /");
+    await owner.assertFiles({ private: ["docs/tax.txt"] });
+  },
+);
+
 testAsOwner("a file that is moved into a published folder stays private", async (owner) => {
   await set(owner, "private /");
   await put(owner, "draft.txt", "new/a.txt", "www/old.txt");
