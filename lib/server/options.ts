@@ -69,6 +69,13 @@ export interface ServerOptions {
   readonly onWeb?: (url: string) => void;
   /** Called with the URL of the ring's page, if that has a port of its own. */
   readonly onPage?: (url: string) => void;
+  /**
+   * Decides at the start whether the ring's page gets an origin of its own from now on, at all servers. `isNewRing` is
+   * true for the first start of a first server. If absent, the ring stays as it is. Only for rings with a secret.
+   */
+  readonly separatesPage?: (isNewRing: boolean) => boolean;
+  /** Called once if the ring has a secret, and has never chosen whether its page shares the origin of the site. */
+  readonly onSharedOrigin?: () => void;
   /** Called with the open store. Only tests use this, to look at all records and versions. */
   readonly onStore?: (store: Store) => void;
 }
@@ -78,7 +85,7 @@ export interface RunningServer {
   readonly address: Address;
   /** The URL of its web front, if it has one. */
   readonly web?: string;
-  /** The base URL of `/_ring/`, if that has its own port. */
+  /** The base URL of `/_ring/`, if the options give it a port of its own. */
   readonly ringWeb?: string;
   /** Settles when the server has stopped; rejects with the reason if it could not go on. */
   readonly finished: Promise<void>;

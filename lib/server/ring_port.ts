@@ -1,5 +1,6 @@
 /**
- * The ring's port: accepts the connections of clients and of other servers, and serves each in a session.
+ * The ring's port: accepts the connections of clients and of other servers, and serves each in a session. Browsers that
+ * ask for the ring's page are passed on to the web front.
  *
  * If the limit of connections is reached, or the process has too many open files, the server closes the oldest
  * connection on which no valid message has arrived. So clients that only connect cannot lock others out.
@@ -11,6 +12,7 @@ import { encodeAnswer } from "../protocol/messages.ts";
 import { stallMs } from "../protocol/stall.ts";
 import { formatAddress, parseAddress, portDefault } from "../ring/address.ts";
 import { every } from "../shared_timer.ts";
+import type { BegunConnection } from "../web/http/stream_socket.ts";
 import { ServerError, type ServerOptions } from "./options.ts";
 import { Session, type SessionOptions } from "./session.ts";
 import { TlsAcceptor, type TlsOptions } from "./tls_acceptor.ts";
@@ -41,6 +43,8 @@ export interface RingPortOptions {
   readonly admission: Admission;
   /** How to encrypt new connections; `undefined` if they are not encrypted. */
   readonly tls: () => TlsOptions | undefined;
+  /** Offers a connection that begins with HTTP to the web front. Returns whether that has taken it over. */
+  readonly offerHttp?: (connection: BegunConnection) => boolean;
   /** The settings that all sessions have in common. */
   readonly session: Omit<SessionOptions, "connection" | "remote" | "tlsAcceptor">;
   /** Called when a connection cannot be accepted, as the process may have too many open files. */
@@ -108,7 +112,9 @@ export class RingPort {
       return tls === undefined ? refuseConnection(conn) : conn.close();
     }
     conn.setNoDelay(true);
-    const tlsAcceptor = tls === undefined ? undefined : new TlsAcceptor(conn, tls);
+    const offerHttp = (begun: Uint8Array) =>
+      this.#options.offerHttp?.({ stream: conn, begun, remote: conn.remoteAddr }) ?? false;
+    const tlsAcceptor = tls && new TlsAcceptor(conn, { ...tls, offerHttp });
     const connection = new FrameConnection(tlsAcceptor ?? conn, {
       stallMs,
       onStall: () => common.refusals.note("silence"),

@@ -45,7 +45,8 @@ export class Supervisor implements RunningServer {
     this.address = address;
     if (web !== undefined) this.web = web;
     if (ringWeb !== undefined) this.ringWeb = ringWeb;
-    const { onListening: _, onWeb: _web, onPage: _page, ...same } = options;
+    const { onListening: _, onWeb: _web, onPage: _page, separatesPage: _separates, ...same } =
+      options;
     this.#options = { ...same, port, ...webPorts(options, server) };
     this.#server = server;
     this.#start = start;

@@ -13,6 +13,8 @@ export interface TlsOptions {
   readonly credentials: Credentials;
   /** Whether clients may connect without TLS, as older versions do where there is no authority. */
   readonly isOptional: boolean;
+  /** Offers a connection that begins with HTTP to the web front. Returns whether that has taken it over. */
+  readonly offerHttp?: (begun: Uint8Array) => boolean;
 }
 
 /** A stream that is encrypted once `enter` has been called. Before that it can only carry an error. */
@@ -42,11 +44,15 @@ export class TlsAcceptor implements ByteStream {
    * @throws {ProtocolError} 401, which the caller sends to the other side, if that does not use TLS, or has no
    * certificate of the authority.
    * @throws {HandshakeError} if TLS fails.
-   * @throws {ConnectionError} when the connection ends.
+   * @throws {ConnectionError} when the connection ends, or the web front takes it over.
    */
   async enter(): Promise<void> {
     const begun = await this.#begin();
-    const { credentials, isOptional } = this.#options;
+    const { credentials, isOptional, offerHttp } = this.#options;
+    if (beginsHttp(begun) && offerHttp?.(begun)) {
+      this.#close = () => {};
+      throw new ConnectionError("the connection is for the ring's page");
+    }
     if (!beginsTls(begun)) {
       if (!isOptional) throw new ProtocolError(unprovenStatus, needsAuthority);
       this.#begun = begun;
@@ -100,4 +106,9 @@ export class TlsAcceptor implements ByteStream {
     if (count === null) throw new ConnectionError("the other side closed the connection");
     return buffer.subarray(0, count);
   }
+}
+
+/** Whether these are the first bytes of a request: its method has capital letters, and a frame begins with a zero. */
+function beginsHttp([first = 0]: Uint8Array): boolean {
+  return /[A-Z]/.test(String.fromCharCode(first));
 }

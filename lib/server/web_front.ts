@@ -1,4 +1,18 @@
-/** The web front of a server: the ports on which it listens for HTTP, and the URLs at which others reach it. */
+/**
+ * The web front of a server: the ports on which it listens for HTTP, and the URLs at which others reach it.
+ *
+ * If the ring's page has an origin of its own (`page_origin.ts`), that is the ring's port, 4043. It is open already for
+ * everybody who uses `ring`, and the first byte tells HTTP from frames. A further port would need a rule in each firewall,
+ * and a host name would need DNS and a certificate.
+ *
+ * The page gets a further port where the ring's port cannot serve it: that of `--ring-http-port`, or else 8043, or 9043
+ * if the site has that one.
+ *
+ * - With HTTPS. The ring's port has a certificate of its own, may demand one of its clients, and is often closed to the
+ *   internet, while the guests of a public site come from there.
+ * - With `--http-ip`. The ring's port would serve HTTP at an address where the user has not asked for it.
+ * - If browsers refuse the ring's port, as they do 4045, that of the third server on a machine.
+ */
 import { type Address, formatAddress, isWildcard, parseAddress } from "../ring/address.ts";
 import { Admission } from "../load/admission.ts";
 import type { Traffic } from "../load/activity.ts";
@@ -9,6 +23,7 @@ import type { SiteAddress } from "../ring/request.ts";
 import type { Site } from "../web/site.ts";
 import type { AccessLog } from "../web/http/access_log.ts";
 import type { Service } from "../web/http/connection.ts";
+import type { BegunConnection } from "../web/http/stream_socket.ts";
 import { type WebListenOptions, WebServer } from "../web/http/web_server.ts";
 import { Credentials } from "../protocol/credentials.ts";
 import { ServerError, type ServerOptions } from "./options.ts";
@@ -23,6 +38,15 @@ const everywhere = "::";
 /** The highest port. If the web front's would be above it, any free port is used. */
 const portMax = 65535;
 
+/** The difference between a further port for the page and the usual port of the site. */
+const pagePortOffset = 1000;
+
+/** The ports above 1023 to which browsers do not connect (the Fetch standard, section "Port blocking"). */
+const portsRefusedByBrowsers: ReadonlySet<number> = new Set([
+  ...[1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566],
+  ...[6665, 6666, 6667, 6668, 6669, 6679, 6697, 10080],
+]);
+
 const log = logger("server");
 
 /** The URLs of a web front, such as `http://host:port/`. */
@@ -35,19 +59,49 @@ interface WebPlace {
   readonly sites: readonly SiteAddress[];
 }
 
-/** The ports of a web front: one for all, or one for the files and one for the ring. */
-export class WebFront {
-  readonly #ports: ReadonlyMap<Side, WebServer>;
-  readonly #plain: WebServer | undefined;
+/** The open ports of a web front. */
+interface Ports {
+  readonly files: WebServer;
+  /** The port of `--ring-http-port`. */
+  readonly ring: WebServer | undefined;
+  /** Redirects plain HTTP to HTTPS. */
+  readonly plain: WebServer | undefined;
+}
 
-  /** `plain` redirects plain HTTP to HTTPS. */
-  constructor(ports: ReadonlyMap<Side, WebServer>, plain?: WebServer) {
+/** A site, and how its requests are counted and logged. `answerPlain` answers requests without TLS. */
+interface Served {
+  readonly site: Site;
+  readonly traffic: Traffic;
+  readonly answerPlain: Service["answerPlain"];
+  readonly accessLog?: AccessLog | undefined;
+}
+
+/** The server to which a web front belongs. */
+export interface FrontOwner {
+  readonly options: ServerOptions;
+  /** The address that it advertises. */
+  readonly address: Address;
+  /** The ring's port. */
+  readonly port: number;
+}
+
+/** The ports of a web front. */
+export class WebFront {
+  readonly #ports: Ports;
+  readonly #owner: FrontOwner;
+  /** The further port for the page, once it is open. */
+  #page: WebServer | undefined;
+  #served: Served | undefined;
+  #renewed: Credentials | undefined;
+
+  constructor(ports: Ports, owner: FrontOwner) {
     this.#ports = ports;
-    this.#plain = plain;
+    this.#owner = owner;
   }
 
   get #all(): readonly WebServer[] {
-    return [...this.#ports.values(), ...(this.#plain === undefined ? [] : [this.#plain])];
+    const { files, ring, plain } = this.#ports;
+    return [files, ring, plain, this.#page].filter((port) => port !== undefined);
   }
 
   /** How many connections have a request that is being answered. */
@@ -55,25 +109,73 @@ export class WebFront {
     return this.#all.reduce((sum, { underWay }) => sum + underWay, 0);
   }
 
-  /** Lets a site answer requests from now on, and counts them in `traffic`; `answerPlain` answers those without TLS. */
-  serve(
-    site: Site,
-    { traffic, answerPlain, accessLog }: {
-      traffic: Traffic;
-      answerPlain: Service["answerPlain"];
-      accessLog?: AccessLog | undefined;
-    },
-  ): void {
-    for (const [side, port] of this.#ports) {
-      port.serve(site.serviceOf(side, answerPlain), traffic, { accessLog });
-    }
+  /** Lets a site answer requests from now on. */
+  serve(served: Served): void {
+    this.#served = served;
+    const { files, ring, plain } = this.#ports;
     // Clients that speak TLS to the port for plain HTTP get the files, as at their own port.
-    const side = this.#ports.has("files") ? "files" : "whole";
-    this.#plain?.serve(site.serviceOf(side, answerPlain), traffic, { accessLog });
+    for (const port of [files, plain]) this.#serveAt(port, ring === undefined ? "whole" : "files");
+    for (const port of [ring, this.#page]) this.#serveAt(port, "ring");
+  }
+
+  #serveAt(port: WebServer | undefined, side: Side): void {
+    if (this.#served === undefined) return;
+    const { site, traffic, answerPlain, accessLog } = this.#served;
+    port?.serve(site.serviceOf(side, answerPlain), traffic, { accessLog });
+  }
+
+  /** Whether the ring's port serves the page, if that has an origin of its own. */
+  get #hasPageAtRingPort(): boolean {
+    const { options, options: { web: { ip = options.ip } = {} } } = this.#owner;
+    return this.#ports.ring === undefined && !isEncrypted(options) && ip === options.ip &&
+      !portsRefusedByBrowsers.has(this.#advertised.port);
+  }
+
+  get #advertised(): { host: string; port: number } {
+    const { address, options, port } = this.#owner;
+    return parseAddress(address) ?? { host: options.ip, port };
+  }
+
+  /** The first further port that is tried for the page. */
+  get #furtherPort(): number {
+    const usual = this.#owner.port + webPortOffset;
+    const port = this.#ports.files.port === usual ? usual + pagePortOffset : usual;
+    return port > portMax || this.#owner.options.web?.port === 0 ? 0 : port;
+  }
+
+  /** The URL of the page's own origin. It can change when {@linkcode openPage} finds its port taken. */
+  get pageUrl(): string {
+    const { pageUrl, domains: [domain] = [] } = this.#owner.options.web ?? {};
+    const port = this.#hasPageAtRingPort
+      ? this.#advertised.port
+      : (this.#ports.ring ?? this.#page)?.port ?? this.#furtherPort;
+    return pageUrl ?? this.#urlOf(port, domain?.name);
+  }
+
+  /**
+   * Opens a further port for the page, if it needs one.
+   * @throws {ServerError} of kind `address` when that cannot be done.
+   */
+  async openPage(): Promise<void> {
+    if (this.#hasPageAtRingPort || this.#ports.ring !== undefined) return;
+    this.#page = await listen({
+      ...listenOptions(this.#owner.options),
+      ...{ firstPort: this.#furtherPort, flag: "--ring-http-port" },
+    });
+    if (this.#renewed !== undefined) this.#page.renew(this.#renewed);
+    this.#serveAt(this.#page, "ring");
+  }
+
+  /** Takes over a connection from the ring's port, if that serves the page. Returns whether it has. */
+  adopt(connection: BegunConnection): boolean {
+    if (!this.#hasPageAtRingPort || this.#served === undefined) return false;
+    this.#ports.files.adopt(connection, this.#served.site.serviceOf("ring", undefined));
+    return true;
   }
 
   /** Uses another certificate for the connections that begin from now on, if they are encrypted. */
   renew(credentials: Credentials): void {
+    this.#renewed = credentials;
     for (const port of this.#all) port.renew(credentials);
   }
 
@@ -92,25 +194,45 @@ export class WebFront {
     await Promise.all(this.#all.map((port) => port.close()));
   }
 
-  /** The URLs at which others reach it: on the host that the server advertises. */
-  place({ address, options }: { address: Address; options: ServerOptions }): WebPlace {
-    const { ip } = options.web ?? {};
-    const ringHost = parseAddress(address)?.host ?? options.ip;
-    const host = ip === undefined || isWildcard(ip) ? ringHost : ip;
-    const [files = 0, ring = files] = [...this.#ports.values()].map(({ port }) => port);
-    const isEncrypted = options.credentials !== undefined || hasDomains(options.web);
-    const scheme = isEncrypted ? "https" : "http";
-    const url = (port: number) => `${scheme}://${formatAddress({ host, port })}/`;
-    const { domains = [] } = options.web ?? {};
-    // `href` leaves out the default port.
-    const sites = hasDomains(options.web)
-      ? domains.map(({ name, folder }) => ({
-        url: new URL(`https://${name}:${files}`).href,
-        folder,
-      }))
-      : [{ url: new URL(url(files)).href, folder: "" }];
-    return { files: url(files), ring: url(ring), sites };
+  /** The URLs at which others reach it. */
+  get place(): WebPlace {
+    const { files, ring = files } = this.#ports;
+    const { domains = [], siteUrl = this.#urlOf(files.port) } = this.#owner.options.web ?? {};
+    const sites = domains.length > 0
+      ? domains.map(({ name, folder }) => ({ url: this.#urlOf(files.port, name), folder }))
+      : [{ url: siteUrl, folder: "" }];
+    return {
+      files: this.#urlOf(files.port),
+      ring: this.#urlOf(ring.port),
+      // `href` leaves out the default port.
+      sites: sites.map(({ url, folder }) => ({ url: new URL(url).href, folder })),
+    };
   }
+
+  /** The URL of a port: at this host name, or else on the host that the server advertises. */
+  #urlOf(port: number, name?: string): string {
+    const { options, options: { web: { ip } = {} } } = this.#owner;
+    const host = name ?? (ip === undefined || isWildcard(ip) ? this.#advertised.host : ip);
+    return `${isEncrypted(options) ? "https" : "http"}://${formatAddress({ host, port })}/`;
+  }
+}
+
+function isEncrypted({ credentials, web }: ServerOptions): boolean {
+  return credentials !== undefined || hasDomains(web);
+}
+
+/** The settings of one port of a web front, except for its number. */
+function listenOptions(options: ServerOptions): Omit<WebListenOptions, "firstPort"> {
+  const { web, connectionsMax, connectionsPerAddressMax: perAddressMax } = options;
+  const { ip = hasDomains(web) ? everywhere : options.ip, hstsSeconds } = web ?? {};
+  // The certificate is self-signed until there is one for the domains.
+  const credentials = options.credentials ??
+    (hasDomains(web) ? new Credentials(makeSelfSignedCertificate()) : undefined);
+  return {
+    ...{ ip, admission: new Admission({ connectionsMax, perAddressMax }) },
+    ...(credentials === undefined ? {} : { credentials }),
+    ...(hstsSeconds === undefined ? {} : { hsts: `max-age=${hstsSeconds}` }),
+  };
 }
 
 /**
@@ -118,25 +240,13 @@ export class WebFront {
  * next free one. `/_ring/` may have its own port.
  * @throws {ServerError} of kind `address` when that cannot be done.
  */
-export async function listenForWeb(
-  options: ServerOptions,
-  ringPort: number,
-): Promise<WebFront | undefined> {
-  const { web, connectionsMax, connectionsPerAddressMax } = options;
+export async function listenForWeb(owner: FrontOwner): Promise<WebFront | undefined> {
+  const { options, options: { web }, port: ringPort } = owner;
   if (web === undefined) return undefined;
   const isPublic = hasDomains(web);
-  const { ip = isPublic ? everywhere : options.ip, ringHttpPort } = web;
-  const { hstsSeconds, plainPort = plainPortDefault } = web;
-  // The certificate is self-signed until there is one for the domains.
-  const credentials = options.credentials ??
-    (isPublic ? new Credentials(makeSelfSignedCertificate()) : undefined);
-  const common = () => ({
-    admission: new Admission({ connectionsMax, perAddressMax: connectionsPerAddressMax }),
-    ...(credentials === undefined ? {} : { credentials }),
-    ...(hstsSeconds === undefined ? {} : { hsts: `max-age=${hstsSeconds}` }),
-  });
+  const { ringHttpPort, plainPort = plainPortDefault } = web;
   const listenAt = (port: number, flag: string) =>
-    listen({ ip, firstPort: port, port, flag, ...common() });
+    listen({ firstPort: port, port, flag, ...listenOptions(options) });
   const firstPort = ringPort + webPortOffset > portMax ? 0 : ringPort + webPortOffset;
   const port = web.port ?? (isPublic ? httpsPortDefault : undefined);
   const flag = "--http-port, or --no-http";
@@ -144,7 +254,7 @@ export async function listenForWeb(
   const hold = (server: WebServer) => held.adopt(server, (server) => server.close());
   const files = hold(
     await (port === undefined
-      ? listen({ ip, firstPort, flag, ...common() })
+      ? listen({ firstPort, flag, ...listenOptions(options) })
       : listenAt(port, flag)),
   );
   if (port === undefined && firstPort !== 0 && files.port !== firstPort) {
@@ -155,10 +265,7 @@ export async function listenForWeb(
     : hold(await listenAt(ringHttpPort, "--ring-http-port"));
   const plain = isPublic ? hold(await listenAt(plainPort, "--plain-port")) : undefined;
   held.move();
-  const ports: (readonly [Side, WebServer])[] = ring === undefined
-    ? [["whole", files]]
-    : [["files", files], ["ring", ring]];
-  return new WebFront(new Map(ports), plain);
+  return new WebFront({ files, ring, plain }, owner);
 }
 
 /** Whether a web front is a public site, with domains of its own. */

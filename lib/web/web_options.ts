@@ -14,8 +14,11 @@ export interface WebOptions {
   readonly ip?: string;
   /** The port to listen on, 0 for any free port; the ring's port + 4000 or the next free one if absent. */
   readonly port?: number;
-  /** A separate port for `/_ring/`, 0 for any free port; `/_ring/` has the same port as the files if absent. */
+  /** A separate port for `/_ring/`, 0 for any free port; if absent, `lib/server/web_front.ts` chooses. */
   readonly ringHttpPort?: number;
+  /** The addresses at which a proxy serves the site, and the page's own origin; each with a slash at its end. */
+  readonly siteUrl?: string;
+  readonly pageUrl?: string;
   /** The public host names of this server. It has a certificate for them. */
   readonly domains?: readonly Domain[];
   /** The port for plain HTTP of a server with domains, which redirects to HTTPS; 80 if absent. */
@@ -49,14 +52,17 @@ export interface WebOptions {
 }
 
 /**
- * The content of a port: the files and `/_ring/`, or only one of them.
+ * The role of a port. Browsers send cookies to all ports of a host, so the server decides where a login counts.
  *
- * With one port for both, scripts in stored files have the same origin as the ring's page, and the same permissions.
- * With `--ring-http-port` the files and `/_ring/` have separate ports, and so separate origins. Browsers send
- * cookies to all ports of a host. So a session permits writing only at the ring's port, which accepts no writes from
- * pages of other origins.
+ * - `ring`: the page at an origin of its own. It accepts no writes from pages of other origins.
+ * - `site`: the files, in a ring whose page has such an origin (`origins.ts`). Logins of the page do not count.
+ *
+ * Rings of older versions share their logins with the site:
+ *
+ * - `whole`: the files and the page. Scripts in stored files have the permissions of the page.
+ * - `files`: only the files, with `--ring-http-port`. A login permits only reading.
  */
-export type Side = "whole" | "files" | "ring";
+export type Side = "ring" | "site" | "whole" | "files";
 
 /** The largest file that is accepted over HTTP unless another limit is set, in bytes. */
 export const fileBytesDefault = 1024 ** 3;

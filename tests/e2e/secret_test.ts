@@ -4,7 +4,7 @@ import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import type { Machine } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
-import { webUrl } from "./web_front.ts";
+import { pageOrigin, webUrl } from "./web_front.ts";
 
 /** A file with a new secret, as `ring secret` prints it; and the flags that name it. */
 async function makeSecret(machine: Machine, name: string): Promise<readonly string[]> {
@@ -97,7 +97,9 @@ testOnMachine("`ring login` prints a link that logs a browser in", async (machin
   const answer = await fetch(login.stdout.trim());
   await answer.body?.cancel();
   const [cookie = ""] = answer.headers.getSetCookie();
-  const page = await fetch(webUrl(server, "_ring/status.json"), { headers: { "Cookie": cookie } });
+  const page = await fetch(`${pageOrigin(server)}/_ring/status.json`, {
+    headers: { "Cookie": cookie },
+  });
   await page.body?.cancel();
   assertEquals([answer.status, page.status], [200, 200]);
   await eventually(() => /\[INF\] web: 127\.0\.0\.1 has logged in$/m.test(server.stderr));

@@ -146,7 +146,7 @@ testWithNet(
     await using _ = site;
     const { link } = JSON.parse((await act("pass")).text);
     const answer = await site.ask({ target: `/${link}` });
-    assertMatch(`${answer.header("set-cookie")}`, /^ring_session=/);
+    assertMatch(`${answer.header("set-cookie")}`, /^ring_session\w+=/);
     const { guest } = await share("folder=holiday/&kind=write");
     const refused = await site.ask({ method: "POST", target: "/_ring/pass", headers: guest });
     assertEquals(refused.status, 403);

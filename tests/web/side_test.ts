@@ -28,6 +28,8 @@ async function logIn(site: OpenSite): Promise<Record<string, string>> {
     body: new URLSearchParams({ secret: text }).toString(),
   });
   assertEquals(answer.status, 303);
+  // Tests look at the writes that follow that of the login.
+  site.backend.asked.length = 0;
   return { "Cookie": (answer.header("set-cookie") ?? "").split(";")[0] ?? "" };
 }
 

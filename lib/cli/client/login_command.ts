@@ -1,13 +1,46 @@
-/** `ring login`: prints a link that logs a browser in. */
+/** `ring login`: prints a link that logs a browser in, lists and ends logins, and chooses the origin of the page. */
+import type { RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
+import {
+  currentLogins,
+  decodeLogin,
+  isLoginId,
+  loginFolder,
+  separatePageFile,
+  type StoredLogin,
+} from "../../protocol/login_files.ts";
+import { accessFolder, printable, quoteText } from "../../protocol/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { makeLoginUrl } from "../../web/auth/token.ts";
-import { type ExitCode, exitCode, LocalError } from "../errors.ts";
-import type { FlagTable } from "../flags/parse_flags.ts";
+import { type ExitCode, exitCode, LocalError, UsageError } from "../errors.ts";
+import { assertNoKey } from "../files/credential_files.ts";
+import type { Flag, FlagTable, GivenFlags } from "../flags/parse_flags.ts";
 import { printLine, printNote } from "../output.ts";
 import { runCommand } from "../run_command.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
+import { dateText } from "./list.ts";
 
 const isIpAddress = /^[\d.]+$|^\[/;
+
+/** A word that can follow `ring login`. */
+interface LoginCommand extends Flag {
+  readonly run: (client: RingClient, given: GivenFlags) => Promise<void>;
+}
+
+const loginCommands: readonly LoginCommand[] = [
+  { name: "list", help: "list the browsers that are logged in", run: listLogins },
+  { name: "end", value: "ID", help: "log one of them out, such as a lost phone", run: endLogin },
+  {
+    name: "separate",
+    help: "give the page a port of its own, as in a new ring",
+    run: separatePage,
+  },
+  {
+    name: "shared",
+    help: "serve it with the site, whose scripts can then use logins",
+    run: sharePage,
+  },
+];
 
 /** The flags of `ring login`, and its help. */
 export const loginFlags: FlagTable = {
@@ -17,35 +50,115 @@ ring login: print a link that opens the ring's page in your browser, logged in
 
 Usage
   ring login
-`,
+${
+    loginCommands.map(({ name, value = "", help }) =>
+      `  ring login ${`${name} ${value}`.padEnd(10)}${help}\n`
+    ).join("")
+  }`,
   groups: [{ title: "Flags, with defaults in brackets", flags: ringFlags }],
   notes: `\
-The link works for a minute. The browser stays logged in for a week, and can do
-everything that the ring's secret allows.
+The link works once, within a minute. The browser stays logged in for a week, and
+can do everything that the ring's secret allows.
 `,
 };
 
 /** Runs `ring login` with the arguments that follow these words; returns the exit code. */
 export function runLogin(args: readonly string[]): Promise<ExitCode> {
-  return runCommand(args, loginFlags, async (given) => {
+  const stem = loginCommands.find(({ name }) => name === args[0]);
+  if (stem === undefined) return runCommand(args, loginFlags, printLink);
+  const command = `ring login ${stem.name}`;
+  return runCommand(args.slice(1), { ...loginFlags, command, stem }, async (given) => {
     const context = findKnownRing(given);
     const { secret } = await context.connectOptions();
-    const status = await context.ask((client) => client.status());
-    const { address } = status;
-    const web = pageAddress(status);
-    if (web === undefined) {
-      throw new LocalError(`Cannot log in, as the server ${address} has no page (--no-http)`);
+    if (secret === undefined) {
+      throw new LocalError("This ring has no secret, so its page needs no login");
     }
-    if (secret === undefined) printNote("This ring has no secret: its page needs no login");
-    const url = secret === undefined ? `${new URL("_ring/", web)}` : makeLoginUrl(secret, web);
-    printLine(url);
-    if (Deno.stdout.isTerminal()) {
-      const { renderUnicodeCompact } = await import("uqr");
-      printLine(`\n${renderUnicodeCompact(url, { border: 2 })}`);
-      printNote("Scan the code to open the page on your phone");
-    }
+    assertNoKey(secret, `use ${command}`);
+    await context.ask((client) => stem.run(client, given));
     return exitCode.done;
   });
+}
+
+async function printLink(given: GivenFlags): Promise<ExitCode> {
+  const context = findKnownRing(given);
+  const { secret } = await context.connectOptions();
+  const status = await context.ask((client) => client.status());
+  const { address } = status;
+  const web = pageAddress(status);
+  if (web === undefined) {
+    throw new LocalError(`Cannot log in, as the server ${address} has no page (--no-http)`);
+  }
+  if (secret === undefined) printNote("This ring has no secret: its page needs no login");
+  const makeUrl = () =>
+    secret === undefined ? `${new URL("_ring/", web)}` : makeLoginUrl(secret, web);
+  printLine(makeUrl());
+  if (Deno.stdout.isTerminal()) {
+    const { renderUnicodeCompact } = await import("uqr");
+    // Another link, as each works once.
+    printLine(`\n${renderUnicodeCompact(makeUrl(), { border: 2 })}`);
+    printNote("Scan the code to open the page on your phone");
+  }
+  return exitCode.done;
+}
+
+async function listLogins(client: RingClient): Promise<void> {
+  const stored: StoredLogin[] = [];
+  for (const { name } of await Array.fromAsync(client.list(loginFolder))) {
+    const file = await unlessMissing(client.get(name));
+    const login = file && decodeLogin(await new Response(ReadableStream.from(file.body)).text());
+    if (login !== undefined) stored.push(login);
+  }
+  const keys = await Array.fromAsync(client.list(accessFolder), ({ name }) => name);
+  const logins = currentLogins(stored, (name) => keys.includes(accessFolder + name));
+  for (const { id, since, browser, client, user } of logins) {
+    const key = user === undefined ? [] : [`key ${user}`];
+    printLine(printable([id, dateText(new Date(since)), client, browser, ...key].join("  ")));
+  }
+  if (logins.length === 0) {
+    printNote("No browser is logged in; `ring key list` shows the links of guests");
+  }
+}
+
+async function endLogin(client: RingClient, given: GivenFlags): Promise<void> {
+  const id = given.value("end")?.text ?? "";
+  const unknown = `There is no login ${quoteText(id)}; \`ring login list\` shows them`;
+  if (!isLoginId(id)) throw new UsageError(unknown, "ring login");
+  if (await unlessMissing(client.delete(loginFolder + id)) === undefined) {
+    throw new RingError("notFound", unknown);
+  }
+  printLine(`ended ${id}`);
+}
+
+async function separatePage(client: RingClient): Promise<void> {
+  await client.put(separatePageFile, { size: 0, body: new Uint8Array(), modified: Date.now() });
+  const { page } = await client.status();
+  if (page === undefined) {
+    return printNote(
+      "The ring has stored this, but this server is of an older version, or has no page",
+    );
+  }
+  printNote(
+    "The page has a port of its own, and the site's scripts cannot use its logins. Log in again with " +
+      "`ring login`; guests open their links again, and have to reach that port",
+  );
+}
+
+async function sharePage(client: RingClient): Promise<void> {
+  await unlessMissing(client.delete(separatePageFile));
+  printNote(
+    "The page is served with the site, so every script of the site can use your login. " +
+      "Log in again with `ring login`; `ring login separate` takes this back",
+  );
+}
+
+/** The answer to a request; `undefined` if there is no such file. */
+async function unlessMissing<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
+  try {
+    return await asked;
+  } catch (error) {
+    if (error instanceof RingError && error.kind === "notFound") return undefined;
+    throw error;
+  }
 }
 
 /**
@@ -53,8 +166,9 @@ export function runLogin(args: readonly string[]): Promise<ExitCode> {
  * address.
  */
 export function pageAddress(
-  { id, members, sites = [] }: Pick<StatusAnswer, "id" | "members" | "sites">,
+  { id, members, page, sites = [] }: Pick<StatusAnswer, "id" | "members" | "page" | "sites">,
 ): string | undefined {
+  if (page !== undefined) return page;
   const web = members.find((member) => member.id === id)?.web;
   if (web === undefined) return undefined;
   const { port, protocol } = new URL(web);

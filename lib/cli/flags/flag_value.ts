@@ -87,6 +87,13 @@ export class FlagValue {
     throw this.mustBe("an IP address or a host name", hint);
   }
 
+  /** The address of an origin, with a slash at its end. */
+  rootUrl(): string {
+    const url = URL.parse(this.text);
+    if (url !== null && /^https?:\/\/[^/?#@]{1,260}\/$/.test(url.href)) return url.href;
+    throw this.mustBe("an address without a path, such as https://example.org/");
+  }
+
   /** An invitation, as `ring invite` prints it. */
   invitation(): Invitation {
     try {

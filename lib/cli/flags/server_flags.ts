@@ -115,8 +115,20 @@ const siteFlags: readonly Flag<WebOptions>[] = [
   {
     name: "ring-http-port",
     value: "PORT",
-    help: "separate HTTP port for the status page, /_ring/",
+    help: "HTTP port of the page, /_ring/ (new rings: as --port; with HTTPS, 8043)",
     sets: (value) => ({ ringHttpPort: value.wholeNumber(listeningPorts) }),
+  },
+  {
+    name: "site-url",
+    value: "URL",
+    help: "address of the site behind a proxy",
+    sets: (value) => ({ siteUrl: value.rootUrl() }),
+  },
+  {
+    name: "page-url",
+    value: "URL",
+    help: "address of the page's port behind a proxy",
+    sets: (value) => ({ pageUrl: value.rootUrl() }),
   },
   {
     name: "private",

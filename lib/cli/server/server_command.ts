@@ -118,6 +118,7 @@ async function startWith(
       onNewSecret: (secret, folder) => made.push({ secret, folder }),
     })
     : { ...optional("ip", command.options.ip), secretIn: () => secret };
+  let folder: string | undefined;
   const options = (ip: string): ServerOptions =>
     sandboxed({
       ...optional("name", hostNameAt(ip)),
@@ -133,16 +134,35 @@ async function startWith(
       },
       // `href` leaves out the default port.
       onWeb: (url) => output.print(`web ${new URL(url).href}`),
-      onPage: (url) => output.print(`page ${url}`),
+      onPage: (url) => output.printPage(url),
+      // A ring that gets its first secret has no logins to keep.
+      separatesPage: (isNewRing) => isNewRing || made.length > 0,
+      onSharedOrigin: () => hintAtSeparatePage(folder),
       onCircle: (members) => output.printRing(members.map(({ address }) => address)),
     }, {
       certificates: Object.values(command.tls ?? {}),
       written: command.accessLog === undefined ? [] : [command.accessLog],
-      onData: (directory) => output.print(`data ${directory}`),
+      onData: (directory) => output.print(`data ${folder = directory}`),
     });
   const server = await startAt(ip, options);
   for (const { secret, folder } of made) output.printSecret(secret, { folder, server });
   return server;
+}
+
+/** Says how to protect the logins of an older ring. A file in the data `folder` notes that this was said. */
+function hintAtSeparatePage(folder: string | undefined): void {
+  try {
+    if (folder !== undefined) {
+      Deno.writeTextFileSync(`${folder}/told-page`, "", { createNew: true });
+    }
+  } catch (error) {
+    if (error instanceof Deno.errors.AlreadyExists) return;
+    log.debug(() => `Cannot note the hint about the page: ${String(error)}`);
+  }
+  log.info(
+    "Scripts of this ring's site can use the login of its page, as both have one address. " +
+      "`ring login separate` gives the page a port of its own, as in new rings",
+  );
 }
 
 function openAccessLog(path: string | undefined): AccessLog | undefined {
@@ -274,6 +294,7 @@ class FileReload implements Disposable {
 class ServerOutput {
   readonly #paint = painterFor(Deno.stdout);
   #ring = "";
+  #page = "";
 
   /** Prints a line. The server goes on if stdout is closed, or its disk is full. */
   print(line: string): void {
@@ -307,6 +328,12 @@ class ServerOutput {
       "This is a new ring, encrypted with a new secret. To add another machine, type " +
         "`ring server --join …` there within an hour, as above; `ring invite` prints a new invitation",
     );
+  }
+
+  /** Prints the address of the page, if it has changed. */
+  printPage(url: string): void {
+    if (url !== this.#page) this.print(`page ${url}`);
+    this.#page = url;
   }
 
   /** Prints the ring, if it has changed. */

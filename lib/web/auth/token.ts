@@ -1,52 +1,123 @@
 /**
  * Tokens: texts by which a server recognizes a browser that has sent the ring's secret before.
  *
- * No server stores them. Each has a time of expiry and an HMAC with the ring's secret, so every server accepts it,
- * until it expires or the secret changes. There are three kinds:
+ * Each has a time of expiry, a nonce, and an HMAC with the ring's secret, so every server can verify it. Whether its
+ * login was ended is decided in `logins.ts`. There are three kinds:
  *
  * - A session is in a cookie (RFC 6265). A browser gets it when its user logs in.
  * - A ticket is in a URL. A page gets it with the status of its server, and uses it to listen to the events of the
- *   other servers, for which the browser has no session. It permits nothing else.
- * - A pass is in the URL that `ring login` prints. It starts a session.
+ *   other servers, for which the browser has no session. It permits nothing else, and has the nonce of the session.
+ * - A pass is in a URL, and starts a session: the code that `ring login` prints, or a link that shares a folder.
  *
  * A browser can also log in with the password of a key (`keys.ts`). Its tokens begin with the name of the key and a
  * colon.
  */
 import { randomBytes } from "node:crypto";
+import { loginIdDigits } from "../../protocol/login_files.ts";
 import type { Secret } from "../../protocol/secret.ts";
-import { cookiesNamed } from "../http/request.ts";
 
 /** How long a session lasts, in seconds: a week. */
-const sessionSeconds = 7 * 24 * 3600;
+export const sessionSeconds = 7 * 24 * 3600;
 
 /** How long a ticket lasts, in seconds. It is short because URLs are logged. */
 const ticketSeconds = 3600;
 
-/** How long a pass lasts, in seconds. */
-const passSeconds = 60;
+/** How long a code lasts, in seconds. */
+const codeSeconds = 60;
 
-const cookieName = "ring_session";
+/** The nonce of a stored login begins with this, and goes on with its ID. Older servers accept no further field. */
+const storedMark = "0".repeat(12);
 
-/** Scripts cannot read the cookie, and other sites cannot make the browser send it. */
-const attributes = "Path=/; HttpOnly; SameSite=Strict";
+/**
+ * Scripts cannot read the cookie. Browsers send it when the user follows a link from a mail, but not with other requests
+ * of other sites.
+ */
+const attributes = "Path=/; HttpOnly; SameSite=Lax";
 
 /** A token for one purpose is not accepted for another. */
-type Purpose = "ring session" | "ring ticket" | "ring pass";
+type Purpose =
+  | "ring session"
+  | "ring stored session"
+  | "ring page session"
+  | "ring ticket"
+  | "ring pass";
 
-/** A `Set-Cookie` with a new session. If the page came over HTTPS, the cookie is not sent over plain HTTP. */
-export function startSession(secret: Secret, { isEncrypted }: { isEncrypted: boolean }): string {
-  const value = makeToken(secret, "ring session", sessionSeconds);
-  const secure = isEncrypted ? "; Secure" : "";
-  return `${cookieName}=${value}; Max-Age=${sessionSeconds}; ${attributes}${secure}`;
+/** The parts of a token. */
+export interface Token {
+  /** The name of the key; absent for the ring's secret. */
+  readonly user?: string;
+  /** When it expires, in seconds since 1970. */
+  readonly end: number;
+  readonly nonce: string;
+  readonly proof: string;
 }
 
-/** A `Set-Cookie` that deletes the session. */
-export const endSession = `${cookieName}=; Max-Age=0; ${attributes}`;
+/** The origin for which a session is made: that of the ring's page, or that of the site, which may have the page, too. */
+export type SessionOrigin = "page" | "site";
 
-/** Whether the cookies of a request have a valid session. */
+/** A session in the cookies of a request. */
+export interface Session extends Token {
+  readonly origin: SessionOrigin;
+  /** The cookie, as `name=value`. */
+  readonly cookie: string;
+}
+
+/** Settings of {@linkcode startSession}. */
+export interface SessionOptions {
+  /** Whether the page came over HTTPS: then the cookie is not sent over plain HTTP. */
+  readonly isEncrypted: boolean;
+  /** `site` if absent. */
+  readonly origin?: SessionOrigin;
+  /** The end of the cookie's name. Cookies ignore ports, so each ring on a machine needs names of its own. */
+  readonly suffix?: string;
+  readonly nonce?: string;
+  /** How long it lasts, in seconds; a week if absent. */
+  readonly seconds?: number;
+}
+
+const cookieNames: Readonly<Record<SessionOrigin, string>> = {
+  page: "ring_page",
+  site: "ring_session",
+};
+
+const cookiePattern = /^ring_(page|session)\w*=(.*)$/;
+
+/** A `Set-Cookie` with a new session. */
+export function startSession(secret: Secret, options: SessionOptions): string {
+  const { origin = "site", suffix = "", nonce = makeNonce(), seconds = sessionSeconds } = options;
+  const value = makeToken(secret, { purpose: purposeOf({ origin, nonce }), seconds, nonce });
+  const secure = options.isEncrypted ? "; Secure" : "";
+  return `${cookieNames[origin]}${suffix}=${value}; Max-Age=${seconds}; ${attributes}${secure}`;
+}
+
+/** A `Set-Cookie` that deletes a session. */
+export function endSession({ cookie }: Session): string {
+  return `${cookie.split("=", 1)[0]}=; Max-Age=0; ${attributes}`;
+}
+
+/** The sessions in the cookies of a request, of all rings on this host. They are not verified. */
+export function sessionsIn(cookies = ""): readonly Session[] {
+  return cookies.split(";").flatMap((text) => {
+    const [cookie = "", kind, value = ""] = cookiePattern.exec(text.trim()) ?? [];
+    const token = decodeToken(value);
+    return token ? [{ ...token, origin: kind === "page" ? "page" : "site", cookie }] : [];
+  });
+}
+
+/** The cookies of a request with only this session, or with none. */
+export function withOnlySession(cookies: string, session: Session | undefined): string {
+  return cookies.split(";").map((text) => text.trim())
+    .filter((cookie) => cookie === session?.cookie || !cookiePattern.test(cookie)).join("; ");
+}
+
+/** Whether a session was made with this secret, and has not expired. */
+export function isSession(session: Session, secret: Secret): boolean {
+  return isValid(session, secret, purposeOf(session));
+}
+
+/** Whether the cookies of a request have a valid session. `Logins.admit` has removed those that do not count. */
 export function hasSession(cookies: string | undefined, secret: Secret): boolean {
-  return cookiesNamed(cookieName, cookies)
-    .some((value) => isToken(value, secret, "ring session"));
+  return sessionsIn(cookies).some((session) => isSession(session, secret));
 }
 
 /**
@@ -54,7 +125,7 @@ export function hasSession(cookies: string | undefined, secret: Secret): boolean
  * not verified.
  */
 export function userOfSession(cookies: string): string | undefined {
-  return cookiesNamed(cookieName, cookies).map(userOfTicket).find((user) => user !== undefined);
+  return sessionsIn(cookies).find(({ user }) => user !== undefined)?.user;
 }
 
 /** The name of the key in a ticket. The ticket is not verified, as in {@linkcode userOfSession}. */
@@ -62,14 +133,15 @@ export function userOfTicket(text: string): string | undefined {
   return /^([\w-]+):/.exec(text)?.[1];
 }
 
-/** A new ticket. */
-export function issueTicket(secret: Secret): string {
-  return makeToken(secret, "ring ticket", ticketSeconds);
+/** A new ticket. It ends with the session in these cookies, if there is one. */
+export function issueTicket(secret: Secret, cookies?: string): string {
+  const [{ nonce } = { nonce: makeNonce() }] = sessionsIn(cookies);
+  return makeToken(secret, { purpose: "ring ticket", seconds: ticketSeconds, nonce });
 }
 
 /** Whether a text is a valid ticket. */
 export function isTicket(text: string, secret: Secret): boolean {
-  return isToken(text, secret, "ring ticket");
+  return isValid(decodeToken(text), secret, "ring ticket");
 }
 
 /** The URL that logs a browser in, at a server whose `/_ring/` is at `web`. */
@@ -78,25 +150,65 @@ export function makeLoginUrl(secret: Secret, web: string): string {
 }
 
 /** The same URL as a reference, relative to the root of a server; it works for this many seconds. */
-export function makeLoginReference(secret: Secret, seconds = passSeconds): string {
+export function makeLoginReference(secret: Secret, seconds = codeSeconds): string {
+  const pass = makeToken(secret, { purpose: "ring pass", seconds, nonce: makeNonce() });
   // The log of requests hides the value of a `ticket`.
-  return `_ring/login?ticket=${makeToken(secret, "ring pass", seconds)}`;
+  return `_ring/login?ticket=${pass}`;
 }
 
-/** Whether a text is a valid pass. */
-export function isPass(text: string, secret: Secret): boolean {
-  return isToken(text, secret, "ring pass");
+/** Whether a pass is valid. */
+export function isPass(pass: Token, secret: Secret): boolean {
+  return isValid(pass, secret, "ring pass");
 }
 
-function makeToken(secret: Secret, purpose: Purpose, seconds: number): string {
+/**
+ * Whether a pass is a code, which works once, and not a link that shares a folder. A link has a key, and lasts for days.
+ * The clock that has made a code may be ahead.
+ */
+export function isCode({ user, end }: Token): boolean {
+  return user === undefined || end - Date.now() / 1000 <= 2 * codeSeconds;
+}
+
+/** A new nonce. */
+export function makeNonce(): string {
+  return randomBytes(16).toString("hex");
+}
+
+/** A new nonce for the tokens of a login that is stored under this ID. */
+export function makeStoredNonce(id: string): string {
+  return (storedMark + id + makeNonce()).slice(0, 32);
+}
+
+/** The ID under which the login of a token is stored; `undefined` if it is not stored. */
+export function loginIdOf({ nonce }: Pick<Token, "nonce">): string | undefined {
+  if (!nonce.startsWith(storedMark)) return undefined;
+  return nonce.slice(storedMark.length, storedMark.length + loginIdDigits);
+}
+
+/** Splits a token into its parts; `undefined` if the text is no token. */
+export function decodeToken(text: string): Token | undefined {
+  const [, user, end, nonce = "", proof = ""] =
+    /^(?:([\w-]+):)?([0-9]{1,12})\.([0-9a-f]{32})\.([0-9a-f]{64})$/.exec(text) ?? [];
+  if (end === undefined) return undefined;
+  return { ...(user !== undefined && { user }), end: Number(end), nonce, proof };
+}
+
+/** Older servers accept only `ring session`: they would not know that a stored login has ended. */
+function purposeOf(session: Pick<Session, "origin" | "nonce">): Purpose {
+  if (session.origin === "page") return "ring page session";
+  return loginIdOf(session) === undefined ? "ring session" : "ring stored session";
+}
+
+function makeToken(
+  secret: Secret,
+  { purpose, seconds, nonce }: { purpose: Purpose; seconds: number; nonce: string },
+): string {
   const end = String(Math.floor(Date.now() / 1000) + seconds);
-  const nonce = randomBytes(16).toString("hex");
   const user = secret.user === undefined ? "" : `${secret.user}:`;
   return `${user}${end}.${nonce}.${secret.prove(purpose, [end, nonce])}`;
 }
 
-function isToken(text: string, secret: Secret, purpose: Purpose): boolean {
-  const [, end = "", nonce = "", proof = ""] =
-    /^(?:[\w-]+:)?([0-9]{1,12})\.([0-9a-f]{32})\.([0-9a-f]{64})$/.exec(text) ?? [];
-  return Number(end) * 1000 > Date.now() && secret.verifies(proof, purpose, [end, nonce]);
+function isValid(token: Token | undefined, secret: Secret, purpose: Purpose): boolean {
+  if (token === undefined || token.end * 1000 <= Date.now()) return false;
+  return secret.verifies(token.proof, purpose, [String(token.end), token.nonce]);
 }

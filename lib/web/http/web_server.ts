@@ -24,6 +24,7 @@ import {
 import { ListenerCheck } from "./listener_check.ts";
 import { QuickReader } from "./quick_reader.ts";
 import { headerFieldsMax, type IdleLimits } from "./request.ts";
+import { type BegunConnection, socketOf } from "./stream_socket.ts";
 
 /** How many ports are tried after the first one. */
 const portsTriedMax = 1000;
@@ -96,6 +97,8 @@ export class WebServer {
   readonly #admission: Admission;
   /** Shared by all connections. */
   readonly #context: ConnectionContext;
+  /** The same for the connections that it has adopted. */
+  #adoptedContext: ConnectionContext | undefined;
   /** Sockets whose TLS handshake has not ended. */
   readonly #handshaking = new Set<Socket>();
   readonly #connections = new Map<Socket, Connection>();
@@ -196,6 +199,18 @@ export class WebServer {
     this.#context.accessLog = accessLog;
   }
 
+  /** Takes over a plain connection that another port has accepted. All such connections must have the same `service`. */
+  adopt(connection: BegunConnection, service: Service): void {
+    const { idle, fields } = this.#context;
+    // The replies that a quick reader keeps are those of one service.
+    this.#adoptedContext ??= {
+      ...{ ...this.#context, service },
+      quickReader: new QuickReader({ ...idle, fields }),
+    };
+    const socket = socketOf(connection);
+    if (this.#admit(socket)) this.#connect(socket, this.#adoptedContext);
+  }
+
   /** Uses another certificate for new connections. Does nothing for HTTP. */
   renew(credentials: Credentials): void {
     if (this.#secureContext !== undefined) this.#secureContext = contextOf(credentials);
@@ -281,8 +296,8 @@ export class WebServer {
     return closed !== undefined;
   }
 
-  #connect(socket: Socket): void {
-    const connection = new Connection(socket, this.#context);
+  #connect(socket: Socket, context = this.#context): void {
+    const connection = new Connection(socket, context);
     this.#connections.set(socket, connection);
     this.#connectionsMost = Math.max(this.#connectionsMost, this.#connections.size);
     socket.once("close", () => this.#connections.delete(socket));

@@ -7,7 +7,7 @@ import { element } from "./element.js";
 const homeScreenHint =
   "Then choose “Add to home screen” in the phone’s browser, to open it like an app.";
 
-/** Asks the server for a link that works for a minute, and shows it as a QR code. */
+/** Asks the server for a link that works once, within a minute, and shows it as a QR code. */
 export async function showPhoneCode() {
   const answer = await send(ringUrl(home, "pass"), { method: "POST" });
   const content = "error" in answer
@@ -18,7 +18,7 @@ export async function showPhoneCode() {
     "dialog",
     { "aria-labelledby": "phone-title" },
     element("h2", { id: "phone-title" }, "Use on your phone"),
-    element("p", { class: "soft" }, "Scan this with its camera within a minute."),
+    element("p", { class: "soft" }, "Scan this with its camera within a minute. It works once."),
     content,
     element("p", { class: "small soft" }, homeScreenHint),
     ...reachWarning(),

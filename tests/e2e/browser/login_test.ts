@@ -1,7 +1,7 @@
 /** Logging in to the page of a ring with a secret, in a browser. */
 import { assertEquals } from "@std/assert";
 import { Machine } from "../ring_process.ts";
-import { webOrigin } from "../web_front.ts";
+import { pageOrigin, webOrigin } from "../web_front.ts";
 import { launchBrowser, needsBrowser, openBrowser } from "./browser.ts";
 import { drop } from "./drop.ts";
 import { waitForEquality } from "./scene.ts";
@@ -16,7 +16,7 @@ Deno.test({
     await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
     await Deno.writeTextFile(machine.path("a.html"), "<h1>a</h1>");
     const server = await machine.startServer(["--secret-file", machine.path("ring.secret")]);
-    const origin = webOrigin(server);
+    const origin = pageOrigin(server);
     const browser = await openBrowser();
     await using watched = await WatchedPage.open(browser, `${origin}/_ring/`);
     const { page } = watched;
@@ -70,10 +70,11 @@ Deno.test({
     const flags = ["--private", "--secret-file", machine.path("ring.secret")];
     const servers = await machine.startRing(2, flags);
     const [first, second] = servers.map(webOrigin);
-    const named = `http://ring.test:${new URL(first ?? "").port}`;
+    const site = `http://ring.test:${new URL(first ?? "").port}`;
+    const named = `http://ring.test:${servers[0]?.port}`;
     const browser = await launchBrowser({ "ring.test": machine.ip });
     try {
-      await using watched = await WatchedPage.open(browser, `${named}/_ring/`);
+      await using watched = await WatchedPage.open(browser, `${site}/_ring/`);
       const { page } = watched;
       await page.waitForURL(`${named}/_ring/login`);
       await page.getByLabel("The ring's secret").fill(secret.trim());
@@ -81,7 +82,7 @@ Deno.test({
       await page.waitForURL(`${named}/_ring/`);
       await waitForEquality(watched, 2, false);
       await watched.waitForCount("#elsewhere[hidden]", 1);
-      watched.assertOnlyAsked([named, second ?? ""]);
+      watched.assertOnlyAsked([site, named, second ?? ""]);
       watched.assertNoComplaint();
 
       await page.goto(`${named}/_ring/login`);

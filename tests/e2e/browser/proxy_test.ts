@@ -17,7 +17,9 @@ Deno.test({
     await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
     await Deno.writeTextFile(machine.path("a:b #1.html"), "<title>opened</title>");
     const flags = ["--private", "--secret-file", machine.path("ring.secret")];
-    await using nginx = await Nginx.start(machine, [await machine.startServer(flags)]);
+    const server = await machine.startServer(flags);
+    await machine.run(["login", "shared", ...server.clientFlags, ...flags.slice(1)]);
+    await using nginx = await Nginx.start(machine, [server]);
     const root = `${nginx.url}direct/`;
     const browser = await openBrowser();
     const refused = await browser.newPage();

@@ -45,7 +45,7 @@ const s3Reads = [...operations.keys()].flatMap((operation): Read[] => {
 
 const pagePaths = [
   ...["", "health", "ready", "status.json", "locks.json", "metrics", "log.json"],
-  ...["previews.json", "shares.json", "login", "lab", "preview/"],
+  ...["previews.json", "shares.json", "logins.json", "login", "lab", "preview/"],
 ];
 
 const reads = {
@@ -59,7 +59,7 @@ const reads = {
   settings: all(...[["private"], ["key", "list"], ["mount"]].map((words) => command(() => words))),
   logins: all(
     ...["invite", "login"].map((word) => command(() => [word])),
-    ...["pass", "logout"].map((path) => request("POST", () => `_ring/${path}`)),
+    ...["pass", "logout", "end-login"].map((path) => request("POST", () => `_ring/${path}`)),
   ),
   /** Saves the ring in the home folder. The variables of later commands come first. */
   async join(actor) {

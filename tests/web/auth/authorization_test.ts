@@ -145,7 +145,7 @@ testWithNet("a browser that has logged in may write until its session ends", asy
   const answer = await logIn(site, ` ${text}\n`);
   assertEquals([answer.status, answer.header("location")], [303, "./"]);
   const setCookie = answer.header("set-cookie") ?? "";
-  assertMatch(setCookie, /; Path=\/; HttpOnly; SameSite=Strict$/);
+  assertMatch(setCookie, /; Path=\/; HttpOnly; SameSite=Lax$/);
   assert(!setCookie.includes(text));
   const cookie = cookieOf(answer);
   assertEquals((await site.ask({ target: "/a", headers: cookie })).text, "abc");
@@ -159,7 +159,7 @@ testWithNet("a browser that has logged in may write until its session ends", asy
     body: "",
   });
   assertEquals(out.status, 303);
-  assertMatch(out.header("set-cookie") ?? "", /^ring_session=; Max-Age=0; /);
+  assertMatch(out.header("set-cookie") ?? "", /^ring_session\w+=; Max-Age=0; /);
 });
 
 const domains = [{ name: "ring.test", folder: "" }];
@@ -244,7 +244,7 @@ testWithNet(
     for (
       const [origin, attributes] of [["https", /; Secure$/], [
         "http",
-        /; SameSite=Strict$/,
+        /; SameSite=Lax$/,
       ]] as const
     ) {
       const answer = await logIn(site, text, { "Host": host, "Origin": `${origin}://${host}` });
@@ -255,12 +255,16 @@ testWithNet(
 );
 
 testWithNet(
-  "a session is valid at every server of the ring, and at no server of another",
+  "a session is valid at every server that has its login, and at no server of another ring",
   async () => {
     await using one = await openSite({ secret });
     await using other = await openSite({ secret });
     await using foreign = await openSite({ secret: new Secret(Secret.generate()) });
     const cookie = cookieOf(await logIn(one, text));
+    assertEquals((await put(other, cookie)).status, 401);
+    for (const { backend } of [other, foreign]) {
+      for (const { item } of one.backend.asked) backend.put(item, "");
+    }
     assertEquals((await put(other, cookie)).status, 201);
     assertEquals((await put(foreign, cookie)).status, 401);
   },
@@ -368,7 +372,7 @@ for (const options of [{}, { secret }]) {
         assertEquals((await site.ask(removal)).status, 403);
         if ("secret" in options) assertEquals((await logIn(site, text, headers)).status, 403);
       }
-      assertEquals(site.backend.asked, []);
+      assertEquals(site.backend.asked.filter(({ item }) => item === "new"), []);
       for (const headers of [{}, { "Origin": `http://${host}` }, { "Sec-Fetch-Site": "none" }]) {
         assertEquals((await put(site, { ...own, ...headers })).status < 300, true);
       }
@@ -447,7 +451,7 @@ testWithNet(
 
     const [end = "", nonce = "", proof = ""] = ticket.split(".");
     const past = "1000000000";
-    const session = cookieOf(await logIn(one, text)).Cookie?.split("ring_session=")[1] ?? "";
+    const session = cookieOf(await logIn(one, text)).Cookie?.split(/ring_session\w+=/)[1] ?? "";
     for (
       const wrong of [
         ...["", "x", session, `${Number(end) + 1}.${nonce}.${proof}`, `${end}.${nonce}.`],

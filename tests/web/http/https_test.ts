@@ -185,7 +185,7 @@ Deno.test({
     assertEquals((await login(`http://${host}`)).status, 403);
     const answer = await login(`https://${host}`);
     assertEquals(answer.status, 303);
-    assertMatch(answer.header("set-cookie") ?? "", /; HttpOnly; SameSite=Strict; Secure$/);
+    assertMatch(answer.header("set-cookie") ?? "", /; HttpOnly; SameSite=Lax; Secure$/);
   },
 });
 

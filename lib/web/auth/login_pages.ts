@@ -1,0 +1,111 @@
+/** The HTML pages of the login (`login.ts`). They work without scripts. */
+import { type Content, escapeHtml, textReply } from "../http/reply.ts";
+
+const contentSecurityPolicy = [
+  "default-src 'none'",
+  "style-src 'self'",
+  "base-uri 'none'",
+  "form-action 'self'",
+  "frame-ancestors 'none'",
+].join("; ");
+
+/** The page at `/` for visitors, while there is no `index.html`. */
+export const visitorPage: Content = page(
+  "Nothing here yet",
+  `<h1>Nothing here yet</h1>
+<p>This site has no start page. Is it yours? <a href="_ring/login">Log in</a> to add one.</p>
+`,
+  { folder: "_ring/" },
+);
+
+/** The page for a link to shared files that does not work. */
+export const endedPage: Content = page(
+  "This link has expired",
+  `<h1>This link has expired</h1>
+<p>Ask the person who has sent it for a new one.</p>
+`,
+);
+
+/** The page for a browser that has a session. */
+export const sessionPage: Content = page(
+  "Logged in to the ring",
+  `<form method="post" action="logout">
+<h1>You are logged in</h1>
+<p>This browser can change files in the ring for up to a week. <a href="./">Back to the ring</a></p>
+<p><button class="primary">Log out</button></p>
+</form>
+`,
+);
+
+/** The form for the ring's secret, or the password of a key. */
+export function formPage(error = ""): Content {
+  return page(
+    "Log in to the ring",
+    `<form method="post" action="login">
+<h1>Log in to the ring</h1>
+<p><label for="secret">The ring's secret, or the password of a key</label></p>
+<p><input type="text" autocomplete="username" value="ring" hidden>
+<input id="secret" name="secret" type="password" autocomplete="current-password" required autofocus></p>
+<p role="alert">${escapeHtml(error)}</p>
+<p><button class="primary">Log in</button></p>
+<p>The secret is in the file <code>secret</code> of each server's data folder, for example
+<code>ring-data/4043/secret</code>. Or type <code>ring login</code> where you use the ring: it prints a link that
+logs you in. The password of a key works here, too.</p>
+</form>
+`,
+  );
+}
+
+/** Settings of {@linkcode privatePage}. */
+export interface PrivatePageOptions {
+  /** The address of the file at the page's origin. */
+  readonly href: string;
+  /** The path of the file on the site, without the first slash. */
+  readonly path: string;
+  /** The reference to `/_ring/`. */
+  readonly folder: string;
+  readonly error?: string;
+}
+
+/** The page for a private file on a site that ignores the login of the ring's page. */
+export function privatePage({ href, path, folder, error = "" }: PrivatePageOptions): Content {
+  return page(
+    "This is private",
+    `<form method="post" action="${folder}login">
+<h1>This is private</h1>
+<p><a class="button primary" href="${escapeHtml(href)}">Open it with your login</a></p>
+<details${error === "" ? "" : " open"}>
+<summary>It needs its scripts, like a wiki</summary>
+<p>Scripts run only here, on the site. Make a key for its folder, for example with
+<code>ring key add wiki --write wiki/</code>. All scripts of the site can then use that folder in this browser.</p>
+<p><label for="secret">The password of the key, never the ring's secret</label></p>
+<p><input type="hidden" name="path" value="${escapeHtml(path)}">
+<input id="secret" name="secret" type="password" autocomplete="off" required></p>
+<p role="alert">${escapeHtml(error)}</p>
+<p><button>Log in to the site</button></p>
+</details>
+</form>
+`,
+    { folder },
+  );
+}
+
+/** `folder` is where the page's style sheet is. */
+function page(title: string, content: string, { folder = "" } = {}): Content {
+  const html = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<title>${title}</title>
+<link rel="stylesheet" href="${folder}page.css">
+<main class="login">
+${content}</main>
+</html>
+`;
+  return textReply("text/html; charset=utf-8", html, {
+    "Content-Security-Policy": contentSecurityPolicy,
+    // With "no-referrer" browsers would send no `Origin` with the form.
+    "Referrer-Policy": "same-origin",
+  });
+}

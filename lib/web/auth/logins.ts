@@ -1,0 +1,299 @@
+/**
+ * Logins: decides which session of a request counts, and stores, lists and ends logins for all servers.
+ *
+ * Browsers send a cookie to all ports of a host, and scripts at each of these ports can set cookies. So
+ * {@linkcode Logins.admit} looks at the cookies before any other part does, and leaves at most one session in them.
+ *
+ * | the browser has logged in with        | its session counts while                                       |
+ * | ------------------------------------- | -------------------------------------------------------------- |
+ * | the secret, a key's password, a code  | the file of its login exists (`../../protocol/login_files.ts`) |
+ * | a link that shares a folder           | the link exists, and no file says that it has logged out       |
+ *
+ * Links are not stored as logins: hundreds of people may open one, and each can open it again. Sessions of older versions
+ * are treated like those of links. So are those that begin while the ring cannot store files: the owner has to be able
+ * to log in to a full ring, to delete something. These last only for an hour.
+ */
+import { receiveFile, sourceOf } from "../../files/file_request.ts";
+import { logger } from "../../log.ts";
+import {
+  currentLogins,
+  decodeLogin,
+  encodeLogin,
+  loginFolder,
+  loginIdDigits,
+  type StoredLogin,
+} from "../../protocol/login_files.ts";
+import { noticeFolder } from "../../protocol/name.ts";
+import type { Secret } from "../../protocol/secret.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import type { Backend } from "../backend.ts";
+import { type Problem, releaseReply, type Reply } from "../http/reply.ts";
+import { clientOf, isFromBrowser, programOf, queryOf, type WebRequest } from "../http/request.ts";
+import type { Side } from "../web_options.ts";
+import { isCrossSite } from "./authorization.ts";
+import type { Keys } from "./keys.ts";
+import {
+  decodeToken,
+  isSession,
+  loginIdOf,
+  makeNonce,
+  makeStoredNonce,
+  type Session,
+  type SessionOptions,
+  sessionSeconds,
+  sessionsIn,
+  type Token,
+  withOnlySession,
+} from "./token.ts";
+
+/** The most logins with the ring's secret, or with one key; and with all of them. A further one ends the oldest. */
+export const loginsPerUserMax = 50;
+const loginsMax = 1000;
+
+/** The most sessions in one request that are verified. */
+const sessionsMax = 64;
+
+/** How long a login lasts that could not be stored, in seconds. */
+const unstoredSeconds = 3600;
+
+/** A folder with an empty file for each token that is used up, named by its nonce; and how long a file is needed. */
+interface SpentFolder {
+  readonly prefix: string;
+  readonly keepMs: number;
+}
+
+const usedCodes: SpentFolder = { prefix: `${noticeFolder}used-codes/`, keepMs: 3600_000 };
+const logouts: SpentFolder = { prefix: `${noticeFolder}logouts/`, keepMs: sessionSeconds * 1000 };
+
+/** The most files in such a folder. Further tokens are used up only at the server that has seen them. */
+const spentMax = 1000;
+
+const log = logger("web");
+
+/** The logins of a ring, as one server knows them. */
+export class Logins {
+  readonly #backend: Backend;
+  readonly #secret: Secret;
+  readonly #keys: Keys;
+  /** The valid sessions of the requests that are being answered. The first one counts. */
+  readonly #admitted = new WeakMap<WebRequest, readonly Session[]>();
+  /** The nonces that this server has used up, the oldest first. The ring may not have stored them. */
+  readonly #spentHere = new Set<string>();
+
+  constructor(backend: Backend, { secret, keys }: { secret: Secret; keys: Keys }) {
+    this.#backend = backend;
+    this.#secret = secret;
+    this.#keys = keys;
+  }
+
+  /** Removes all sessions from the cookies of a request, except the one that counts at this side. */
+  admit(request: WebRequest, side: Side): void {
+    const { headers, headers: { cookie } } = request;
+    if (!cookie?.includes("ring_")) return;
+    const sessions = side === "ring" && isEmbedded(request) ? [] : sessionsIn(cookie)
+      .filter((session) => this.#isFor(session, side))
+      .slice(0, sessionsMax)
+      .filter((session) => this.#isValid(session))
+      .sort(compareSessions);
+    this.#admitted.set(request, sessions);
+    headers.cookie = withOnlySession(cookie, sessions[0]);
+  }
+
+  /** The session that counts for a request. */
+  sessionOf(request: WebRequest): Session | undefined {
+    return this.#admitted.get(request)?.[0];
+  }
+
+  /** The secret with which the tokens of this user are made; `undefined` if there is no such key. */
+  secretOf({ user }: Pick<Token, "user">): Secret | undefined {
+    return user === undefined ? this.#secret : this.#keys.get(user)?.secret;
+  }
+
+  /** Stores a new login in place of those that the browser has, and returns the settings of its session. */
+  async begin(
+    request: WebRequest,
+    { user }: Secret,
+  ): Promise<Pick<SessionOptions, "nonce" | "seconds">> {
+    await this.endStored(request);
+    await this.#makeRoom(user);
+    const [id, since] = [makeNonce().slice(0, loginIdDigits), Date.now()];
+    const body = encodeLogin({
+      ...{ id, ...(user !== undefined && { user }) },
+      ...{ browser: browserOf(request), client: clientOf(request) },
+      ...{ since, until: since + sessionSeconds * 1000 },
+    });
+    if (await this.#create(loginFolder + id, body) < 300) return { nonce: makeStoredNonce(id) };
+    log.warn(
+      `The ring cannot store the login of ${
+        clientOf(request)
+      }: it lasts an hour, and is not listed`,
+    );
+    return { nonce: makeNonce(), seconds: unstoredSeconds };
+  }
+
+  /** Uses up a code. Returns `false` if it was used before. */
+  useCode(code: Token): Promise<boolean> {
+    return this.#spend(usedCodes, code);
+  }
+
+  /** Ends all logins of the browser that has sent a request. Returns why that has failed, if it has. */
+  async logOut(request: WebRequest): Promise<Problem | undefined> {
+    for (const session of this.#admitted.get(request) ?? []) {
+      if (loginIdOf(session) === undefined) await this.#spend(logouts, session);
+    }
+    return await this.endStored(request);
+  }
+
+  /** Ends the stored logins of the browser that has sent a request. */
+  async endStored(request: WebRequest): Promise<Problem | undefined> {
+    const ids = (this.#admitted.get(request) ?? []).flatMap((session) => loginIdOf(session) ?? []);
+    return (await Promise.all(ids.map((id) => this.end(id)))).find(Boolean);
+  }
+
+  /** Ends a login at all servers. Returns why that has failed, if it has. */
+  async end(id: string): Promise<Problem | undefined> {
+    const { answer } = await this.#backend.request({ type: "DELETE", item: loginFolder + id });
+    // Another client may have ended it already.
+    if (answer.status < 300 || answer.status === 404) return undefined;
+    return { status: answer.status, detail: answer.error ?? "The login could not be ended" };
+  }
+
+  /** The logins that still work, the oldest first; `undefined` if no server with all files answers. */
+  async list(): Promise<readonly StoredLogin[] | undefined> {
+    const stored = await this.#readAll();
+    return stored && this.#current(stored);
+  }
+
+  /** Sends a stream of events only while the login of its session, or of its ticket, has not ended. */
+  whileLoggedIn(request: WebRequest, reply: Reply): Reply {
+    const ticket = decodeToken(new URLSearchParams(queryOf(request.url)).get("ticket") ?? "");
+    const tokens = [ticket ?? [], this.sessionOf(request) ?? []].flat();
+    const hasEnded = () => tokens.some((token) => this.#hasEnded(token));
+    if (hasEnded()) {
+      releaseReply(reply);
+      return { status: 401, detail: "This login has ended" };
+    }
+    if ("detail" in reply || typeof reply.body !== "function" || tokens.length === 0) return reply;
+    const [write, { activity }] = [reply.body, this.#backend];
+    return {
+      ...reply,
+      body(output) {
+        let { ownFiles } = activity;
+        const unsubscribe = activity.subscribe(() => {
+          if (activity.ownFiles !== ownFiles && hasEnded()) output.destroy();
+          ownFiles = activity.ownFiles;
+        });
+        output.once("close", unsubscribe);
+        write(output);
+      },
+    };
+  }
+
+  /** Whether a session is made for the origin of this side. */
+  #isFor({ origin, user }: Session, side: Side): boolean {
+    if (side === "site") return origin === "site" && user !== undefined;
+    if (side === "ring" && this.#backend.page !== undefined) return origin === "page";
+    return origin === "site";
+  }
+
+  #isValid(session: Session): boolean {
+    const secret = this.secretOf(session);
+    return secret !== undefined && isSession(session, secret) && !this.#hasEnded(session);
+  }
+
+  #hasEnded(token: Token): boolean {
+    const id = loginIdOf(token);
+    return id === undefined ? this.#isSpent(logouts, token) : !this.#exists(loginFolder + id);
+  }
+
+  #exists(name: string): boolean {
+    const record = this.#backend.look(name);
+    return record !== undefined && record.deleted !== true;
+  }
+
+  #isSpent({ prefix }: SpentFolder, { nonce }: Token): boolean {
+    return this.#spentHere.has(nonce) || this.#exists(prefix + nonce);
+  }
+
+  /** Uses up a token. Returns `false` if it was used up before, also at the same moment at another server. */
+  async #spend(folder: SpentFolder, token: Token): Promise<boolean> {
+    if (this.#isSpent(folder, token)) return false;
+    const [oldest] = this.#spentHere;
+    if (oldest !== undefined && this.#spentHere.size >= spentMax) this.#spentHere.delete(oldest);
+    this.#spentHere.add(token.nonce);
+    const { prefix, keepMs } = folder;
+    const files = await this.#backend.list({ prefix, after: "", limit: spentMax }) ?? [];
+    const expired = files.filter(({ stamp }) => stampMillis(stamp) + keepMs < Date.now());
+    await Promise.all(
+      expired.map(({ name }) => this.#backend.request({ type: "DELETE", item: name })),
+    );
+    if (files.length - expired.length >= spentMax) return true;
+    return await this.#create(prefix + token.nonce, new Uint8Array()) !== 412;
+  }
+
+  /** Deletes the logins that do not work any more, and the oldest ones if a login of `user` would be too many. */
+  async #makeRoom(user: string | undefined): Promise<void> {
+    const stored = await this.#readAll() ?? [];
+    const current = this.#current(stored);
+    const own = current.filter((login) => login.user === user);
+    const oldest = own.length >= loginsPerUserMax
+      ? own.slice(0, own.length + 1 - loginsPerUserMax)
+      // Logins with keys never displace those with the secret.
+      : current.filter((login) => login.user !== undefined)
+        .slice(0, Math.max(0, current.length + 1 - loginsMax));
+    const ended = [...stored.filter((login) => !current.includes(login)), ...oldest];
+    await Promise.all(ended.map(({ id }) => this.end(id)));
+  }
+
+  #current(stored: readonly StoredLogin[]): StoredLogin[] {
+    return currentLogins(stored, (name) => this.#keys.get(name) !== undefined);
+  }
+
+  async #readAll(): Promise<StoredLogin[] | undefined> {
+    const files = await this.#backend.list({ prefix: loginFolder, after: "", limit: loginsMax });
+    return files?.flatMap(({ sha256 }) => {
+      const body = this.#backend.openBody(sha256);
+      try {
+        return decodeLogin(new TextDecoder().decode(body?.bytes ?? new Uint8Array())) ?? [];
+      } finally {
+        body?.close();
+      }
+    });
+  }
+
+  /** Stores a file unless it exists. Returns the status of the answer. */
+  async #create(name: string, body: Uint8Array): Promise<number> {
+    const refusal = this.#backend.putRefusal(name, body.length);
+    if (refusal !== undefined) return refusal.status;
+    const ask = await receiveFile(this.#backend, { name, size: body.length }, sourceOf(body));
+    return (await this.#backend.request({ ...ask, replaces: "" })).answer.status;
+  }
+}
+
+/** Whether a page of another origin asks for something, other than by opening it in a window. */
+function isEmbedded(request: WebRequest): boolean {
+  return isCrossSite(request) && request.headers["sec-fetch-dest"] !== "document";
+}
+
+/**
+ * Orders sessions by which one counts: the owner's, then the newest. So a script of the site cannot make the owner act as
+ * a guest, by setting a further cookie.
+ */
+function compareSessions(a: Session, b: Session): number {
+  return Number(a.user !== undefined) - Number(b.user !== undefined) || b.end - a.end;
+}
+
+/** Words in `User-Agent`, and their names. The first that is found counts: most browsers also name others. */
+const browserNames = { Edg: "Edge", Firefox: "Firefox", Chrome: "Chrome", Safari: "Safari" };
+const systemNames = {
+  ...{ iPhone: "iPhone", iPad: "iPad", Android: "Android" },
+  ...{ Windows: "Windows", Macintosh: "Mac", Linux: "Linux" },
+};
+
+/** The browser that has sent a request, so that people recognize their device: `Firefox on Android`. */
+function browserOf(request: WebRequest): string {
+  if (!isFromBrowser(request)) return programOf(request);
+  const find = (names: Readonly<Record<string, string>>) =>
+    Object.entries(names).find(([word]) => request.headers["user-agent"]?.includes(word))?.[1];
+  return `${find(browserNames) ?? "a browser"} on ${find(systemNames) ?? "an unknown system"}`;
+}
