@@ -63,6 +63,11 @@ export class TestClock implements Disposable {
     }
   }
 
+  /** How far the clock was advanced, in milliseconds. */
+  get aheadMs(): number {
+    return this.#aheadMs;
+  }
+
   /** Jumps ahead, and fires each timer that is due by then. An interval fires once, as after a suspension. */
   advance(milliseconds: number): void {
     this.#aheadMs += milliseconds;

@@ -1,11 +1,11 @@
 /**
- * The clock of a process that plays histories. It runs like the real one, and can also skip time: then `Date.now` and
- * `performance.now` advance together, and the timers that are due fire at once. Servers and commands cannot tell that
- * from time that has really passed.
+ * The clock of a process that plays histories. It is a {@linkcode TestClock} that also changes `Date.now`. So servers
+ * and commands cannot tell skipped time from time that has really passed.
  *
  * Importing this file replaces these global functions for good. So only `player.ts` does, in a process of its own.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { TestClock } from "../test_clock.ts";
 
 /** How much time {@linkcode waitUntil} skips before it looks again, in milliseconds. */
 const lookMs = 20;
@@ -17,69 +17,24 @@ const real = {
   date: Date.now,
   now: performance.now.bind(performance),
   setTimeout: globalThis.setTimeout,
-  setInterval: globalThis.setInterval,
   clear: globalThis.clearTimeout,
 };
 
-type Handle = ReturnType<typeof setTimeout>;
-
-/** A timer that has not fired yet, or repeats. */
-interface Timer {
-  readonly fire: () => void;
-  /** By the clock that skips. */
-  dueAt: number;
-}
-
-const timers = new Map<Handle, Timer>();
-
-let skippedMs = 0;
-
+const clock = new TestClock();
 const origin = Math.floor(performance.timeOrigin);
 
-Date.now = () => real.date() + skippedMs;
+Date.now = () => real.date() + clock.aheadMs;
 // In whole milliseconds: the real function takes ten times as long, and servers call it for each file that they read.
 performance.now = () => Date.now() - origin;
-Object.assign(globalThis, {
-  setTimeout(callback: (...args: unknown[]) => void, ms = 0, ...args: unknown[]): Handle {
-    const fire = () => {
-      clearTimer(handle);
-      callback(...args);
-    };
-    const handle = real.setTimeout(fire, ms);
-    timers.set(handle, { fire, dueAt: performance.now() + ms });
-    return handle;
-  },
-  setInterval(callback: () => void, ms = 0): Handle {
-    const fire = () => {
-      timer.dueAt = performance.now() + ms;
-      callback();
-    };
-    const timer = { fire, dueAt: performance.now() + ms };
-    const handle = real.setInterval(fire, ms);
-    timers.set(handle, timer);
-    return handle;
-  },
-  clearTimeout: clearTimer,
-  clearInterval: clearTimer,
-});
-
-function clearTimer(handle: Handle): void {
-  timers.delete(handle);
-  real.clear(handle);
-}
 
 /** Skips time, and fires each timer that is due then, once. */
 export function skip(ms: number): void {
-  skippedMs += ms;
-  const now = performance.now();
-  for (const [handle, { fire, dueAt }] of [...timers]) {
-    if (dueAt <= now && timers.has(handle)) fire();
-  }
+  clock.advance(ms);
 }
 
 /** Returns to the real time, between two histories. */
 export function resetClock(): void {
-  skippedMs = 0;
+  clock.advance(-clock.aheadMs);
 }
 
 /**
