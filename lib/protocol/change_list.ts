@@ -74,6 +74,13 @@ export const listBytesMax = 64 * 1024 * 1024;
 /** The most users with a password for one file: as many as fit into a `_headers`. */
 const usersMax = 300_000;
 
+/** Decodes the readers of a content. */
+export const readReaders = objectOf({ place: textUpTo(nameBytesMax + 1) }, {
+  users: listOf(readDigest, usersMax),
+  isPrivate: readTrue,
+  sameUsers: readTrue,
+});
+
 const readLine = objectOf({ name: readName }, {
   replaces: emptyOr(readStamp),
   sha256: readDigest,
@@ -82,11 +89,7 @@ const readLine = objectOf({ name: readName }, {
   modified: readDate,
   more: readFacts,
   moved: readTrue,
-  readers: objectOf({ place: textUpTo(nameBytesMax + 1) }, {
-    users: listOf(readDigest, usersMax),
-    isPrivate: readTrue,
-    sameUsers: readTrue,
-  }),
+  readers: readReaders,
 });
 
 function readFacts(value: unknown, at: string): string {

@@ -150,13 +150,13 @@ testWithNet(
         ask("pay/a.txt", { method: "COPY", headers: { "Destination": "/films/a.txt" } });
       const refused = await copy();
       assertEquals(refused.status, 409);
-      assertMatch(refused.text, /put-bucket-acl --bucket films --acl private/);
+      assertMatch(refused.text, /ring private films\//);
       const [id] = textsIn(await sign({ method: "POST", target: "/films/a?uploads" }), "UploadId");
       const part = await sign({
         ...{ method: "PUT", target: `/films/a?partNumber=1&uploadId=${id}` },
         headers: { "x-amz-copy-source": "pay/a.txt" },
       });
-      assertMatch(part.text, /put-bucket-acl --bucket films --acl private/);
+      assertMatch(part.text, /ring private films\//);
       const acl = { "x-amz-acl": "private" };
       const closed = await sign({ method: "PUT", target: "/films?acl", headers: acl });
       assertEquals(closed.status, 200);

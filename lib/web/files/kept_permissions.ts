@@ -66,13 +66,14 @@ export class KeptPermissions {
     if (type === "GET" || type === "CHANGE") return await send(ask);
     if (placeOf(name) === undefined && subjectOf(name).type !== "upload") return await send(ask);
     const before = this.#waiting.get(name);
-    const isPlain = before === undefined && options.sources === undefined && this.#isPlain(ask);
+    const { sources, readers } = options;
+    const isPlain = (before ?? sources ?? readers) === undefined && this.#isPlain(ask);
     if (isPlain) return await send(ask);
     const turn = Promise.withResolvers<void>();
     this.#waiting.set(name, turn.promise);
     try {
       await before;
-      const kept = await this.ofChange([{ ...ask, name }], options);
+      const kept = await this.ofChange([{ ...ask, name, ...(readers && { readers }) }], options);
       if ("status" in kept) return { answer: { type, item: name, ...kept } };
       const { files: [{ more } = {}], madePrivate, closed } = kept;
       // Not awaited: the next write waits only until this one is under way.
@@ -149,10 +150,7 @@ export class KeptPermissions {
     const inBucket = list.lines.find((line) =>
       list.madePrivate.has(line.name) && !folderOf(backend, line.name).hasRecords
     );
-    if (inBucket !== undefined) {
-      const source = files.find(({ name }) => name === inBucket.name)?.source;
-      return refuseInBucket(inBucket.name, source ?? single?.sources?.[0]);
-    }
+    if (inBucket !== undefined) return refuseInBucket(inBucket.name);
     const tooLong = list.lines.find(isTooLong);
     if (tooLong !== undefined) {
       const error = `${quoteText(tooLong.name)} has too much metadata to keep its permission`;
@@ -190,11 +188,10 @@ function sourcesOf(files: readonly FileChange[], index: number): readonly Source
 }
 
 /** A file in a bucket has no record, and so no permission of its own. */
-function refuseInBucket(name: string, source: Source | undefined): Refused {
+function refuseInBucket(name: string): Refused {
   const [bucket] = name.split("/", 1);
-  const error =
-    `Everybody could read ${quoteText(name)}, but not ${quoteText(source?.name ?? "")}: ` +
-    "first make the folder private, with the URL of this server: " +
-    `aws --endpoint-url URL s3api put-bucket-acl --bucket ${bucket} --acl private`;
+  const error = `More people could read ${quoteText(name)} than may read its original. ` +
+    `A file in a bucket cannot be private by itself: first run \`ring private ${bucket}/\`, ` +
+    "and give that folder no password";
   return { status: 409, error };
 }
