@@ -161,6 +161,10 @@ testWithNet(
       const closed = await sign({ method: "PUT", target: "/films?acl", headers: acl });
       assertEquals(closed.status, 200);
       assertEquals(await statusOf(copy()), 201);
+      const open = { "x-amz-acl": "public-read" };
+      for (const [method, target] of [["PUT", "/films/b"], ["POST", "/films/b?uploads"]] as const) {
+        assertMatch((await sign({ method, target, headers: open })).text, /no ACL of its own/);
+      }
     }),
 );
 
