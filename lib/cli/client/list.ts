@@ -1,4 +1,5 @@
 /** `ring list`: lists the files of the ring, or their locks. */
+import { Buffer } from "node:buffer";
 import type { RingClient } from "../../client/client.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -179,4 +180,10 @@ export async function findRecord(
     return record.name === name ? record : undefined;
   }
   return undefined;
+}
+
+/** Downloads a small file into memory. */
+export async function readFile(client: RingClient, name: string): Promise<Buffer> {
+  const { body } = await client.get(name);
+  return Buffer.concat(await Array.fromAsync(body, (chunk) => Buffer.from(chunk)));
 }

@@ -8,6 +8,7 @@ import { countText, namesText, numberText } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { confirmDrastic } from "./delete.ts";
 import { showPlace, urlOf } from "./place.ts";
+import { OldPasswords, reportOpened } from "./removed_passwords.ts";
 
 /** How many digits of a hash are the ID of a preview. */
 const idDigits = 12;
@@ -27,6 +28,7 @@ export async function publishPreview(
   const deleted = records.filter(({ name }) => gone.has(name));
   const known = { deleted, ringFiles: records.length, localFiles, status };
   if (!yes) confirmDrastic(known, { source: "the preview", notDone: "published" });
+  const passwords = await OldPasswords.read(context, files);
   try {
     const { replaced = 0, copies, stamp, refused = [] } = await context.ask((client) =>
       client.publish(sha256)
@@ -41,7 +43,16 @@ export async function publishPreview(
     for (const name of gone) context.print(`deleted ${name}`);
     const counts = `${numberText(put.length)} put, ${numberText(gone.size)} deleted`;
     context.print(`${short}: ${counts}, ${countText(copies ?? 1, ["copy", "copies"])}`);
-    const json = { command: "publish", id: short, files: put, deleted: [...gone], copies, stamp };
+    const opened = reportOpened(context, await passwords.findOpened());
+    const json = {
+      command: "publish",
+      id: short,
+      files: put,
+      deleted: [...gone],
+      copies,
+      stamp,
+      ...opened,
+    };
     return await showPlace(context, {
       outcome: { exitCode: exitCode.done, json },
       ...{ names: [folder], deleted },
