@@ -27,6 +27,7 @@ import {
   passwordIn,
 } from "./names.ts";
 import { everybody, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
+import { type PutBy, putByAfter } from "./spared_files.ts";
 import { changedNames, type View } from "./view.ts";
 
 /** Some visitors. The owner reads everything, and keys read their folders. */
@@ -48,6 +49,7 @@ export interface Version {
   /** Whether it has come out of the mounted folder. */
   readonly isFromBucket?: boolean;
   readonly author: Author;
+  readonly putBy?: PutBy;
   /** Whether the ring has marked it as a guest's. The rule `guests` compares that with `author`. */
   readonly isData?: boolean;
 }
@@ -64,6 +66,8 @@ export interface Write {
   readonly source?: Version | undefined;
   /** Whether the source was downloaded, and is uploaded again. */
   readonly isUploaded?: true;
+  /** Present in the writes of deploys and mirrors. */
+  readonly putBy?: PutBy;
   /** Whether the name gets back an earlier state, with the readers that it had then. */
   readonly isRestored?: true;
   /** Whether the step may also succeed without this change. */
@@ -83,6 +87,8 @@ export interface Intent {
   /** Whether files that were opened one by one stay open in the folder that is closed, as for the ACL of a bucket. */
   readonly keepsOpened?: boolean;
 
+  /** The files that a deploy lacks, and must not delete. */
+  readonly spares?: readonly string[];
   /** The file that is deleted with all its versions. */
   readonly purges?: string;
   /** Whether files may lose readers although they do not change, as when a backup brings private folders back. */
@@ -271,9 +277,11 @@ export class Model {
       const { content, stamp, isData } = file;
       const isByLink = person.link !== undefined;
       const author = authorOf(write, { replaced: this.files.get(name), isByLink });
+      const isRace = (intent.otherWrites ?? []).length > 0;
+      const putBy = putByAfter(write, { replaced: this.files.get(name), person, isRace });
       const isFromBucket = source?.isFromBucket || source?.name.startsWith(mountedFolder) === true;
       files.set(name, {
-        ...{ name, content, stamp, isFromBucket, author, isData },
+        ...{ name, content, stamp, isFromBucket, author, isData, putBy },
         readers: isImplied ? everybody : readers,
       });
     }

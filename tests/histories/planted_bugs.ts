@@ -54,6 +54,20 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "if (password !== undefined) return found;",
   },
   {
+    name: "a deploy empties a private folder that its local folder lacks",
+    rule: "deploy",
+    file: "lib/cli/client/spared_files.ts",
+    find: "if (!foldersAbove([record]).isDisjointFrom(absent)) return true;",
+    replace: "",
+  },
+  {
+    name: "a private mirror uploads into a public folder",
+    rule: "privacy",
+    file: "lib/cli/mirror/mirrored_place.ts",
+    find: `if (!dryRun) await client.change([markerLine(prefix, "private")]);`,
+    replace: "",
+  },
+  {
     name: "an undo leaves the folder private that its command has closed",
     rule: "undo",
     file: "lib/web/files/permitted_list.ts",

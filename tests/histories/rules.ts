@@ -19,6 +19,7 @@ import {
 } from "./names.ts";
 import { isReaderOf, isWriterOf, type Person } from "./people.ts";
 import type { Finding, Setup } from "./script.ts";
+import { wrongDeletions } from "./spared_files.ts";
 import { changedNames, differences, isInPrivateFolder, listOf, type View } from "./view.ts";
 
 /** All that is known after a step. */
@@ -122,6 +123,9 @@ export const rules = {
     if (otherWrites === undefined || !wrongFiles(evidence, otherWrites).next().done) yield* wrong;
     yield* wrongReaders(evidence);
   },
+
+  /** A deploy deletes no private life, and says so. */
+  deploy: wrongDeletions,
 
   /** An undo restores the files and the permissions from before the command. */
   *undo({ intent: { returnsTo }, after }: Evidence) {

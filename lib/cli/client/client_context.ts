@@ -40,6 +40,7 @@ export class ClientContext {
   #progress: Progress | undefined;
   #connectOptions: Promise<ConnectOptions> | undefined;
   #outputError: unknown;
+  #lastRemark = "";
   #command: Required<InCommand> | undefined;
   readonly #madePrivate = new Set<string>();
   /** The server that has answered last, in this command or an earlier one. */
@@ -276,6 +277,12 @@ export class ClientContext {
   /** Prints a remark on stderr, so that stdout can have only the content of a file. `--quiet` hides it. */
   remark(text: string): void {
     if (!this.#options.quiet) this.note(text);
+  }
+
+  /** Prints a remark, unless it is the same as the last one of this method: `--watch` repeats a command. */
+  remarkOnce(text: string): void {
+    if (text !== this.#lastRemark) this.remark(text);
+    this.#lastRemark = text;
   }
 
   /** Starts a progress bar; `hidden` if the terminal already shows something else. */

@@ -2,7 +2,17 @@
 import { dirname } from "node:path";
 import { waitUntil } from "../clock.ts";
 import type { Write } from "../model.ts";
-import { type Content, folders, isWithin, mountedFolder, site } from "../names.ts";
+import {
+  type Content,
+  folders,
+  isWithin,
+  mountedFolder,
+  parentOf,
+  site,
+  usualLeaves,
+} from "../names.ts";
+import { deletionOf, planDeletions } from "../spared_files.ts";
+import { isInPrivateFolder } from "../view.ts";
 import { choosePassword } from "./access.ts";
 import { chooseRoute, copiesOf, deletionsAt, type Route } from "./files.ts";
 import type { ByGuest, Dice, Scene, StepKind } from "./step.ts";
@@ -16,6 +26,8 @@ interface Deploy extends ByGuest {
   readonly same: readonly string[];
   /** `--keep` */
   readonly keeps?: true;
+  /** `--delete-private` */
+  readonly deletesPrivate?: true;
 }
 
 function chooseDeploy(dice: Dice): Deploy {
@@ -29,7 +41,8 @@ function chooseDeploy(dice: Dice): Deploy {
   if (!dice.lacks("password") && dice.chance(0.25)) {
     changed[`${to}_headers`] = choosePassword(dice, below());
   }
-  return { to, changed, same, ...(dice.chance(0.2) && { keeps: true }) };
+  if (dice.chance(0.2)) return { to, changed, same, keeps: true };
+  return { to, changed, same, ...(dice.chance(0.2) && { deletesPrivate: true }) };
 }
 
 /** A deploy of the whole ring leaves the mounted folder alone. */
@@ -39,8 +52,8 @@ function isInDeploy(name: string, to: string): boolean {
 
 /** The writes of a deploy, and the function that saves its folder and returns the words of its command. */
 function planDeploy(
-  { id, to, changed, same, keeps }: Deploy & { readonly id: number },
-  { actor, files, setup }: Scene,
+  { id, to, changed, same, keeps, deletesPrivate }: Deploy & { readonly id: number },
+  { actor, files, setup, model }: Scene,
 ) {
   const paths = new Map([
     ...same.flatMap((name) => files.has(name) ? [[name, files.get(name)?.content] as const] : []),
@@ -51,20 +64,28 @@ function planDeploy(
   if (names.some((name) => names.some((other) => other.startsWith(`${name}/`)))) return undefined;
   if (actor.person.login === undefined) return undefined;
   // The folder of another site stays, unless the local folder has it, too.
-  const spares = (name: string) =>
+  const isOtherSite = (name: string) =>
     setup.hasDomain && to === "" && isWithin(name, site.folder) &&
     !names.some((own) => isWithin(own, site.folder));
-  const deleted = deletionsAt(files, to)
-    .filter(({ name }) => !keeps && isInDeploy(name, to) && !spares(name) && !paths.has(name));
-  const stored = [...paths].map(([name, { content }]) => ({ name, content }))
+  const missing = deletionsAt(files, to)
+    .filter(({ name }) => !keeps && isInDeploy(name, to) && !isOtherSite(name) && !paths.has(name));
+  const { deleted, spares } = deletesPrivate
+    ? { deleted: missing, spares: [] }
+    : planDeletions(missing, { model, to, names });
+  const stored = [...paths].map(([name, { content }]): Write => ({
+    name,
+    content,
+    putBy: "deploy",
+  }))
     .filter(({ name, content }) => files.get(name)?.content !== content);
   const prepare = () => {
     for (const { path, content } of paths.values()) {
       actor.save(`site${id}/${path.slice(to.length)}`, content);
     }
-    return ["sync", `site${id}/`, "--yes", ...to ? ["--to", to] : [], ...keeps ? ["--keep"] : []];
+    const flags = keeps ? ["--keep"] : deletesPrivate ? ["--delete-private"] : [];
+    return ["sync", `site${id}/`, "--yes", ...to ? ["--to", to] : [], ...flags];
   };
-  return { writes: [...deleted, ...stored] satisfies Write[], prepare };
+  return { writes: [...deleted, ...stored] satisfies Write[], spares, prepare };
 }
 
 /** Deploys a folder. */
@@ -73,7 +94,9 @@ export const sync: StepKind<Deploy> = {
   choose: (dice) => ({ ...chooseDeploy(dice), ...dice.guest() }),
   plan(step, scene) {
     const deploy = planDeploy(step, scene);
-    return deploy && { writes: deploy.writes, run: () => scene.actor.ring(...deploy.prepare()) };
+    if (deploy === undefined) return undefined;
+    const { writes, spares, prepare } = deploy;
+    return { writes, spares, run: () => scene.actor.ring(...prepare()) };
   },
 };
 
@@ -111,9 +134,14 @@ export const publish: StepKind<{ readonly step: number; readonly via: "cli" | "p
     const preview = model.previews.get(step);
     return preview && {
       writes: [
-        ...preview.deleted.map((name) => ({ name })),
+        ...preview.deleted.map((name) => deletionOf(name, model)),
         ...[...preview.lines.values()].filter(({ isPurged }) => !isPurged)
-          .map((source) => ({ name: source.name, content: source.content, source })),
+          .map((source): Write => ({
+            name: source.name,
+            content: source.content,
+            source,
+            putBy: "deploy",
+          })),
       ],
       run: () =>
         via === "cli"
@@ -131,6 +159,7 @@ export const download: StepKind<Route> = {
     const writes = copiesOf(files, { place, to }).map((copy): Write => ({
       ...copy,
       isUploaded: true,
+      putBy: "deploy",
     }));
     // The disk would need another name for a file with the name of a folder.
     if (writes.length === 0 || writes.some(({ name }) => name.endsWith("sub"))) return undefined;
@@ -204,6 +233,47 @@ export const mirror: StepKind<Mirrored> = {
       }
       return { isOk: true, text: running.output };
     };
-    return { writes, run };
+    return { writes: writes.map((write) => ({ ...write, putBy: "person" })), run };
+  },
+};
+
+/** Starts a private mirror of a folder with one file, and ends it when both sides are equal. */
+export const privateMirror: StepKind<
+  { readonly place: string; readonly leaf: string; readonly content: Content }
+> = {
+  weight: 3,
+  choose: (dice) => ({
+    place: dice.pick([...folders, ...dice.model.rules.closedByRing]),
+    leaf: dice.pick(usualLeaves),
+    content: dice.content(),
+  }),
+  plan({ id, place, leaf, content }, { actor, files, setup, model, view }) {
+    const name = place + leaf;
+    const isSimple = ![...files.keys()].some((name) => name.endsWith("sub")) &&
+      !place.startsWith(mountedFolder) && !files.has(name);
+    if (!isSimple || setup.hasLittleRoom) return undefined;
+    // The mirror has to refuse a folder with public files: they may be a site.
+    const isSite = [...view.files].some(([name, { readers }]) =>
+      isWithin(name, place) && readers.has("stranger") && !model.rules.opened.has(name)
+    );
+    const run = async () => {
+      const folder = `mirror${id}/${place}`;
+      actor.save(folder + leaf, content);
+      const words = ["mirror", folder, "--private", ...parentOf(place) ? ["--from", place] : []];
+      const running = actor.start(words);
+      let hasEnded = false;
+      const result = actor.finish(words, running).finally(() => hasEnded = true);
+      await waitUntil(
+        "the mirror is equal",
+        () => hasEnded || running.output.includes("equal with the ring"),
+      )
+        .finally(() => running.interrupt());
+      return await result;
+    };
+    return {
+      writes: [{ name, content, putBy: "person" }],
+      ...(!isSite && !isInPrivateFolder(view, place) && { closes: place }),
+      run,
+    };
   },
 };

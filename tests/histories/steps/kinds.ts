@@ -4,7 +4,7 @@
  */
 import { close, key, link, open, password, revoke } from "./access.ts";
 import { add, copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
-import { download, mirror, preview, publish, sync } from "./folders.ts";
+import { download, mirror, preview, privateMirror, publish, sync } from "./folders.ts";
 import { guestPut, promote } from "./guests.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, undo } from "./past.ts";
 import { race } from "./race.ts";
@@ -16,7 +16,7 @@ import type { StepKind } from "./step.ts";
 export const kinds: ReadonlyMap<string, StepKind> = new Map(Object.entries<StepKind>({
   ...{ put, add, edit, delete: remove, move, copy, mkdir, rmdir, race, read, listen },
   ...{ private: close, public: open, password, key, link, revoke, guestPut, promote },
-  ...{ sync, preview, publish, download, mirror },
+  ...{ sync, preview, publish, download, mirror, privateMirror },
   ...{ undo, restore, revert, purge, gc, backup, recover, rebuild },
   ...{ restart, leave, comeBack, replace, wait, remount },
 }));
