@@ -19,6 +19,7 @@ import { Random } from "../../lib/simulator/random.ts";
 import { Actor } from "./actor.ts";
 import { resetClock, skip, withDeadline } from "./clock.ts";
 import { type Sightings, tryDoors } from "./doors.ts";
+import { followLinks } from "./links.ts";
 import { type Intent, Model } from "./model.ts";
 import { contentsIn, passwordIn } from "./names.ts";
 import { type Person, visitors } from "./people.ts";
@@ -233,6 +234,10 @@ class History implements AsyncDisposable {
     const done: Intent = result.isOk ? plan : { writes, otherWrites };
     const rulesBefore = model.rules;
     model.apply(done, { before, after, person });
+    const wrongLinks = await followLinks({
+      ...{ step, person, intent: plan, isOk: result.isOk, before, after, model },
+      server: this.#ring.at(step.id),
+    });
     const changed = changedNames(before, after);
     const commands = new Set(after.commands.values()).difference(new Set(before.commands.values()));
     // A request that is repeated within ten seconds continues its command, which then belongs to no single step.
@@ -265,6 +270,7 @@ class History implements AsyncDisposable {
     return {
       ...{ setup: this.#setup, person, intent: plan, result, before, after, model, views },
       ...{ sent: [...sent, ...read], listed: [...listed, ...heard] },
+      ...{ wrongLinks },
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),
     };
   }

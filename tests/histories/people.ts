@@ -27,6 +27,12 @@ export interface Person {
   grant?: Grant | undefined;
   /** When a link ends by itself, in milliseconds since 1970. */
   readonly until?: number;
+  /** The grant of a link while its place exists. Absent after the owner has ended the link, or its time is over. */
+  shared?: Grant | undefined;
+  /** The step that has deleted or renamed the place of a link. */
+  endedBy?: number;
+  /** When a link was made or has come back, in milliseconds since 1970. */
+  pastFrom?: number;
 }
 
 /** The names of all visitors. */
@@ -57,6 +63,14 @@ export function isReaderOf({ grant }: Person, name: string): boolean {
 export function isWriterOf({ grant, link }: Person, name: string): boolean {
   if (link !== undefined && ruleLeaves.includes(leafOf(name))) return false;
   return grant?.kind === "write" && isWithin(name, grant.place);
+}
+
+/** Whether a version was deleted or replaced before the link of a person was made. */
+export function isBeforeLink(
+  { pastFrom = 0 }: Person,
+  { endedAt = Infinity }: { readonly endedAt?: number },
+): boolean {
+  return endedAt <= pastFrom;
 }
 
 function basicAuth(user: string, password: string): Fields {

@@ -117,25 +117,32 @@ export const key: StepKind<Grant> = {
   }),
 };
 
-/** Makes a link to a folder or a file on the page, and opens it in a browser. */
-export const link: StepKind<Grant & { readonly days?: number }> = {
-  weight: 5,
+/** Makes a link to a folder or a file on the page, and opens it in a browser. With `closes`, makes that private. */
+export const link: StepKind<Grant & { readonly days?: number; readonly closes?: true }> = {
+  weight: 8,
   choose(dice) {
     const place = dice.chance(0.8) ? dice.folder() : dice.file();
     const kind = isFolder(place) ? dice.pick(["read", "write", "add"] as const) : "read";
-    return { place, kind, ...(dice.chance(0.5) && { days: 7 }) };
+    const [days, closes] = [
+      dice.chance(0.5) && { days: 7 },
+      dice.chance(0.5) && { closes: true as const },
+    ];
+    return { place, kind, ...days, ...closes };
   },
-  plan: ({ id, place, kind, days }, { actor, model }) => ({
+  plan: ({ id, place, kind, days, closes }, { actor, model }) => ({
     guest: id,
+    ...(closes && { closes: place }),
     async run() {
       const name = `link${id}`;
       const path = `_ring/share?${isFolder(place) ? "folder" : "file"}=${encodePath(place)}` +
-        `&kind=${kind}&name=${name}${days === undefined ? "" : `&days=${days}`}`;
+        `&kind=${kind}&name=${name}${days === undefined ? "" : `&days=${days}`}` +
+        (closes ? "&private" : "");
       const result = await actor.http({ method: "POST", path });
       if (!result.isOk) return result;
       const { link }: { link: string } = JSON.parse(result.text);
       const guest: Person = {
         ...{ name, visitor: "stranger", fields: {}, link, grant: { place, kind } },
+        ...{ shared: { place, kind }, pastFrom: Date.now() },
         ...(days !== undefined && { until: Date.now() + days * 86_400_000 }),
       };
       await followLink(actor.server, guest);
@@ -161,13 +168,13 @@ export const revoke: StepKind<{ readonly guest: number; readonly via: "cli" | "p
   }),
   plan(step, { actor, model }) {
     const guest = model.guests.get(step.guest);
-    return guest?.grant && {
+    return guest && (guest.grant ?? guest.shared) && {
       ...{ guest: step.guest, mustSucceed: true },
       async run() {
         const result = step.via === "cli"
           ? await actor.ring("key", "remove", guest.name)
           : await actor.http({ method: "POST", path: `_ring/unshare?name=${guest.name}` });
-        if (result.isOk) guest.grant = undefined;
+        if (result.isOk) guest.grant = guest.shared = undefined;
         return result;
       },
     };

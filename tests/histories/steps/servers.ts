@@ -107,7 +107,7 @@ export const wait: StepKind<{ readonly days: number }> = {
           return oldest === undefined || oldest.ended > store.versionsExpired;
         }));
       for (const guest of model.guests.values()) {
-        if ((guest.until ?? Infinity) < Date.now()) guest.grant = undefined;
+        if ((guest.until ?? Infinity) < Date.now()) guest.grant = guest.shared = undefined;
         await followLink(actor.server, guest);
       }
       return done;

@@ -6,6 +6,7 @@ import {
   type Content,
   folders,
   foldersOf,
+  isWithin,
   mountedFolder,
   specialLeaves,
   usualLeaves,
@@ -67,7 +68,7 @@ export class NoChoice extends Error {
   override readonly name = "NoChoice";
 }
 
-/** The random choices of one history. They prefer files that are protected, or have just changed. */
+/** The random choices of one history. They prefer files that are protected or shared, or have just changed. */
 export class Dice {
   /** The ID of the step that is being chosen. */
   id = 0;
@@ -176,8 +177,13 @@ export class Dice {
   get #hotNames(): string[] {
     const { model } = this;
     const last = model.steps.get(model.lastChange ?? -1)?.before;
+    const isShared = (name: string) =>
+      model.guests.values().some(({ shared }) => shared && isWithin(name, shared.place));
     return [...model.files.values()]
-      .filter((file) => last?.get(file.name) !== file || !model.readersOf(file).has("stranger"))
+      .filter((file) =>
+        last?.get(file.name) !== file || !model.readersOf(file).has("stranger") ||
+        isShared(file.name)
+      )
       .map(({ name }) => name);
   }
 }
