@@ -6,6 +6,7 @@ import { RingError } from "../../lib/client/ring_error.ts";
 import { clientSecretIn } from "../../lib/protocol/access_key.ts";
 import { signatureDate, signContent } from "../../lib/protocol/aws_signature.ts";
 import { Secret } from "../../lib/protocol/secret.ts";
+import { standInsOf } from "../../lib/protocol/stand_ins.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import type { Store } from "../../lib/storage/store.ts";
@@ -225,6 +226,33 @@ export class Ring implements AsyncDisposable {
 
   /** Starts a new server, and waits until it is a member with all files. */
   async addServer(): Promise<void> {
+    this.servers.push(await this.#startServer());
+    await this.settle();
+  }
+
+  /** Lets a server join that has no room for any file, for as long as `act` runs. The ring must have a file. */
+  async withFullServer<Result>(act: (server: Server) => Promise<Result>): Promise<Result> {
+    const server = await this.#startServer({ bytesMax: 1 });
+    try {
+      await waitUntil(`${server.name} is full`, async () => {
+        const status = await server.ask(server.owner, (client) => client.status());
+        return status !== undefined && standInsOf(status).length === this.live.length;
+      });
+      return await act(server);
+    } finally {
+      await server.stop();
+      await this.settle();
+      const first = this.at(0);
+      first.crashes.push(...server.crashes);
+      // Otherwise the ring would keep all tombstones for it.
+      await first.send(first.owner, {
+        method: "POST",
+        path: `_ring/forget?member=${server.address}`,
+      });
+    }
+  }
+
+  async #startServer(options: Partial<Pick<ServerOptions, "bytesMax">> = {}): Promise<Server> {
     const { isPrivate = false, hasDomain, hasLittleRoom } = this.#setup;
     const [previous] = this.live;
     const number = ++this.#startedCount;
@@ -234,10 +262,10 @@ export class Ring implements AsyncDisposable {
       ...(this.#folder !== undefined && { dataDirectory: () => `${this.#folder}/data${number}` }),
       ...(hasLittleRoom && { bytesMax: littleRoomBytes }),
       ...(previous !== undefined && { previous: previous.address }),
+      ...options,
     });
     await server.start();
-    this.servers.push(server);
-    await this.settle();
+    return server;
   }
 
   /** Waits until the running servers know each other, and each has all files and versions. */

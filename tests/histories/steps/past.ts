@@ -2,16 +2,27 @@
 import type { Actor, Result } from "../actor.ts";
 import type { Files, Model, Version, Write } from "../model.ts";
 import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../names.ts";
-import { Ring } from "../servers.ts";
+import { Ring, type Server } from "../servers.ts";
 import { look } from "../view.ts";
 import { canUseS3 } from "./files.ts";
 import type { ByGuest, Dice, StepKind } from "./step.ts";
 
+interface Undo {
+  readonly step: number;
+  readonly via: "cli" | "page";
+  /** Whether it is sent to a server that is full, and so lacks the files. It has to have the same result. */
+  readonly isAtFull?: true;
+}
+
 /** Takes back the command of an earlier step. */
-export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page" }> = {
+export const undo: StepKind<Undo> = {
   weight: 22,
-  choose: (dice) => ({ step: dice.command(), via: dice.oneOf("cli", "page", "page") }),
-  plan({ step, via }, { actor, model, files, setup }) {
+  choose: (dice) => ({
+    ...{ step: dice.command(), via: dice.oneOf("cli", "page", "page") },
+    ...(dice.chance(0.03) && { isAtFull: true }),
+  }),
+  plan({ step, via, isAtFull }, { actor, model, files, setup, ring }) {
+    if (isAtFull && !files.keys().some(isInRing)) return undefined;
     const past = model.steps.get(step);
     if (past?.command === undefined) return undefined;
     const { command, before, after, viewBefore, time } = past;
@@ -38,13 +49,18 @@ export const undo: StepKind<{ readonly step: number; readonly via: "cli" | "page
       changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
       !setup.hasLittleRoom &&
       Date.now() - time < 86_400_000;
+    const send = (actor: Actor) =>
+      via === "cli"
+        ? actor.ring("undo", ...isLast ? [] : [command], "--yes")
+        : askPage(actor, { path: `_ring/undo?id=${command}`, writes });
+    const sendToFull = (server: Server) => {
+      actor.say(`# ${server.name} has joined with --max-bytes 1`);
+      return send(actor.with({ server }));
+    };
     return {
       writes,
       ...(isExact ? { returnsTo: viewBefore } : { mayClose: true }),
-      run: () =>
-        via === "cli"
-          ? actor.ring("undo", ...isLast ? [] : [command], "--yes")
-          : askPage(actor, { path: `_ring/undo?id=${command}`, writes }),
+      run: () => isAtFull ? ring.withFullServer(sendToFull) : send(actor),
     };
   },
 };
