@@ -207,7 +207,7 @@ class OldRecords {
       SELECT ${columns} FROM former_records
       WHERE name >= max(?1, ?2) AND name < ?2 || CAST(x'FF' AS TEXT) AND name <> ?1
         AND deleted <= ?3
-      ORDER BY name LIMIT ?4 OFFSET ?5`,
+      ORDER BY name LIMIT ?4 + 0 OFFSET ?5`,
     );
     this.#bucket = database.prepare(
       "SELECT name FROM former_records INDEXED BY records_by_bucket WHERE place = ?",

@@ -113,7 +113,7 @@ const searchQuery = `
 /** The records after a place and name, and before another place. */
 export const placesQuery = `
   SELECT ${columns} FROM records INDEXED BY records_by_place
-  WHERE (place, name) > (?1, ?2) AND place < ?3 ORDER BY place, name LIMIT ?4 OFFSET ?5`;
+  WHERE (place, name) > (?1, ?2) AND place < ?3 ORDER BY place, name LIMIT ?4 + 0 OFFSET ?5`;
 
 /**
  * A page of rows, with the names that are in the table. Without the join SQLite would return the names from the index,
@@ -123,7 +123,7 @@ export const placesQuery = `
 const pageQuery = `
   SELECT ${columns} FROM (
     SELECT id AS row, name AS indexed FROM records WHERE name > ?1 AND name <= (
-      SELECT max(name) FROM (SELECT name FROM records WHERE name > ?1 ORDER BY name LIMIT ?2)
+      SELECT max(name) FROM (SELECT name FROM records WHERE name > ?1 ORDER BY name LIMIT ?2 + 0)
     )
   ) CROSS JOIN records ON id = row ORDER BY indexed`;
 
@@ -131,7 +131,7 @@ const pageQuery = `
 export const tombstonesQuery = `
   SELECT ${columns} FROM records
   WHERE deleted = 1 AND stamp <= ? AND instr(ifnull(more, ''), '${privateFact}') = 0
-  ORDER BY stamp, name LIMIT ? OFFSET ?`;
+  ORDER BY stamp, name LIMIT ? + 0 OFFSET ?`;
 
 /** Selects the records with the body ?1. */
 const withBody = "substr(sha256, 1, 6) = substr(?1, 1, 6) AND sha256 = ?1 AND deleted = 0";
