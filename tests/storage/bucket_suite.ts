@@ -16,12 +16,12 @@ const noDigests = "0".repeat(bucketCount * bucketDigits);
 
 /** The bucket of a name: the first byte of its SHA-256. */
 export function bucketOfName(name: string): number {
-  return parseInt(sha256Of(new TextEncoder().encode(name)).slice(0, 2), 16);
+  return parseInt(sha256Of(name).slice(0, 2), 16);
 }
 
 /** Compares names by their hashes, as `Store.compare` does: negative if `a` comes first. */
 export function compareHashes(a: string, b: string): number {
-  const [left, right] = [a, b].map((name) => sha256Of(new TextEncoder().encode(name)));
+  const [left, right] = [a, b].map((name) => sha256Of(name));
   return left === right ? 0 : (left ?? "") < (right ?? "") ? -1 : 1;
 }
 

@@ -269,8 +269,7 @@ class Model {
 
 function naiveDigest(records: readonly FileRecord[]): bigint {
   return records.reduce((digest, { name, stamp, sha256 }) => {
-    const text = new TextEncoder().encode([name, stamp, sha256].join("\0"));
-    return digest ^ BigInt(`0x${sha256Of(text)}`);
+    return digest ^ BigInt(`0x${sha256Of([name, stamp, sha256].join("\0"))}`);
   }, 0n);
 }
 

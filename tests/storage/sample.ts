@@ -1,5 +1,5 @@
 /** Records and bodies to store in tests. */
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { FileRecord } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { Stamp } from "../../lib/ring/stamp.ts";
@@ -10,9 +10,9 @@ export function stampAt(n: number): Stamp {
   return `${n.toString(16).padStart(12, "0")}-0000-${"1".repeat(32)}`;
 }
 
-/** The SHA-256 of a body, in hexadecimal. */
-export function sha256Of(body: Uint8Array): string {
-  return createHash("sha256").update(body).digest("hex");
+/** The SHA-256 of a body, or of a text as UTF-8, in hexadecimal. */
+export function sha256Of(body: Uint8Array | string): string {
+  return hash("sha256", body, "hex");
 }
 
 /** Pseudorandom bytes: the same for the same seed. */
