@@ -36,7 +36,7 @@ import { markFolder } from "../web/files/private_folders.ts";
 import type { Driver } from "./driver.ts";
 
 /** How often all links are checked, in milliseconds. */
-const sweepMs = 60_000;
+export const sweepMs = 60_000;
 
 /** How many keys or files are read at a time. */
 const pageRecords = 1000;

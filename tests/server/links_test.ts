@@ -5,6 +5,7 @@ import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.
 import { commandId } from "../../lib/protocol/command_id.ts";
 import { linkNoteOf } from "../../lib/protocol/link_note.ts";
 import { Secret } from "../../lib/protocol/secret.ts";
+import { sweepMs } from "../../lib/server/link_ends.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { eventually } from "../eventually.ts";
 import { testWithNet } from "../permission.ts";
@@ -159,15 +160,29 @@ testWithNet(
 );
 
 testWithNet("a link ends if a server that did not know it has removed its folder", async () => {
-  await using home = await Home.start(["new/for-oma"]);
+  const [original, timers] = [setInterval, [] as (() => unknown)[]];
+  const setTimer = (act: () => unknown, ms: number) => {
+    if (ms === sweepMs) timers.push(act);
+    return original(act, ms);
+  };
+  Object.assign(globalThis, { setInterval: setTimer });
+  await using home = await Home.start(["new/for-oma"])
+    .finally(() => Object.assign(globalThis, { setInterval: original }));
+  const sweep = () => Promise.all(timers.map((act) => act()));
   const met = home.stores[0]?.look("new/for-oma")?.stamp ?? "";
   await home.ask((client) => client.delete("new/for-oma"));
   await home.do("PUT new/other");
   // The key arrives from the other side of a partition, where the folder still had its file.
   const { key, body } = createKey({ name: "Oma", read: ["new/"], write: [], isLink: true, met });
   await home.ask((client) => client.put(keyFileOf("Oma"), { size: body.length, body }));
-  assertEquals(home.stores[0]?.look(linkNoteOf("Oma")), undefined);
   const authorization = `Bearer ${passwordOf(home.secret, key)}`;
+  assertEquals(await home.works({ authorization }), false);
+  await sweep();
+  assertEquals(home.stores[0]?.look(linkNoteOf("Oma")), undefined);
+  await sweep();
+  // The note ends the link when the records no longer do.
+  await home.ask((client) => client.purge("new/for-oma"));
+  await home.ask((client) => client.collect());
   assertEquals(await home.works({ authorization }), false);
 });
 

@@ -12,11 +12,13 @@ import type { Key } from "../auth/keys.ts";
 import type { Reply } from "../http/reply.ts";
 
 /** The status for a guest: it has only this server, without its address. Fields that are not named here are left out. */
-export function statusForGuest(status: StatusAnswer): StatusAnswer {
-  const { type, version, id, members, readOnly, undoBytes, isPrivate } = status;
+export function statusForGuest(status: StatusAnswer, key: Key): StatusAnswer {
+  const { type, version, id, members, readOnly, undoBytes, isPrivate, mounts = [] } = status;
   return {
     ...{ type, status: status.status, version, id, address: "", files: 0, bytes: 0, digest: "" },
     members: members.filter((member) => member.id === id).map(withoutAddress),
+    // The page warns before it deletes files in a bucket.
+    mounts: mounts.filter((folder) => key.mayRead(folder) || key.leadsFrom(folder)),
     ...(readOnly && { readOnly }),
     ...(undoBytes !== undefined && { undoBytes }),
     ...(isPrivate && { isPrivate }),
