@@ -270,7 +270,7 @@ class History implements AsyncDisposable {
     return {
       ...{ setup: this.#setup, person, intent: plan, result, before, after, model, views },
       ...{ sent: [...sent, ...read], listed: [...listed, ...heard] },
-      ...{ wrongLinks },
+      wrongLinks,
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),
     };
   }

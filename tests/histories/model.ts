@@ -26,7 +26,14 @@ import {
   parentOf,
   passwordIn,
 } from "./names.ts";
-import { everybody, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
+import {
+  everybody,
+  isBeforeLink,
+  isReaderOf,
+  isWriterOf,
+  type Person,
+  type Visitor,
+} from "./people.ts";
 import { type PutBy, putByAfter } from "./spared_files.ts";
 import { changedNames, type View } from "./view.ts";
 
@@ -212,7 +219,8 @@ export class Model {
   mayRead(person: Person, version: Version): boolean {
     const { name, content } = version;
     const hasPasswords = leafOf(name) === "_headers" && passwordIn(content) !== undefined;
-    return (hasPasswords ? isWriterOf : isReaderOf)(person, name) ||
+    const isGranted = (hasPasswords ? isWriterOf : isReaderOf)(person, name);
+    return (isGranted && !isBeforeLink(person, version)) ||
       this.readersOf(version).has(person.visitor);
   }
 

@@ -105,6 +105,27 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "(isShared || this.folders.length > 0)",
   },
   {
+    name: "a link stays with the name of its folder",
+    rule: "links",
+    file: "lib/server/link_ends.ts",
+    find: "hasEnded: this.#endOf(link) !== undefined,",
+    replace: "hasEnded: false,",
+  },
+  {
+    name: "a guest sees the addresses of the servers",
+    rule: "links",
+    file: "lib/web/files/key_files.ts",
+    find: "if (key.isLink) return statusForGuest(status, key);",
+    replace: "",
+  },
+  {
+    name: "a link shows files that were deleted before it was made",
+    rule: "keys",
+    file: "lib/web/files/guest_view.ts",
+    find: "if (from === undefined) return records;",
+    replace: "return records;",
+  },
+  {
     name: "the events of the page name private files",
     rule: "privacy",
     file: "lib/web/site.ts",

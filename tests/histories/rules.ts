@@ -17,7 +17,7 @@ import {
   mountedFolder,
   parentOf,
 } from "./names.ts";
-import { isReaderOf, isWriterOf, type Person } from "./people.ts";
+import { isBeforeLink, isReaderOf, isWriterOf, type Person } from "./people.ts";
 import type { Finding, Setup } from "./script.ts";
 import { wrongDeletions } from "./spared_files.ts";
 import { changedNames, differences, isInPrivateFolder, listOf, type View } from "./view.ts";
@@ -35,6 +35,8 @@ export interface Evidence extends Sightings {
   readonly model: Model;
   /** The view of each running server, by its name. The first one is `after`. */
   readonly views: ReadonlyMap<string, View>;
+  /** The findings of the model of links. */
+  readonly wrongLinks: readonly string[];
   readonly crashes: readonly string[];
 }
 
@@ -83,6 +85,9 @@ export const rules = {
 
   /** A file from a link is only data, wherever it goes: it never runs, and it is never a rule. */
   guests: wrongGuestFiles,
+
+  /** A link ends with its file or folder, comes back with an undo, and shows no addresses (`links.ts`). */
+  links: ({ wrongLinks }: Evidence) => wrongLinks,
 
   /** All doors and all servers have the same names and contents, and let in the same people. */
   *agreement({ after, views, sent, listed, setup }: Evidence) {
@@ -214,7 +219,7 @@ function* leaksTo(
 function allowedIn({ person, name, version, preview }: Sent, model: Model): Content[] {
   const versions = model.versionsOf(name);
   if (version !== undefined && isWriterOf(person, name)) {
-    return versions.map(({ content }) => content);
+    return versions.filter((old) => !isBeforeLink(person, old)).map(({ content }) => content);
   }
   const shown = [...model.files.values(), ...preview?.lines.values() ?? []];
   return [
