@@ -1,5 +1,6 @@
 /** A ring that is private as a whole, at each door of HTTP. */
 import { assertEquals } from "@std/assert";
+import { privateRingName } from "../../lib/protocol/privacy.ts";
 import { Secret } from "../../lib/protocol/secret.ts";
 import { testWithNet } from "../permission.ts";
 import { openSite } from "./open_site.ts";
@@ -77,5 +78,19 @@ testWithNet(
       await statusOf("/_ring/status.json", { Authorization: `Bearer ${secretText}` }),
       200,
     );
+  },
+);
+
+testWithNet(
+  "a visitor's events end when the ring becomes private, and so does its ticket",
+  async () => {
+    await using site = await openSite({ secret: new Secret(secretText) });
+    const { ticket } = JSON.parse((await site.ask("/_ring/status.json")).text);
+    const url = `http://127.0.0.1:${site.port}/_ring/events?ticket=${ticket}`;
+    const events = await fetch(url);
+    site.backend.put(privateRingName, "");
+    site.backend.put("tax.txt", "");
+    assertEquals([events.status, (await events.text()).includes("tax.txt")], [200, false]);
+    assertEquals((await site.ask(`/_ring/events?ticket=${ticket}`)).status, 401);
   },
 );

@@ -132,7 +132,7 @@ const siteFlags: readonly Flag<WebOptions>[] = [
   },
   {
     name: "private",
-    help: "require the secret for reading, too",
+    help: "make the whole ring private, as `ring private /` does",
     sets: () => ({ isPrivate: true }),
   },
   {

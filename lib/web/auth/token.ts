@@ -40,6 +40,7 @@ type Purpose =
   | "ring stored session"
   | "ring page session"
   | "ring ticket"
+  | "ring visitor ticket"
   | "ring pass";
 
 /** The parts of a token. */
@@ -137,6 +138,20 @@ export function userOfTicket(text: string): string | undefined {
 export function issueTicket(secret: Secret, cookies?: string): string {
   const [{ nonce } = { nonce: makeNonce() }] = sessionsIn(cookies);
   return makeToken(secret, { purpose: "ring ticket", seconds: ticketSeconds, nonce });
+}
+
+/** A new ticket for a client without a login. It counts only while the ring is public. */
+export function issueVisitorTicket(secret: Secret): string {
+  return makeToken(secret, {
+    purpose: "ring visitor ticket",
+    seconds: ticketSeconds,
+    nonce: makeNonce(),
+  });
+}
+
+/** Whether a text is a valid ticket of a visitor. */
+export function isVisitorTicket(text: string, secret: Secret): boolean {
+  return isValid(decodeToken(text), secret, "ring visitor ticket");
 }
 
 /** Whether a text is a valid ticket. */
