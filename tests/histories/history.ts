@@ -23,6 +23,7 @@ import { followLinks } from "./links.ts";
 import { type Intent, Model } from "./model.ts";
 import { contentsIn, passwordIn } from "./names.ts";
 import { type Person, visitors } from "./people.ts";
+import { RingPrivacy } from "./ring_privacy.ts";
 import { check, type Evidence } from "./rules.ts";
 import type { Finding, Played, Script, Seeded, Setup, Step } from "./script.ts";
 import { littleRoomBytes, Ring, type Server } from "./servers.ts";
@@ -73,7 +74,7 @@ export async function replay({ setup, steps }: Script, { isQuick = false } = {})
 function chooseSetup(random: Random): Setup {
   return {
     servers: random.chance(0.2) ? 2 : 1,
-    ...(random.chance(0.06) && { isPrivate: true }),
+    ...(random.chance(0.1) && { isPrivate: true }),
     ...(random.chance(0.08) && { hasDomain: true }),
     ...(random.chance(0.12) && { hasMount: true }),
     ...(random.chance(0.1) && { hasLittleRoom: true }),
@@ -111,6 +112,8 @@ function dueKind(dice: Dice): string | undefined {
   const last = model.steps.get(dice.id - 1)?.do;
   if (last === "link" && dice.chance(0.7)) return "guestPut";
   if (last === "guestPut" && dice.chance(0.5)) return dice.pick(["guestPut", "promote"]);
+  const { isPrivate, published } = model.privacy;
+  if (isPrivate && published.length === 0 && dice.chance(0.3)) return "public";
   const isAllPublic = model.files.values().every((file) => model.readersOf(file).has("stranger"));
   return isAllPublic && dice.chance(0.3) ? dice.oneOf("private", "private", "password") : undefined;
 }
@@ -231,8 +234,10 @@ class History implements AsyncDisposable {
     const [after = before] = views.values();
     this.#view = after;
     const { writes = [], otherWrites = [] } = plan;
-    const done: Intent = result.isOk ? plan : { writes, otherWrites };
-    const rulesBefore = model.rules;
+    const isClosed = this.#ring.takeFlaggedStart() && !model.privacy.isPrivate;
+    const closing: Intent = isClosed ? { privacy: RingPrivacy.closed, mayClose: true } : {};
+    const done: Intent = { ...result.isOk ? plan : { writes, otherWrites }, ...closing };
+    const [rulesBefore, privacyBefore] = [model.rules, model.privacy];
     model.apply(done, { before, after, person });
     const wrongLinks = await followLinks({
       ...{ step, person, intent: plan, isOk: result.isOk, before, after, model },
@@ -250,11 +255,12 @@ class History implements AsyncDisposable {
       ...{ do: step.do, isByOwner: person.name === "owner" },
       command: isOneCommand ? [...commands][0] : undefined,
     });
-    const hasNewRule = (done.opens ?? done.closes ?? done.purges) !== undefined ||
+    const hasNewRule = (done.privacy ?? done.opens ?? done.closes ?? done.purges) !== undefined ||
       before.privateFolders.symmetricDifference(after.privateFolders).size > 0;
     if (changed.length > 0 || hasNewRule) model.lastChange = step.id;
     const names = this.#knownNames.filter((name) =>
-      doors === "all" || plan.affectsAll || changed.includes(name) || name === done.purges ||
+      doors === "all" || plan.affectsAll || model.privacy !== privacyBefore ||
+      changed.includes(name) || name === done.purges ||
       plan.touches?.includes(name) ||
       rulesBefore.readersAt(name).size !== model.rules.readersAt(name).size
     );
@@ -268,7 +274,16 @@ class History implements AsyncDisposable {
       { ...plan.reads, door: "the step", contents: contentsIn(result.text), isExact: false },
     ];
     return {
-      ...{ setup: this.#setup, person, intent: plan, result, before, after, model, views },
+      ...{
+        setup: this.#setup,
+        person,
+        intent: { ...plan, ...closing },
+        result,
+        before,
+        after,
+        model,
+        views,
+      },
       ...{ sent: [...sent, ...read], listed: [...listed, ...heard] },
       wrongLinks,
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),

@@ -8,7 +8,8 @@
  * 1. Each place has a rule: private folders and files, single files that were opened, and the passwords of `_headers`.
  * 2. Each version has readers of its own. A new one gets those of its source, and of the version that it replaces. A
  *    version that comes back gets those that it had. A version that ends keeps the rule that its place had then.
- * 3. A read needs both: the readers of the version, and the rule of its place now.
+ * 3. A read needs both: the readers of the version, and the rule of its place now. A private ring hides all that is not
+ *    published, too (`ring_privacy.ts`).
  * 4. Only a request to open widens: `ring public` and the like, or a password that the owner removes.
  *
  * So the model is an upper bound: a ring may let fewer people read. The rule `effect` says where it must not.
@@ -35,6 +36,7 @@ import {
   type Visitor,
 } from "./people.ts";
 import { type PutBy, putByAfter } from "./spared_files.ts";
+import { RingPrivacy } from "./ring_privacy.ts";
 import { changedNames, type View } from "./view.ts";
 
 /** Some visitors. The owner reads everything, and keys read their folders. */
@@ -93,6 +95,8 @@ export interface Intent {
   readonly closes?: string;
   /** Whether files that were opened one by one stay open in the folder that is closed, as for the ACL of a bucket. */
   readonly keepsOpened?: boolean;
+  /** The privacy that the whole ring gets. */
+  readonly privacy?: RingPrivacy;
 
   /** The files that a deploy lacks, and must not delete. */
   readonly spares?: readonly string[];
@@ -132,7 +136,7 @@ type RuleFile = Pick<Version, "content" | "isData">;
 
 /** The rules of all places at one moment. */
 export class PlaceRules {
-  /** The folders and files that the owner has made private. The empty name stands for `--private`. */
+  /** The folders and files that the owner has made private. */
   readonly closed: ReadonlySet<string>;
   /** The files that the owner has opened one by one. */
   readonly opened: ReadonlySet<string>;
@@ -169,7 +173,7 @@ export class PlaceRules {
 
   /** The visitors whom the rule of a place lets in. With `byOwner`, leaves out the folders that the ring has closed. */
   readersAt(name: string, { byOwner = false } = {}): Readers {
-    if (this.closed.has("") || this.hasPasswords(name)) return nobody;
+    if (this.hasPasswords(name)) return nobody;
     const places = this.opened.has(name)
       ? []
       : [...this.closed, ...byOwner ? [] : this.closedByRing].filter((at) => isWithin(name, at));
@@ -191,6 +195,7 @@ export class PlaceRules {
 export class Model {
   files: Files = new Map();
   rules: PlaceRules;
+  privacy: RingPrivacy;
   /** The versions that were replaced or deleted, the oldest first. */
   readonly ended: Version[] = [];
   /** The names that were ever closed or opened, or are copies of such files. All others have to be public. */
@@ -199,6 +204,8 @@ export class Model {
   readonly steps = new Map<number, Past>();
   readonly previews = new Map<number, Preview>();
   readonly backups = new Map<number, Files>();
+  /** The privacy of the ring in each backup. */
+  readonly backupPrivacies = new Map<number, RingPrivacy>();
   readonly guests = new Map<number, Person>();
   /** The last step that has changed a file or a rule. */
   lastChange: number | undefined;
@@ -206,13 +213,14 @@ export class Model {
   readonly #tombstones = new Map<string, Readers>();
 
   constructor({ isPrivate }: { readonly isPrivate: boolean }) {
-    const [closed, none] = [new Set(isPrivate ? [""] : []), new Set<string>()];
-    this.rules = new PlaceRules(this.files, { closed, opened: none, closedByRing: none });
+    const none = new Set<string>();
+    this.privacy = isPrivate ? RingPrivacy.closed : RingPrivacy.public;
+    this.rules = new PlaceRules(this.files, { closed: none, opened: none, closedByRing: none });
   }
 
   /** The visitors who may read a version now. */
   readersOf({ name, readers }: Version): Readers {
-    return readers.intersection(this.rules.readersAt(name));
+    return this.privacy.hides(name) ? nobody : readers.intersection(this.rules.readersAt(name));
   }
 
   /** Whether a person may read a version now. A file with passwords is only for those who may change it. */
@@ -261,6 +269,7 @@ export class Model {
       ...placesAfter(earlier, intent),
       closedByRing: after.privateFolders,
     });
+    const privacy = intent.privacy ?? this.privacy.after(intent);
     const changed = changedNames(before, after);
     const writes = [...intent.otherWrites ?? [], ...intent.writes ?? []];
     for (const name of changed) {
@@ -275,7 +284,9 @@ export class Model {
       }
       // A record that changes without a write only gets another permission.
       const source = write === undefined ? this.files.get(name) : write.source;
-      const inherited = this.#carriedTo(name, source)
+      const isPublishing = source !== undefined && source.name !== name && !write?.isUploaded &&
+        this.privacy.hides(source.name) && !privacy.hides(name);
+      const inherited = (isPublishing ? nobody : this.#carriedTo(name, source))
         .intersection(write?.isRestored ? everybody : this.#inheritedAt(name, rules));
       // The ring may close a folder to protect the copies in it. That does not narrow their readers.
       const byOwner = !inherited.has("stranger");
@@ -304,18 +315,21 @@ export class Model {
       // An older version may have been public, while its place is closed now.
       const isGuarded = source !== undefined &&
         (this.guarded.has(source.name) || !earlier.readersAt(source.name).has("stranger"));
-      if (isGuarded) this.guarded.add(name);
+      const mayBePublishing = source !== undefined && this.privacy.hides(source.name) &&
+        this.privacy.published.length > 0;
+      if (isGuarded || mayBePublishing) this.guarded.add(name);
     }
     for (const name of changed) this.#end(name);
     for (const name of this.#tombstones.keys()) {
       if (!after.tombstones.has(name)) this.#tombstones.delete(name);
     }
-    [this.files, this.rules] = [files, rules];
+    [this.files, this.rules, this.privacy] = [files, rules, privacy];
     if (intent.opens !== undefined) this.#open(intent.opens);
     if (intent.purges !== undefined) this.#purge(intent.purges);
     this.#followPasswords(earlier, changed);
     for (const file of files.values()) {
-      const isPlain = this.readersOf(file).has("stranger") && !rules.opened.has(file.name);
+      const isPlain = file.readers.intersection(rules.readersAt(file.name)).has("stranger") &&
+        !rules.opened.has(file.name);
       if (!isPlain) this.guarded.add(file.name);
     }
   }

@@ -33,6 +33,20 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "a private ring is private only at the servers that have the flag",
+    rule: "privacy",
+    file: "lib/web/files/ring_privacy.ts",
+    find: "const { stored } = this;",
+    replace: "const stored = (this.hadFlag ||= this.isRequested) ? this.stored : {};",
+  },
+  {
+    name: "a file that is moved into the public folder of a private ring becomes public",
+    rule: "privacy",
+    file: "lib/web/files/readers.ts",
+    find: "found.push(privateInRing);",
+    replace: "void 0;",
+  },
+  {
     name: "an older version of a private file comes back public",
     rule: "privacy",
     file: "lib/web/files/permission.ts",

@@ -56,12 +56,12 @@ export const rules = {
 
   /** Nothing private is read until the owner opens it by name. */
   *privacy(evidence: Evidence) {
-    const { model, after, setup } = evidence;
+    const { model, after } = evidence;
     for (const file of model.files.values()) {
       const wrong = after.files.get(file.name)?.readers.difference(model.readersOf(file));
       if (wrong?.size) yield `${listOf(wrong)} reads ${file.content} at ${file.name}`;
     }
-    for (const folder of setup.isPrivate ? [] : foldersOf(after.files.keys())) {
+    for (const folder of foldersOf(after.files.keys())) {
       if (!model.rules.closed.has(folder) || isInPrivateFolder(after, folder)) continue;
       yield `the folder ${folder} is public, although nobody has opened it`;
     }

@@ -3,7 +3,7 @@
 /** The ring with which a history begins. */
 export interface Setup {
   readonly servers: number;
-  /** `--private` */
+  /** `--private`, at the first server */
   readonly isPrivate?: true;
   /** `--domain`, for one folder */
   readonly hasDomain?: true;

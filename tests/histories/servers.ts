@@ -5,11 +5,13 @@ import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { clientSecretIn } from "../../lib/protocol/access_key.ts";
 import { signatureDate, signContent } from "../../lib/protocol/aws_signature.ts";
+import { privacyOf } from "../../lib/protocol/privacy.ts";
 import { Secret } from "../../lib/protocol/secret.ts";
 import { standInsOf } from "../../lib/protocol/stand_ins.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import type { Store } from "../../lib/storage/store.ts";
+import { privacyQuery } from "../../lib/web/files/ring_privacy.ts";
 import { hurry, skip, waitUntil } from "./clock.ts";
 import { noteRequest } from "./coverage.ts";
 import {
@@ -46,6 +48,8 @@ export class Server {
   /** The answers with status 500, and the reasons why the server has stopped by itself. */
   readonly crashes: string[] = [];
   readonly owner: Person;
+  /** Whether it was started with `--private` since this was last reset. */
+  hasFlaggedStart = false;
   #options: ServerOptions;
   #running: { server: RunningServer; store: Store; url: URL; web: WebService } | undefined;
   /** Each of two writers at the same time needs a connection of its own. */
@@ -77,8 +81,10 @@ export class Server {
     return this.#require().store;
   }
 
-  /** Starts the server, at the same port of the ring as before. */
-  async start(): Promise<void> {
+  /** Starts the server, at the same port of the ring as before. It keeps `--private` unless told otherwise. */
+  async start({ hasFlag = this.#options.web?.isPrivate ?? false } = {}): Promise<void> {
+    this.#options = { ...this.#options, web: { ...this.#options.web, isPrivate: hasFlag } };
+    this.hasFlaggedStart ||= hasFlag;
     const { promise: store, resolve: onStore } = Promise.withResolvers<Store>();
     if (this.#options.port !== 0) skip(restartMs);
     const server = await startServer({ ...this.#options, onStore });
@@ -203,7 +209,10 @@ export class Ring implements AsyncDisposable {
   static async start(setup: Setup, folder?: string): Promise<Ring> {
     const ring = new Ring(setup, folder);
     try {
-      for (let count = 0; count < setup.servers; count++) await ring.addServer();
+      for (let count = 0; count < setup.servers; count++) {
+        await ring.addServer({ hasFlag: count === 0 && setup.isPrivate === true });
+      }
+      ring.takeFlaggedStart();
       return ring;
     } catch (error) {
       await ring[Symbol.asyncDispose]();
@@ -225,8 +234,8 @@ export class Ring implements AsyncDisposable {
   }
 
   /** Starts a new server, and waits until it is a member with all files. */
-  async addServer(): Promise<void> {
-    this.servers.push(await this.#startServer());
+  async addServer({ hasFlag = false } = {}): Promise<void> {
+    this.servers.push(await this.#startServer({}, { hasFlag }));
     await this.settle();
   }
 
@@ -252,25 +261,39 @@ export class Ring implements AsyncDisposable {
     }
   }
 
-  async #startServer(options: Partial<Pick<ServerOptions, "bytesMax">> = {}): Promise<Server> {
-    const { isPrivate = false, hasDomain, hasLittleRoom } = this.#setup;
+  async #startServer(
+    options: Partial<Pick<ServerOptions, "bytesMax">> = {},
+    flags = { hasFlag: false },
+  ): Promise<Server> {
+    const { hasDomain, hasLittleRoom } = this.#setup;
     const [previous] = this.live;
     const number = ++this.#startedCount;
     const server = new Server(`server ${number}`, {
       ...{ ip, port: 0, secret: this.#secret },
-      web: { ip, port: 0, isPrivate, ...(hasDomain && { domains: [site], plainPort: 0 }) },
+      web: { ip, port: 0, ...(hasDomain && { domains: [site], plainPort: 0 }) },
       ...(this.#folder !== undefined && { dataDirectory: () => `${this.#folder}/data${number}` }),
       ...(hasLittleRoom && { bytesMax: littleRoomBytes }),
       ...(previous !== undefined && { previous: previous.address }),
       ...options,
     });
-    await server.start();
+    await server.start(flags);
     return server;
+  }
+
+  /** Whether a server was started with `--private` since the last call. */
+  takeFlaggedStart(): boolean {
+    const flagged = this.servers.filter(({ hasFlaggedStart }) => hasFlaggedStart);
+    for (const server of flagged) server.hasFlaggedStart = false;
+    return flagged.length > 0;
   }
 
   /** Waits until the running servers know each other, and each has all files and versions. */
   async settle(): Promise<void> {
     const { live } = this;
+    if (live.some(({ hasFlaggedStart }) => hasFlaggedStart)) {
+      const isStored = ({ store }: Server) => privacyOf(store.scan(privacyQuery)).isPrivate;
+      await waitUntil("--private is stored", () => live.every(isStored));
+    }
     for (const server of live) {
       await waitUntil(`${server.name} has caught up`, async () => {
         const { text } = await server.get(server.owner, "_ring/status.json");

@@ -3,6 +3,7 @@ import { cookiesIn } from "../http_connection.ts";
 import {
   type Content,
   encodePath,
+  foldersOf,
   isFolder,
   mountedFolder,
   parentOf,
@@ -39,7 +40,13 @@ export const open: StepKind<Access> = {
   choose(dice) {
     const { model } = dice;
     const files = [...model.files.values()].filter((file) => model.readersOf(file).size === 0);
-    const places = [...model.rules.closedByRing, ...files.map(({ name }) => name)];
+    const hidden = foldersOf(model.files.keys()).filter((folder) => model.privacy.hides(folder));
+    const places = [
+      ...model.rules.closedByRing,
+      ...hidden,
+      ...hidden,
+      ...files.map(({ name }) => name),
+    ];
     return chooseDoor(dice, dice.pick(places));
   },
   plan(step, scene) {

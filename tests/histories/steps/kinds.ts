@@ -11,6 +11,7 @@ import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
 import { comeBack, leave, remount, replace, restart, wait } from "./servers.ts";
 import type { StepKind } from "./step.ts";
+import { startWith, wholeRing } from "./whole_ring.ts";
 
 /** All kinds of steps. */
 export const kinds: ReadonlyMap<string, StepKind> = new Map(Object.entries<StepKind>({
@@ -18,5 +19,6 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(Object.entries<StepK
   ...{ private: close, public: open, password, key, link, revoke, guestPut, promote },
   ...{ sync, preview, publish, download, mirror, privateMirror },
   ...{ undo, restore, revert, purge, gc, backup, recover, rebuild },
+  ...{ wholeRing, startWith },
   ...{ restart, leave, comeBack, replace, wait, remount },
 }));

@@ -1,7 +1,8 @@
 /** Steps that bring back the past, or end it: undo, restore, backups, purge and the removal of tombstones. */
 import type { Actor, Result } from "../actor.ts";
-import type { Files, Model, Version, Write } from "../model.ts";
+import type { Files, Model, Readers, Version, Write } from "../model.ts";
 import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../names.ts";
+import { RingPrivacy } from "../ring_privacy.ts";
 import { Ring, type Server } from "../servers.ts";
 import { look } from "../view.ts";
 import { canUseS3 } from "./files.ts";
@@ -170,6 +171,7 @@ export const backup: StepKind = {
           return [name, { name, content, stamp: "", readers, author: file.author }] as const;
         });
       if (result.isOk) model.backups.set(id, new Map(lines));
+      model.backupPrivacies.set(id, model.privacy);
       return result;
     },
   }),
@@ -184,21 +186,28 @@ export const recover: StepKind<Earlier> = {
   },
   plan({ place, step }, { actor, model, files }) {
     const lines = model.backups.get(step);
+    const before = model.backupPrivacies.get(step) ?? RingPrivacy.public;
+    // A whole backup makes a public ring as private as it was. A private ring stays as it is.
+    const privacy = place === "" && !model.privacy.isPrivate ? before : model.privacy;
     // A `_headers` above the place comes back with it, if the ring has none.
     const above = ["", ...foldersOf([place])].map((folder) => `${folder}_headers`);
     return lines && {
       writes: [...lines.values()].flatMap(({ name, ...line }): Write[] => {
-        const write = { name, ...copyOf({ name, ...line }) };
+        const isClosed = before.hides(name) && !privacy.hides(name);
+        if (isClosed) model.guarded.add(name);
+        const readers: Readers = isClosed ? new Set() : line.readers;
+        const write = { name, ...copyOf({ name, ...line, readers }) };
         if (isWithin(name, place)) return [write];
         return above.includes(name) && !files.has(name) ? [{ ...write, isOptional: true }] : [];
       }),
+      ...(privacy !== model.privacy && { privacy }),
       mayClose: true,
       run: () => actor.ring("restore", place || "/", "--from", `backup${step}/`),
     };
   },
 };
 
-/** Makes a backup, and restores it in a new ring with the same flags. */
+/** Makes a backup, and restores it in a new ring with the same flags, but without `--private`. */
 export const rebuild: StepKind = {
   weight: 2,
   choose: () => ({}),
@@ -207,7 +216,8 @@ export const rebuild: StepKind = {
     const run = async () => {
       const saved = await actor.ring("backup", `backup${id}/`);
       if (!saved.isOk) return saved;
-      await using ring = await Ring.start({ ...setup, servers: 1 }, `${Deno.cwd()}/ring${id}`);
+      const { isPrivate: _, ...flags } = setup;
+      await using ring = await Ring.start({ ...flags, servers: 1 }, `${Deno.cwd()}/ring${id}`);
       const server = ring.at(0);
       actor.say("# in a new ring:");
       const result = await actor.with({ server, person: server.owner })

@@ -1,4 +1,4 @@
-/** Steps that make the whole ring private or public. The starts of servers with `--private` are in `servers.ts`. */
+/** Steps that make the whole ring private or public: commands, and the starts of servers with `--private`. */
 import { RingPrivacy } from "../ring_privacy.ts";
 import type { StepKind } from "./step.ts";
 
@@ -21,4 +21,26 @@ export const wholeRing: StepKind<
         ? actor.ring(access, "/")
         : actor.http({ method: "POST", path: `_ring/access?folder=/&acl=${access}` }),
   }),
+};
+
+/** Starts a server with `--private`, or without: the server of the step again, or a new one that joins. */
+export const startWith: StepKind<{ readonly hasFlag: boolean; readonly isNew: boolean }> = {
+  weight: 3,
+  choose: (dice) => ({ hasFlag: dice.chance(0.4), isNew: dice.chance(0.5) }),
+  plan({ hasFlag, isNew }, { actor, ring, setup }) {
+    if (isNew && (setup.servers === 1 || ring.servers.length > setup.servers)) return undefined;
+    const { server } = actor;
+    const run = async () => {
+      const start = isNew ? "start a new server" : `restart ${server.name}`;
+      actor.say(`# ${start} ${hasFlag ? "with" : "without"} --private`);
+      if (isNew) await ring.addServer({ hasFlag });
+      else {
+        await server.stop();
+        await server.start({ hasFlag });
+        await ring.settle();
+      }
+      return { isOk: true, text: "" };
+    };
+    return { run, affectsAll: true };
+  },
 };
