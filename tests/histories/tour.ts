@@ -73,6 +73,8 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "replace", via: "cli" },
   { do: "wait", days: 31 },
   { do: "mirror", place: "bbb/y.txt", content: "text14" },
+  { do: "privateMirror", place: "ggg/", leaf: "x.txt", content: "text16" },
+  { do: "sync", to: "", changed: { "index.html": "text17" }, same: [] },
 ];
 
 /** The script of the tour. */
