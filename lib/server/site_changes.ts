@@ -287,16 +287,16 @@ export class SiteChanges {
     const lines = await this.#options.privacyKeeper.complete(marked);
     const kept = "status" in lines ? lines : await this.#options.permissions.ofChange(lines);
     if ("status" in kept) return { ...changeAnswer, ...kept };
-    const { files, madePrivate } = kept;
+    const { files, madePrivate, closed } = kept;
     // The list had only markers of folders that are private already.
     if (files.length === 0 && changes.length > 0) {
       return withPrivate({ ...changeAnswer, status: 200 }, madePrivate);
     }
-    const send = async (list: readonly ListedFile[]) =>
-      withPrivate(
-        await this.#count(files, () => sendChange(this.#options.backend, list)),
-        madePrivate,
-      );
+    const send = async (list: readonly ListedFile[]) => {
+      const answer = await this.#count(files, () => sendChange(this.#options.backend, list));
+      await this.#options.permissions.fetchRivals(closed);
+      return withPrivate(answer, madePrivate);
+    };
     if (deploy === undefined) return await send(files);
     for (let tries = 1; tries <= triesMax; tries++) {
       const line = await this.#noteDeploy(deploy);
