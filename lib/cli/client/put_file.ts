@@ -1,7 +1,7 @@
 /** Uploads one file with a PUT of its own. Many small files travel in packs instead: see `packs.ts`. */
 import type { RingClient } from "../../client/client.ts";
 import { quoteText } from "../../protocol/name.ts";
-import type { FileAnswer } from "../../ring/request.ts";
+import type { FileAnswer, Readers } from "../../ring/request.ts";
 import { localFailure } from "../errors.ts";
 import type { KnownFiles } from "../files/known_files.ts";
 import { BucketHash, hashFile, openFile } from "../files/read_file.ts";
@@ -23,11 +23,12 @@ const keptBytesMin = 1024 * 1024;
  */
 export async function putFile(
   client: RingClient,
-  { task, progress, beside, known }: {
+  { task, progress, beside, known, readers }: {
     readonly task: UploadTask;
     readonly progress: Progress;
     readonly beside: boolean;
     readonly known: KnownFiles | undefined;
+    readonly readers?: Readers | undefined;
   },
 ): Promise<{ answer: FileAnswer; size: number }> {
   const { name, path } = task;
@@ -50,6 +51,7 @@ export async function putFile(
       ...{ size, body },
       ...optional("modified", modified),
       ...(beside ? { beside } : optional("replaces", task.replaces)),
+      ...(!beside && optional("readers", readers)),
     });
     if (source.body instanceof Uint8Array) progress.add(size);
     if (md5 && answer.etag !== undefined) known.noteTag(md5.digest(), answer.etag);

@@ -1,8 +1,10 @@
-/** Checks the files `_headers` and `_redirects` of a site before they are uploaded. */
-import { headersName, quoteText } from "../../protocol/name.ts";
+/** Reads the files `_headers` and `_redirects` of a site before they are uploaded. */
+import { headersName, isHeadersFile, quoteText } from "../../protocol/name.ts";
+import type { Readers } from "../../ring/request.ts";
 import { decodeRules, type LineProblem, ruleBytesMax } from "../../web/files/path_table.ts";
 import { Redirects, redirectsName } from "../../web/files/redirects.ts";
 import { headersProblem, SiteHeaders } from "../../web/files/site_headers.ts";
+import { guardAmong, readersAt } from "../../web/files/site_rules.ts";
 import { LocalError } from "../errors.ts";
 import { sizeText } from "../output.ts";
 import type { LocalFile } from "./local_files.ts";
@@ -32,6 +34,21 @@ export function findIgnoredLines(files: readonly LocalFile[]): readonly string[]
       `The servers will ignore line ${line} of ${path}: ${reason}`
     );
   });
+}
+
+/** Returns a function that finds the readers of a file by the `_headers` among these files; `undefined` for everybody. */
+export function readPasswords(files: readonly LocalFile[]): (name: string) => Readers | undefined {
+  const rules = new Map<string, SiteHeaders>();
+  for (const { name, path, size } of files) {
+    const bytes = isHeadersFile(name) && size <= ruleBytesMax ? readFile(path) : undefined;
+    const headers = bytes && new SiteHeaders(decodeRules(bytes));
+    if (headers?.hasPasswords) rules.set(name.normalize(), headers);
+  }
+  const headersIn = (folder: string) => rules.get(folder + headersName);
+  return (name) => {
+    const guard = rules.size > 0 && guardAmong(name.normalize(), { headersIn, closed: undefined });
+    return guard ? readersAt(guard) : undefined;
+  };
 }
 
 function readFile(path: string): Uint8Array | undefined {
