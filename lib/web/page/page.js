@@ -181,6 +181,9 @@ find("new-folder", HTMLButtonElement).addEventListener("click", async () => {
 find("use-phone", HTMLButtonElement).addEventListener("click", async () => {
   (await loadOnDemand()).showPhoneCode();
 });
+find("logins", HTMLButtonElement).addEventListener("click", async () => {
+  (await loadOnDemand()).showLogins();
+});
 find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
 find("download-all", HTMLButtonElement).addEventListener(
   "click",

@@ -1,10 +1,9 @@
-/** The page at its own port (`--ring-http-port`), and what a script in a stored file can do with the user's session. */
+/** The page at its own origin, and what a script in a stored file can do with the user's session. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { Machine } from "../ring_process.ts";
-import { pageOrigin, putOverWeb, webOrigin } from "../web_front.ts";
-import { needsBrowser, openBrowser } from "./browser.ts";
+import { pageOrigin, putOverWeb, webOrigin, webUrl } from "../web_front.ts";
+import { launchBrowser, needsBrowser, openBrowser } from "./browser.ts";
 import { drop } from "./drop.ts";
-import { waitForEquality } from "./scene.ts";
 import { WatchedPage } from "./watched_page.ts";
 
 /**
@@ -12,76 +11,87 @@ import { WatchedPage } from "./watched_page.ts";
  * "refused" if the browser blocked the request.
  */
 const attack = (page: string) =>
-  `<!doctype html><title>under way</title><script>
+  `<!doctype html><title>under way</title><body><script>
 const tries = [
   ["${page}/stolen", { method: "PUT", body: "x", credentials: "include" }],
-  ["${page}/kept.txt", { method: "DELETE", credentials: "include" }],
-  ["${page}/_ring/status.json", { credentials: "include" }],
+  ["${page}/tax/a.js", { credentials: "include" }],
   ["${page}/_ring/logout", { method: "POST", credentials: "include" }],
-  ["/_ring/status.json", {}],
+  ["/tax/a.js", {}],
+  ["/_ring/invite", { method: "POST" }],
   ["/stolen", { method: "PUT", body: "x" }],
-  ["/kept.txt", { method: "DELETE" }],
 ];
 const answer = ([url, options]) => fetch(url, options).then(({ status }) => status, () => "refused");
-Promise.all(tries.map(answer)).then((answers) => { document.title = answers.join(" "); });
+const include = ([tag, name]) => new Promise((resolve) => document.body.append(Object.assign(
+  document.createElement(tag),
+  { src: "${page}/" + name, onload: () => resolve("loaded"), onerror: () => resolve("refused") },
+)));
+Promise.all([...tries.map(answer), ...[["script", "tax/a.js"], ["img", "tax/a.svg"]].map(include)])
+  .then((answers) => { document.title = answers.join(" "); });
 </script>`;
 
-/** Starts two servers with a secret, whose pages have separate ports. */
-async function startRing(machine: Machine) {
-  const { stdout: secret } = await machine.run(["secret"]);
-  await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
-  const flags = ["--secret-file", machine.path("ring.secret"), "--ring-http-port", "0"];
-  return { secret: secret.trim(), servers: await machine.startRing(2, flags) };
-}
-
 Deno.test({
-  name: "with --ring-http-port the page works, and scripts in stored files cannot use its session",
+  name:
+    "the page of a new ring works at its own origin, and scripts of the site cannot use its login",
   ...needsBrowser(),
   fn: async () => {
     await using machine = await Machine.create();
-    const { secret, servers } = await startRing(machine);
-    const [first, second] = servers;
-    if (first === undefined || second === undefined) throw new Error("There is no ring");
-    const [page, files] = [pageOrigin(first), webOrigin(first)];
-    await Deno.writeTextFile(machine.path("kept.txt"), "kept");
-    await Deno.writeTextFile(machine.path("evil.html"), attack(page));
-    const browser = await openBrowser();
-    await using watched = await WatchedPage.open(browser, `${page}/_ring/login`);
-    await watched.page.getByLabel("The ring's secret").fill(secret);
-    await watched.page.getByRole("button", { name: "Log in" }).click();
-    await watched.page.waitForURL(`${page}/_ring/`);
-    // The page is connected to the other server, at the port of that server's page.
-    await waitForEquality(watched, 2, false);
-    await drop(watched.page, [machine.path("kept.txt"), machine.path("evil.html")]);
-    await watched.waitForCount("#files-body tr", 2);
-    watched.assertOnlyAsked([page, pageOrigin(second)]);
+    const secret = (await machine.run(["secret"])).stdout.trim();
+    await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
+    const server = await machine.startServer(["--secret-file", machine.path("ring.secret")]);
+    const send = async (method: string, path: string, body: string | null = null) => {
+      const headers = { "Authorization": `Bearer ${secret}` };
+      return await (await fetch(webUrl(server, path), { method, body, headers })).text();
+    };
+    // Over plain HTTP to a host name, browsers do not say which page sends a request.
+    const [page, site] = [pageOrigin(server), webOrigin(server)]
+      .map((origin) => origin.replace(machine.ip, "ring.test"));
+    await send("PUT", "tax/a.js", "");
+    await send(
+      "PUT",
+      "tax/a.svg",
+      '<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"/>',
+    );
+    await send("PUT", "tax/a.html", '<title>data</title><script>document.title = "runs"</script>');
+    await send("POST", "_ring/access?folder=tax/&acl=private");
+    await Deno.writeTextFile(machine.path("evil.html"), attack(`${page}`));
+    const browser = await launchBrowser({ "ring.test": machine.ip });
+    try {
+      const logIn = async () =>
+        WatchedPage.open(browser, `${page}/${JSON.parse(await send("POST", "_ring/pass")).link}`);
+      await using phone = await logIn();
+      await using watched = await logIn();
+      await watched.waitForText("#state h1", "1 server");
+      await drop(watched.page, [machine.path("evil.html")]);
+      const opening = watched.page.context().waitForEvent("page");
+      await watched.page.click("#files-body a[title='evil.html']");
+      await watched.page.click("#panel a:text('Open')");
+      const opened = await opening;
+      await opened.waitForURL(`${site}/evil.html`);
+      await opened.waitForFunction("document.title !== 'under way'");
+      assertEquals(await opened.title(), "refused refused refused 401 401 401 refused refused");
+      assertEquals(await opened.evaluate("document.cookie"), "");
 
-    // The page cannot read the contents of files, and names the command that can.
-    await watched.page.getByLabel("Select all").check();
-    await watched.page.click("#selection-download");
-    await watched.waitForText("#toast-text", "use “ring get FOLDER/ -o FOLDER”");
+      await opened.goto(`${site}/tax/a.html`);
+      await opened.getByRole("link", { name: "Open it with your login" }).click();
+      await opened.waitForURL(`${page}/tax/a.html`);
+      assertEquals(await opened.title(), "data");
 
-    const opening = watched.page.context().waitForEvent("page");
-    await watched.page.click("#files-body a[title='evil.html']");
-    await watched.page.click("#panel a:text('Open')");
-    const opened = await opening;
-    await opened.waitForURL(`${files}/evil.html`);
-    await opened.waitForFunction("document.title !== 'under way'");
-    assertEquals(await opened.title(), "refused refused refused refused 404 401 401");
-    assertEquals(await opened.evaluate("document.cookie"), "");
-    assertEquals(await (await fetch(`${files}/kept.txt`)).text(), "kept");
-
-    // The attack has not ended the session: the page can still write.
-    await watched.page.hover("tr[data-name='kept.txt']");
-    await watched.page.click("#files-body button[aria-label='Delete kept.txt']");
-    await watched.waitForCount("#files-body tr", 1);
-    watched.assertNoComplaint();
+      await watched.page.click("#who summary");
+      await watched.page.click("#logins");
+      await watched.waitForCount("dialog[open] li", 2);
+      await watched.assertAccessible();
+      await watched.page.click("dialog[open] li button");
+      await watched.waitForCount("dialog[open] li", 1);
+      assertEquals((await phone.page.goto(`${page}/tax/a.html`))?.status(), 401);
+    } finally {
+      await browser.close();
+    }
   },
 });
 
 Deno.test({
   name:
-    "without --ring-http-port a script in a stored file can do everything that its visitor may do, as the README warns",
+    "in a ring without a secret, a script in a stored file can do everything that its visitor may do",
   ...needsBrowser(),
   fn: async () => {
     await using machine = await Machine.create();
