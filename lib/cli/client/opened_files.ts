@@ -3,14 +3,13 @@
  * would leave out as secrets stay private, by the same change that opens the others.
  */
 import { Buffer } from "node:buffer";
-import { basename } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
-import { exclusionReason } from "../../protocol/excluded_names.ts";
 import { factOf, withFacts } from "../../protocol/facts.ts";
 import { markerLine } from "../../protocol/marker.ts";
-import { foldersOf, quoteText } from "../../protocol/name.ts";
+import { quoteText } from "../../protocol/name.ts";
+import { findSecretPlace } from "../../protocol/secret_places.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { LocalError } from "../errors.ts";
@@ -73,16 +72,6 @@ export async function planOpening(
   }
   const files = others.map(({ name }) => name).filter((name) => !secrets.has(name));
   return { folder, files, secrets: [...secrets.keys()], lines: [...secrets.values()] };
-}
-
-/** The outermost part of a name below `folder` that is usually a secret, such as `.ssh/`. */
-function findSecretPlace(name: string, folder: string): string | undefined {
-  return [...foldersOf(name).map((path) => `${path}/`), name]
-    .slice(foldersOf(folder).length)
-    .find((place) => {
-      const reason = exclusionReason(basename(place));
-      return reason === "confidential" || reason === "versionControl";
-    });
 }
 
 /** The line that makes a file private by itself. */

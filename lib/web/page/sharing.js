@@ -310,10 +310,12 @@ function accessLine(place, onChange) {
       input.checked = !input.checked;
       return setText(problem, answer.error);
     }
-    const { withPrivateFlag: [server] = [] } = await answer.reply.json();
+    const { withPrivateFlag: [server] = [], secrets = [] } = await answer.reply.json();
     const warning =
       `${server} was started with --private: its next start makes the ring private again.`;
-    setText(problem, server === undefined ? "" : warning);
+    const names = `${secrets.slice(0, 5).join(", ")}${secrets.length > 5 ? " and more" : ""}`;
+    const kept = `These may be secrets, and stay private: ${names}.`;
+    setText(problem, [server && warning, names && kept].filter(Boolean).join(" "));
     await onChange();
   });
   const label = place === "" ? "Keep all files private" : "Keep this folder private";

@@ -26,6 +26,7 @@ import type { ListedFile } from "../../ring/request.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
 import { makeLoginReference } from "../auth/token.ts";
 import type { Backend } from "../backend.ts";
+import { closeSecrets } from "../files/kept_secrets.ts";
 import { incompleteList } from "../files/listing.ts";
 import { markFolder, parentOf, PrivateFolders } from "../files/private_folders.ts";
 import { jsonReply, type Problem, type Reply } from "../http/reply.ts";
@@ -103,7 +104,8 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
 async function close(backend: Backend, place: string): Promise<Problem | undefined> {
   if (!backend.keepsMore) return olderServer;
   if (isFolder(place)) {
-    return await backend.privacy.learn() ?? await setAcl(backend, place, "private");
+    return await backend.privacy.learn() ??
+      await change(backend, aclLines(backend, place, "private"));
   }
   const found = await findRecord(backend, place);
   if (found.outcome === "unknown") return { status: found.status, detail: found.error };
@@ -169,15 +171,23 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
   const problem = await backend.privacy.learn();
   if (problem !== undefined) return problem;
   const { withPrivateFlag = [] } = folder === "" && acl !== "private" ? backend.status() : {};
-  return await setAcl(backend, folder, acl) ??
-    jsonReply({ folder, ...(withPrivateFlag.length > 0 && { withPrivateFlag }) });
+  const secrets = acl === "private"
+    ? new Map<string, ListedFile>()
+    : await closeSecrets(backend, folder);
+  if ("detail" in secrets) return secrets;
+  return await change(backend, [...secrets.values(), ...aclLines(backend, folder, acl)]) ??
+    jsonReply({
+      folder,
+      ...(withPrivateFlag.length > 0 && { withPrivateFlag }),
+      ...(secrets.size > 0 && { secrets: [...secrets.keys()] }),
+    });
 }
 
-function setAcl(backend: Backend, folder: string, acl: Acl): Promise<Problem | undefined> {
-  return change(backend, [
+function aclLines(backend: Backend, folder: string, acl: Acl): readonly ListedFile[] {
+  return [
     ...folder === "" ? [] : [markerLine(folder, acl)],
     ...privacyLines(backend.privacy.now, folder, acl),
-  ]);
+  ];
 }
 
 /** Changes permissions. As a list, so that the exceptions of single files end at the same moment. */

@@ -26,3 +26,10 @@ testAsOwner("ring public lists what it opens, and keeps secrets private", async 
     ...["public docs/.env", ""],
   ]);
 });
+
+testAsOwner("the switch on the page keeps secrets private by their names", async (owner) => {
+  owner.save({ "docs/.ssh/config": "a", "docs/a.kdbx": "b", "docs/a.txt": "c" });
+  await owner.mirrorOnce("~/docs --private");
+  await owner.send({ method: "POST", target: "/_ring/access?folder=docs/&acl=public" });
+  await owner.assertFiles({ public: ["docs/a.txt"], private: ["docs/.ssh/config", "docs/a.kdbx"] });
+});

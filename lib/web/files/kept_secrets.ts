@@ -1,0 +1,54 @@
+/**
+ * Kept secrets: when the page opens a private folder, files such as `.env` and `*.kdbx` stay private. Only their names
+ * count here. `ring public` also searches the contents (`lib/cli/client/opened_files.ts`).
+ */
+import { isInRing } from "../../files/backend.ts";
+import { lineOfRecord } from "../../protocol/change_list.ts";
+import { withFacts } from "../../protocol/facts.ts";
+import { markerLine } from "../../protocol/marker.ts";
+import { isOwnFile, quoteText } from "../../protocol/name.ts";
+import { isPublished } from "../../protocol/privacy.ts";
+import { findSecretPlace } from "../../protocol/secret_places.ts";
+import type { ListedFile } from "../../ring/request.ts";
+import { nextTurn } from "../../turn.ts";
+import type { Backend } from "../backend.ts";
+import type { Problem } from "../http/reply.ts";
+import { incompleteList } from "./listing.ts";
+import { aclOf, PrivateFolders } from "./private_folders.ts";
+
+/** How many records are read at a time. */
+const pageRecords = 1000;
+
+/**
+ * The lines that make the secrets in a folder private by themselves, by the names of these files and folders. There are
+ * none if the folder is public already.
+ */
+export async function closeSecrets(
+  backend: Backend,
+  folder: string,
+): Promise<ReadonlyMap<string, ListedFile> | Problem> {
+  const lines = new Map<string, ListedFile>();
+  const closed = await new PrivateFolders(backend, (name) => backend.look(name)).find(folder);
+  if (closed === undefined && isPublished(backend.privacy.now, folder)) return lines;
+  for (let after: string | undefined = ""; after !== undefined; await nextTurn()) {
+    const page = await backend.list({ prefix: folder, after, limit: pageRecords });
+    if (page === undefined) return incompleteList;
+    for (const record of page) {
+      const { name } = record;
+      const place = isOwnFile(name) || aclOf(record) ? undefined : findSecretPlace(name, folder);
+      if (place === undefined) continue;
+      if (place !== name) lines.set(place, markerLine(place, "private"));
+      else if (isInRing(record)) {
+        const line = lineOfRecord(record);
+        const more = withFacts(line.more, { acl: "private" });
+        lines.set(place, { ...line, replaces: record.stamp, more });
+      } else {
+        const detail = `${quoteText(name)} may be a secret, and cannot stay private in a bucket: ` +
+          "move it to another folder first";
+        return { status: 409, detail };
+      }
+    }
+    after = page[pageRecords - 1]?.name;
+  }
+  return lines;
+}
