@@ -27,6 +27,7 @@ import {
   describePrivacyChange,
   planPrivacy,
 } from "./private_ring.ts";
+import { assertHasSecret, assertKeepsPrivate } from "./private_places.ts";
 import { findPrivateAbove, listPrivateFolders } from "./public_places.ts";
 
 const flags = [{ title: "Flags, with defaults in brackets", flags: ringFlags }];
@@ -134,17 +135,8 @@ export async function setAcl(
   await context.ask(async (client) => {
     const status = await client.status();
     // A copy of a file with a password can be private in a ring without a secret, too.
-    if (client.secret === undefined && acl === "private") {
-      throw new LocalError(
-        "This ring has no secret, so everybody can read and change everything. Start its servers with the " +
-          "machine's own address (ring server --ip 10.0.0.1), or with --secret-file FILE",
-      );
-    }
-    if (!status.changes || !status.keepsPrivate) {
-      throw new LocalError(
-        "A server of an older version is in the ring, which would show private files: update it first",
-      );
-    }
+    if (acl === "private") assertHasSecret(client);
+    assertKeepsPrivate(status);
     const { change, openings } = await compareAndChange(context, async () => {
       const lines: ListedFile[] = [];
       for (const name of names) if (name !== "/") lines.push(await lineOf(client, name, acl));

@@ -71,21 +71,18 @@ export async function planPrivate(
   });
 }
 
-/**
- * Checks that a ring can have private folders.
- *
- * @throws {LocalError} If it has no secret, or a server of an older version.
- */
-export function assertKeepsPrivate(
-  { secret }: RingClient,
-  { changes, keepsPrivate }: StatusAnswer,
-): void {
+/** Throws a {@linkcode LocalError} if the ring has no secret, without which nothing is private. */
+export function assertHasSecret({ secret }: RingClient): void {
   if (secret === undefined) {
     throw new LocalError(
       "This ring has no secret, so everybody can read and change everything. Start its servers with the " +
         "machine's own address (ring server --ip 10.0.0.1), or with --secret-file FILE",
     );
   }
+}
+
+/** Throws a {@linkcode LocalError} if a server of the ring would show private files. */
+export function assertKeepsPrivate({ changes, keepsPrivate }: StatusAnswer): void {
   if (!changes || !keepsPrivate) {
     throw new LocalError(
       "A server of an older version is in the ring, which would show private files: update it first",

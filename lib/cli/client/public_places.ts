@@ -14,7 +14,8 @@ export async function findPublic(
   names: readonly string[],
 ): Promise<readonly string[]> {
   const status = await client.status();
-  if (status.sites === undefined) return [];
+  const hasWeb = status.sites !== undefined || status.members.some(({ web }) => web !== undefined);
+  if (!hasWeb) return [];
   const found: string[] = [];
   const known = new Map<string, Promise<string | undefined>>();
   for (const name of names.filter((name) => isPublished(status, name))) {

@@ -10,15 +10,15 @@ import { basename, resolve } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { markerLine } from "../../protocol/marker.ts";
-import { isOwnFile, nameError, quoteText } from "../../protocol/name.ts";
+import { isOwnFile, nameError, printable, quoteText } from "../../protocol/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import type { ClientContext } from "../client/client_context.ts";
 import { areInBucket, urlOf } from "../client/place.ts";
-import { assertKeepsPrivate } from "../client/private_places.ts";
+import { assertHasSecret, assertKeepsPrivate } from "../client/private_places.ts";
 import { findPrivateAbove, findPublic } from "../client/public_places.ts";
 import { LocalError } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
-import { shellWord } from "../output.ts";
+import { printLine, shellWord } from "../output.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The part of the ring that a folder mirrors. */
@@ -110,7 +110,8 @@ export async function preparePlace(
   }
   await context.another(`private ${prefix}`).ask(async (client) => {
     if (isPrivate) {
-      assertKeepsPrivate(client, status);
+      assertHasSecret(client);
+      assertKeepsPrivate(status);
       // The files of a public mirror are the user's own, who now asks to close them.
       const closesFiles = before?.isPrivate === false;
       if (!await keepPrivate(client, prefix, { closesFiles, dryRun })) {
@@ -134,12 +135,17 @@ export async function preparePlace(
   return place;
 }
 
-/** Asks at the terminal. Every answer but a clear no is the private one. */
+/**
+ * Asks at the terminal. Every answer but a clear no is the private one.
+ *
+ * @throws {LocalError} after Ctrl-C or Ctrl-D.
+ */
 function askPrivate(prefix: string): boolean {
-  const answer = prompt(
-    `Keep these files private, in the folder ${prefix} of the ring? "no" mirrors the whole ring with its site. [Y/n]`,
-  );
-  return !/^no?$/i.test(answer?.trim() ?? "");
+  printLine(`Yes: mirror the private folder ${printable(prefix)} of the ring, as --private does.`);
+  printLine("No: mirror the whole ring, and add these files to its web site.");
+  const answer = prompt("Keep these files private? [Y/n]");
+  if (answer === null) throw new LocalError("Nothing was mirrored, as there was no answer");
+  return !/^no?$/i.test(answer.trim());
 }
 
 /**
