@@ -71,7 +71,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a deploy empties a private folder that its local folder lacks",
     rule: "deploy",
     file: "lib/cli/client/spared_files.ts",
-    find: "if (!foldersAbove([record]).isDisjointFrom(absent)) return true;",
+    find: "if (isAbsent(record.name)) return true;",
     replace: "",
   },
   {

@@ -14,6 +14,7 @@ import { factOf } from "../../protocol/facts.ts";
 import { foldersOf } from "../../protocol/name.ts";
 import { originOf, putByOf } from "../../protocol/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import type { ClientAction } from "../flags/client_actions.ts";
 import { countText, namesText, shellWord } from "../output.ts";
 import type { ClientContext } from "./client_context.ts";
 import { findRecord, readFile } from "./list.ts";
@@ -21,28 +22,27 @@ import { findRecord, readFile } from "./list.ts";
 /** The longest `ring delete` that is printed, in characters. */
 const commandLengthMax = 300;
 
-/** The two sides of a deploy. */
-interface DeployedFolder {
-  /** The folder of the ring: empty, or with a slash at its end. */
-  readonly prefix: string;
-  /** The local files, by their names in the ring. */
-  readonly files: readonly { readonly name: string }[];
+/** Returns the test whether a file of the ring is in one of these private folders, and the local `files` lack that. */
+export function inAbsentFolder(
+  privateFolders: ReadonlySet<string>,
+  files: readonly { readonly name: string }[],
+): (name: string) => boolean {
+  if (privateFolders.size === 0) return () => false;
+  const absent = privateFolders.difference(foldersAbove(files));
+  return (name) => !foldersAbove([{ name }]).isDisjointFrom(absent);
 }
 
-/** Finds the files that a deploy spares among those that it would delete. */
+/** Finds the files that a deploy spares among those that it would delete. `isAbsent` is from {@linkcode inAbsentFolder}. */
 export async function findSpared(
   context: ClientContext,
-  { files, missing, privateFolders }: Pick<DeployedFolder, "files"> & {
+  { missing, isAbsent }: {
     readonly missing: readonly FileRecord[];
-    /** The private folders below the deployed one. */
-    readonly privateFolders: ReadonlySet<string>;
+    readonly isAbsent: (name: string) => boolean;
   },
 ): Promise<readonly FileRecord[]> {
-  if (missing.length === 0) return [];
-  const absent = privateFolders.difference(foldersAbove(files));
   const fromOlderLinks = await findFromOlderLinks(context, missing);
   return missing.filter((record) => {
-    if (!foldersAbove([record]).isDisjointFrom(absent)) return true;
+    if (isAbsent(record.name)) return true;
     const putBy = putByOf(record);
     if (putBy !== undefined) return putBy !== "sync";
     return factOf(record, "acl") === "private" || fromOlderLinks.has(record);
@@ -81,31 +81,37 @@ async function mayBeLink(client: RingClient, name: string): Promise<boolean> {
 }
 
 /**
- * The line about the spared files, with the command that would delete them, and no others. `listed` are all files in the
- * folder of the ring. `sync` are the words of the deploy.
+ * Prints one line about the spared files, with the command that would delete them, and no others. Returns their names
+ * for `--json`. `files` are the local files, and `listed` all files in the folder of the ring.
  */
-export function sparedLine(
-  spared: readonly FileRecord[],
-  { prefix, files, listed, sync }: DeployedFolder & {
+export function reportSpared(
+  context: ClientContext,
+  { spared, action: { folder, prefix, all }, files, listed }: {
+    readonly spared: readonly FileRecord[];
+    readonly action: ClientAction & { type: "sync" };
+    readonly files: readonly { readonly name: string }[];
     readonly listed: readonly FileRecord[];
-    readonly sync: readonly string[];
   },
-): string {
+): { readonly kept?: readonly string[] } {
+  if (spared.length === 0) return {};
   const used = foldersAbove([...files, ...new Set(listed).difference(new Set(spared))]);
   const outermost = ({ name }: FileRecord) =>
     foldersOf(name).map((path) => `${path}/`)
-      .find((folder) => folder.length > prefix.length && !used.has(folder.normalize())) ?? name;
+      .find((place) => place.length > prefix.length && !used.has(place.normalize())) ?? name;
   const places = [...new Set(spared.map(outermost))];
   // With a slash, a name is no flag.
   const names = places.map((place) => shellWord(place.startsWith("-") ? `/${place}` : place));
   const command = `ring delete ${names.join(" ")}`;
   const kept = `Kept ${countText(spared.length, ["file that is", "files that are"])} private, ` +
     "or from a mirror or a link";
-  return command.length <= commandLengthMax
-    ? `${kept}; to delete them: ${command}`
-    : `${kept}${namesText(places)}; to delete them: ring ${
-      sync.map(shellWord).join(" ")
-    } --delete-private`;
+  const sync = [folder, ...prefix === "" ? [] : ["--to", prefix], ...all ? ["--all"] : []];
+  context.remarkOnce(
+    command.length <= commandLengthMax
+      ? `${kept}; to delete them: ${command}`
+      : `${kept}${namesText(places)}; to delete them: ` +
+        `ring sync ${sync.map(shellWord).join(" ")} --delete-private`,
+  );
+  return { kept: spared.map(({ name }) => name) };
 }
 
 /** The folders that these files are in, each with a slash at its end. */

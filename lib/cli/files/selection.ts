@@ -83,7 +83,7 @@ export class Selection {
 
   /** Why a file or a folder is left out because of its name. The caller checks the folders above it. */
   reasonForName(name: string): Reason | undefined {
-    return this.#isIgnored(name) ? "ignored" : this.#reasonForLastPart(name);
+    return this.isIgnored(name) ? "ignored" : this.#reasonForLastPart(name);
   }
 
   /** Why a folder with these entries is left out. One entry can be enough for a reason. */
@@ -130,13 +130,14 @@ export class Selection {
   /** Whether a file of the ring stays although the folder lacks it: such files are never uploaded from this folder. */
   isKept(name: string): boolean {
     const parts = foldersOf(this.#pathOf(name)).map((folder) => `${this.#prefix}${folder}/`);
-    return this.#isIgnored(name) || [name, ...parts].some((part) => {
+    return this.isIgnored(name) || [name, ...parts].some((part) => {
       const reason = this.#reasonForLastPart(part);
       return reason !== undefined && !isForNewFiles(reason);
     });
   }
 
-  #isIgnored(name: string): boolean {
+  /** Whether a file is neither uploaded nor deleted: the user's list names it, or it is a list of ring itself. */
+  isIgnored(name: string): boolean {
     const last = basename(name);
     if (last === privateListName || last === backupListName) return true;
     if (this.#scope === "all") return false;

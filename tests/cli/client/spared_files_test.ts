@@ -39,7 +39,7 @@ testAsOwner(
     owner.save({ "site/inner/a.txt": "1", "site/inner/old.txt": "1", "site/draft.txt": "1" });
     await owner.run("sync ~/site/");
     for (const folder of ["members/", "inner/", "family/"]) await owner.mark(folder);
-    for (const name of ["family/tax.txt", "alone.txt", "plain.txt"]) {
+    for (const name of ["family/tax.txt", "family/a.kdbx", "alone.txt", "plain.txt"]) {
       await putAs(
         owner,
         name,
@@ -65,7 +65,7 @@ testAsOwner(
 
     const kept = [
       ...["-older.txt", "album/a.jpg", "alone.txt", "docs/a.txt", "docs/b.txt", "ended.jpg"],
-      ...["family/tax.txt", "members/a.txt"],
+      ...["family/a.kdbx", "family/tax.txt", "members/a.txt"],
     ];
     const deleted = ["album/b.jpg", "draft.txt", "inner/old.txt", "old.html", "plain.txt"];
     let printed = "";
@@ -76,7 +76,7 @@ testAsOwner(
     }
     assertStringIncludes(
       printed,
-      "Kept 8 files that are private, or from a mirror or a link; to delete them: " +
+      "Kept 9 files that are private, or from a mirror or a link; to delete them: " +
         "ring delete /-older.txt album/a.jpg alone.txt docs/ ended.jpg family/ members/\n",
     );
     await runPrinted(owner, printed);
