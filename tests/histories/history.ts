@@ -199,7 +199,9 @@ class History implements AsyncDisposable {
       this.#findings = check(await withDeadline("the step ends", running));
     } catch (error) {
       const text = error instanceof Error ? error.stack ?? error.message : String(error);
-      this.#findings = [{ rule: "crash", text }];
+      const crashes = this.#ring.servers.flatMap((server) => server.crashes);
+      // A server that has ended is the probable cause.
+      this.#findings = [...crashes, text].map((text) => ({ rule: "crash", text }));
     }
   }
 
