@@ -12,6 +12,7 @@ import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { compareName } from "../../lib/storage/store_rules.ts";
 import { besideMs, formatLogCursor } from "../../lib/storage/version_rules.ts";
+import { replaceMethod } from "../server/double.ts";
 import {
   bytesOf,
   inline,
@@ -94,6 +95,16 @@ export function testChanges(test: Test): void {
     assertEquals(store.versions({ name: besideFolder + sha256, limit: 9 }), []);
     assert(!store.hasBody(sha256));
   }, { versions });
+
+  test("goes on after a change that has lost all files, and has taken no time", (store) => {
+    using _ = replaceMethod(performance, "now", () => () => 0);
+    store.write([inline("a", { stamp: 9, body: bytesOf(1) })]);
+    for (const stamp of [5, 10]) {
+      store.write([changeOf([tombstone("a", stamp).record])]);
+      assertEquals(store.place(), false);
+    }
+    assertEquals(store.look("a")?.deleted, true);
+  });
 
   for (const keepMs of [undefined, 0]) {
     const what = keepMs === 0 ? "without versions" : "with versions";
