@@ -220,7 +220,7 @@ class Model {
   digests(): string {
     const digests = new Array<bigint>(bucketCount).fill(0n);
     for (const record of this.#records.values()) {
-      const bucket = bucketOfName(record.name);
+      const { bucket } = hashesOf(record);
       digests[bucket] = (digests[bucket] ?? 0n) ^ naiveDigest([record]);
     }
     return digests.map((digest) => hex(digest).slice(0, bucketDigits)).join("");
@@ -268,9 +268,17 @@ class Model {
 }
 
 function naiveDigest(records: readonly FileRecord[]): bigint {
-  return records.reduce((digest, { name, stamp, sha256 }) => {
-    return digest ^ BigInt(`0x${sha256Of([name, stamp, sha256].join("\0"))}`);
-  }, 0n);
+  return records.reduce((digest, record) => digest ^ hashesOf(record).whole, 0n);
+}
+
+/** The model needs the hashes of all its records after each batch. */
+const hashes = new WeakMap<FileRecord, { readonly whole: bigint; readonly bucket: number }>();
+
+function hashesOf(record: FileRecord) {
+  return hashes.getOrInsertComputed(record, ({ name, stamp, sha256 }) => ({
+    whole: BigInt(`0x${sha256Of([name, stamp, sha256].join("\0"))}`),
+    bucket: bucketOfName(name),
+  }));
 }
 
 function hex(digest: bigint): string {
