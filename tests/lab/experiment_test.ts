@@ -12,6 +12,7 @@ import {
   writeLink,
 } from "../../lib/lab/experiment.ts";
 import fc from "../property.ts";
+import { anyText } from "../protocol/any_text.ts";
 
 const time = fc.nat(timeMsMax);
 const actions = fc.array(
@@ -20,7 +21,7 @@ const actions = fc.array(
     action: fc.record({
       type: fc.constantFrom(...actionTypes),
       server: fc.constantFrom("", "A", "BC"),
-      object: fc.string({ unit: "binary", maxLength: itemLengthMax / 2 }),
+      object: anyText({ maxLength: itemLengthMax / 2 }),
     }),
   }),
   { maxLength: 20 },

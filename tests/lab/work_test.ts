@@ -13,6 +13,7 @@ import {
   writeWorkLink,
 } from "../../lib/lab/work.ts";
 import fc from "../property.ts";
+import { anyText } from "../protocol/any_text.ts";
 import { play, solutions } from "./solutions.ts";
 
 /** The work of a student who has solved every lesson. */
@@ -34,7 +35,7 @@ Deno.test("a link below 2,000 characters hands in all lessons, and the review co
 });
 
 Deno.test("names and notes arrive as they were typed", async () => {
-  const text = fc.string({ unit: "binary" });
+  const text = fc.string({ unit: anyText });
   await fc.assert(
     fc.asyncProperty(text, text, async (name, note) => {
       const work = { ...noWork, name, experiments: [{ note, link: "ring=3" }] };

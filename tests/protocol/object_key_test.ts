@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import fc from "../property.ts";
+import { anyText } from "./any_text.ts";
 import { nameError } from "../../lib/protocol/name.ts";
 import { keyOfName, nameOfKey, objectToIndex } from "../../lib/protocol/object_key.ts";
 
@@ -16,7 +17,7 @@ const texts = fc.array(
       "u\u0308",
       "é",
     ),
-    fc.string({ unit: "binary", maxLength: 3 }),
+    anyText({ maxLength: 3 }),
   ),
   { minLength: 1, maxLength: 12 },
 ).map((parts) => parts.join("")).filter((text) => text.length > 0);
