@@ -35,7 +35,7 @@ Deno.test("a link below 2,000 characters hands in all lessons, and the review co
 });
 
 Deno.test("names and notes arrive as they were typed", async () => {
-  const text = fc.string({ unit: anyText });
+  const text = anyText({ maxLength: 10 });
   await fc.assert(
     fc.asyncProperty(text, text, async (name, note) => {
       const work = { ...noWork, name, experiments: [{ note, link: "ring=3" }] };
