@@ -1,6 +1,7 @@
 /** A ring that is private as a whole: at servers that join and return, and for keys. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
+import { configureLog } from "../../lib/log.ts";
 import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
 import { privacyLines, publishedMax } from "../../lib/protocol/privacy.ts";
 import { Secret } from "../../lib/protocol/secret.ts";
@@ -109,4 +110,24 @@ Deno.test("a private ring publishes a limited number of places", permissions, as
   await publish(Array.from({ length: publishedMax }, (_, index) => `${index}/`));
   await assertRejects(() => publish(["more/"]), Error, "put them into one public folder");
   assertEquals((await client.status()).published?.length, publishedMax);
+});
+
+Deno.test("a server says at its start what its flags do not show", permissions, async () => {
+  const lines: string[] = [];
+  using stack = new DisposableStack();
+  stack.adopt(console.error, (original) => console.error = original);
+  stack.defer(() => configureLog({ verbose: false, format: "text", quiet: true }));
+  configureLog({ verbose: false, format: "json" });
+  console.error = (line: string) => lines.push(JSON.parse(line).message);
+  const says = (text: RegExp) =>
+    eventually(() => lines.some((line) => text.test(line)), { what: `${text}` });
+  const site = { ...web, domains: [{ name: "a.org", folder: "www/" }], plainPort: 0 };
+  await using ring = await Ring.start({ server: { secret, web: site } });
+  await says(/outside www\/, at the IP address.*`ring private \/`, then `ring public www\/`/);
+  const joining = { ip, port: 0, secret, previous: ring.server().address };
+  ring.servers.push(await startServer({ ...joining, web: { ...web, isPrivate: true } }));
+  await says(/^--private has made the whole ring private/);
+  ring.servers.push(await startServer({ ...joining, web: site }));
+  await says(/^The ring is still private, also without --private/);
+  await says(/^a.org needs a login. To publish it: `ring public www\/`/);
 });
