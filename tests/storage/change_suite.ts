@@ -99,8 +99,8 @@ export function testChanges(test: Test): void {
   test("goes on after a change that has lost all files, and has taken no time", (store) => {
     using _ = replaceMethod(performance, "now", () => () => 0);
     store.write([inline("a", { stamp: 9, body: bytesOf(1) })]);
-    for (const stamp of [5, 10]) {
-      store.write([changeOf([tombstone("a", stamp).record])]);
+    for (const listed of [[], [tombstone("a", 10).record]]) {
+      store.write([changeOf(listed)]);
       assertEquals(store.place(), false);
     }
     assertEquals(store.look("a")?.deleted, true);
