@@ -89,6 +89,13 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "a full server lets no other one undo in its place",
+    rule: "undo",
+    file: "lib/web/site.ts",
+    find: "const standIn = mayAsk ? this.#findStandIn?.() : undefined;",
+    replace: "const standIn = undefined;",
+  },
+  {
     name: "a write whose command is called like a restore opens a private file",
     rule: "privacy",
     file: "lib/web/files/permission.ts",

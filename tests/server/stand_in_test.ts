@@ -1,5 +1,5 @@
 /** Older versions at a server that is full, and so lacks files. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ClientContext } from "../../lib/cli/client/client_context.ts";
 import { deleteFiles } from "../../lib/cli/client/delete.ts";
 import { RingClient } from "../../lib/client/client.ts";
@@ -158,9 +158,11 @@ test("the page of a full server can restore one version", async (stack) => {
   assertEquals((await sizes()).page, 3);
 });
 
-test("a full server asks no stand-in for a client without the ring's secret", async (stack) => {
-  const { full: { web }, before } = await startFull(stack);
+test("without a secret, the page of a full server can undo, but shows no versions", async (stack) => {
+  const { full: { web }, id, before, sizes } = await startFull(stack);
   const reply = await fetch(`${web}_ring/at/${before}/old`);
-  await reply.body?.cancel();
   assertEquals(reply.status, 503);
+  assertStringIncludes(await reply.text(), "use the page of another server");
+  await (await fetch(`${web}_ring/undo?id=${id}`, { method: "POST" })).body?.cancel();
+  assertEquals(await sizes(), restored);
 });
