@@ -109,6 +109,9 @@ export class PrivacyKeeper {
    * get the privacy that the change sets.
    */
   async complete(lines: readonly ListedFile[]): Promise<readonly ListedFile[] | Refused> {
+    const unstored = this.#backend.privacy.isRequested && lines.some(isPrivacyLine) &&
+      await this.#awaitFlag();
+    if (unstored) return unstored;
     const added = lines.filter((line) => line.sha256 !== undefined && isPrivacyLine(line));
     const closed = lines.flatMap((line) => closedBy(line) ?? []);
     if (added.length + closed.length === 0) return lines;
@@ -123,6 +126,16 @@ export class PrivacyKeeper {
     const ending = endingLines(privacy.now, closed)
       .filter(({ name }) => !lines.some((line) => line.name === name));
     return ending.length === 0 ? lines : [...lines, ...ending];
+  }
+
+  /** Waits until `--private` is stored, which would take back an earlier change. Returns a refusal if it is not. */
+  async #awaitFlag(): Promise<Refused | undefined> {
+    this.refresh();
+    await this.#working;
+    if (!this.#backend.privacy.isRequested) return undefined;
+    const error =
+      "This server has not stored its --private in the ring yet; try again, or ask another";
+    return { status: 503, error };
   }
 
   async #refusalOf(added: readonly ListedFile[]): Promise<Refused | undefined> {
