@@ -266,15 +266,19 @@ export class SiteChanges {
    * Changes files at one moment, or none. With a `deploy`, also replaces the record of the last ones, so that of two
    * deploys at the same moment one is refused.
    */
-  async #changeTogether(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
+  #changeTogether(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
+    // The links wait until the store has trimmed its versions, which it cannot while these are held.
+    return this.#options.links.handleWrite(changes, (lines) => this.#holdAndChange(lines, deploy));
+  }
+
+  async #holdAndChange(changes: readonly ListedFile[], deploy?: Deploy): Promise<FileAnswer> {
     const bodies = new Set<string>();
     await forEachInTurns(changes, ({ sha256 }) => {
       if (sha256 !== undefined) bodies.add(sha256);
     });
     const release = this.#options.driver.read((store) => store.holdVersions(bodies));
     try {
-      const send = (lines: readonly ListedFile[]) => this.#changeHeld(lines, deploy);
-      return await this.#options.links.handleWrite(changes, send);
+      return await this.#changeHeld(changes, deploy);
     } finally {
       release();
     }

@@ -14,7 +14,12 @@ import type { View } from "./view.ts";
 
 /** A step that was played. */
 interface Played {
-  readonly step: Step & { readonly place?: string; readonly via?: string; readonly step?: number };
+  readonly step: Step & {
+    readonly place?: string;
+    readonly to?: string;
+    readonly via?: string;
+    readonly step?: number;
+  };
   readonly person: Person;
   readonly intent: Intent & { readonly guest?: number };
   readonly isOk: boolean;
@@ -58,15 +63,15 @@ export async function followLinks(played: Played): Promise<string[]> {
 
 /** Whether a link that has worked has to work after a step; `undefined` if both are right. */
 function dueAfter({ step, isOk, before, after }: Played, { place, kind }: Grant) {
-  const [had, has] = [before, after].map((view) => namesAt(view, place));
+  const [had, has] = [namesAt(before, place), namesAt(after, place)];
   if (step.do === "race") return undefined;
-  if (has?.length !== 0) {
+  if (has.length > 0) {
     // WebDAV removes the destination first.
-    const isReplaced = step.via === "dav" && ["move", "copy"].includes(step.do) &&
-      had?.some((name) => !after.files.has(name));
+    const isReplaced = step.via === "dav" && step.to !== undefined &&
+      place.startsWith(step.to.replace(/\/?$/, "/"));
     return isReplaced ? undefined : true;
   }
-  if (had?.length === 0 || !isOk) return undefined;
+  if (had.length === 0 || !isOk) return undefined;
   if (!isFolder(place)) return false;
   const hasFolders = ["delete", "move"].includes(step.do) && step.via !== "s3";
   if (hasFolders && isWithin(place, step.place ?? "/")) {
