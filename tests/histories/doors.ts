@@ -103,6 +103,13 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
       server.get(person, encodePath(name.slice(site.folder.length)), { host: site.name }),
   },
   {
+    name: "GET at the page's origin",
+    ask: ({ server, person, setup }, name) =>
+      // A request over a socket is slow, so only people who would use a browser ask.
+      setup.hasSeparatePage && person.login === undefined &&
+      server.send(person, { method: "GET", path: encodePath(name), origin: "page" }),
+  },
+  {
     name: "the address of a page",
     ask: ({ server, person }, name) =>
       name.endsWith(".html") &&

@@ -17,6 +17,7 @@
 import { existsSync } from "node:fs";
 import { Random } from "../../lib/simulator/random.ts";
 import { Actor } from "./actor.ts";
+import { tryBrowsers } from "./browsers.ts";
 import { resetClock, skip, withDeadline } from "./clock.ts";
 import { type Sightings, tryDoors } from "./doors.ts";
 import { followLinks } from "./links.ts";
@@ -78,6 +79,7 @@ function chooseSetup(random: Random): Setup {
     ...(random.chance(0.08) && { hasDomain: true }),
     ...(random.chance(0.12) && { hasMount: true }),
     ...(random.chance(0.1) && { hasLittleRoom: true }),
+    ...(random.fork("page").chance(0.5) && { hasSeparatePage: true }),
   };
 }
 
@@ -288,6 +290,7 @@ class History implements AsyncDisposable {
       },
       ...{ sent: [...sent, ...read], listed: [...listed, ...heard] },
       wrongLinks,
+      visits: await tryBrowsers(this.#ring.live, model),
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),
     };
   }
@@ -325,11 +328,13 @@ class History implements AsyncDisposable {
 }
 
 /** The first line of a transcript. */
-function describe({ servers, isPrivate, hasDomain, hasLittleRoom }: Setup): string {
+function describe(setup: Setup): string {
+  const { servers, isPrivate, hasDomain, hasLittleRoom, hasSeparatePage } = setup;
   const flags = [
     isPrivate && " --private",
     hasDomain && " --domain site.test=aaa/",
     hasLittleRoom && ` --max-bytes ${littleRoomBytes}`,
+    !hasSeparatePage && "; ring login shared",
   ];
   return `# ${servers} × ring server --secret-file secret${flags.filter(Boolean).join("")}`;
 }

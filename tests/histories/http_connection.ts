@@ -9,6 +9,9 @@ import { secure } from "../../lib/protocol/tls_stream.ts";
 /** Header fields, with names in lower case. */
 export type Fields = Readonly<Record<string, string>>;
 
+/** The two origins of a server. They are the same unless its page is separate. */
+export type Origin = "site" | "page";
+
 /** A request. */
 export interface HttpRequest {
   readonly method: string;
@@ -16,6 +19,8 @@ export interface HttpRequest {
   readonly path: string;
   readonly fields?: Fields;
   readonly body?: string;
+  /** The site if absent. */
+  readonly origin?: Origin;
 }
 
 /** An answer. */

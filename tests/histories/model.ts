@@ -16,6 +16,7 @@
  *
  * A version is known by its name and its stamp, never by its content: many have the same.
  */
+import type { Browser } from "./browsers.ts";
 import { type Author, authorOf } from "./guest_files.ts";
 import {
   type Content,
@@ -207,6 +208,8 @@ export class Model {
   /** The privacy of the ring in each backup. */
   readonly backupPrivacies = new Map<number, RingPrivacy>();
   readonly guests = new Map<number, Person>();
+  /** The browsers in which the owner has logged in, by the IDs of these steps. */
+  readonly browsers = new Map<number, Browser>();
   /** The last step that has changed a file or a rule. */
   lastChange: number | undefined;
   /** The readers that the next file of each name gets from its tombstone. */

@@ -210,4 +210,18 @@ export const plantedBugs: readonly PlantedBug[] = [
       "if (error instanceof StatusError) return { status: error.status, detail: error.message };",
     replace: `if (error instanceof StatusError) throw new TypeError("planted");`,
   },
+  {
+    name: "the site accepts the login of the page",
+    rule: "logins",
+    file: "lib/web/auth/logins.ts",
+    find: 'if (side === "site") return origin === "site" && user !== undefined;',
+    replace: 'if (side === "site") return true;',
+  },
+  {
+    name: "a login that was ended goes on working",
+    rule: "logins",
+    file: "lib/web/auth/logins.ts",
+    find: " && !this.#hasEnded(session);",
+    replace: ";",
+  },
 ];

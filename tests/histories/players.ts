@@ -38,7 +38,14 @@ export class Player implements AsyncDisposable {
     const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
     this.#child = new Deno.Command(Deno.execPath(), {
       // Deno permits /dev/shm only together with all other permissions.
-      args: ["run", "--allow-all", v8Flags, "--preload", pathOf("./plant.ts"), pathOf("./player.ts")],
+      args: [
+        "run",
+        "--allow-all",
+        v8Flags,
+        "--preload",
+        pathOf("./plant.ts"),
+        pathOf("./player.ts"),
+      ],
       ...{
         clearEnv: true,
         env: { ...Object.fromEntries(variables), NO_COLOR: "1", PLANTED_BUG: bug ?? "" },

@@ -5,6 +5,7 @@
  * To add a rule, add a row to {@linkcode rules}, and a bug that it finds to `planted_bugs.ts`.
  */
 import type { Result } from "./actor.ts";
+import type { BrowserVisit } from "./browsers.ts";
 import type { Sent, Sightings } from "./doors.ts";
 import { wrongGuestFiles } from "./guest_files.ts";
 import type { Intent, Model, Version, Write } from "./model.ts";
@@ -37,6 +38,7 @@ export interface Evidence extends Sightings {
   readonly views: ReadonlyMap<string, View>;
   /** The findings of the model of links. */
   readonly wrongLinks: readonly string[];
+  readonly visits: readonly BrowserVisit[];
   readonly crashes: readonly string[];
 }
 
@@ -88,6 +90,19 @@ export const rules = {
 
   /** A link ends with its file or folder, comes back with an undo, and shows no addresses (`links.ts`). */
   links: ({ wrongLinks }: Evidence) => wrongLinks,
+
+  /** A login counts at the page of every server until it ends, and never at a site with a separate page. */
+  *logins({ visits, setup }: Evidence) {
+    for (const { browser, server, origin, got, isListed } of visits) {
+      const place = `at the ${origin} of ${server}`;
+      const hasEnded = browser.until < Date.now();
+      if (hasEnded || (origin === "site" && setup.hasSeparatePage)) {
+        for (const thing of got) {
+          yield `${browser.name} gets ${thing} ${place}${hasEnded ? " after its end" : ""}`;
+        }
+      } else if (!isListed) yield `${browser.name} is not logged in ${place}`;
+    }
+  },
 
   /** All doors and all servers have the same names and contents, and let in the same people. */
   *agreement({ after, views, sent, listed, setup }: Evidence) {

@@ -7,6 +7,8 @@ export interface Setup {
   readonly isPrivate?: true;
   /** `--domain`, for one folder */
   readonly hasDomain?: true;
+  /** The page has an origin of its own, as in a ring that `ring server` has started. */
+  readonly hasSeparatePage?: true;
   /** One folder is in the bucket of another store. */
   readonly hasMount?: true;
   /** `--max-bytes`, so that versions are dropped and some writes are refused */

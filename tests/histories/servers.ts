@@ -54,6 +54,8 @@ export class Server {
   #running: { server: RunningServer; store: Store; url: URL; web: WebService } | undefined;
   /** Each of two writers at the same time needs a connection of its own. */
   readonly #connections = new Map<number, HttpConnection>();
+  /** The connection to the page's own origin, once that is open. */
+  #page: HttpConnection | undefined;
   readonly #clients = new Map<Person, Promise<RingClient>>();
 
   constructor(readonly name: string, options: ServerOptions & { readonly secret: Secret }) {
@@ -76,6 +78,11 @@ export class Server {
     return this.#require().url;
   }
 
+  /** Whether its page has an origin of its own, and that is open. */
+  get hasSeparatePage(): boolean {
+    return this.#page !== undefined;
+  }
+
   /** Its store. The rules only read it. */
   get store(): Store {
     return this.#require().store;
@@ -87,7 +94,14 @@ export class Server {
     this.hasFlaggedStart ||= hasFlag;
     const { promise: store, resolve: onStore } = Promise.withResolvers<Store>();
     if (this.#options.port !== 0) skip(restartMs);
-    const server = await startServer({ ...this.#options, onStore });
+    this.#page = undefined;
+    const onPage = (url: string) => {
+      const page = new URL(url);
+      // The host name of a site is in no DNS.
+      page.hostname = ip;
+      this.#page = new HttpConnection(page);
+    };
+    const server = await startServer({ ...this.#options, onStore, onPage });
     server.finished.catch((error) => this.crashes.push(`${this.name} has ended: ${error}`));
     this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
     const url = new URL(server.web ?? "");
@@ -104,7 +118,7 @@ export class Server {
 
   /** Closes the connections of all people. */
   async disconnect(): Promise<void> {
-    for (const connection of this.#connections.values()) connection.close();
+    for (const connection of [...this.#connections.values(), this.#page]) connection?.close();
     const clients = await Promise.allSettled(this.#clients.values());
     for (const client of clients) if (client.status === "fulfilled") client.value.close();
     this.#connections.clear();
@@ -115,7 +129,9 @@ export class Server {
   async send(person: Person, request: HttpRequest, lane?: number): Promise<HttpAnswer> {
     const sent = { ...request, fields: { ...person.fields, ...request.fields } };
     noteRequest(sent);
-    const answer = lane === undefined && sent.body === undefined
+    const answer = request.origin === "page" && this.#page !== undefined
+      ? await this.#page.send(sent)
+      : lane === undefined && sent.body === undefined
       ? await this.#require().web.answer(sent)
       : await this.#connectionOf(lane ?? 0).send(sent);
     if (answer.status === 500) {
@@ -272,6 +288,7 @@ export class Ring implements AsyncDisposable {
       ...{ ip, port: 0, secret: this.#secret },
       web: { ip, port: 0, ...(hasDomain && { domains: [site], plainPort: 0 }) },
       ...(this.#folder !== undefined && { dataDirectory: () => `${this.#folder}/data${number}` }),
+      ...(this.#setup.hasSeparatePage && { separatesPage: (isNewRing) => isNewRing }),
       ...(hasLittleRoom && { bytesMax: littleRoomBytes }),
       ...(previous !== undefined && { previous: previous.address }),
       ...options,
@@ -299,6 +316,7 @@ export class Ring implements AsyncDisposable {
         const { text } = await server.get(server.owner, "_ring/status.json");
         const { members, isReady }: { members: { status: string }[]; isReady: boolean } = JSON
           .parse(text);
+        if (this.#setup.hasSeparatePage && !server.hasSeparatePage) return false;
         return isReady && members.filter(({ status }) => status === "alive").length === live.length;
       });
       if (live.length === 1) return;

@@ -25,6 +25,8 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { id: 2, do: "link", place: "aaa/", kind: "add" },
   { do: "add", by: 2, leaf: "x.txt", content: "text10" },
   { do: "revoke", guest: 2, via: "page" },
+  { id: 20, do: "login", via: "page" },
+  { do: "logout", browser: 20, via: "page" },
   { do: "mkdir", place: "ccc/", via: "s3" },
   { do: "rmdir", place: "ccc/" },
   { do: "copy", place: "aaa/x.txt", to: "bbb/sub/x.txt", via: "dav" },
@@ -82,6 +84,6 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
 
 /** The script of the tour. */
 export const tour: Script = {
-  setup: { servers: 2, hasMount: true },
+  setup: { servers: 2, hasMount: true, hasSeparatePage: true },
   steps: steps.map((step, index) => ({ id: 100 + index, ...step })),
 };

@@ -6,6 +6,7 @@ import { close, key, link, open, password, revoke } from "./access.ts";
 import { add, copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { download, mirror, preview, privateMirror, publish, sync } from "./folders.ts";
 import { guestPut, promote } from "./guests.ts";
+import { login, logout } from "./logins.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, undo } from "./past.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
@@ -17,6 +18,7 @@ import { startWith, wholeRing } from "./whole_ring.ts";
 export const kinds: ReadonlyMap<string, StepKind> = new Map(Object.entries<StepKind>({
   ...{ put, add, edit, delete: remove, move, copy, mkdir, rmdir, race, read, listen },
   ...{ private: close, public: open, password, key, link, revoke, guestPut, promote },
+  ...{ login, logout },
   ...{ sync, preview, publish, download, mirror, privateMirror },
   ...{ undo, restore, revert, purge, gc, backup, recover, rebuild },
   ...{ wholeRing, startWith },
