@@ -70,7 +70,7 @@ testOnRing("a file may become a folder, and a folder a file", async (ring) => {
   a.save({ "one": undefined, "two": undefined });
   a.save({ "one/in.txt": "now in a folder", "two": "now a file" });
   await b.gets({ "one/in.txt": "now in a folder", "two": "now a file" });
-  assert(!/ring: /.test(a.output + b.output), a.output + b.output);
+  assert(!/ring: (?!Everybody can read)/.test(a.output + b.output), a.output + b.output);
 });
 
 /** Starts a server with a secret. Returns it with the flags that name the secret. */

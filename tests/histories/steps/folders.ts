@@ -31,9 +31,16 @@ interface Deploy extends ByGuest {
 }
 
 function chooseDeploy(dice: Dice): Deploy {
-  const to = dice.chance(0.4) ? "" : dice.folder();
+  const to = dice.chance(0.5) ? "" : dice.folder();
+  // Most local folders are a site, and have no private life.
+  const isSite = dice.chance(0.6);
+  const isPersonal = (name: string) =>
+    dice.model.files.get(name)?.putBy === "person" ||
+    dice.model.rules.closedByRing.values().some((folder) =>
+      folder.length > to.length && isWithin(name, folder)
+    );
   const same = [...dice.model.files.keys()]
-    .filter((name) => isInDeploy(name, to) && dice.chance(0.6));
+    .filter((name) => isInDeploy(name, to) && !(isSite && isPersonal(name)) && dice.chance(0.6));
   const below = () => dice.pick(to === "" ? folders : ["", "sub/"]);
   const name = () =>
     same.length > 0 && dice.chance(0.3) ? dice.pick(same) : to + below() + dice.leaf();
@@ -90,7 +97,7 @@ function planDeploy(
 
 /** Deploys a folder. */
 export const sync: StepKind<Deploy> = {
-  weight: 6,
+  weight: 12,
   choose: (dice) => ({ ...chooseDeploy(dice), ...dice.guest() }),
   plan(step, scene) {
     const deploy = planDeploy(step, scene);
