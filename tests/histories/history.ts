@@ -243,6 +243,8 @@ class History implements AsyncDisposable {
     const done: Intent = { ...result.isOk ? plan : { writes, otherWrites }, ...closing };
     const [rulesBefore, privacyBefore] = [model.rules, model.privacy];
     model.apply(done, { before, after, person });
+    // A guest who deletes the shared folder has had the right to do that.
+    const acting = { ...person };
     const wrongLinks = await followLinks({
       ...{ step, person, intent: plan, isOk: result.isOk, before, after, model },
       server: this.#ring.at(step.id),
@@ -280,7 +282,7 @@ class History implements AsyncDisposable {
     return {
       ...{
         setup: this.#setup,
-        person,
+        person: acting,
         intent: { ...plan, ...closing },
         result,
         before,
