@@ -200,7 +200,12 @@ testWithNet(
 
 testWithNet("the mark follows the content, and ends with the owner's new content", async () => {
   await using site = await start();
-  const { ring, guest, owner, policyOf } = site;
+  const { ring, client, guest, owner, policyOf } = site;
+  // As in a mirror, in which a file was renamed while the guest deleted it.
+  await guest.put("www/gone.txt", page);
+  await guest.send("www/gone.txt", { method: "DELETE" });
+  await putText(client, "www/renamed.html", page, { source: "www/gone.txt" });
+  assertEquals(await policyOf("www/renamed.html"), "sandbox");
   await guest.put("www/in/a.txt", page);
   await owner.copy("www/in/", "www/copied/");
   await owner.move("www/copied/a.txt", "www/moved.html");

@@ -7,6 +7,7 @@ import type { KeptFile, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { storedContentType } from "../../protocol/content_type.ts";
 import { withFacts } from "../../protocol/facts.ts";
+import { isFromGuest } from "../../protocol/guest_files.ts";
 import { factsBesideOrigin, originOf } from "../../protocol/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -58,15 +59,15 @@ export class RingChanges {
   }
 
   /**
-   * Puts the renamed files that the ring cannot move, unless their old names are public. Each PUT names the old name as
-   * its source, so the server keeps it private. Returns whether there were such files.
+   * Puts the renamed files that the ring cannot move, unless their old names are plain public files. Each PUT names the
+   * old name as its source, so the server keeps it private, or a guest's. Returns whether there were such files.
    */
   async putRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
     const { context, ring } = this.#parts;
     const puts = steps.filter((step) => step.type === "put");
     const hidden: Put[] = [];
     await inParallel(context, puts.filter(({ oldName }) => oldName), async (client, step) => {
-      if (!await isPublic(client, ring.nameInRing(step.oldName ?? ""))) hidden.push(step);
+      if (!await isPlain(client, ring.nameInRing(step.oldName ?? ""))) hidden.push(step);
     });
     if (hidden.length === 0) return false;
     // Moves come first: a renamed private folder becomes private itself only if it has no other files yet.
@@ -322,11 +323,11 @@ export class RingChanges {
   }
 }
 
-/** Whether the ring has a file of this name that everybody may read. */
-async function isPublic(client: RingClient, name: string): Promise<boolean> {
+/** Whether the ring has a file of this name that everybody may read, and that is no guest's. */
+async function isPlain(client: RingClient, name: string): Promise<boolean> {
   const places = new Set<string>();
   const { value: record } = await client.list(name, { places }).next();
-  return record?.name.normalize() === name &&
+  return record?.name.normalize() === name && !isFromGuest(record) &&
     !places.values().some((place) => name.startsWith(place.normalize()));
 }
 

@@ -86,10 +86,12 @@ function needsMark(
   if (restores?.stamp !== undefined) return isOlderGuestVersion(backend, line.name, restores.stamp);
   return sources.some((source) => {
     if (source.stamp !== undefined) return isFromGuest(source);
-    // A client names the source of a file that it has read itself. It may have changed the content since.
-    const record = backend.look(source.name);
-    const isCopy = record?.sha256 === line.sha256 || !folderOf(backend, line.name).hasRecords;
-    return record !== undefined && isCopy && isFromGuest(record);
+    // A client names the source of a file that it has read itself. Both may have got other contents since.
+    if (!folderOf(backend, line.name).hasRecords) {
+      return isFromGuest(backend.look(source.name) ?? {});
+    }
+    const read = backend.past.versions(source.name).find(({ sha256 }) => sha256 === line.sha256);
+    return read !== undefined && isFromGuest(read);
   });
 }
 
