@@ -97,7 +97,7 @@ export const put: StepKind<Put> = {
     const isInTheWay = name.endsWith("sub") || files.has(parentOf(name).slice(0, -1));
     return {
       writes: [{ name, content }],
-      // An object in a mounted bucket has no ACL of its own, and an upload ignores it.
+      // An object in a mounted bucket has no ACL of its own.
       ...(acl !== undefined && !name.startsWith(mountedFolder) && { opens: name }),
       mustSucceed: isWriterOf(actor.person, name) && !isInTheWay && !setup.hasLittleRoom &&
         acl === undefined && !name.startsWith(mountedFolder),
