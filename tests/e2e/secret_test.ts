@@ -89,18 +89,30 @@ testOnMachine(
   },
 );
 
-testOnMachine("`ring login` prints a link that logs a browser in", async (machine) => {
-  const flags = await makeSecret(machine, "ring.secret");
-  const server = await machine.startServer(["--private", ...flags]);
-  const login = await machine.run(["login", ...server.clientFlags, ...flags]);
-  assertEquals(login.code, 0, login.stderr);
-  const answer = await fetch(login.stdout.trim());
-  await answer.body?.cancel();
-  const [cookie = ""] = answer.headers.getSetCookie();
-  const page = await fetch(`${pageOrigin(server)}/_ring/status.json`, {
-    headers: { "Cookie": cookie },
-  });
-  await page.body?.cancel();
-  assertEquals([answer.status, page.status], [200, 200]);
-  await eventually(() => /\[INF\] web: 127\.0\.0\.1 has logged in$/m.test(server.stderr));
-});
+testOnMachine(
+  "`ring login` prints a link that logs a browser in, ends logins, and moves the page",
+  async (machine) => {
+    const flags = await makeSecret(machine, "ring.secret");
+    const server = await machine.startServer(["--private", ...flags]);
+    const login = await machine.run(["login", ...server.clientFlags, ...flags]);
+    assertEquals(login.code, 0, login.stderr);
+    const answer = await fetch(login.stdout.trim());
+    await answer.body?.cancel();
+    const [cookie = ""] = answer.headers.getSetCookie();
+    const page = await fetch(`${pageOrigin(server)}/_ring/status.json`, {
+      headers: { "Cookie": cookie },
+    });
+    await page.body?.cancel();
+    assertEquals([answer.status, page.status], [200, 200]);
+    await eventually(() => /\[INF\] web: 127\.0\.0\.1 has logged in$/m.test(server.stderr));
+
+    const run = async (...words: string[]) =>
+      (await machine.run(["login", ...words, ...server.clientFlags, ...flags])).stdout;
+    const [, id = ""] = /^(\w{10}) .* 127\.0\.0\.1 {2}Deno\n$/.exec(await run("list")) ?? [];
+    assertEquals(await run("end", id), `ended ${id}\n`);
+    await run("shared");
+    assertEquals(new URL(await run()).origin, new URL(webUrl(server, "")).origin);
+    await run("separate");
+    assertEquals(new URL(await run()).origin, pageOrigin(server));
+  },
+);

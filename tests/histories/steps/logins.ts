@@ -50,7 +50,8 @@ export const login: StepKind<{ readonly via: "form" | "cli" | "page" }> = {
 export const logout: StepKind<
   { readonly browser: number; readonly via: "itself" | "cli" | "page" }
 > = {
-  weight: 2,
+  // High, as few histories have a browser to log out.
+  weight: 12,
   choose: (dice) => ({
     browser: dice.pick(dice.model.browsers.keys()),
     via: dice.oneOf("itself", "cli", "page"),
