@@ -1,7 +1,9 @@
 /** Shares: links that give people access to one folder, and folders to which people add files. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { decodeKey, encodeKey } from "../../lib/protocol/access_key.ts";
+import { linkNoteOf } from "../../lib/protocol/link_note.ts";
 import { Secret } from "../../lib/protocol/secret.ts";
+import { stampLast } from "../../lib/ring/stamp.ts";
 import { testWithNet } from "../permission.ts";
 import { openSite } from "./open_site.ts";
 
@@ -45,6 +47,21 @@ testWithNet("a link shows one folder, and nothing else, until the share ends", a
   }
   await act(`unshare?name=${name}`);
   assertEquals(await statusOf("/holiday/a.txt"), 401);
+});
+
+testWithNet("a server that catches up refuses a link whose end it has missed", async () => {
+  const { site, share } = await openShared();
+  await using _ = site;
+  const { guest } = await share("folder=holiday/&kind=read&name=Oma");
+  const { backend } = site;
+  const note = { name: linkNoteOf("Oma"), stamp: stampLast, sha256: "", size: 1, contentType: "" };
+  let elsewhere: typeof note[] = [];
+  backend.list = ({ prefix }) => Promise.resolve(elsewhere.filter(({ name }) => name === prefix));
+  backend.isCurrent = false;
+  const ask = () => site.ask({ target: "/_ring/status.json", headers: guest });
+  assertEquals((await ask()).status, 200);
+  elsewhere = [note];
+  assertEquals((await ask()).status, 503);
 });
 
 testWithNet("a link to a file shows that file, and nothing beside it", async () => {

@@ -5,11 +5,13 @@
 import type { History } from "../../files/history.ts";
 import type { RingEvent } from "../../load/activity.ts";
 import { factOf, withFacts } from "../../protocol/facts.ts";
+import { linkNoteOf } from "../../protocol/link_note.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import type { Key } from "../auth/keys.ts";
-import type { Reply } from "../http/reply.ts";
+import type { Backend } from "../backend.ts";
+import type { Problem, Reply } from "../http/reply.ts";
 
 /** The status for a guest: it has only this server, without its address. Fields that are not named here are left out. */
 export function statusForGuest(status: StatusAnswer, key: Key): StatusAnswer {
@@ -34,6 +36,25 @@ export function eventForGuest(event: RingEvent): RingEvent | undefined {
   if (event.type !== "file") return undefined;
   const { more: _, ...record } = event.record;
   return { ...event, record };
+}
+
+/**
+ * Refuses a link if another server has a newer record of its key or its note. A server that returns serves the files of
+ * the others at once, but may not have received the end of the link yet.
+ */
+export function findMissedEnd(
+  backend: Backend,
+  { name, record }: Key,
+): Promise<Problem | undefined> | undefined {
+  if (backend.isCurrent) return undefined;
+  const isMissed = async (file: string) => {
+    const listed = await backend.list({ prefix: file, limit: 1, tombstones: true });
+    const there = listed?.find(({ name }) => name === file);
+    return there !== undefined && there.stamp > (backend.look(file)?.stamp ?? "");
+  };
+  return Promise.all([record.name, linkNoteOf(name)].map(isMissed)).then((missed) =>
+    missed.includes(true) ? { status: 503, detail: "This server is catching up" } : undefined
+  );
 }
 
 /** Replaces an error that may name a server or the store of a bucket. */
