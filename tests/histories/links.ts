@@ -1,5 +1,5 @@
 /**
- * The model of links: when they end with their file or folder, when they come back, and what they must not show.
+ * The model of links: when they end with their file or folder, when they come back, and what they show.
  *
  * The manual fixes most cases. Where it allows both results, the model takes that of the ring. Either way the grant of the
  * guest follows, and the doors then show whether the link gives exactly that.
@@ -57,6 +57,7 @@ export async function followLinks(played: Played): Promise<string[]> {
     guest.grant = works ? shared : undefined;
     const isConcerned = guest === person || guest === model.guests.get(intent.guest ?? -1);
     if (works && isConcerned) wrong.push(...await findAddresses(played, guest));
+    if (step.do === "link" && isConcerned) wrong.push(...await findUnnamed(played, shared));
   }
   return wrong;
 }
@@ -101,6 +102,17 @@ function* restoredByGuest({ person, intent, isOk }: Played): Generator<string> {
     if (source === undefined || !isBeforeLink(person, source)) continue;
     yield `${person.name} has brought back ${source.content} of ${name}`;
   }
+}
+
+/** The private folders with files that a link opens, and that the dialog does not name. */
+async function findUnnamed({ server, after }: Played, { place }: Grant): Promise<string[]> {
+  if (!isFolder(place)) return [];
+  const { text } = await server.get(server.owner, `_ring/shares.json?folder=${encodePath(place)}`);
+  const named: readonly string[] = JSON.parse(text).place?.privateInside ?? [];
+  return [...after.privateFolders]
+    .filter((folder) => folder !== place && isWithin(folder, place) && !named.includes(folder))
+    .filter((folder) => namesAt(after, folder).length > 0)
+    .map((folder) => `the dialog for ${place} does not name ${folder}`);
 }
 
 /** The answers in which a guest sees the address of a server or of the owner. */

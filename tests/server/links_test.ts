@@ -252,3 +252,17 @@ testWithNet("a guest sees no addresses, and gets no events after the end", async
   assertStringIncludes(events, '"name":"a/1"');
   assertEquals([events.includes(ip), events.includes("a/late")], [false, false]);
 });
+
+testWithNet("a link gets no events after its time", async () => {
+  await using home = await Home.start([]);
+  const until = Date.now() + 60_000;
+  const { key, body } = createKey({ name: "Oma", read: ["a/"], write: [], isLink: true, until });
+  await home.ask((client) => client.put(keyFileOf("Oma"), { size: body.length, body }));
+  const headers = { authorization: `Bearer ${passwordOf(home.secret, key)}` };
+  const stream = await fetch(`${home.ring.server().web}_ring/events`, { headers });
+  await home.do("PUT a/early");
+  const { now } = Date;
+  Date.now = () => now() + 60_000;
+  await home.do("PUT a/late").finally(() => Date.now = now);
+  assertEquals((await stream.text()).match(/"name":"[^"]*"/g), ['"name":"a/early"']);
+});
