@@ -263,6 +263,8 @@ testWithNet("a link gets no events after its time", async () => {
   await home.do("PUT a/early");
   const { now } = Date;
   Date.now = () => now() + 60_000;
-  await home.do("PUT a/late").finally(() => Date.now = now);
-  assertEquals((await stream.text()).match(/"name":"[^"]*"/g), ['"name":"a/early"']);
+  const events = await home.do("PUT a/late").then(() => stream.text()).finally(() =>
+    Date.now = now
+  );
+  assertEquals(events.match(/"name":"[^"]*"/g), ['"name":"a/early"']);
 });
