@@ -6,6 +6,7 @@
 /** Why a file is left out. */
 export type ExclusionReason =
   | "key"
+  | "password"
   | "confidential"
   | "versionControl"
   | "system"

@@ -17,6 +17,8 @@ export const ignoreFileName = ".ringignore";
 /** The reasons to leave out a file, the most important first. */
 const reasons = {
   key: "it contains a private key or a secret",
+  password:
+    `its passwords would open this private folder to others. To allow that, add a line to ${ignoreFileName}: !_headers`,
   confidential: "it is confidential",
   versionControl: "it belongs to version control",
   system: "it belongs to the operating system or an editor",

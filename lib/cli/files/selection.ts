@@ -14,9 +14,11 @@ import {
   isForNewFiles,
   privateExclusionReason,
 } from "../../protocol/excluded_names.ts";
-import { foldersOf } from "../../protocol/name.ts";
+import { foldersOf, isHeadersFile } from "../../protocol/name.ts";
 import type { Secret } from "../../protocol/secret.ts";
 import { ifFound, isDataDirectory } from "../../storage/data_directory.ts";
+import { decodeRules } from "../../web/files/path_table.ts";
+import { SiteHeaders } from "../../web/files/site_headers.ts";
 import { LocalError } from "../errors.ts";
 import { backupListName } from "./backup_list.ts";
 import { ignoreFileName } from "./excluded_files.ts";
@@ -109,7 +111,10 @@ export class Selection {
   ): ExclusionReason | undefined {
     if (this.#scope === "private") {
       const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-      return this.#secret?.all.some((one) => content.includes(one.reveal())) ? "ring" : undefined;
+      if (this.#secret?.all.some((one) => content.includes(one.reveal()))) return "ring";
+      // The sources of a web site among a person's files: everybody with its password could read them.
+      const isRule = isHeadersFile(name) && !this.isWanted(name);
+      return isRule && new SiteHeaders(decodeRules(bytes)).hasPasswords ? "password" : undefined;
     }
     return confidential === undefined || this.isWanted(name) ? undefined : "key";
   }

@@ -108,6 +108,19 @@ testAsOwner(
   },
 );
 
+testAsOwner("a private mirror uploads no password that would open its folder", async (owner) => {
+  const password = "/*\n  Basic-Auth: ada:lovelace\n";
+  owner.save({
+    "folder/shop/_headers": password,
+    "folder/blog/_headers": "/*\n  X-Frame-Options: DENY\n",
+    "folder/club/_headers": password,
+    "folder/.ringignore": "!club/_headers",
+  });
+  await using mirror = await owner.mirror("~/folder --private");
+  await mirror.says(/Left out "shop\/_headers": its passwords would open/);
+  await owner.assertFiles({ private: ["folder/blog/_headers", "folder/club/_headers"] });
+});
+
 testAsOwner("a rule keeps files in the ring, however its accents are encoded", async (owner) => {
   owner.save({ "a/B\u00fcro/a.txt": "a", "b/b.txt": "b", "b/.ringignore": "Bu\u0308ro/" });
   await owner.run("put ~/a/");
