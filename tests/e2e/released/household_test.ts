@@ -19,7 +19,7 @@ testHousehold(
     const again = await Household.start(machine, { data: "household/data", program });
     assertAnswers(await again.answers(notes), notes.opened);
     await again.goOn(notes);
-    assertAnswers(await again.answers(notes), notes.continued);
+    assertAnswers(await again.answers(notes), withReturnedFileClosed(notes.continued));
   },
 );
 
@@ -83,6 +83,25 @@ async function programAt(machine: Machine, time: number): Promise<readonly strin
   );
   const flags = ["--quiet", "--no-config", ...runtimeFlags(), "--preload", clock];
   return [Deno.execPath(), "run", ...flags, ringBundle("ring")];
+}
+
+/**
+ * The one difference from the release: a file that it has moved out of `members/` stays private when it is moved back.
+ * Its record does not say which password it had, and a guess could open it to another one.
+ */
+function withReturnedFileClosed(answers: Answers): Answers {
+  const forPassword = (question: string, answer: string | number) => ({
+    [question]: {
+      ...answers[question],
+      "password of members/": answer,
+      "preview with the password": answer,
+    },
+  });
+  return {
+    ...answers,
+    ...forPassword("GET /members/leaving.txt", 401),
+    ...forPassword("PROPFIND /members/", "/members/ /members/list.txt /members/open/"),
+  };
 }
 
 /** Fails with one line for each answer that differs from the recorded one. */
