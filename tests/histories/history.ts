@@ -11,6 +11,8 @@
  *    files, and after the last one, they ask for all names.
  * 6. The rules (`rules.ts`) compare all this. The first step with a finding ends the history.
  *
+ * To save time, the requests of 3 and 5 need no socket (`web_service.ts`), and the product takes `shortcuts.ts`.
+ *
  * A seed fixes the choices, but not the order of events within a server, its IDs or the time of day. So a history
  * repeats exactly unless its result depends on a race.
  */
