@@ -229,7 +229,7 @@ export class SiteRules {
   #passwordAmong(name: string, test: (headers: FileRecord) => boolean): Guard | undefined {
     return search(name, ({ folder, path }) => {
       const record = this.#versionsIn(folder).find(test);
-      if (record === undefined || record.deleted) return undefined;
+      if (record === undefined || !hasRules(record)) return undefined;
       return protectionIn(this.#parseSmall(record) ?? unreadable, path);
     });
   }
