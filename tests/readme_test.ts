@@ -120,7 +120,7 @@ Deno.test({
 
 for (const page of [...pages, "lib/ring/DESIGN.md"]) {
   Deno.test({
-    name: `every file to which ${page} links exists`,
+    name: `every file and heading to which ${page} links exists`,
     ...needs("read"),
     async fn() {
       const text = await Deno.readTextFile(new URL(page, root));
@@ -131,6 +131,10 @@ for (const page of [...pages, "lib/ring/DESIGN.md"]) {
         new URL(path ?? "", root)
       );
       for (const file of [...linked, ...named]) await Deno.stat(file);
+      for (const [link, path, anchor = ""] of text.matchAll(/\]\((?!https?:)([^)#]*)#([^)]+)\)/g)) {
+        const target = await Deno.readTextFile(new URL(path ?? "", new URL(page, root)));
+        assert(anchorsIn(target).includes(anchor), link);
+      }
     },
   });
 }
@@ -155,6 +159,13 @@ function readPage(name: string): Promise<string> {
 
 function flagsIn(text: string): ReadonlySet<string> {
   return new Set(text.match(/(?<![\w-])--[a-z][a-z-]*/g) ?? []);
+}
+
+/** The anchors of the headings of a page, as GitHub makes them. */
+function anchorsIn(markdown: string): string[] {
+  return [...markdown.matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
+    heading.toLowerCase().replaceAll(/[^\w -]/g, "").replaceAll(" ", "-")
+  );
 }
 
 /** The code blocks in one language. */
