@@ -13,7 +13,7 @@ import { isLongerThan } from "../protocol/name.ts";
 import { logCommandsMax, logNamesMax, logRecordsMax } from "../protocol/history_messages.ts";
 import { commandTime } from "../protocol/command_id.ts";
 import { factOf } from "../protocol/facts.ts";
-import { type Origin, originOf } from "../protocol/origin.ts";
+import { isMirrorCommand, mirrorSaveText, type Origin, originOf } from "../protocol/origin.ts";
 import { isLoopback } from "../ring/address.ts";
 import {
   describeFile,
@@ -110,6 +110,12 @@ const unnamedPauseMs = 10_000;
  */
 const searchMs = 86_400_000;
 
+/**
+ * An undo without an ID skips the saves of mirrors for so many milliseconds after a command. If a mirror has saved later,
+ * the user may mean that save, and has to give an ID.
+ */
+const skippedSavesMs = 600_000;
+
 type LogRequest = Omit<Extract<HistoryRequest, { type: "LOG" }>, "type">;
 type VersionsRequest = Omit<Extract<HistoryRequest, { type: "VERSIONS" }>, "type">;
 type PlanRequest = Extract<HistoryRequest, { type: "PLAN" }>;
@@ -138,6 +144,9 @@ interface FoundCommand {
   readonly id: string;
   readonly before: string | undefined;
 }
+
+/** A command with its origin. `time` is that of its last write, in milliseconds since 1970. */
+type DatedCommand = FoundCommand & Origin & { readonly time: number };
 
 /** The description of an undo in the log. It contains the ID of the command that was undone. */
 const undoPattern = /^undo ([0-9a-z]{10})$/;
@@ -265,34 +274,52 @@ export class History {
     if (this.isNoneLost(request)) return new PlanPage().answer({ command: undo });
     const lack = await this.findLack();
     if (lack !== undefined) return refused(409, lack);
-    if (undo === "") {
-      for await (const command of this.#lastOf(client)) {
-        const { what = "" } = command;
-        const plan = await this.#planUndoOf(command);
-        const changesContent = plan.steps.some(({ item, to, lost, changed }) =>
-          !lost && !changed && !haveSameContent(to, this.versions(item)[0])
-        );
-        // To undo an older command instead could delete a whole site.
-        const how = changesContent ? undefined : howToTakeBack(what);
-        if (how !== undefined) {
-          return refused(409, `The last command that is not undone yet is "${what}", ${how}`);
-        }
-        if (plan.steps.length > 0 || plan.status !== 200) return plan;
-      }
-      const keepsNone = this.#read((store) => store.versionBytesMax) === 0;
-      return refused(
-        404,
-        keepsNone
-          ? "This server keeps no older versions (--keep-versions 0)"
-          : `There is no command from this machine (${client}) that could be undone; \`ring log\` shows all`,
-      );
-    }
+    if (undo === "") return await this.#planUndoOfLast(client);
     const found = await this.#findByStart(undo);
     const [only, second] = found;
     if (only === undefined) return refused(404, `There is no command ${undo}`);
     if (second === undefined) return await this.#planUndoOf(only, { lost });
     const ids = found.slice(0, 5).map(({ id }) => id).join(", ");
     return refused(409, `Several commands begin with ${undo}: ${ids}`);
+  }
+
+  /** Plans an undo without an ID. It never takes back what a mirror has saved: that would change every mirrored folder. */
+  async #planUndoOfLast(client: string): Promise<PlanAnswer> {
+    let lastSave: DatedCommand | undefined;
+    for await (const command of this.#lastOf(client)) {
+      if (isMirrorCommand(command)) {
+        lastSave ??= command;
+        continue;
+      }
+      const { what = "" } = command;
+      const plan = await this.#planUndoOf(command);
+      const changesContent = plan.steps.some(({ item, to, lost, changed }) =>
+        !lost && !changed && !haveSameContent(to, this.versions(item)[0])
+      );
+      // To undo an older command instead could delete a whole site.
+      const how = changesContent ? undefined : howToTakeBack(what);
+      if (how !== undefined) {
+        // A private mirror closes its folder itself, and nobody should be told to open it.
+        if (lastSave !== undefined) break;
+        return refused(409, `The last command that is not undone yet is "${what}", ${how}`);
+      }
+      if (plan.steps.length === 0 && plan.status === 200) continue;
+      if (lastSave === undefined || lastSave.time - command.time <= skippedSavesMs) return plan;
+      return refused(
+        409,
+        `${mirrorSaveText(lastSave.id)}; for "${what}", \`ring undo ${command.id}\``,
+      );
+    }
+    if (lastSave !== undefined) {
+      return refused(409, `${mirrorSaveText(lastSave.id)}; \`ring log\` shows the others`);
+    }
+    const keepsNone = this.#read((store) => store.versionBytesMax) === 0;
+    return refused(
+      404,
+      keepsNone
+        ? "This server keeps no older versions (--keep-versions 0)"
+        : `There is no command from this machine (${client}) that could be undone; \`ring log\` shows all`,
+    );
   }
 
   /** Whether a client asks for the lost files of a command, and no version has been dropped since that began. */
@@ -497,21 +524,21 @@ export class History {
   /**
    * The commands of a client that are not undone, or only partly, the newest first. The undos themselves are left out.
    */
-  async *#lastOf(client: string): AsyncGenerator<FoundCommand & Origin> {
+  async *#lastOf(client: string): AsyncGenerator<DatedCommand> {
     const undoneIds = new Set<string>();
-    for await (const { id, before, by, what = "" } of this.#commands()) {
+    for await (const { id, before, time, by, what = "" } of this.#commands()) {
       const [, undone] = undoPattern.exec(what) ?? [];
       if (undone !== undefined) {
         if (!undoneIds.has(id)) undoneIds.add(undone);
       } else if (by !== undefined && isSameMachine(by, client)) {
         const counts = !undoneIds.has(id) || await this.#isPartlyUndone({ id, before });
-        if (counts) yield { id, before, what };
+        if (counts) yield { id, before, time, what };
       }
     }
   }
 
   /** All commands in the order of their last writes, the newest first. */
-  async *#commands(): AsyncGenerator<FoundCommand & Origin & { readonly time: number }> {
+  async *#commands(): AsyncGenerator<DatedCommand> {
     const seen = new Set<string>();
     let before: Stamp | undefined;
     for await (const { records } of this.#pages(undefined, { isBrief: true })) {

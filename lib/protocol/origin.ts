@@ -58,7 +58,12 @@ export function putByOf(record: Pick<FileRecord, "more" | "deleted"> | undefined
   const putBy = factOf(record, "putBy");
   if (putBy !== undefined) return putBy;
   if (isFromGuest(record)) return "link";
-  return originOf(record).what?.startsWith("mirror ") ? "mirror" : undefined;
+  return isMirrorCommand(originOf(record)) ? "mirror" : undefined;
+}
+
+/** Whether a mirror has made a command. `putBy` cannot tell: it stays when others edit the file, and deletions lack it. */
+export function isMirrorCommand({ what }: Pick<Origin, "what">): boolean {
+  return what?.startsWith("mirror ") === true;
 }
 
 /** The facts in a record that stay with the file when it is written again; `undefined` if there are none. */
@@ -74,4 +79,10 @@ export function factsBesideOrigin(record: Pick<FileRecord, "more">): string | un
     ...(putByOf(record) === "mirror" && { putBy: "mirror" }),
   });
   return facts === "{}" ? undefined : facts;
+}
+
+/** The error for an undo without an ID, if the last command is this one of a mirror. */
+export function mirrorSaveText(id: string): string {
+  return "The last change from this machine is a mirror's, so the undo needs an ID. " +
+    `To take that change back in the ring and in every mirrored folder, type \`ring undo ${id}\``;
 }

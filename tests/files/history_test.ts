@@ -332,6 +332,31 @@ Deno.test("undo after a purge does not change the command before the purge", asy
   assertMatch(error ?? "", / is "purge p", which cannot be undone/);
 });
 
+Deno.test("an undo without an ID never takes back what a mirror has saved", async () => {
+  const past = new Past();
+  const run = (what: string, text: string | undefined) => {
+    const command = idAt(past.second);
+    past.write(what, text, { by: alice, command, what });
+    return command;
+  };
+  const plan = (undo = "") => past.history.planUndo({ undo, after: "" }, alice);
+  const assertNames = async (...ids: string[]) => {
+    const { status, error = "" } = await plan();
+    assertEquals([status, error.match(/(?<=ring (undo|public) )\w+/g)], [409, ids]);
+  };
+  await assertNames(run("mirror docs", "1"));
+  run("private docs/", undefined);
+  await assertNames(run("mirror docs", "2"));
+  const put = run("put wrong/", "1");
+  run("mirror docs", "3");
+  run("mirror docs", undefined);
+  assertEquals((await plan()).command, put);
+  for (let second = 0; second < 600; second++) past.run(bob, { b: `${second}` });
+  const late = run("mirror docs", "4");
+  await assertNames(late, put);
+  assertEquals((await plan(late)).steps.length, 1);
+});
+
 Deno.test("neither undo nor restore deletes files that an older version has moved out of a bucket", async () => {
   const past = new Past();
   past.run(alice, { a: "1" });

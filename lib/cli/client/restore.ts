@@ -3,6 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { lineOfStep } from "../../protocol/change_list.ts";
 import { quoteText } from "../../protocol/name.ts";
+import { isMirrorCommand, mirrorSaveText } from "../../protocol/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Deploy, PlannedStep } from "../../ring/request.ts";
 import { exitCode } from "../errors.ts";
@@ -27,6 +28,10 @@ export async function undoCommand(
     return { ...plan, undone: plan.undone ?? await findCommand(client, plan.command ?? id) };
   });
   if (undone !== undefined) {
+    // Older servers choose the saves of mirrors, too.
+    if (id === "" && isMirrorCommand(undone)) {
+      throw new RingError("conflict", `${mirrorSaveText(command)}; \`ring log\` shows the others`);
+    }
     const when = formatAgo(Date.now() - undone.until);
     context.print(`takes back ${command}, ${when}: ${describeCommand(undone)}`);
   }

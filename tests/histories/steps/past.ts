@@ -30,8 +30,9 @@ export const undo: StepKind<Undo> = {
     // A command that has only stored the same contents again counts as none.
     const isLastChange = model.lastChange === step && namesIn(before, after).filter(isInRing)
       .some((name) => before.get(name)?.content !== after.get(name)?.content);
-    // Without an ID, `ring undo` takes the last command of this machine that is no undo.
-    const isLast = isLastChange && past.isByOwner && past.do !== "undo";
+    // Without an ID, `ring undo` takes the last command of this machine that is no undo, and no mirror's.
+    const isLast = isLastChange && past.isByOwner &&
+      !["undo", "mirror", "privateMirror"].includes(past.do);
     const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
     const writes = changed.filter(isInRing).flatMap((name) => {
       // A file that has another content by now stays. With the same content in a newer record, both are right.
