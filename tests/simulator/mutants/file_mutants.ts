@@ -266,8 +266,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a lost body is not noticed by a GET",
     file: "lib/ring/replication/reads.ts",
-    find: "      if (isCurrent && bodyLost !== true) return",
-    replace: "      if (isCurrent) return",
+    find: "      if (isCurrent && bodyLost !== true && asksAll !== true) return",
+    replace: "      if (isCurrent && asksAll !== true) return",
   },
   {
     name: "tombstones are dropped while a member is away",
