@@ -159,11 +159,13 @@ export class DueNames {
         return skipped;
       }
       const local = { sha256, modified: facts.modified, isExecutable };
-      const isDamaged = synced !== undefined && this.#isDamaged(name, { facts, synced });
+      // A power failure comes before a start, so only a scan can find its damage.
+      const isLost = synced !== undefined && folder.changed.get(name) === -Infinity &&
+        isDamaged(facts, { before: synced.facts, wasInterrupted: state.wasInterrupted });
       return {
         type: "due",
         content,
-        entry: { name, local, remote, synced: isDamaged ? undefined : last },
+        entry: { name, local, remote, synced: isLost ? undefined : last },
       };
     }
     const entry = { name, synced: last, remote };
@@ -230,21 +232,6 @@ export class DueNames {
     }
   }
 
-  /**
-   * Whether a power failure has damaged a file, so that nobody has saved it as it is: it is shorter with its old date, or
-   * the first comparison after the failure finds it empty.
-   */
-  #isDamaged(name: string, { facts, synced }: { facts: FileFacts; synced: SyncedFile }): boolean {
-    const { state, folder } = this.#parts;
-    if (facts.size >= synced.facts.size) return false;
-    const hasOldDate = facts.modified === synced.facts.modified;
-    const isAfterFailure = state.wasInterrupted && folder.changed.get(name) === -Infinity;
-    // Dates in whole seconds can be the same for two saves.
-    return isAfterFailure
-      ? hasOldDate || facts.size === 0
-      : hasOldDate && facts.modified % 1000 !== 0;
-  }
-
   /** Whether a file must not be sent, because it contains a private key or the like. */
   #isSecret(name: string): boolean {
     const { selection, notes } = this.#parts;
@@ -276,6 +263,20 @@ export class DueNames {
       (state.findFile(name)?.facts.changed ?? Infinity) < goneSecond;
     return state.names().some(isLeft) ? state.fileCount - gone.size : 0;
   }
+}
+
+/**
+ * Whether a power failure has damaged a file, so that nobody has saved it as it is. `before` are its facts in the state. A
+ * program can shorten a file and keep its date, too, but then the change time is a later one.
+ */
+export function isDamaged(
+  { size, modified, changed }: FileFacts,
+  { before, wasInterrupted }: { readonly before: FileFacts; readonly wasInterrupted: boolean },
+): boolean {
+  if (size >= before.size) return false;
+  // Dates in whole seconds can be the same for two saves.
+  const hasOldDate = modified === before.modified && (wasInterrupted || modified % 1000 !== 0);
+  return size === 0 ? wasInterrupted || hasOldDate : hasOldDate && changed <= before.changed;
 }
 
 /** The facts that a file keeps when it is renamed. */
