@@ -7,6 +7,7 @@ import { Turns } from "../../turn.ts";
 import { exclusionLines, exclusionSentence } from "../files/excluded_files.ts";
 import { hashFile } from "../files/read_file.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
+import { withDatabaseLogs } from "./database_logs.ts";
 import { type FoundFile, isMissing } from "./local_tree.ts";
 import { type Entry, heldMin } from "./plan.ts";
 import { type FileFacts, isSameFile, type SyncedFile } from "./state.ts";
@@ -69,8 +70,7 @@ export class DueNames {
   /** Collects the names that have come to rest at the time `now`. With `Infinity`, waits for nothing, and collects all. */
   async collect(now: number): Promise<Due> {
     const { folder, ring, state } = this.#parts;
-    const due: Entry[] = [];
-    const gone: Entry[] = [];
+    const examinedAs: Record<"due" | "gone", Entry[]> = { due: [], gone: [] };
     const waiting: string[] = [];
     const missed: string[] = [];
     /** The sizes and dates of the files that wait. */
@@ -89,7 +89,7 @@ export class DueNames {
       try {
         const examined = await this.#examine(name, now);
         if (examined.type === "skipped" && examined.missed) missed.push(examined.missed);
-        if (examined.type === "gone") gone.push(examined.entry);
+        if (examined.type === "gone") examinedAs.gone.push(examined.entry);
         if (examined.type === "waits") {
           nextMs = Math.min(nextMs, examined.ms);
           waiting.push(name);
@@ -97,7 +97,7 @@ export class DueNames {
         }
         expectsMove ||= this.#hashing.has(name) && state.findFile(name) === undefined;
         if (examined.type !== "due") continue;
-        due.push(examined.entry);
+        examinedAs.due.push(examined.entry);
         if (examined.content !== undefined) contents.set(name, examined.content);
       } catch (error) {
         if (isMissing(error)) this.#books.planAgain(name);
@@ -105,6 +105,7 @@ export class DueNames {
       }
     }
     this.#parts.notes.noteNotFetched(missed);
+    const { due, gone } = withDatabaseLogs(examinedAs, waiting);
     // After `mv log log.1`, a new `log` waits for `log.1`: only the state of `log` shows that `log.1` was renamed.
     const entries = awaited.size === 0 ? due : due.filter(({ name }) => {
       const facts = state.findFile(name)?.facts;

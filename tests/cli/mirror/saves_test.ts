@@ -1,5 +1,6 @@
 /** A mirror takes no save back. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
+import { withDatabaseLogs } from "../../../lib/cli/mirror/database_logs.ts";
 import { isDamaged } from "../../../lib/cli/mirror/due_names.ts";
 import { testAsOwner } from "../owner.ts";
 
@@ -34,4 +35,32 @@ testAsOwner("a file that a program shortens without changing its date is sent", 
   save("picture");
   await mirror.says(/put photo\.jpg 7 B/);
   assertEquals(Deno.readTextFileSync(owner.path("a/photo.jpg")), "picture");
+});
+
+Deno.test("a database and its logs wait for each other, and a deleted log does not wait", () => {
+  const synced = { sha256: "old", stamp: "1" };
+  const cases = [
+    // saved, deleted, waiting; due
+    [["db"], ["db-wal", "db-shm", "x"], [], ["db", "db-wal", "db-shm"]],
+    [[], ["db-journal"], ["db"], ["db-journal"]],
+    [["x"], ["db", "db-wal"], [], ["x"]],
+    [["db", "x"], [], ["db-wal"], ["x"]],
+    [["db-wal"], [], ["db"], []],
+  ] as const;
+  for (const [saved, deleted, waiting, expected] of cases) {
+    const { due } = withDatabaseLogs({
+      due: saved.map((name) => ({ name, synced, local: { sha256: "new", modified: 1 } })),
+      gone: deleted.map((name) => ({ name, synced })),
+    }, waiting);
+    assertEquals(due.map(({ name }) => name), [...expected]);
+  }
+});
+
+testAsOwner("a closed database never meets its old log in another folder", async (owner) => {
+  owner.save({ "a/x.db": "no rows", "a/x.db-wal": "10 rows" });
+  await using _ = await owner.mirror("~/a");
+  await using b = await owner.mirror("~/b");
+  owner.save({ "a/x.db": "100 rows", "a/x.db-wal": undefined });
+  await b.says(/got x\.db 8 B/);
+  assertMatch(b.output, /deleted x\.db-wal.*got x\.db 8 B/s);
 });
