@@ -13,7 +13,7 @@ import { readCredentials, readSecret } from "../files/credential_files.ts";
 import type { ClientOptions } from "../flags/client_flags.ts";
 import { optional } from "../flags/parse_flags.ts";
 import { OutputClosedError, printLine, printNote } from "../output.ts";
-import type { FoundRing } from "./find_ring.ts";
+import type { FoundRing, JoinedRing } from "./find_ring.ts";
 import { Progress } from "./progress.ts";
 
 /** The result of an action. */
@@ -90,6 +90,19 @@ export class ClientContext {
   /** Uses the servers at these addresses from now on, all of one ring: if one fails, another one answers. */
   useServers(addresses: readonly Address[]): void {
     this.#options = { ...this.#options, addresses: [...new Set(addresses)] };
+  }
+
+  /** Whether the ring is one that the user has joined: no flag names a server or a secret. */
+  get isJoined(): boolean {
+    return this.#options.joined !== undefined;
+  }
+
+  /** Uses another ring that the user has joined from now on. */
+  useJoined(joined: JoinedRing): void {
+    const { addresses, secret } = joined;
+    this.#options = { ...this.#options, addresses, secret, joined };
+    this.#answering = addresses.find((address) => address === joined.answering);
+    this.#connectOptions = undefined;
   }
 
   /**

@@ -7,12 +7,14 @@ import { quoteText } from "../../protocol/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
 import type { ClientContext, Outcome } from "../client/client_context.ts";
+import { thisMachine } from "../client/find_ring.ts";
 import { exitCode, LocalError, localFailure } from "../errors.ts";
 import { numberText, sizeText } from "../output.ts";
 import { isServerFolder } from "../server/server_folder.ts";
 import { Alarm } from "./alarm.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { FolderWriter, makeOwnFolder, prepareDisk } from "./folder_writer.ts";
+import { checkRing, findJoined, serversIn } from "./known_servers.ts";
 import { LocalBodies } from "./local_bodies.ts";
 import { exists, LocalTree } from "./local_tree.ts";
 import { Mirror } from "./mirror.ts";
@@ -47,17 +49,15 @@ export async function mirrorFolder(
   { signal }: { readonly signal?: AbortSignal } = {},
 ): Promise<Outcome> {
   const { folder, dryRun, data } = action;
-  // Fails early if the secret or the certificates cannot be read.
-  await context.connectOptions();
-  const status = await context.ask((client) => client.status());
-  await assertMirrors(context, status);
+  // A first start creates nothing if the ring cannot be used.
+  const status = exists(MirroredFolder.statePath(folder)) ? undefined : await reachRing(context);
   if (data !== undefined && !isServerFolder(data)) {
     throw new LocalError(
       `Cannot use --data ${quoteText(data)}: it is not the folder of a ring server`,
     );
   }
   prepareFolder(folder, { dryRun });
-  const choose = (before?: MirroredPlace) => preparePlace(context, action, { before, status });
+  const choose = (state: MirrorState) => prepareRing(context, action, { state, status });
   if (dryRun) return await showPlan(context, action, choose);
   // Before the signals are caught: Ctrl-C has to end a question.
   let opened = await openMirror(context, action, choose);
@@ -77,7 +77,8 @@ export async function mirrorFolder(
     context.note(`${folder} is gone, perhaps with its disk: nothing changes until it is back`);
     while (!end.aborted && !exists(MirroredFolder.statePath(folder))) await delay(returnMs);
     if (end.aborted) break;
-    opened = await openMirror(context, action, (before) => {
+    opened = await openMirror(context, { ...action, acceptsNewRing: false }, (state) => {
+      const before = placeIn(state);
       assertSamePlace(folder, { before, prefix: place.prefix });
       return { ...place, isPrivate: place.isPrivate || before?.isPrivate === true };
     });
@@ -94,11 +95,34 @@ function abortAtSignal(): AbortSignal {
 }
 
 /**
- * Checks that all servers can be used for a mirror: another one may have to answer later.
+ * Connects to the ring of the folder, and prepares the place there. `status` is that of a ring which was reached already.
+ *
+ * @throws {LocalError} if only another ring is found.
+ */
+async function prepareRing(
+  context: ClientContext,
+  action: MirrorAction,
+  { state, status }: { state: MirrorState; status: StatusAnswer | undefined },
+): Promise<MirroredPlace> {
+  const { folder: path, acceptsNewRing } = action;
+  if (context.isJoined && !acceptsNewRing) {
+    const joined = findJoined(thisMachine.joined(), serversIn(state));
+    if (joined !== undefined) context.useJoined(joined);
+  }
+  status ??= await reachRing(context);
+  const before = placeIn(state);
+  const check = { path, prefix: before?.prefix ?? "", state, status, acceptsNewRing };
+  const isNew = await context.ask((client) => checkRing(client, check)) === "new";
+  return await preparePlace(context, action, { before, status, isNew });
+}
+
+/**
+ * Returns the status of the ring. Checks that all servers can be used for a mirror: another one may have to answer later.
  *
  * @throws {RingError} if one of them cannot.
  */
-async function assertMirrors(context: ClientContext, status: StatusAnswer): Promise<void> {
+async function reachRing(context: ClientContext): Promise<StatusAnswer> {
+  const status = await context.ask((client) => client.status());
   const others = status.members.filter(({ id, status: state }) =>
     id !== status.id && state === "alive"
   );
@@ -124,7 +148,7 @@ async function assertMirrors(context: ClientContext, status: StatusAnswer): Prom
       `Cannot mirror: the server at ${answer.address} runs an older version of ring; update it`,
     );
   }
-  if (status.undoBytes !== undefined) return;
+  if (status.undoBytes !== undefined) return status;
   throw new RingError(
     "failed",
     "Cannot mirror: the ring keeps no older versions, so it would lose one of two changes at the same time",
@@ -148,13 +172,13 @@ function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
   }
 }
 
-/** Decides about the place of a mirror. `before` is that in its state. */
-type ChoosePlace = (before: MirroredPlace | undefined) => MirroredPlace | Promise<MirroredPlace>;
+/** Decides about the place of a mirror with this state. */
+type ChoosePlace = (state: MirrorState) => MirroredPlace | Promise<MirroredPlace>;
 
 /** Opens the state of a mirror, and puts its parts together. */
 async function openMirror(
   context: ClientContext,
-  { folder: path, dryRun, data }: MirrorAction,
+  { folder: path, dryRun, data, acceptsNewRing }: MirrorAction,
   choose: ChoosePlace,
 ): Promise<MirrorParts & Disposable> {
   using opened = new DisposableStack();
@@ -166,7 +190,7 @@ async function openMirror(
       context.remark(`Cannot close the state of ${path}: ${error}`);
     }
   });
-  const place = await choose(placeIn(state));
+  const place = await choose(state);
   if (!dryRun) notePlace(state, place);
   const root = Deno.realPathSync(path);
   // A dry run cannot try out the disk.
@@ -174,7 +198,13 @@ async function openMirror(
   const tree = new LocalTree(root, traits);
   const alarm = new Alarm();
   const notes = new Notes(context, place);
-  const ring = new MirroredRing(context, { prefix: place.prefix, state, alarm });
+  const ring = new MirroredRing(context, {
+    path,
+    prefix: place.prefix,
+    state,
+    alarm,
+    acceptsNewRing,
+  });
   const selection = new MirroredNames({
     ...{ tree, state, ring, scope: place.isPrivate ? "private" : "site" },
     ...{ secrets: context.secrets, secret: (await context.connectOptions()).secret },
@@ -216,7 +246,7 @@ async function showPlan(
     ? action.folder
     : stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path));
   const session = stack.use(await openMirror(context, { ...action, folder }, choose));
-  await context.ask((client) => session.ring.compare(client));
+  await context.ask((client) => session.ring.compare(client, { dryRun: true }));
   const plan = await new Mirror(session).compare();
   const steps = [...plan.ring, ...plan.folder];
   const describe = (step: RingStep | FolderStep) => {

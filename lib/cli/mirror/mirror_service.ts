@@ -32,7 +32,9 @@ export function mirrorUnit(
   if (command.type === "help" || command.action.type !== "mirror") return helpText(table);
   const path = resolve(folder, command.action.folder);
   const given = parseFlags(args, table, variables);
-  const words = [program, "mirror", path, ...wordsOf(given, { table, folder })];
+  // A service must not follow each ring that the user joins.
+  const flags = wordsOf(given, { table, folder }).filter((word) => word !== "--new-ring");
+  const words = [program, "mirror", path, ...flags];
   return os === "darwin" ? launchdList(words) : systemdUnit(words, { path, folder });
 }
 

@@ -89,14 +89,19 @@ export function assertSamePlace(
 }
 
 /**
- * Chooses the place at a start, makes it private if need be, and says who can read it.
+ * Chooses the place at a start, makes it private if need be, and says who can read it. `isNew` tells that the folder
+ * has not been a mirror of this ring.
  *
  * @throws {LocalError} if it cannot be mirrored, or cannot be private.
  */
 export async function preparePlace(
   context: ClientContext,
   action: MirrorAction,
-  { before, status }: { readonly before: MirroredPlace | undefined; readonly status: StatusAnswer },
+  { before, status, isNew }: {
+    readonly before: MirroredPlace | undefined;
+    readonly status: StatusAnswer;
+    readonly isNew: boolean;
+  },
 ): Promise<MirroredPlace> {
   const { folder, dryRun } = action;
   const hasSecret = (await context.connectOptions()).secret !== undefined;
@@ -113,7 +118,7 @@ export async function preparePlace(
       assertHasSecret(client);
       assertKeepsPrivate(status);
       // The files of a public mirror are the user's own, who now asks to close them.
-      const closesFiles = before?.isPrivate === false;
+      const closesFiles = before?.isPrivate === false && !isNew;
       if (!await keepPrivate(client, prefix, { closesFiles, dryRun })) {
         const other = before === undefined ? "; or choose another folder with --from NAME/" : "";
         throw new LocalError(`${publicText(prefix)}${other}`);

@@ -6,7 +6,6 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
 import { withFacts } from "../../protocol/facts.ts";
 import { nameError } from "../../protocol/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -14,6 +13,7 @@ import type { StatusAnswer } from "../../ring/request.ts";
 import type { ClientContext } from "../client/client_context.ts";
 import { areInBucket } from "../client/place.ts";
 import type { Alarm } from "./alarm.ts";
+import { checkRing, findVersion, type RingCheck, serversOf } from "./known_servers.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The pause before another try to reach a server, in milliseconds: the first, and the longest. */
@@ -23,6 +23,11 @@ const retryMsMax = 5000;
 /** How many requests for versions are sent before their answers are read. */
 const askedAtOnceMax = 64;
 
+/** The parts and settings of a {@linkcode MirroredRing}. */
+export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
+  readonly alarm: Alarm;
+}
+
 /** The files of a ring that are equal with a folder. */
 export class MirroredRing {
   /** The newest records that differ from the state. */
@@ -30,12 +35,14 @@ export class MirroredRing {
   /** The names that the ring has lost, so that the folder has to send them again. */
   readonly lost = new Set<string>();
   readonly #context: ClientContext;
+  readonly #path: string;
   readonly #prefix: string;
   readonly #state: MirrorState;
   /** Rings when something has changed. */
   readonly #alarm: Alarm;
   /** The folders whose files are in buckets: they take no part. */
   #mounts: StatusAnswer["mounts"] = [];
+  #acceptsNewRing: boolean;
   #digest = "";
   #isCompared = false;
   #isReceiving = false;
@@ -46,13 +53,11 @@ export class MirroredRing {
   /** `prefix` is the folder of the ring: empty for all files, or ends in a slash. */
   constructor(
     context: ClientContext,
-    { prefix, state, alarm }: {
-      readonly prefix: string;
-      readonly state: MirrorState;
-      readonly alarm: Alarm;
-    },
+    { path, prefix, state, alarm, acceptsNewRing }: MirroredRingOptions,
   ) {
     this.#context = context;
+    this.#path = path;
+    this.#acceptsNewRing = acceptsNewRing;
     this.#alarm = alarm;
     this.#prefix = prefix.normalize();
     this.#state = state;
@@ -142,6 +147,8 @@ export class MirroredRing {
         });
       } catch (error) {
         this.#isConnected = false;
+        // Another ring may answer next.
+        this.#isCompared = false;
         if (end.aborted) continue;
         onFailure(error);
         await delay(waitMs, undefined, { signal }).catch(() => {});
@@ -152,9 +159,24 @@ export class MirroredRing {
     }
   }
 
-  /** Compares all files of the ring with the state, unless nothing has changed since they were equal. */
-  async compare(client: RingClient): Promise<void> {
-    const { digest, members, mounts } = await client.status();
+  /**
+   * Compares all files of the ring with the state, unless nothing has changed since they were equal.
+   *
+   * @throws {LocalError} if the folder belongs to another ring.
+   */
+  async compare(client: RingClient, { dryRun = false } = {}): Promise<void> {
+    const status = await client.status();
+    const { digest, members, mounts } = status;
+    const [path, prefix, state] = [this.#path, this.#prefix, this.#state];
+    const check = { path, prefix, state, status, acceptsNewRing: this.#acceptsNewRing };
+    if (await checkRing(client, check) === "new") {
+      // The stamps of two rings do not tell which file has replaced which.
+      this.changed.clear();
+      for (const name of [...state.names()]) this.#forget(name);
+      if (!dryRun) state.save();
+    }
+    if (!dryRun) state.noteFact("servers", JSON.stringify(serversOf(client, status)));
+    this.#acceptsNewRing = false;
     this.#mounts = mounts;
     const live = members.filter(({ status }) => status === "alive");
     this.#context.useServers([client.address, ...live.map(({ address }) => address)]);
@@ -212,7 +234,7 @@ export class MirroredRing {
       yield* await Promise.all(
         all.slice(start, start + askedAtOnceMax).map(async (name) => ({
           name,
-          newest: await newestVersion(client, this.nameInRing(name)),
+          newest: await findVersion(client, this.nameInRing(name)),
         })),
       );
     }
@@ -229,16 +251,6 @@ export class MirroredRing {
     if (known !== undefined && known.stamp >= record.stamp) return;
     this.changed.set(name, record);
   }
-}
-
-async function newestVersion(client: RingClient, name: string): Promise<FileRecord | undefined> {
-  try {
-    for await (const record of client.versions(name)) return record;
-  } catch (error) {
-    // A key that may only read a file does not get its versions.
-    if (!(error instanceof RingError && error.kind === "forbidden")) throw error;
-  }
-  return undefined;
 }
 
 /** Closes a connection when `signal` is aborted, as it may be waiting for an answer. */

@@ -37,8 +37,17 @@ interface SyncedDeletion {
   readonly stamp: Stamp;
 }
 
-/** The facts about a whole mirror: the digest of the ring, its place (`mirrored_place.ts`), and the version of its rules. */
-type FactName = "digest" | "from" | "private" | "rules";
+/** The facts about a whole mirror. */
+type FactName =
+  /** The digest of the ring. */
+  | "digest"
+  /** The place: see `mirrored_place.ts`. */
+  | "from"
+  | "private"
+  /** The version of `.ringignore`. */
+  | "rules"
+  /** The ring: see `known_servers.ts`. */
+  | "servers";
 
 /** Whether a file is unchanged. */
 export function isSameFile(a: FileFacts, b: FileFacts): boolean {
