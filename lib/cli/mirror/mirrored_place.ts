@@ -2,7 +2,8 @@
  * The place of a mirror: the folder of the ring that it mirrors, and whether that is private.
  *
  * 1. The first start chooses the place: by its flags, or at a terminal by a question.
- * 2. The state remembers it. A private mirror stays private, also when it starts without `--private`.
+ * 2. The state remembers it, so later starts need no `--from`. A private mirror stays private, also when it starts
+ *    without `--private`.
  * 3. A private mirror makes its folder private before the first file, and checks that before each upload. It sends files
  *    that no site may have, such as passwords, and somebody may have opened the folder, or replaced the ring.
  */
@@ -63,7 +64,9 @@ export function choosePlace(
   const own = nameError(name) === undefined && !isOwnFile(`${name}/`) ? `${name}/` : undefined;
   const isOpen = before === undefined && from === undefined && own !== undefined;
   const isPrivate = isAsked || before?.isPrivate === true || (isOpen && wantsPrivate(own));
-  const prefix = from ?? (before?.isPrivate ? before.prefix : isPrivate ? own : "");
+  // A mirror of the whole ring cannot become a private one.
+  const isKept = before !== undefined && (before.prefix !== "" || before.isPrivate);
+  const prefix = from ?? (isKept ? before.prefix : isPrivate ? own : "");
   if (prefix === undefined || (isPrivate && prefix === "" && !before?.isPrivate)) {
     throw new LocalError("A private mirror needs a folder of the ring: add --from NAME/");
   }
