@@ -8,8 +8,9 @@
  *    the name is planned again.
  * 5. `state.ts` remembers what both sides have in common then.
  */
-import { countText } from "../output.ts";
+import { countText, namesText } from "../output.ts";
 import { Bookkeeping, type Content, type MirrorParts } from "./bookkeeping.ts";
+import { DoubtedFiles } from "./doubted_files.ts";
 import { apartBytesMin, type Due, DueNames, togetherMin } from "./due_names.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { type FolderStep, type Plan, planMirror, type RingStep } from "./plan.ts";
@@ -35,6 +36,7 @@ export class Mirror {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   readonly #names: DueNames;
+  readonly #doubted: DoubtedFiles;
   readonly #ringChanges: RingChanges;
   readonly #folderChanges: FolderChanges;
   readonly #apartQueue = new TaskQueue(apartAtOnceMax);
@@ -47,6 +49,7 @@ export class Mirror {
     this.#parts = parts;
     this.#books = new Bookkeeping(parts);
     this.#names = new DueNames(parts, this.#books);
+    this.#doubted = new DoubtedFiles(parts);
     this.#ringChanges = new RingChanges(parts, this.#books);
     this.#folderChanges = new FolderChanges(parts, this.#books);
   }
@@ -89,8 +92,10 @@ export class Mirror {
   async compare(): Promise<Plan> {
     await this.#parts.selection.refresh();
     await this.#parts.folder.findChanges();
-    const { entries, leftCount } = await this.#names.collect(Infinity);
-    return planMirror(entries, { leftCount });
+    this.#doubted.collect();
+    const { entries, contents, leftCount } = await this.#names.collect(Infinity);
+    const doubted = this.#doubted.missing;
+    return planMirror(this.#doubted.correct(entries, contents), { leftCount, doubted });
   }
 
   /** Does what is due. Returns after how many milliseconds there is more to do. */
@@ -101,6 +106,7 @@ export class Mirror {
     for (const name of ring.lost) this.#books.planAgain(name);
     ring.lost.clear();
     await folder.findChanges();
+    this.#doubted.collect();
     const now = performance.now();
     if (folder.changed.size < togetherMin) this.#togetherSince = now;
     const leftMs = togetherRestMs - folder.restMs(now);
@@ -113,6 +119,7 @@ export class Mirror {
     if (due.entries.length > 0) await this.#carryOut(due);
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
+    this.#doubted.settle();
     const isEqual = folder.changed.size + ring.changed.size + this.#names.apart.size === 0 &&
       ring.isReady;
     if (!isEqual) return Math.min(due.nextMs, lookMs.busy);
@@ -139,8 +146,9 @@ export class Mirror {
 
   async #carryOut({ entries, contents, waiting, leftCount }: Due): Promise<void> {
     const { ring, folder, state } = this.#parts;
-    const plan = planMirror(entries, {
+    const plan = planMirror(this.#doubted.correct(entries, contents), {
       leftCount,
+      doubted: this.#doubted.missing,
       waiting: waiting.map((name) => ({ name, synced: state.findFile(name) })),
     });
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
@@ -207,13 +215,16 @@ export class Mirror {
     }
   }
 
-  /** Gets all files from the ring again: the folder was empty. */
+  /** Gets files from the ring again that nobody has wanted to delete. */
   #bringBack(names: readonly string[]): void {
     const { context, path, ring, state, folder } = this.#parts;
     const files = countText(names.length, ["file", "files"]);
-    context.note(
-      `All ${files} of ${path} were gone, and come back from the ring; to delete them, use ring delete`,
-    );
+    const what = names.every((name) => this.#doubted.missing.has(name))
+      ? `${path} lacks ${files}${
+        namesText(names)
+      }. Perhaps nobody has deleted them, so they come back`
+      : `All ${files} of ${path} were gone, and come back`;
+    context.note(`${what} from the ring; to delete them, use ring delete`);
     for (const name of names) {
       const record = ring.find(name);
       state.forget(name);

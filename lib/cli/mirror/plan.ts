@@ -102,7 +102,7 @@ export interface Plan {
   readonly ring: readonly RingStep[];
   readonly folder: readonly FolderStep[];
   readonly notes: readonly NoteStep[];
-  /** Files that are gone from the folder, and stay in the ring because all files are gone. */
+  /** Files that are gone from the folder, and stay in the ring: all files are gone, or these are doubted. */
   readonly held: readonly string[];
 }
 
@@ -111,11 +111,16 @@ export const heldMin = 10;
 
 /**
  * Plans the steps for some names. `leftCount` is the number of files that the folder still has, with all other names.
- * The names in `waiting` have changed, too, but get no steps yet.
+ * The names in `waiting` have changed, too, but get no steps yet. The files in `doubted` may be missing although nobody
+ * has deleted them.
  */
 export function planMirror(
   entries: Iterable<Entry>,
-  { leftCount, waiting = [] }: { leftCount: number; waiting?: readonly Entry[] },
+  { leftCount, waiting = [], doubted }: {
+    leftCount: number;
+    waiting?: readonly Entry[];
+    doubted?: ReadonlySet<string>;
+  },
 ): Plan {
   const all = [...entries];
   const steps = all.flatMap((entry) => decideStep(entry) ?? []);
@@ -126,7 +131,9 @@ export function planMirror(
   // Files that are put under another name were moved, and are not gone.
   const contents = new Set(put.map(({ sha256 }) => sha256));
   const gone = remove.filter(({ sha256 }) => !contents.has(sha256));
-  const held = gone.length >= heldMin && leftCount === 0 ? gone : [];
+  const held = gone.length >= heldMin && leftCount === 0
+    ? gone
+    : gone.filter(({ name }) => doubted?.has(name));
   const isHeld = new Set<Step>(held);
   return {
     ring: [

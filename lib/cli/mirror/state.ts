@@ -47,7 +47,9 @@ type FactName =
   /** The version of `.ringignore`. */
   | "rules"
   /** The ring: see `known_servers.ts`. */
-  | "servers";
+  | "servers"
+  /** When a missing file counts as deleted: see `doubted_files.ts`. */
+  | "trusted";
 
 /** Whether a file is unchanged. */
 export function isSameFile(a: FileFacts, b: FileFacts): boolean {
