@@ -1,8 +1,10 @@
 /**
- * Finds the files that may be missing or cut off although nobody has deleted or changed them. That is so if the folder is a
- * copy, with its state: the copy may have ended early.
+ * Finds the files that may be missing or cut off although nobody has deleted or changed them:
  *
- * The state remembers its own file on the disk, and notes another one only when these files are equal with the ring.
+ * - The folder is a copy, with its state. The copy may have ended early.
+ * - `.ringignore` has changed. Files may have been removed while they were ignored, to make room.
+ *
+ * The state remembers these circumstances, and notes new ones only when the doubted files were dealt with.
  */
 import { quoteText } from "../../protocol/name.ts";
 import { ifFound } from "../../storage/data_directory.ts";
@@ -16,6 +18,8 @@ import type { Entry } from "./plan.ts";
 interface Circumstances {
   /** Identifies the file of the state. A copy has another inode, or another time of creation. */
   readonly stateFile: string;
+  /** The version of `.ringignore`. */
+  readonly rules: string;
   readonly hasIgnoreFile: boolean;
 }
 
@@ -40,6 +44,7 @@ export class DoubtedFiles {
     const trusted = state.fact("trusted");
     this.#seen = trusted !== "" ? JSON.parse(trusted) : {
       stateFile: this.#stateFile,
+      rules: state.fact("rules"),
       hasIgnoreFile: false,
     };
   }
@@ -50,7 +55,7 @@ export class DoubtedFiles {
    * @throws {LocalError} if a copy lacks its `.ringignore`: it would send the files that were listed there.
    */
   collect(): void {
-    const { path, tree, folder, state } = this.#parts;
+    const { path, tree, folder, state, selection: { version: rules } } = this.#parts;
     const hasIgnoreFile = tree.look(ignoreFileName).type !== "absent";
     const isCopy = this.#seen.stateFile !== this.#stateFile;
     if (isCopy && this.#seen.hasIgnoreFile && !hasIgnoreFile) {
@@ -59,14 +64,14 @@ export class DoubtedFiles {
           "copy that file, too, or create an empty one",
       );
     }
-    for (const name of isCopy ? folder.changed.keys() : []) {
+    for (const name of isCopy || rules !== this.#seen.rules ? folder.changed.keys() : []) {
       const synced = state.findFile(name);
       if (synced === undefined) continue;
       const size = this.#sizeOf(name);
       if (size === undefined) this.missing.add(name);
       else if (isCopy && size < synced.facts.size) this.#short.add(name);
     }
-    this.#seen = { stateFile: this.#stateFile, hasIgnoreFile };
+    this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }
 
   /** The size of a file; `undefined` if it is missing, or cannot be read. */

@@ -21,3 +21,17 @@ testAsOwner("an incomplete copy of a folder gets the missing files", async (owne
   owner.save({ "b/1.txt": undefined });
   assertEquals((await owner.run("mirror ~/b --dry-run")).json.deletedInRing, ["1.txt"]);
 });
+
+testAsOwner("files that were removed while they were ignored come back", async (owner) => {
+  owner.save({ "a/1.txt": "1", "a/videos/1.mp4": "2", "a/music/1.mp3": "3" });
+  await owner.mirrorOnce("~/a");
+  owner.save({ "a/.ringignore": "videos/\nmusic/", "a/videos": undefined, "a/music": undefined });
+  {
+    await using mirror = await owner.mirror("~/a");
+    owner.save({ "a/.ringignore": "music/" });
+    await mirror.says(/got videos\/1.mp4/);
+  }
+  owner.save({ "a/.ringignore": undefined });
+  assertEquals((await owner.run("mirror ~/a --dry-run")).json.deletedInRing, []);
+  assertEquals(await owner.names(), ["1.txt", "music/1.mp3", "videos/1.mp4"]);
+});
