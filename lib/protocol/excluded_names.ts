@@ -12,8 +12,17 @@ export type ExclusionReason =
   | "system"
   | "ring"
   | "unfinished"
+  | "conflict"
   | "packages"
   | "hidden";
+
+/** The copy that a mirror makes of the loser of a conflict (`lib/cli/mirror/conflict_copies.ts`). */
+const conflictCopy = / \(conflict \S+ -?\d+-\d\d-\d\d \d\d\.\d\d( \d+)?\)/;
+
+/** Whether a file has the name of a mirror's copy of the loser of a conflict. */
+export function isConflictCopy(name: string): boolean {
+  return conflictCopy.test(name);
+}
 
 /** Files and folders that are left out because of their names. The first pattern counts. */
 const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
@@ -56,6 +65,7 @@ const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
   ],
   // Downloads of Firefox and yt-dlp, Chrome, rclone, and WinSCP. The temporary files of rsync begin with a dot.
   ["unfinished", /^.+\.(part|crdownload|partial|filepart)$/i],
+  ["conflict", conflictCopy],
   ["packages", /^node_modules$/],
   // RFC 8615: programs look for files in this folder.
   ["hidden", /^\.(?!well-known$)/],
@@ -67,7 +77,7 @@ export function exclusionReason(name: string): ExclusionReason | undefined {
 }
 
 /** Reasons that hold only for a web site. */
-const siteReasons: readonly ExclusionReason[] = ["confidential", "packages", "hidden"];
+const siteReasons: readonly ExclusionReason[] = ["confidential", "conflict", "packages", "hidden"];
 
 /** Lock files and temporary files that a site leaves out as hidden ones, and the state of another mirror. */
 const passingNames = /^(\.ring|[.~].*\.(tmp|lock|lck)|.*\.kdbx\.lock|\.goutputstream-.*)$/i;
@@ -84,5 +94,5 @@ export function privateExclusionReason(name: string): ExclusionReason | undefine
  * and go on being updated.
  */
 export function isForNewFiles(reason: ExclusionReason): boolean {
-  return reason === "hidden" || reason === "packages" || reason === "unfinished";
+  return ["hidden", "packages", "unfinished", "conflict"].includes(reason);
 }

@@ -24,6 +24,7 @@ const reasons = {
   system: "it belongs to the operating system or an editor",
   ring: "it is the data or the secret of a ring server",
   unfinished: "it is not complete yet",
+  conflict: "it has lost a conflict in a mirror",
   packages: "it has packages for development",
   hidden: "its name begins with a dot",
 } as const satisfies Record<ExclusionReason, string>;

@@ -11,6 +11,7 @@ import ignore, { type Ignore } from "ignore";
 import {
   type ExclusionReason,
   exclusionReason,
+  isConflictCopy,
   isForNewFiles,
   privateExclusionReason,
 } from "../../protocol/excluded_names.ts";
@@ -56,6 +57,8 @@ export class Selection {
   readonly #secret: Secret | undefined;
   /** The user's list, by the rules of `.gitignore`. Most folders have none, and to ask it takes as long as to find a file. */
   readonly #list: { readonly ignored: Ignore; readonly wanted: Ignore } | undefined;
+  /** Whether the user's list asks for a copy from a conflict by its name. */
+  readonly #namesConflictCopy: boolean;
 
   private constructor(
     lines: readonly string[],
@@ -67,6 +70,7 @@ export class Selection {
     this.#secrets = new SecretFiles(secrets);
     // `!*` and `!*/` name no file: they only take back a line such as `*`.
     const wanted = lines.filter((line) => /^!.*[\p{L}\p{N}]/u.test(line));
+    this.#namesConflictCopy = wanted.some(isConflictCopy);
     this.#list = lines.length === 0 ? undefined : {
       // Upper and lower case differ, as for git on Linux, on all systems.
       ignored: ignore({ ignorecase: false }).add(lines),
@@ -153,7 +157,10 @@ export class Selection {
   #reasonForLastPart(name: string): ExclusionReason | undefined {
     const reasonOf = this.#scope === "private" ? privateExclusionReason : exclusionReason;
     const reason = reasonOf(basename(name));
-    return reason === undefined || this.isWanted(name) ? undefined : reason;
+    if (reason === undefined || !this.isWanted(name)) return reason;
+    // A line such as `!*.html` is not meant for the losers of conflicts.
+    const isLoser = this.#scope === "site" && isConflictCopy(basename(name));
+    return isLoser && !this.#namesConflictCopy ? "conflict" : undefined;
   }
 
   /** The path in the folder, with composed accents like the rules: a Mac decomposes them. */

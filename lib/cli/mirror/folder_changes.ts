@@ -2,9 +2,10 @@
 import type { RingClient } from "../../client/client.ts";
 import { originOf } from "../../protocol/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { openFile } from "../files/read_file.ts";
+import { hashFile, openFile } from "../files/read_file.ts";
 import { numberText, sizeText } from "../output.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
+import { ConflictCopies } from "./conflict_copies.ts";
 import { exists } from "./local_tree.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
 import { conflictText } from "./ring_changes.ts";
@@ -15,10 +16,12 @@ import { download, FileChangedError, inParallel, upload } from "./transfers.ts";
 export class FolderChanges {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
+  readonly #copies: ConflictCopies;
 
   constructor(parts: MirrorParts, books: Bookkeeping) {
     this.#parts = parts;
     this.#books = books;
+    this.#copies = new ConflictCopies(parts, books);
   }
 
   /** Carries out some steps. Those that fail are planned again later. */
@@ -68,30 +71,36 @@ export class FolderChanges {
     this.#books.noteEqual(name, record, file);
     context.printFile(`got ${name} ${sizeText(record.size)}`);
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};
-    if (what.includes(conflictText) && isConflictIn(name, what)) this.#noteConflict(step);
+    if (what.includes(conflictText) && isConflictIn(name, what)) {
+      // The mirror of the winner has made the copy.
+      this.#noteConflict(step, `ring versions ${record.name}`);
+    }
     return true;
   }
 
-  /** Stores the file of the folder as the version before the one that wins. */
+  /** Keeps the file of the folder as a copy, and as the version before the one that wins. */
   async #keepLoser(step: Get, contents: Contents): Promise<void> {
-    const { context, path, notes } = this.#parts;
+    const { context, path, tree, notes } = this.#parts;
     const { name, record } = step;
-    if (contents.get(name)?.facts.size === 0) {
+    const here = contents.get(name);
+    if (here === undefined || here.facts.size === 0) {
       return notes.note(
         `${name} is empty here, as after a power failure: it comes back from the ring`,
       );
     }
+    const copy = await this.#copies.keepLocal(name, {
+      ...{ source: tree.pathOf(name), winner: record },
+      ...{ sha256: here.sha256, modified: here.facts.modified },
+    });
     const command = context.another(`mirror ${path}${conflictText}${name}`);
     const options = { before: record.stamp };
     await command.ask((client) => upload(client, this.#parts, { name, contents, options }));
-    this.#noteConflict(step);
+    this.#noteConflict(step, copy);
   }
 
-  #noteConflict({ name, record }: Get): void {
+  #noteConflict({ name, record }: Get, kept: string): void {
     const { by = "somebody else" } = originOf(record);
-    this.#parts.context.note(
-      `Conflict in ${name}: that of ${by} is newer. Yours is kept: ring versions ${record.name}`,
-    );
+    this.#parts.context.note(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
   }
 
   /** Puts the file of the ring in its place, and returns its facts; `undefined` if that is not possible now. */
@@ -133,12 +142,21 @@ export class FolderChanges {
   }
 
   /** Keeps what a program has written into a file after the mirror has replaced or deleted it. */
-  async keepLateWrite(path: string, { name, stamp }: FileRecord): Promise<void> {
+  async keepLateWrite(path: string, winner: FileRecord): Promise<void> {
     const context = this.#parts.context.another(`mirror ${this.#parts.path}`);
+    const name = this.#parts.ring.localName(winner);
     using source = await openFile(path);
     const { size, body, modified = 0 } = source;
-    await context.ask((client) => client.put(name, { size, body, modified, before: stamp }));
-    context.note(`${name} was changed after it was replaced; this is kept: ring versions ${name}`);
+    const sha256 = await hashFile(path);
+    const copy = await this.#copies.keepLocal(name, { source: path, winner, sha256, modified })
+      .catch((error) => {
+        // The program is still writing, or the folder of the file has become something else.
+        if (error instanceof FileChangedError) return `ring versions ${winner.name}`;
+        throw error;
+      });
+    const before = winner.stamp;
+    await context.ask((client) => client.put(winner.name, { size, body, modified, before }));
+    context.note(`${name} was changed after it was replaced; this is kept: ${copy}`);
   }
 }
 

@@ -95,7 +95,7 @@ function findBodies(folders: readonly string[], { sha256, size }: Body): readonl
 }
 
 /** Copies a file durably. Returns whether the copy has this hash; otherwise there is no copy. */
-async function copyChecked(
+export async function copyChecked(
   source: string,
   { path, sha256, mode }: { path: string; sha256: string; mode: number | null },
 ): Promise<boolean> {

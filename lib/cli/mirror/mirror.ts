@@ -144,13 +144,19 @@ export class Mirror {
     this.#isEqualTold = true;
   }
 
-  async #carryOut({ entries, contents, waiting, leftCount }: Due): Promise<void> {
+  async #carryOut(due: Due): Promise<void> {
+    const { entries, contents, waiting, leftCount } = due;
     const { ring, folder, state } = this.#parts;
     const plan = planMirror(this.#doubted.correct(entries, contents), {
       leftCount,
       doubted: this.#doubted.missing,
       waiting: waiting.map((name) => ({ name, synced: state.findFile(name) })),
     });
+    const unkept = await this.#ringChanges.keepLosers(plan.ring);
+    if (unkept.size > 0) {
+      const others = entries.filter(({ name }) => !unkept.has(name));
+      return await this.#carryOut({ ...due, entries: others, waiting: [...waiting, ...unkept] });
+    }
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.putRenamed(plan.ring, contents)) return;
     for (const { name, record } of plan.notes) {

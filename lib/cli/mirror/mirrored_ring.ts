@@ -191,7 +191,7 @@ export class MirroredRing {
   async #compareAll(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {
     const missing = new Set(this.#state.names());
     for await (const record of client.list(this.#prefix, { tombstones: true })) {
-      const name = this.#localName(record);
+      const name = this.localName(record);
       missing.delete(name);
       const synced = this.#state.find(name);
       if (isWhole && synced !== undefined && record.stamp < synced.stamp) {
@@ -240,12 +240,13 @@ export class MirroredRing {
     }
   }
 
-  #localName({ name }: Pick<FileRecord, "name">): string {
+  /** The name of a file of the ring in the folder. */
+  localName({ name }: Pick<FileRecord, "name">): string {
     return name.normalize().slice(this.#prefix.length);
   }
 
   #note(record: FileRecord): void {
-    const name = this.#localName(record);
+    const name = this.localName(record);
     if (name === "" || nameError(name) !== undefined) return;
     const known = this.changed.get(name) ?? this.#state.find(name);
     if (known !== undefined && known.stamp >= record.stamp) return;

@@ -6,8 +6,8 @@
  *
  * 1. If only one side has changed a file, the other side gets the change.
  * 2. A changed file wins over a deletion.
- * 3. Of two changed files the one with the newer date wins. The ring keeps the other one as a version. An empty file of the
- *    folder never wins: a power failure leaves such files.
+ * 3. Of two changed files the one with the newer date wins. The other one is kept (`conflict_copies.ts`). An empty file
+ *    of the folder never wins: a power failure leaves such files.
  * 4. A server that was away knows only older records. They change nothing.
  * 5. The executable bit goes with the content. If the contents are equal, the side that has changed the bit wins.
  *
@@ -72,7 +72,7 @@ export type FolderStep =
     readonly name: string;
     readonly sha256?: string | undefined;
     readonly record: FileRecord;
-    /** Present, and true, if the file of the folder loses a conflict: the ring has to keep it first. */
+    /** Present, and true, if the file of the folder loses a conflict: it has to be kept first. */
     readonly keep?: true;
     /** A file with the wanted content that the same plan erases: it is moved, and nothing is downloaded. */
     readonly from?: string;

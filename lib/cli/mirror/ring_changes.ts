@@ -27,6 +27,7 @@ import { LocalError } from "../errors.ts";
 import { optional } from "../flags/parse_flags.ts";
 import { numberText, sizeText } from "../output.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
+import { ConflictCopies } from "./conflict_copies.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { FileChangedError, inParallel, upload } from "./transfers.ts";
@@ -52,10 +53,38 @@ interface Command {
 export class RingChanges {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
+  readonly #copies: ConflictCopies;
 
   constructor(parts: MirrorParts, books: Bookkeeping) {
     this.#parts = parts;
     this.#books = books;
+    this.#copies = new ConflictCopies(parts, books);
+  }
+
+  /** Keeps the files of the ring that these steps replace in conflicts. Returns the names that have to wait. */
+  async keepLosers(steps: readonly RingStep[]): Promise<ReadonlySet<string>> {
+    const { context, notes } = this.#parts;
+    const conflicts = steps.flatMap((step) =>
+      step.type === "put" && step.loser !== undefined ? [{ ...step, record: step.loser }] : []
+    );
+    const waiting = new Set<string>();
+    await inParallel(context, conflicts, async (client, { name, record, from, oldName = from }) => {
+      const { by = "somebody else" } = originOf(record);
+      try {
+        const kept = record.size === 0
+          ? "was empty"
+          : `is kept: ${await this.#copies.keepRemote(client, { name, record })}`;
+        notes.note(`Conflict in ${name}: yours is newer. That of ${by} ${kept}`);
+      } catch (error) {
+        // The old name of a renamed file waits, too, so that the next plan still finds it.
+        for (const one of new Set([name, oldName ?? name])) {
+          waiting.add(one);
+          if (error instanceof FileChangedError) this.#books.planAgain(one);
+          else this.#books.postpone(one, error);
+        }
+      }
+    });
+    return waiting;
   }
 
   /**
@@ -165,13 +194,6 @@ export class RingChanges {
     this.#books.noteEqual(name, { stamp }, { ...content, isOwn: true });
     context.print(`put ${name} ${sizeText(content.facts.size)}`);
     if (step.from === undefined) this.#books.shareBlocks(name, content);
-    if (step.loser === undefined) return;
-    const { by = "somebody else" } = originOf(step.loser);
-    context.note(
-      `Conflict in ${name}: yours is newer. That of ${by} is kept: ring versions ${
-        ring.nameInRing(name)
-      }`,
-    );
   }
 
   /** Plans files again that could not be changed. */

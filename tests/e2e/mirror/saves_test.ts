@@ -54,7 +54,7 @@ testOnRing(
     await a.start(first);
     await a.gets({ "plan.txt": "of b" });
     await a.says(
-      /Conflict in plan\.txt: that of \S+ is newer\. Yours is kept: ring versions plan\.txt/,
+      /Conflict in plan\.txt: that of \S+ is newer\. Yours is kept: plan \(conflict .*\)\.txt/,
     );
     assertEquals(await versionsOf(first, "plan.txt"), ["of b", "of a", "first"]);
     await Promise.all([a.stop(), b.stop()]);
@@ -126,7 +126,7 @@ testOnRing("programs save in their own ways, and each save is one version", asyn
   }
   await b.gets({ "slow.txt": "123" });
   await b.says(
-    /text\.txt was changed after it was replaced; this is kept: ring versions text\.txt/,
+    /text\.txt was changed after it was replaced; this is kept: text \(conflict .*\)\.txt/,
   );
   assertEquals(await versionsOf(first, "slow.txt"), ["123"]);
   const texts = ["four", "three and more", "three", "two", "one"];
