@@ -97,6 +97,7 @@ export class Bookkeeping {
    */
   async save(): Promise<void> {
     const { writer, state } = this.#parts;
+    if (state.hasUnsaved) this.#parts.folder.renewSeal();
     for (const folder of this.#unsavedFolders) {
       this.#unsavedFolders.delete(folder);
       await writer.syncFolder(folder);

@@ -9,10 +9,11 @@
  * 5. `state.ts` remembers what both sides have in common then.
  */
 import { countText, namesText } from "../output.ts";
-import { Bookkeeping, type Content, type MirrorParts } from "./bookkeeping.ts";
+import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
 import { apartBytesMin, type Due, DueNames, togetherMin } from "./due_names.ts";
 import { FolderChanges } from "./folder_changes.ts";
+import { withOlderVersions } from "./lost_state.ts";
 import { type FolderStep, type Plan, planMirror, type RingStep } from "./plan.ts";
 import { RingChanges } from "./ring_changes.ts";
 import { isSameFile } from "./state.ts";
@@ -21,6 +22,13 @@ import { TaskQueue } from "./task_queue.ts";
 /** Many files are changed together when nothing has changed for `togetherRestMs`, or after `togetherMsMax`. */
 const togetherRestMs = 300;
 const togetherMsMax = 10_000;
+
+/**
+ * A file that has got an older date may come from a backup, whose `.ring` follows. The mirror waits until nothing has
+ * changed for `olderRestMs`, or for `olderMsMax`.
+ */
+const olderRestMs = 1000;
+const olderMsMax = 60_000;
 
 /** How many large files are transferred at the same time. */
 const apartAtOnceMax = 4;
@@ -42,6 +50,8 @@ export class Mirror {
   readonly #apartQueue = new TaskQueue(apartAtOnceMax);
   /** The time at which many files began to change, by the monotonic clock. */
   #togetherSince = 0;
+  /** The time at which files began to get older dates. */
+  #olderSince = Infinity;
   /** Whether the user was told that both sides are equal, since the start or the last failure. */
   #isEqualTold = false;
 
@@ -85,7 +95,7 @@ export class Mirror {
 
   /** Saves what was done so far. */
   async save(): Promise<void> {
-    if (this.#parts.folder.isThere) await this.#books.save();
+    await this.#books.save();
   }
 
   /** Plans the first comparison, and changes nothing. */
@@ -93,9 +103,16 @@ export class Mirror {
     await this.#parts.selection.refresh();
     await this.#parts.folder.findChanges();
     this.#doubted.collect();
-    const { entries, contents, leftCount } = await this.#names.collect(Infinity);
-    const doubted = this.#doubted.missing;
-    return planMirror(this.#doubted.correct(entries, contents), { leftCount, doubted });
+    return await this.#plan(await this.#names.collect(Infinity));
+  }
+
+  async #plan({ entries, contents, waiting, leftCount }: Due): Promise<Plan> {
+    const known = await withOlderVersions(entries, this.#parts);
+    return planMirror(this.#doubted.correct(known, contents), {
+      leftCount,
+      doubted: this.#doubted.missing,
+      waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
+    });
   }
 
   /** Does what is due. Returns after how many milliseconds there is more to do. */
@@ -116,6 +133,8 @@ export class Mirror {
     const due = await this.#names.collect(now);
     // The disk may have been taken away meanwhile.
     if (!folder.isThere) return 0;
+    const olderMs = this.#waitForOlder(due.contents);
+    if (olderMs > 0) return olderMs;
     if (due.entries.length > 0) await this.#carryOut(due);
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
@@ -123,9 +142,24 @@ export class Mirror {
     const isEqual = folder.changed.size + ring.changed.size + this.#names.apart.size === 0 &&
       ring.isReady;
     if (!isEqual) return Math.min(due.nextMs, lookMs.busy);
+    state.noteFact("restored", "");
     state.noteFact("digest", ring.digest);
     if (!this.#isEqualTold && ring.isConnected) this.#tellEqual();
     return writer.hasReplaced ? lookMs.busy : lookMs.atRest;
+  }
+
+  /** The milliseconds that all changes have to wait because files have got older dates. */
+  #waitForOlder(contents: Contents): number {
+    const { state, folder } = this.#parts;
+    const isOlder = ([name, { sha256, facts }]: [string, Content]) => {
+      const synced = state.findFile(name);
+      return synced !== undefined && synced.sha256 !== sha256 &&
+        facts.modified < synced.facts.modified;
+    };
+    const now = performance.now();
+    const leftMs = contents.entries().some(isOlder) ? olderRestMs - folder.restMs(now) : 0;
+    this.#olderSince = leftMs > 0 ? Math.min(this.#olderSince, now) : Infinity;
+    return now < this.#olderSince + olderMsMax ? leftMs : 0;
   }
 
   /** Compares all files of both sides again if `.ringignore` has changed: other files may take part now. */
@@ -145,13 +179,9 @@ export class Mirror {
   }
 
   async #carryOut(due: Due): Promise<void> {
-    const { entries, contents, waiting, leftCount } = due;
+    const { entries, contents, waiting } = due;
     const { ring, folder, state } = this.#parts;
-    const plan = planMirror(this.#doubted.correct(entries, contents), {
-      leftCount,
-      doubted: this.#doubted.missing,
-      waiting: waiting.map((name) => ({ name, synced: state.findFile(name) })),
-    });
+    const plan = await this.#plan(due);
     const unkept = await this.#ringChanges.keepLosers(plan.ring);
     if (unkept.size > 0) {
       const others = entries.filter(({ name }) => !unkept.has(name));

@@ -1,6 +1,5 @@
 /** `ring mirror`: keeps a folder equal with the ring until it is ended, also if the disk of the folder goes and returns. */
 import { basename } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { quoteText } from "../../protocol/name.ts";
@@ -17,6 +16,7 @@ import { FolderWriter, makeOwnFolder, prepareDisk } from "./folder_writer.ts";
 import { checkRing, findJoined, serversIn } from "./known_servers.ts";
 import { LocalBodies } from "./local_bodies.ts";
 import { exists, LocalTree } from "./local_tree.ts";
+import { identifyFolder, regainState } from "./lost_state.ts";
 import { Mirror } from "./mirror.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import { MirroredNames } from "./mirrored_names.ts";
@@ -35,9 +35,6 @@ import { MirrorState } from "./state.ts";
 
 /** How long another server may take to say which version it has, in milliseconds. */
 const connectMsMax = 2000;
-
-/** How often to look whether the folder is back, in milliseconds. */
-const returnMs = 1000;
 
 /**
  * Mirrors a folder until `signal` aborts, by default until the process gets a signal. With `--dry-run`, prints what it
@@ -61,22 +58,25 @@ export async function mirrorFolder(
   if (dryRun) return await showPlan(context, action, choose);
   // Before the signals are caught: Ctrl-C has to end a question.
   let opened = await openMirror(context, action, choose);
-  const { place } = opened;
   const end = signal ?? abortAtSignal();
   // The end does not wait for transfers: the next start finishes them.
   const ended = new Promise((resolve) => end.addEventListener("abort", resolve));
   context.print(`mirroring ${folder}; Ctrl-C ends this`);
   for (;;) {
+    const folderId = identifyFolder(folder);
     {
       using session = opened;
       const mirror = new Mirror(session);
       await Promise.race([mirror.run(end), ended]);
-      await mirror.save();
+      if (end.aborted && session.folder.isThere) {
+        await mirror.save();
+        break;
+      }
     }
+    const { place, ring: { servers } } = opened;
+    await regainState(opened, { place, servers, folderId, signal: end });
     if (end.aborted) break;
-    context.note(`${folder} is gone, perhaps with its disk: nothing changes until it is back`);
-    while (!end.aborted && !exists(MirroredFolder.statePath(folder))) await delay(returnMs);
-    if (end.aborted) break;
+    makeOwnFolder(folder);
     opened = await openMirror(context, { ...action, acceptsNewRing: false }, (state) => {
       const before = placeIn(state);
       assertSamePlace(folder, { before, prefix: place.prefix });

@@ -10,6 +10,7 @@ import type { Alarm } from "./alarm.ts";
 import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredNames } from "./mirrored_names.ts";
 import type { Notes } from "./notes.ts";
+import { Seal } from "./seal.ts";
 import { isSameFile, type MirrorState } from "./state.ts";
 
 /** How often all files are looked at, in milliseconds: normally, and if the system cannot watch the folder. */
@@ -69,6 +70,7 @@ export class MirroredFolder implements Disposable {
   #again: { readonly name: string; readonly at: number }[] = [];
   #watcher: Deno.FsWatcher | undefined;
   #stateInode: number | null | undefined;
+  #seal: Seal | undefined;
   #touchedAt = -Infinity;
   #scannedAt = -Infinity;
 
@@ -85,18 +87,24 @@ export class MirroredFolder implements Disposable {
   watch(): void {
     const { root } = this.#options.tree;
     this.#stateInode = Deno.statSync(MirroredFolder.statePath(root)).ino;
+    this.#seal = new Seal(root);
     void this.#listen(root);
+  }
+
+  /** Notes that the state changes: earlier backups of the folder have another one. */
+  renewSeal(): void {
+    this.#seal?.renew();
   }
 
   [Symbol.dispose](): void {
     this.#watcher?.close();
   }
 
-  /** Whether the folder is still the one with the state: its disk may have been taken away. */
+  /** Whether the folder is still the one with the state: its disk may have been taken away, or a backup restored. */
   get isThere(): boolean {
     try {
       const { ino } = Deno.statSync(MirroredFolder.statePath(this.#options.tree.root));
-      return ino === this.#stateInode;
+      return ino === this.#stateInode && this.#seal?.isIntact === true;
     } catch {
       return false;
     }

@@ -43,6 +43,7 @@ export class MirroredRing {
   /** The folders whose files are in buckets: they take no part. */
   #mounts: StatusAnswer["mounts"] = [];
   #acceptsNewRing: boolean;
+  #servers: string;
   #digest = "";
   #isCompared = false;
   #isReceiving = false;
@@ -57,6 +58,7 @@ export class MirroredRing {
   ) {
     this.#context = context;
     this.#path = path;
+    this.#servers = state.fact("servers");
     this.#acceptsNewRing = acceptsNewRing;
     this.#alarm = alarm;
     this.#prefix = prefix.normalize();
@@ -66,6 +68,11 @@ export class MirroredRing {
   /** Whether `changed` is complete: not before the first comparison, nor in the middle of a change of many files. */
   get isReady(): boolean {
     return this.#isCompared && !this.#isReceiving;
+  }
+
+  /** The fact `servers` of the state. It is known also if the state is lost. */
+  get servers(): string {
+    return this.#servers;
   }
 
   /** Whether a server reports its changes. */
@@ -175,7 +182,8 @@ export class MirroredRing {
       for (const name of [...state.names()]) this.#forget(name);
       if (!dryRun) state.save();
     }
-    if (!dryRun) state.noteFact("servers", JSON.stringify(serversOf(client, status)));
+    this.#servers = JSON.stringify(serversOf(client, status));
+    if (!dryRun) state.noteFact("servers", this.#servers);
     this.#acceptsNewRing = false;
     this.#mounts = mounts;
     const live = members.filter(({ status }) => status === "alive");

@@ -49,7 +49,9 @@ type FactName =
   /** The ring: see `known_servers.ts`. */
   | "servers"
   /** When a missing file counts as deleted: see `doubted_files.ts`. */
-  | "trusted";
+  | "trusted"
+  /** Whether this state has replaced a lost one, and is not complete yet: see `lost_state.ts`. */
+  | "restored";
 
 /** Whether a file is unchanged. */
 export function isSameFile(a: FileFacts, b: FileFacts): boolean {
@@ -168,6 +170,11 @@ export class MirrorState {
   noteFact(name: FactName, value: string): void {
     if (value === this.fact(name)) return;
     this.#database.prepare("REPLACE INTO facts VALUES (?, ?)").run(name, value);
+  }
+
+  /** Whether {@linkcode save} has something to write. */
+  get hasUnsaved(): boolean {
+    return this.#unsaved.size > 0;
   }
 
   /** Writes the changes. If that fails, as on a full disk, they are kept for the next call. */

@@ -1,0 +1,123 @@
+/**
+ * Lets a mirror go on whose state was replaced or deleted while it ran:
+ *
+ * 1. If the folder itself is gone, perhaps with its disk, the mirror waits until it is back with its state.
+ * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same place and ring.
+ * 3. Until both sides are equal again, a file with the content of an older version counts as that version. So it gets the
+ *    newer content, and does not take the ring back.
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import { ifFound } from "../../storage/data_directory.ts";
+import { Alarm } from "./alarm.ts";
+import type { MirrorParts } from "./bookkeeping.ts";
+import { makeOwnFolder } from "./folder_writer.ts";
+import { findVersion } from "./known_servers.ts";
+import { exists } from "./local_tree.ts";
+import { MirroredFolder } from "./mirrored_folder.ts";
+import { type MirroredPlace, notePlace } from "./mirrored_place.ts";
+import { type Entry, isExecutable } from "./plan.ts";
+import { MirrorState } from "./state.ts";
+import { inParallel } from "./transfers.ts";
+
+/** How often to look whether the folder is back, in milliseconds. */
+const returnMs = 1000;
+
+/** A backup is restored when nothing has changed for `restMs`. Some folders never rest. In milliseconds. */
+const restMs = 2000;
+const restingMsMax = 120_000;
+
+/** The things that a mirror has to know without its state. */
+export interface Belonging {
+  readonly place: MirroredPlace;
+  /** The fact `servers` of the state. */
+  readonly servers: string;
+  /** The result of {@linkcode identifyFolder}. */
+  readonly folderId: string | undefined;
+}
+
+/** A text that is another one for another folder at this path, such as the empty mount point of a disk. */
+export function identifyFolder(path: string): string | undefined {
+  try {
+    const { dev, ino, birthtime } = Deno.statSync(path);
+    return `${dev} ${ino} ${birthtime?.getTime()}`;
+  } catch {
+    return undefined; // the disk may be gone
+  }
+}
+
+/** Waits until the folder has a state that can be opened, or `signal` aborts. */
+export async function regainState(
+  { context, path }: Pick<MirrorParts, "context" | "path">,
+  { signal, ...belonging }: Belonging & { readonly signal: AbortSignal },
+): Promise<void> {
+  const isSameFolder = () => identifyFolder(path) === belonging.folderId;
+  if (isSameFolder()) await waitForRest(path, signal);
+  if (isSameFolder()) {
+    context.note(
+      `The state of ${path} was restored or deleted: comparing all files again. ` +
+        "Older ones get their newer contents; to take the ring back instead, use ring restore",
+    );
+    return beginState(path, belonging);
+  }
+  context.note(`${path} is gone, perhaps with its disk: nothing changes until it is back`);
+  while (!signal.aborted && !exists(MirroredFolder.statePath(path))) await delay(returnMs);
+  // It may be a copy that is still being made.
+  await waitForRest(path, signal);
+}
+
+/** Waits until no program writes into a folder. */
+async function waitForRest(path: string, signal: AbortSignal): Promise<void> {
+  const begunAt = performance.now();
+  let changedAt = begunAt;
+  using stack = new DisposableStack();
+  const listen = async () => {
+    for await (const _ of stack.use(Deno.watchFs(path))) changedAt = performance.now();
+  };
+  // Without events, this is only a pause. The mirror tells the user when it cannot watch the folder.
+  listen().catch(() => {});
+  const alarm = new Alarm();
+  const wake = () => alarm.ring();
+  signal.addEventListener("abort", wake);
+  stack.defer(() => signal.removeEventListener("abort", wake));
+  while (!signal.aborted) {
+    const leftMs = Math.min(changedAt + restMs, begunAt + restingMsMax) - performance.now();
+    if (leftMs <= 0) return;
+    await alarm.sleep(leftMs);
+  }
+}
+
+/** Replaces the state by one without files. */
+function beginState(folder: string, { place, servers }: Belonging): void {
+  const path = MirroredFolder.statePath(folder);
+  makeOwnFolder(folder);
+  for (const file of [`${path}-wal`, path]) ifFound(() => Deno.removeSync(file));
+  const state = new MirrorState(path);
+  try {
+    state.noteFact("restored", "true");
+    state.noteFact("servers", servers);
+    notePlace(state, place);
+  } finally {
+    state.close();
+  }
+}
+
+/** The entries for the planner. After the loss of the state, the versions of the ring tell what both sides had last. */
+export async function withOlderVersions(
+  entries: readonly Entry[],
+  { context, state, ring }: Pick<MirrorParts, "context" | "state" | "ring">,
+): Promise<readonly Entry[]> {
+  if (state.fact("restored") === "") return entries;
+  const unknown = entries.filter(({ local, synced, remote }) =>
+    synced === undefined && local !== undefined && remote !== undefined &&
+    local.sha256 !== remote.sha256
+  );
+  const found = new Map<Entry, Entry>();
+  await inParallel(context, unknown, async (client, entry) => {
+    const isSame = ({ sha256 }: { sha256: string }) => sha256 === entry.local?.sha256;
+    const version = await findVersion(client, ring.nameInRing(entry.name), isSame);
+    if (version === undefined) return;
+    const { sha256, stamp } = version;
+    found.set(entry, { ...entry, synced: { sha256, stamp, isExecutable: isExecutable(version) } });
+  });
+  return entries.map((entry) => found.get(entry) ?? entry);
+}
