@@ -6,6 +6,7 @@
 import type { Refused } from "../files/change.ts";
 import type { Incoming } from "../protocol/messages.ts";
 import { quoteText } from "../protocol/name.ts";
+import { purgedFolder } from "../ring/file_record.ts";
 import type { ClientAnswer } from "../ring/request.ts";
 import { isBeside } from "../storage/version_rules.ts";
 import type { Key } from "../web/auth/keys.ts";
@@ -59,8 +60,16 @@ function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
     case "PUT":
     case "DELETE":
     case "KEEP":
-    case "VERSIONS":
       return refuseFile(key, message.item, "write");
+    case "VERSIONS": {
+      // A mirror asks for the mark of a purge, so that it does not send the file again.
+      const { item } = message;
+      return refuseFile(
+        key,
+        item.startsWith(purgedFolder) ? item.slice(purgedFolder.length) : item,
+        "write",
+      );
+    }
     case "LOG":
       if (key.mayWrite("")) return undefined;
   }

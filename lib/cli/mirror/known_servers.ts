@@ -6,12 +6,12 @@
  * this check, the ring is recognized by a version of a file that the folder has had.
  */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
 import { quoteText } from "../../protocol/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import type { JoinedRing } from "../client/find_ring.ts";
 import { LocalError } from "../errors.ts";
+import { findVersion } from "./ring_versions.ts";
 import type { MirrorState } from "./state.ts";
 
 /** For how many files the older versions are searched, if no current one is known. */
@@ -95,19 +95,4 @@ async function hasSyncedVersion(
     if (await findVersion(client, prefix + name, isSynced) !== undefined) return true;
   }
   return false;
-}
-
-/** The newest version of a file that `isWanted`, or the newest of all. It may be a tombstone. */
-export async function findVersion(
-  client: RingClient,
-  name: string,
-  isWanted: (record: FileRecord) => boolean = () => true,
-): Promise<FileRecord | undefined> {
-  try {
-    for await (const record of client.versions(name)) if (isWanted(record)) return record;
-  } catch (error) {
-    // A key that may only read a file does not get its versions.
-    if (!(error instanceof RingError && error.kind === "forbidden")) throw error;
-  }
-  return undefined;
 }

@@ -7,15 +7,17 @@
  *    newer content, and does not take the ring back.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import type { RingClient } from "../../client/client.ts";
+import { stampMillis } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { Alarm } from "./alarm.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { makeOwnFolder } from "./folder_writer.ts";
-import { findVersion } from "./known_servers.ts";
 import { exists } from "./local_tree.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import { type MirroredPlace, notePlace } from "./mirrored_place.ts";
 import { type Entry, isExecutable } from "./plan.ts";
+import { findPurge, findVersion } from "./ring_versions.ts";
 import { MirrorState } from "./state.ts";
 import { inParallel } from "./transfers.ts";
 
@@ -104,20 +106,39 @@ function beginState(folder: string, { place, servers }: Belonging): void {
 /** The entries for the planner. After the loss of the state, the versions of the ring tell what both sides had last. */
 export async function withOlderVersions(
   entries: readonly Entry[],
-  { context, state, ring }: Pick<MirrorParts, "context" | "state" | "ring">,
+  { context, state, ring, folder }: MirrorParts,
 ): Promise<readonly Entry[]> {
   if (state.fact("restored") === "") return entries;
   const unknown = entries.filter(({ local, synced, remote }) =>
-    synced === undefined && local !== undefined && remote !== undefined &&
-    local.sha256 !== remote.sha256
+    synced === undefined && local?.sha256 !== remote?.sha256
   );
   const found = new Map<Entry, Entry>();
   await inParallel(context, unknown, async (client, entry) => {
-    const isSame = ({ sha256 }: { sha256: string }) => sha256 === entry.local?.sha256;
-    const version = await findVersion(client, ring.nameInRing(entry.name), isSame);
-    if (version === undefined) return;
-    const { sha256, stamp } = version;
-    found.set(entry, { ...entry, synced: { sha256, stamp, isExecutable: isExecutable(version) } });
+    const item = ring.nameInRing(entry.name);
+    // A file with an event was saved after the backup was restored.
+    const isScanned = folder.changed.get(entry.name) === -Infinity;
+    found.set(entry, await withOlderVersion(client, entry, { item, isScanned }));
   });
   return entries.map((entry) => found.get(entry) ?? entry);
+}
+
+/** Adds the version that a file of the folder is, or the purge that came after it. `item` is its name in the ring. */
+async function withOlderVersion(
+  client: RingClient,
+  entry: Entry,
+  { item, isScanned }: { item: string; isScanned: boolean },
+): Promise<Entry> {
+  const { local, remote } = entry;
+  if (local === undefined) return entry;
+  const { sha256 } = local;
+  const version = remote && await findVersion(client, item, (one) => one.sha256 === sha256);
+  if (version !== undefined) {
+    return {
+      ...entry,
+      synced: { sha256, stamp: version.stamp, isExecutable: isExecutable(version) },
+    };
+  }
+  const purge = isScanned ? await findPurge(client, item) : undefined;
+  if (purge === undefined || stampMillis(purge.stamp) < local.modified) return entry;
+  return { ...entry, synced: { sha256, stamp: "" }, remote: remote ?? purge };
 }

@@ -13,7 +13,8 @@ import type { StatusAnswer } from "../../ring/request.ts";
 import type { ClientContext } from "../client/client_context.ts";
 import { areInBucket } from "../client/place.ts";
 import type { Alarm } from "./alarm.ts";
-import { checkRing, findVersion, type RingCheck, serversOf } from "./known_servers.ts";
+import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
+import { findPurge, findVersion } from "./ring_versions.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The pause before another try to reach a server, in milliseconds: the first, and the longest. */
@@ -209,7 +210,7 @@ export class MirroredRing {
       this.#note(record);
     }
     if (!isWhole) return;
-    // The tombstones were dropped (`ring gc`); or the versions are, too, or this is another ring.
+    // The tombstones were dropped (`ring gc`); or the ring has lost these files.
     for await (const { name, newest } of this.#newestVersions(client, missing)) {
       const { stamp = "" } = this.#state.find(name) ?? {};
       if (newest !== undefined && newest.stamp >= stamp) {
@@ -242,7 +243,8 @@ export class MirroredRing {
       yield* await Promise.all(
         all.slice(start, start + askedAtOnceMax).map(async (name) => ({
           name,
-          newest: await findVersion(client, this.nameInRing(name)),
+          newest: await findVersion(client, this.nameInRing(name)) ??
+            await findPurge(client, this.nameInRing(name)),
         })),
       );
     }

@@ -7,11 +7,15 @@ testAsOwner("a backup that is restored while the mirror runs takes nothing back"
   const copy = (from: string, to: string) =>
     cpSync(owner.path(from), owner.path(to), { recursive: true, preserveTimestamps: true });
   owner.save({ "a/plan.txt": "old", "a/deleted.txt": "old", "a/same.txt": "same" });
+  owner.save({ "a/purged.txt": "password" });
   await using mirror = await owner.mirror("~/a");
   copy("a", "backup");
   await owner.send({ method: "DELETE", target: "/deleted.txt" });
+  await owner.run("purge purged.txt");
   owner.save({ "a/plan.txt": "newer", "a/added.txt": "new" });
-  for (const text of [/deleted deleted/, /put plan.txt 5 B/, /put added/]) await mirror.says(text);
+  for (const text of [/deleted deleted/, /deleted purged/, /put plan.txt 5 B/, /put added/]) {
+    await mirror.says(text);
+  }
   owner.save({ "a/added.txt": undefined });
   copy("backup", "a");
   await mirror.says(/was restored or deleted[^]*equal with the ring/);
