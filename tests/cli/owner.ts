@@ -173,9 +173,10 @@ export class Owner {
 export function testAsOwner(
   name: string,
   body: (owner: Owner) => Promise<void>,
-  { hasSecret = true, web = {} }: {
+  { hasSecret = true, web = {}, server = {} }: {
     readonly hasSecret?: boolean;
     readonly web?: Partial<ServerOptions["web"]>;
+    readonly server?: Partial<ServerOptions>;
   } = {},
 ): void {
   Deno.test(name, needs("net", "read", "write", "env"), async () => {
@@ -186,7 +187,7 @@ export function testAsOwner(
     );
     const secret = hasSecret ? new Secret(Secret.generate()) : undefined;
     await using ring = await Ring.start({
-      server: { ...(secret && { secret }), web: { ip, port: 0, ...web } },
+      server: { ...server, ...(secret && { secret }), web: { ip, port: 0, ...web } },
     });
     await body(new Owner(ring, home, secret));
   });

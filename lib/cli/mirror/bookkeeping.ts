@@ -27,6 +27,8 @@ export interface MirrorParts {
   /** The folder as the user has named it. */
   readonly path: string;
   readonly place: MirroredPlace;
+  /** Whether files are deleted in the ring even if that cannot be undone. */
+  readonly yes: boolean;
   readonly tree: LocalTree;
   readonly selection: MirroredNames;
   readonly folder: MirroredFolder;

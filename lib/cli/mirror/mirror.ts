@@ -14,6 +14,7 @@ import { DoubtedFiles } from "./doubted_files.ts";
 import { apartBytesMin, type Due, DueNames, togetherMin } from "./due_names.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { withOlderVersions } from "./lost_state.ts";
+import { LastingDeletions } from "./lasting_deletions.ts";
 import { type FolderStep, type Plan, planMirror, type RingStep } from "./plan.ts";
 import { RingChanges } from "./ring_changes.ts";
 import { isSameFile } from "./state.ts";
@@ -45,6 +46,7 @@ export class Mirror {
   readonly #books: Bookkeeping;
   readonly #names: DueNames;
   readonly #doubted: DoubtedFiles;
+  readonly #lasting: LastingDeletions;
   readonly #ringChanges: RingChanges;
   readonly #folderChanges: FolderChanges;
   readonly #apartQueue = new TaskQueue(apartAtOnceMax);
@@ -60,6 +62,7 @@ export class Mirror {
     this.#books = new Bookkeeping(parts);
     this.#names = new DueNames(parts, this.#books);
     this.#doubted = new DoubtedFiles(parts);
+    this.#lasting = new LastingDeletions(parts, this.#books);
     this.#ringChanges = new RingChanges(parts, this.#books);
     this.#folderChanges = new FolderChanges(parts, this.#books);
   }
@@ -218,7 +221,8 @@ export class Mirror {
     }
     await this.#folderChanges.carryOut(plan.folder.filter((step) => !isApart(step)), contents);
     if (!folder.isThere || !ring.isReady) return;
-    await this.#ringChanges.carryOut(plan.ring.filter((step) => !isApart(step)), contents);
+    const steps = await this.#lasting.holdBack(plan.ring, entries);
+    await this.#ringChanges.carryOut(steps.filter((step) => !isApart(step)), contents);
   }
 
   /** Notes that the plan has nothing to do for a name. If only the facts of its file are new, it is not read again. */

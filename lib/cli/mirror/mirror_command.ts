@@ -178,7 +178,7 @@ type ChoosePlace = (state: MirrorState) => MirroredPlace | Promise<MirroredPlace
 /** Opens the state of a mirror, and puts its parts together. */
 async function openMirror(
   context: ClientContext,
-  { folder: path, dryRun, data, acceptsNewRing }: MirrorAction,
+  { folder: path, dryRun, data, acceptsNewRing, yes }: MirrorAction,
   choose: ChoosePlace,
 ): Promise<MirrorParts & Disposable> {
   using opened = new DisposableStack();
@@ -218,6 +218,7 @@ async function openMirror(
   const stack = opened.move();
   return {
     ...{ context, path, place, tree, selection, folder, writer, bodies, ring, state, notes, alarm },
+    yes,
     [Symbol.dispose]: () => stack.dispose(),
   };
 }
