@@ -19,7 +19,17 @@ Deno.test({
   name: "every flag that the manual names exists",
   ...needs("read"),
   async fn() {
-    const commands = ["ring", "server", "client", "invite", "key", "lab", "grade", "upgrade"];
+    const commands = [
+      "ring",
+      "server",
+      "client",
+      "mirror",
+      "invite",
+      "key",
+      "lab",
+      "grade",
+      "upgrade",
+    ];
     const known = flagsIn((await Promise.all(commands.map(helpOn))).join("\n"));
     for (const page of pages) {
       const text = await Deno.readTextFile(new URL(page, root));
