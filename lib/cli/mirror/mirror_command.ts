@@ -29,6 +29,7 @@ import {
   preparePlace,
 } from "./mirrored_place.ts";
 import { MirroredRing } from "./mirrored_ring.ts";
+import { assertNotNested } from "./nested_mirrors.ts";
 import { Notes } from "./notes.ts";
 import type { FolderStep, RingStep } from "./plan.ts";
 import { MirrorState } from "./state.ts";
@@ -46,8 +47,9 @@ export async function mirrorFolder(
   { signal }: { readonly signal?: AbortSignal } = {},
 ): Promise<Outcome> {
   const { folder, dryRun, data } = action;
-  // A first start creates nothing if the ring cannot be used.
-  const status = exists(MirroredFolder.statePath(folder)) ? undefined : await reachRing(context);
+  // A first start creates nothing if the folder or the ring cannot be used.
+  const isFirst = await isFirstStart(folder);
+  const status = isFirst ? await reachRing(context) : undefined;
   if (data !== undefined && !isServerFolder(data)) {
     throw new LocalError(
       `Cannot use --data ${quoteText(data)}: it is not the folder of a ring server`,
@@ -84,6 +86,21 @@ export async function mirrorFolder(
     });
   }
   return { exitCode: exitCode.done, json: { command: "mirror" } };
+}
+
+/**
+ * Whether a folder is no mirror yet.
+ *
+ * @throws {LocalError} if it cannot become one.
+ */
+async function isFirstStart(folder: string): Promise<boolean> {
+  try {
+    if (exists(MirroredFolder.statePath(folder))) return false;
+    await assertNotNested(folder);
+    return true;
+  } catch (error) {
+    throw localFailure(error, `mirror ${quoteText(folder)}`);
+  }
 }
 
 function abortAtSignal(): AbortSignal {
