@@ -32,9 +32,17 @@ interface Replaced {
   readonly until: number;
 }
 
-/** Creates the folder for the state and for temporary files. */
+/** Creates the folder for the state and for temporary files. Git leaves it alone, also in `git stash -u`. */
 export function makeOwnFolder(root: string): void {
   Deno.mkdirSync(`${root}/${temporaryFolder}`, { recursive: true, mode: 0o700 });
+  try {
+    const path = `${root}/${ownFolder}/.gitignore`;
+    if (!exists(path) || Deno.statSync(path).size === 0) Deno.writeTextFileSync(path, "*\n");
+  } catch (error) {
+    // A mirror starts on a full disk, too. The next start tries again.
+    const isFull = error instanceof Error && /\(os error (28|69|122)\)/.test(error.message);
+    if (!isFull) throw error;
+  }
 }
 
 /** Removes the temporary files of an earlier run, and tries out what the disk can do. */

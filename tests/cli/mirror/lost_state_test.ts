@@ -32,6 +32,7 @@ testAsOwner(
     owner.save({ "docs/a.txt": "a" });
     {
       await using mirror = await owner.mirror("~/docs --private");
+      assertEquals(Deno.readTextFileSync(owner.path("docs/.ring/.gitignore")), "*\n");
       owner.save({ "docs/.ring": undefined, "docs/b.txt": "b" });
       await mirror.says(/put b.txt/);
     }
