@@ -1,5 +1,6 @@
 /** `ring mirror`: keeps a folder equal with the ring until it is ended, also if the disk of the folder goes and returns. */
 import { basename } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { quoteText } from "../../protocol/name.ts";
@@ -37,6 +38,9 @@ import { MirrorState } from "./state.ts";
 /** How long another server may take to say which version it has, in milliseconds. */
 const connectMsMax = 2000;
 
+/** The pause between two tries to reach the ring at a start, in milliseconds. */
+const reachMs = 2000;
+
 /**
  * Mirrors a folder until `signal` aborts, by default until the process gets a signal. With `--dry-run`, prints what it
  * would do first.
@@ -56,7 +60,7 @@ export async function mirrorFolder(
     );
   }
   prepareFolder(folder, { dryRun });
-  const choose = (state: MirrorState) => prepareRing(context, action, { state, status });
+  const choose = (state: MirrorState) => prepareRing(context, action, { state, status, signal });
   if (dryRun) return await showPlan(context, action, choose);
   // Before the signals are caught: Ctrl-C has to end a question.
   let opened = await openMirror(context, action, choose);
@@ -119,18 +123,36 @@ function abortAtSignal(): AbortSignal {
 async function prepareRing(
   context: ClientContext,
   action: MirrorAction,
-  { state, status }: { state: MirrorState; status: StatusAnswer | undefined },
+  { state, status, signal }: {
+    state: MirrorState;
+    status: StatusAnswer | undefined;
+    signal: AbortSignal | undefined;
+  },
 ): Promise<MirroredPlace> {
   const { folder: path, acceptsNewRing } = action;
   if (context.isJoined && !acceptsNewRing) {
     const joined = findJoined(thisMachine.joined(), serversIn(state));
     if (joined !== undefined) context.useJoined(joined);
   }
-  status ??= await reachRing(context);
   const before = placeIn(state);
+  const waits = before !== undefined && !action.dryRun;
+  status ??= await (waits ? waitForRing(context, signal) : reachRing(context));
   const check = { path, prefix: before?.prefix ?? "", state, status, acceptsNewRing };
   const isNew = await context.ask((client) => checkRing(client, check)) === "new";
   return await preparePlace(context, action, { before, status, isNew });
+}
+
+/** Tries to reach the ring until it answers: a laptop starts its mirror before it has a network. */
+async function waitForRing(context: ClientContext, signal?: AbortSignal): Promise<StatusAnswer> {
+  for (;;) {
+    try {
+      return await reachRing(context);
+    } catch (error) {
+      if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
+      context.remarkOnce(`Waiting for the ring. ${error.message}`);
+      await delay(reachMs, undefined, { signal });
+    }
+  }
 }
 
 /**

@@ -21,8 +21,11 @@ testOnMachine(
     await a.says(/put two\.txt/);
     await a.stop();
     await second.stop("SIGKILL");
+    // No server answers at this start.
+    const starting = a.start(first);
+    await a.says(/Waiting for the ring/);
     const lagging = await machine.startServer(["--port", `${first.port}`]);
-    await a.start(lagging);
+    await starting;
     await a.isEqual();
     assertEquals([a.read("one.txt"), a.read("two.txt")], ["newer", "two"]);
     await machine.startServer(["--port", `${second.port}`]);
