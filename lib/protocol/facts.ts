@@ -7,9 +7,11 @@
  */
 import { assert } from "../ring/assert.ts";
 import { moreBytesMax } from "../ring/file_record.ts";
+import type { Series } from "../ring/request.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import { isCommandId } from "./command_id.ts";
 import {
+  emptyOr,
   listOf,
   objectOf,
   oneOf,
@@ -19,6 +21,7 @@ import {
   readStamp,
   readTrue,
   textThat,
+  textUpTo,
 } from "./field.ts";
 import { isJsonObject } from "./frame.ts";
 import { isLongerThan } from "./name.ts";
@@ -117,6 +120,8 @@ export interface Facts {
   readonly putBy?: "sync" | "mirror" | "link" | undefined;
   /** Whether the file has the executable bit in the folders of `ring mirror`. */
   readonly executable?: true | undefined;
+  /** Only in a write or a deletion of a mirror (`lib/cli/mirror/plan.ts`). Older releases copy it into other writes. */
+  readonly series?: Series | undefined;
   /** Whether the file is in a bucket. Only lists for clients have this; `etag` is then the tag from the bucket. */
   readonly mounted?: true | undefined;
 }
@@ -126,6 +131,9 @@ const readCommand = textThat(isCommandId, "the ID of a command");
 const readSum = objectOf({ algorithm: oneOf(algorithms), value: readText }, {
   isComposite: readBoolean,
 });
+
+/** Decodes the series of a mirror's write. */
+export const readSeries = objectOf({ after: emptyOr(readStamp), first: textUpTo(64) }, {});
 
 /** How each fact is read. */
 const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
@@ -153,6 +161,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     type: readText,
     putBy: oneOf(["sync", "mirror", "link"] as const),
     executable: readTrue,
+    series: readSeries,
     mounted: readTrue,
   } satisfies { readonly [Key in keyof Facts]-?: Reader<Facts[Key]> },
 ));

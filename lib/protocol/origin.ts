@@ -71,7 +71,7 @@ export function factsBesideOrigin(record: Pick<FileRecord, "more">): string | un
   const none = {
     ...{ by: undefined, command: undefined, what: undefined, from: undefined },
     ...{ since: undefined, staysPrivate: undefined, was: undefined, restores: undefined },
-    passwordFrom: undefined,
+    ...{ passwordFrom: undefined, series: undefined },
   };
   // An older mirror has not written this fact, and its origin ends here.
   const facts = withFacts(record.more, {

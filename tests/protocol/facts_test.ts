@@ -22,7 +22,9 @@ const all: Required<Facts> = {
   type: "text/plain",
   putBy: "mirror",
   executable: true,
+  series: { after: "", first: "1 9f86d081" },
   guest: true,
+  removes: 1,
   mounted: true,
 };
 

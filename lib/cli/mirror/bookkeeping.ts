@@ -75,7 +75,7 @@ export class Bookkeeping {
   noteEqual(
     name: string,
     { stamp }: Pick<FileRecord, "stamp">,
-    file?: Content & { readonly isOwn: boolean },
+    file?: Content & Pick<SyncedFile, "isOwn" | "series">,
   ): void {
     const { state } = this.#parts;
     if (file === undefined) state.noteDeleted(name, stamp);

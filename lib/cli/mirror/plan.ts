@@ -10,13 +10,16 @@
  *    of the folder never wins: a power failure leaves such files.
  * 4. A server that was away knows only older records. They change nothing.
  * 5. The executable bit goes with the content. If the contents are equal, the side that has changed the bit wins.
+ * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
+ *    `Series`. If the ring's record has overlooked a folder's own write, that write counts as a change again.
  *
  * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
  * and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories that test them.
  */
 import { factOf } from "../../protocol/facts.ts";
+import { isMirrorCommand, originOf } from "../../protocol/origin.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
-import type { Replaceable } from "../../ring/request.ts";
+import type { Replaceable, Series } from "../../ring/request.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 
 /** One name in the three trees. */
@@ -33,6 +36,8 @@ export interface Entry {
     readonly sha256?: string;
     readonly stamp: Stamp;
     readonly isExecutable?: boolean;
+    /** Present if this folder has written the record. */
+    readonly series?: Series;
   } | undefined;
   /** The newest record of the ring, which may be a tombstone; absent if the ring has none. */
   readonly remote?: FileRecord | undefined;
@@ -46,6 +51,7 @@ export type RingStep =
     readonly name: string;
     readonly sha256: string;
     readonly replaces: Replaceable;
+    readonly series: Series;
     readonly isExecutable: boolean;
     /** A file of the ring with this content, so that it is not sent: this one, or one that the same plan removes. */
     readonly from?: string;
@@ -63,6 +69,7 @@ export type RingStep =
     readonly name: string;
     readonly sha256: string;
     readonly replaces: Stamp;
+    readonly series: Series;
   };
 
 /** A step that changes the folder, if the folder still has the content `sha256` at `name`; or no file, if that is absent. */
@@ -147,7 +154,9 @@ export function planMirror(
 }
 
 /** Decides about one name; `undefined` if there is nothing to do. */
-function decideStep({ name, local, synced, remote }: Entry): Step | undefined {
+function decideStep(entry: Entry): Step | undefined {
+  const { name, local, synced, remote } = entry;
+  const series = nextSeries(entry);
   const here = local?.sha256;
   const there = remote === undefined || remote.deleted ? undefined : remote;
   const isExecutableHere = local?.isExecutable === true;
@@ -158,6 +167,7 @@ function decideStep({ name, local, synced, remote }: Entry): Step | undefined {
     name,
     sha256: here ?? "",
     replaces,
+    series,
     isExecutable: isExecutableHere,
   } as const;
   if (here === there?.sha256) {
@@ -173,7 +183,7 @@ function decideStep({ name, local, synced, remote }: Entry): Step | undefined {
       : synced.stamp === remote.stamp && synced.sha256 === here;
     return isNoted ? undefined : { type: "note", name, record: remote };
   }
-  const hasChangedHere = here !== synced?.sha256;
+  const hasChangedHere = here !== synced?.sha256 || isOverlooked(entry);
   const hasChangedThere = synced === undefined
     ? there !== undefined
     : remote !== undefined && (remote.stamp > synced.stamp || isForgotten(remote, synced));
@@ -186,7 +196,7 @@ function decideStep({ name, local, synced, remote }: Entry): Step | undefined {
     if (there === undefined) return undefined;
     return hasChangedThere
       ? { type: "get", name, record: there }
-      : { type: "remove", name, sha256: there.sha256, replaces: there.stamp };
+      : { type: "remove", name, sha256: there.sha256, replaces: there.stamp, series };
   }
   if (there === undefined || !hasChangedThere) return put;
   const isNewer = here !== emptySha256 &&
@@ -194,6 +204,24 @@ function decideStep({ name, local, synced, remote }: Entry): Step | undefined {
   return isNewer
     ? { ...put, loser: there }
     : { type: "get", name, sha256: here, record: there, keep: true };
+}
+
+/** The series of the folder's next write. It goes on until somebody else writes the file. */
+function nextSeries({ local, synced, remote }: Entry): Series {
+  const after = remote?.stamp ?? "";
+  if (synced?.series !== undefined && after <= synced.stamp) return synced.series;
+  const first = local === undefined ? "" : `${local.modified} ${local.sha256.slice(0, 8)}`;
+  return { after, first };
+}
+
+/** Whether another mirror has replaced or deleted this folder's write without having had it. */
+function isOverlooked({ synced, remote }: Entry): boolean {
+  if (synced?.series === undefined || remote === undefined) return false;
+  const series = isMirrorCommand(originOf(remote)) ? factOf(remote, "series") : undefined;
+  if (series === undefined || remote.stamp <= synced.stamp) return false;
+  // A folder that is restored from a backup, or copied, finds later writes of its own series.
+  const isSame = series.after === synced.series.after && series.first === synced.series.first;
+  return !isSame && series.after < synced.stamp;
 }
 
 /** Whether a file was deleted, and the ring has dropped the tombstone: only the version that was deleted is known. */

@@ -142,8 +142,8 @@ export class RingChanges {
       for (const { name } of steps) command.failed.set(name, error);
     };
     // Only the list of a change can name facts, or a content that the ring has.
-    const needsList = first.type === "put" &&
-      (first.isExecutable || first.from !== undefined || listed.places.length > 0);
+    const needsList = first.type === "remove" || first.isExecutable || first.from !== undefined ||
+      listed.places.length > 0;
     if (areRenamed) {
       const changes = steps.map((step) => this.#changeOf(step, contents));
       await changeInTurn(context, changes, { done, fail });
@@ -191,7 +191,7 @@ export class RingChanges {
     }
     const content = contents.get(name);
     if (content === undefined) return;
-    this.#books.noteEqual(name, { stamp }, { ...content, isOwn: true });
+    this.#books.noteEqual(name, { stamp }, { ...content, isOwn: true, series: step.series });
     context.print(`put ${name} ${sizeText(content.facts.size)}`);
     if (step.from === undefined) this.#books.shareBlocks(name, content);
   }
@@ -223,17 +223,25 @@ export class RingChanges {
 
   /** The change for one step. That of a put has no lines yet. */
   #changeOf(step: RingStep, contents: Contents): PlannedChange {
-    const { name, replaces } = step;
+    const { name, replaces, series } = step;
     const item = this.#parts.ring.nameInRing(name);
     if (step.type === "remove") {
       const record = { name: item, stamp: replaces, sha256: "", size: 0, contentType: "" };
-      return { ...deletionOf(record), steps: [step] };
+      return { ...deletionOf(record), lines: [this.#lineOfRemoval(step)], steps: [step] };
     }
     const source = step.oldName && this.#parts.ring.nameInRing(step.oldName);
-    const options = { replaces, ...optional("source", source) };
+    const options = { replaces, series, ...optional("source", source) };
     return {
       ...{ name: item, lines: [], steps: [step] },
       alone: (client) => upload(client, this.#parts, { name, contents, options }),
+    };
+  }
+
+  #lineOfRemoval({ name, replaces, series }: RingStep): ListedFile {
+    return {
+      name: this.#parts.ring.nameInRing(name),
+      replaces,
+      more: withFacts(undefined, { series }),
     };
   }
 
@@ -267,7 +275,7 @@ export class RingChanges {
         others.push({ ...change, lines: [line], ...(line !== plain && { alone: never }) });
       } else {
         // With `moved`, the ring keeps a private file private.
-        const old = { name: this.#parts.ring.nameInRing(removal.name), replaces: removal.replaces };
+        const old = this.#lineOfRemoval(removal);
         const lines = [line, source === undefined ? old : { ...old, moved: true as const }];
         moves.push({ name: change.name, lines, alone: never, steps: [step, removal] });
       }
@@ -370,10 +378,10 @@ function renamed(record: FileRecord, name: string): Described {
 
 /** The line for a put in the list of a change. */
 function lineOf(
-  { sha256, replaces, isExecutable }: Put,
+  { sha256, replaces, series, isExecutable }: Put,
   { name, size, contentType, modified, more }: Described & { name: string; size: number },
 ): ListedFile {
-  const facts = withFacts(more, { executable: isExecutable || undefined, putBy: "mirror" });
+  const facts = withFacts(more, { executable: isExecutable || undefined, putBy: "mirror", series });
   return {
     ...{ name, replaces, sha256, size, more: facts },
     ...{ ...optional("contentType", contentType), ...optional("modified", modified) },

@@ -7,6 +7,7 @@
  * Only unsaved changes are in memory: a mirror at rest needs no memory for its files.
  */
 import { DatabaseSync, type SQLOutputValue, type StatementSync } from "node:sqlite";
+import type { Series } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 
@@ -29,6 +30,8 @@ export interface SyncedFile {
   readonly isExecutable: boolean;
   /** Whether this version was put from this folder. */
   readonly isOwn: boolean;
+  /** The series of the record with this stamp, if this folder has written it. */
+  readonly series?: Series;
 }
 
 /** A file that is deleted on both sides. Its stamp is kept: a server that was away must not bring the file back. */
@@ -66,7 +69,9 @@ export class MirrorState {
   readonly #get: StatementSync;
   readonly #page: StatementSync;
   readonly #put: StatementSync;
+  readonly #putSeries: StatementSync;
   readonly #delete: StatementSync;
+  readonly #deleteSeries: StatementSync;
   /** `undefined` stands for a name that was forgotten. */
   readonly #unsaved = new Map<string, SyncedFile | SyncedDeletion | undefined>();
   #fileCount: number;
@@ -77,12 +82,15 @@ export class MirrorState {
     this.wasInterrupted = path !== ":memory:" &&
       ifFound(() => Deno.statSync(`${path}-wal`)) !== undefined;
     const database = this.#database = new DatabaseSync(path);
-    // A row with an empty hash is that of a deleted file.
+    // A row with an empty hash is that of a deleted file. Older releases cannot write `files` if it has more columns.
     database.exec(`
       PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;
       PRAGMA cache_size = -512;
       CREATE TABLE IF NOT EXISTS files (
         name TEXT PRIMARY KEY, sha256 TEXT, stamp TEXT, size INTEGER, modified INTEGER, changed INTEGER
+      ) WITHOUT ROWID;
+      CREATE TABLE IF NOT EXISTS series (
+        name TEXT PRIMARY KEY, stamp TEXT, after_stamp TEXT, first_write TEXT
       ) WITHOUT ROWID;
       CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT);`);
     if (database.prepare("PRAGMA table_info(files)").all().every(({ name }) => name !== "own")) {
@@ -92,12 +100,16 @@ export class MirrorState {
         PRAGMA user_version = 2;
         COMMIT;`);
     }
-    this.#get = database.prepare("SELECT * FROM files WHERE name = ?");
+    this.#get = database.prepare(
+      "SELECT * FROM files LEFT JOIN series USING (name, stamp) WHERE name = ?",
+    );
     this.#page = database.prepare(
       "SELECT name FROM files WHERE name > ? AND name < ? AND sha256 != '' ORDER BY name LIMIT ?",
     );
     this.#put = database.prepare("REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
     this.#delete = database.prepare("DELETE FROM files WHERE name = ?");
+    this.#putSeries = database.prepare("REPLACE INTO series VALUES (?, ?, ?, ?)");
+    this.#deleteSeries = database.prepare("DELETE FROM series WHERE name = ?");
     const counted = database.prepare("SELECT count(*) AS count FROM files WHERE sha256 != ''");
     this.#fileCount = Number(counted.get()?.count);
   }
@@ -185,6 +197,9 @@ export class MirrorState {
       for (const [name, synced] of this.#unsaved) {
         if (synced === undefined) this.#delete.run(name);
         else this.#put.run(name, ...encodeRow(synced));
+        if (synced?.sha256 === undefined || synced.series === undefined) {
+          this.#deleteSeries.run(name);
+        } else this.#putSeries.run(name, synced.stamp, synced.series.after, synced.series.first);
       }
       // The digest is that of a ring with the files of the old state.
       this.noteFact("digest", "");
@@ -216,5 +231,7 @@ function decodeRow(row: Record<string, SQLOutputValue>): SyncedFile | SyncedDele
     facts: { size: Number(row.size), modified: Number(row.modified), changed: Number(row.changed) },
     isExecutable: row.executable === 1,
     isOwn: row.own === 1,
+    ...(row.after_stamp !== null &&
+      { series: { after: String(row.after_stamp), first: String(row.first_write) } }),
   };
 }

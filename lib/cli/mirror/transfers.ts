@@ -1,6 +1,7 @@
 /** Transfers files between the folder and the ring, several at the same time. */
 import { Buffer } from "node:buffer";
 import type { PutOptions, RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { FileAnswer } from "../../ring/request.ts";
 import type { ClientContext } from "../client/client_context.ts";
@@ -34,7 +35,7 @@ export async function upload(
   { name, contents, options }: {
     readonly name: string;
     readonly contents: Contents;
-    readonly options: Pick<PutOptions, "replaces" | "beside" | "before" | "source">;
+    readonly options: Pick<PutOptions, "replaces" | "series" | "beside" | "before" | "source">;
   },
 ): Promise<FileAnswer> {
   const path = tree.pathOf(name);
@@ -50,6 +51,8 @@ export async function upload(
         mirrored: true,
         ...options,
       });
+      // Somebody else has put the same content meanwhile. The record is no write of this folder.
+      if (answer.status === 412) throw new RingError("conflict", `${name} was changed in the ring`);
       if (answer.sha256 === sha256) return answer;
     }
   } catch (error) {

@@ -12,7 +12,9 @@ import {
 } from "../../../lib/cli/mirror/plan.ts";
 import { withFacts } from "../../../lib/protocol/facts.ts";
 import { emptySha256, type FileRecord } from "../../../lib/ring/file_record.ts";
+import type { Series } from "../../../lib/ring/request.ts";
 import { Random } from "../../../lib/simulator/random.ts";
+import { stampAt } from "../../storage/sample.ts";
 
 /** How many histories are played. */
 const histories = 2000;
@@ -27,15 +29,18 @@ type Planner = (entries: readonly Entry[], left: { leftCount: number }) => Plan;
 class Ring {
   readonly records = new Map<string, FileRecord>();
   readonly kept = new Set<string>();
-  #count = 0;
+
+  /** Servers that are apart share the clock of their stamps. */
+  constructor(readonly clock = { count: 0 }) {}
 
   /** Writes a file, or deletes it without a hash, if the current one has the stamp `replaces`. */
   write(
-    { name, sha256, modified = 0, replaces }: {
+    { name, sha256, modified = 0, replaces, series }: {
       readonly name: string;
       readonly sha256?: string;
       readonly modified?: number;
       readonly replaces: string;
+      readonly series: Series;
     },
   ): FileRecord | undefined {
     const current = this.records.get(name);
@@ -43,8 +48,9 @@ class Ring {
     if (stamp !== replaces) return undefined;
     if (sha256 !== undefined) this.kept.add(sha256);
     const record: FileRecord = {
-      ...{ name, stamp: String(++this.#count).padStart(9, "0"), sha256: sha256 ?? "", size: 0 },
+      ...{ name, stamp: stampAt(++this.clock.count), sha256: sha256 ?? "", size: 0 },
       ...{ contentType: "", modified, ...(sha256 === undefined && { deleted: true }) },
+      more: withFacts(undefined, { what: "mirror a", series }),
     };
     this.records.set(name, record);
     return record;
@@ -53,14 +59,16 @@ class Ring {
 
 class Folder {
   readonly files = new Map<string, { sha256: string; modified: number }>();
-  readonly state = new Map<string, { sha256?: string; stamp: string }>();
+  readonly state = new Map<string, NonNullable<Entry["synced"]>>();
   /** The stamp of the newest version of each name that the folder has had. */
   readonly newest = new Map<string, string>();
+  /** The losers of conflicts that the folder has kept. */
+  readonly copies: string[] = [];
   /** The records that the folder has heard of. */
   view = new Map<string, FileRecord>();
 
   /** `skew` is how wrong the dates of its files are. */
-  constructor(readonly ring: Ring, readonly skew: number, readonly plan: Planner) {}
+  constructor(public ring: Ring, readonly skew: number, readonly plan: Planner) {}
 
   /** Plans everything, and carries out the steps; with `random`, only some of them. Returns how many were planned. */
   work(random?: Random): number {
@@ -86,7 +94,11 @@ class Folder {
     const note = (record: FileRecord | undefined) => {
       if (crashes || record === undefined) return;
       const { stamp, sha256, deleted } = record;
-      this.state.set(name, { stamp, ...(!deleted && { sha256 }) });
+      this.state.set(name, {
+        stamp,
+        ...(!deleted && { sha256 }),
+        ...(step.type === "put" && { series: step.series }),
+      });
       if (this.#isNew(record)) this.newest.set(name, stamp);
       this.view.set(name, record);
     };
@@ -95,8 +107,9 @@ class Folder {
         return note(step.record);
       case "put": {
         if (here?.sha256 !== step.sha256) return;
-        const { sha256, replaces, loser } = step;
-        const record = this.ring.write({ name, sha256, modified: here.modified, replaces });
+        const { sha256, replaces, loser, series } = step;
+        const record = this.ring.write({ name, sha256, modified: here.modified, replaces, series });
+        if (loser) this.copies.push(loser.sha256);
         const isSeen = replaces <= (synced?.stamp ?? "");
         assert(!record || isSeen || loser, `a conflict in ${name} is not told`);
         assert(here.modified > (loser?.modified ?? -Infinity), `the older ${name} wins`);
@@ -104,7 +117,7 @@ class Folder {
       }
       case "remove": {
         if (here !== undefined) return;
-        const record = this.ring.write({ name, replaces: step.replaces });
+        const record = this.ring.write({ name, replaces: step.replaces, series: step.series });
         const isSeen = step.replaces <= (synced?.stamp ?? "");
         assert(!record || isSeen, `${name} is deleted, though this folder has never had it`);
         return note(record);
@@ -114,6 +127,7 @@ class Folder {
         assert(this.#isNew(record), `${name} goes back to an older version`);
         if (here?.sha256 !== step.sha256) return;
         if (keep && here) this.ring.kept.add(here.sha256);
+        if (keep && here) this.copies.push(here.sha256);
         assert(here === undefined || this.ring.kept.has(here.sha256), `${name} is lost`);
         this.files.set(name, { sha256: record.sha256, modified: record.modified ?? 0 });
         return note(record);
@@ -220,6 +234,85 @@ Deno.test("in random histories, folders and ring become equal, and nothing is lo
   playAll(histories);
 });
 
+/** Two folders take turns with a file, and then change it at two servers that are apart. */
+function playApart(seed: number, plan: Planner): void {
+  const random = new Random(`${seed}`);
+  const ring = new Ring();
+  const folders = [0, 1].map(() => new Folder(ring, random.between(-1, 1) * 50, plan));
+  let time = 0;
+  const save = (folder: Folder) =>
+    folder.files.set("a", { sha256: `${++time}`, modified: time + folder.skew });
+  for (let turns = random.integer(6); turns > 0; turns--) {
+    const folder = random.pick(folders);
+    if (folder && random.chance(0.8)) save(folder);
+    else folder?.files.delete("a");
+    settle(seed, folders);
+  }
+  assertEquals(folders.flatMap(({ copies }) => copies), [], `seed ${seed}: a false conflict`);
+  for (const folder of folders) {
+    folder.ring = Object.assign(new Ring(ring.clock), { ...ring, records: new Map(ring.records) });
+  }
+  const changed = new Set<Folder>();
+  for (let turns = random.between(1, 6); turns > 0; turns--) {
+    const folder = random.pick(folders);
+    // A file that is deleted, and made again, begins a new series.
+    if (folder === undefined || (changed.has(folder) && folder.files.size === 0)) continue;
+    if (random.chance(0.8)) save(folder);
+    else folder.files.delete("a");
+    changed.add(folder);
+    settle(seed, [folder]);
+  }
+  const saved = [...changed].flatMap(({ files }) => files.get("a")?.sha256 ?? []);
+  for (const folder of folders) {
+    for (const [name, record] of folder.ring.records) {
+      if (record.stamp > (ring.records.get(name)?.stamp ?? "")) ring.records.set(name, record);
+    }
+    folder.ring = ring;
+  }
+  const left = [...settle(seed, folders).values(), ...folders.flatMap(({ copies }) => copies)];
+  assertEquals(left.sort(), saved.sort(), `seed ${seed}`);
+}
+
+Deno.test("changes at servers that were apart are all kept, and an edit beats a deletion", () => {
+  const playWith = (plan: Planner) => {
+    for (let seed = 1; seed <= histories; seed++) playApart(seed, plan);
+  };
+  playWith(planMirror);
+  const withoutSeries = blind(({ remote, ...entry }) => ({
+    ...entry,
+    remote: remote && { ...remote, more: "{}" },
+  }));
+  assertThrows(() => playWith(withoutSeries));
+});
+
+Deno.test("only a write of another mirror's series can have overlooked a folder's own", () => {
+  const own = { after: stampAt(1), first: "a" };
+  const cases = [
+    ["mirror b", { after: stampAt(1), first: "b" }, true],
+    ["mirror b", { after: stampAt(2), first: "b" }, false],
+    ["mirror a", own, false],
+    ["undo 2al7ix8z2s", { after: stampAt(1), first: "b" }, false],
+  ] as const;
+  for (const [what, series, expected] of cases) {
+    const more = withFacts(undefined, { what, series });
+    const { folder: [step] } = planMirror([{
+      name: "a",
+      local: { sha256: "x", modified: 1 },
+      synced: { sha256: "x", stamp: stampAt(2), series: own },
+      remote: {
+        name: "a",
+        stamp: stampAt(3),
+        sha256: "y",
+        size: 1,
+        contentType: "",
+        modified: 2,
+        more,
+      },
+    }], { leftCount: 1 });
+    assertEquals(step?.type === "get" && step.keep === true, expected, more);
+  }
+});
+
 /** Changes what the planner knows of each name. */
 function blind(change: (entry: Entry) => Entry): Planner {
   return (entries, left) => planMirror(entries.map(change), left);
@@ -248,7 +341,7 @@ const plantedBugs: Readonly<Record<string, Planner>> = {
   "a file that the ring does not list counts as deleted": blind((entry) => ({
     ...entry,
     remote: entry.remote ?? {
-      ...{ name: entry.name, stamp: "999999999", sha256: "", size: 0, contentType: "" },
+      ...{ name: entry.name, stamp: stampAt(999_999), sha256: "", size: 0, contentType: "" },
       deleted: true,
     },
   })),

@@ -62,6 +62,33 @@ testOnMachine(
   },
 );
 
+testOnMachine("changes at two servers that were apart are all kept", async (machine) => {
+  const [first, second] = await machine.startRing(2);
+  assert(first !== undefined && second !== undefined);
+  await using a = await MirroredFolder.start(machine, "a", { server: first });
+  await using b = await MirroredFolder.start(machine, "b", { server: second });
+  const texts = { "both.txt": "old", "deleted.txt": "gone", "renamed.txt": "moved" };
+  a.save(texts);
+  await b.gets(texts);
+  await Promise.all([b.stop(), second.stop("SIGKILL")]);
+  a.save({ "both.txt": "of a", "deleted.txt": "edited", "renamed.txt": "changed" });
+  for (const text of [/both\.txt 4 B/, /deleted\.txt 6 B/, /renamed\.txt 7 B/]) await a.says(text);
+  await Promise.all([a.stop(), first.stop("SIGKILL")]);
+  await b.start(await machine.startServer(["--port", `${second.port}`]));
+  for (const text of ["1", "of b"]) {
+    b.save({ "both.txt": text });
+    await b.says(new RegExp(`put both\\.txt ${text.length} B`));
+  }
+  await b.run("mv renamed.txt new.txt");
+  await b.says(/deleted renamed\.txt in the ring/);
+  b.save({ "deleted.txt": undefined });
+  await b.says(/deleted deleted\.txt in the ring/);
+  await a.start(await machine.startServer(["--port", `${first.port}`]));
+  const [, copy = ""] = await a.says(/Conflict in both\.txt: .* Yours is kept: (.*)\n/);
+  const result = { "both.txt": "of b", "deleted.txt": "edited", "renamed.txt": "changed" };
+  await Promise.all([a.gets({ ...result, [copy]: "of a", "new.txt": "moved" }), b.gets(result)]);
+});
+
 testOnMachine("a mirror does not start while an older server is in the ring", async (machine) => {
   await unpackProgram(machine, "1cb40d3");
   const server = await machine.startServer();
