@@ -1,6 +1,9 @@
 /** Asks what to do with the files that other apps have sent to the page: see `inbox.js`. */
+import { home, ringUrl } from "./addresses.js";
+import { send } from "./command.js";
 import { inboxName, readInbox } from "./inbox.js";
 import { ask } from "./question.js";
+import { readJson } from "./read_json.js";
 import { readStored, store } from "./stored.js";
 import { formatCount } from "./units.js";
 
@@ -13,10 +16,10 @@ const namesMax = 3;
 /**
  * Asks for a folder, and empties the inbox.
  *
- * @param {import("./ring.js").OwnStatus} status
+ * @param {import("./ring.js").Ring} ring
  * @returns {Promise<{ folder: string, files: File[] } | undefined>} `undefined` if the user has cancelled
  */
-export async function takeInbox({ rights }) {
+export async function takeInbox({ status: { rights } = {}, hasSecret }) {
   const files = await readInbox();
   const names = files.slice(0, namesMax).map(({ name }) => name).join(", ");
   const what = `${names}${files.length > namesMax ? " …" : "."}`;
@@ -34,6 +37,32 @@ export async function takeInbox({ rights }) {
   if (answer === undefined) return undefined;
   const name = answer.replace(/^\/+|\/+$/g, "");
   const folder = name === "" ? "" : `${name}/`;
+  if (hasChoice && hasSecret && !await closeIfNew(folder) && !await confirmPublic(folder)) {
+    return undefined;
+  }
   if (hasChoice) store(folderKey, folder);
   return { folder, files };
+}
+
+/**
+ * Makes a folder private if it has no files yet: photos from a phone are no part of a site. Returns whether the folder
+ * is private now. With a key, the server refuses the change.
+ *
+ * @param {string} folder
+ */
+async function closeIfNew(folder) {
+  const found = await readJson(`folder.json?${new URLSearchParams({ name: folder, quick: "" })}`);
+  if (found?.isPrivate) return true;
+  if (folder === "" || found?.entries.length !== 0) return false;
+  const query = new URLSearchParams({ folder, acl: "private" });
+  return !("error" in await send(ringUrl(home, `access?${query}`), { method: "POST" }));
+}
+
+/** @param {string} folder */
+async function confirmPublic(folder) {
+  return undefined !== await ask({
+    title: `${folder || "The top folder"} is public`,
+    text: "Everybody who knows the address of a file there can read it.",
+    confirm: "Add anyway",
+  });
 }

@@ -272,7 +272,7 @@ async function addFiles(chosen, place) {
 async function receiveShared() {
   if (!await hasInbox() || !await mayWrite()) return;
   const [{ takeInbox }] = await Promise.all([loadOnDemand(), ring.loadStatus()]);
-  const taken = await takeInbox(ring.status ?? {});
+  const taken = await takeInbox(ring);
   if (taken === undefined) return;
   const { folder } = taken;
   location.hash = fileRoute(folder);

@@ -29,6 +29,58 @@ async function shareWithPage(
   await page.click("button");
 }
 
+/** Does what the browser does when the page is added to the home screen. */
+async function install(page: Page): Promise<void> {
+  await page.evaluate("dispatchEvent(new Event('appinstalled'))");
+  const state = "navigator.serviceWorker.getRegistration('inbox').then((it) => it?.active?.state)";
+  await eventually(async () => await page.evaluate(state) === "activated", { withinMs });
+}
+
+Deno.test({
+  name: "the share menu makes a new folder private, and asks before it adds to a public one",
+  ...needsBrowser(),
+  fn: async () => {
+    await using machine = await Machine.create();
+    const { stdout: secret } = await machine.run(["secret"]);
+    await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
+    const flags = ["--secret-file", machine.path("ring.secret")];
+    const server = await machine.startServer(flags);
+    const headers = { "Authorization": `Bearer ${secret.trim()}` };
+    const put = await fetch(`${webOrigin(server)}/www/a.txt`, {
+      method: "PUT",
+      body: "a",
+      headers,
+    });
+    await put.body?.cancel();
+    const { stdout: link } = await machine.run(["login", ...server.clientFlags, ...flags]);
+    await using watched = await WatchedPage.open(await openBrowser(), link.trim(), phone);
+    const { page } = watched;
+    await watched.waitForText("#state h1", "1 server");
+    await install(page);
+    const photos = [{
+      name: "1.jpg",
+      mimeType: "image/jpeg",
+      buffer: await takePhoto(page, 1, 32),
+    }];
+    const statusOf = async (name: string) =>
+      (await fetch(`${webOrigin(server)}/${name}`, { method: "HEAD" })).status;
+
+    await shareWithPage(page, photos);
+    await page.click("#question-confirm");
+    await watched.waitForText("#toast-text", "1 file added.");
+    assertEquals(await statusOf("photos/1.jpg"), 401);
+
+    await shareWithPage(page, photos);
+    await page.fill("#question-input", "www");
+    await page.click("#question-confirm");
+    await watched.waitForText("#question-title", "www/ is public");
+    assertEquals(await statusOf("www/1.jpg"), 404);
+    await page.click("#question-confirm");
+    await watched.waitForText("#toast-text", "1 file added.");
+    assertEquals(await statusOf("www/1.jpg"), 200);
+  },
+});
+
 Deno.test({
   name: "photos from the share menu of a phone reach both machines, with their dates",
   ...needsBrowser(),
@@ -43,10 +95,7 @@ Deno.test({
     const iconWidths = `fetch("manifest.json").then((answer) => answer.json()).then(({ icons }) =>
       Promise.all(icons.map(async ({ src }) => (await createImageBitmap(await (await fetch(src)).blob())).width)))`;
     assertEquals(await page.evaluate(iconWidths), [192, 512]);
-    await page.evaluate("dispatchEvent(new Event('appinstalled'))");
-    const state =
-      "navigator.serviceWorker.getRegistration('inbox').then((it) => it?.active?.state)";
-    await eventually(async () => await page.evaluate(state) === "activated", { withinMs });
+    await install(page);
     const buffer = await takePhoto(page, 1, 320);
     const photos = ["1.jpg", "Oma & ich.jpg"].map((name) => ({
       ...{ name, mimeType: "image/jpeg", buffer },
