@@ -50,6 +50,8 @@ export class FilePanel {
    * @param {Entry} [entry] the entry of the file in the list; absent if the list does not have it
    */
   async show(name, entry) {
+    // The status has the address of the site, and says whether this user may see older versions.
+    if (this.#ring.status === undefined) await this.#ring.loadStatus();
     const file = entry ?? await findFile(name);
     // The user may have chosen another file meanwhile. This also happens when a file is renamed.
     if (!isChosen(name)) return;
@@ -61,8 +63,6 @@ export class FilePanel {
     this.#file = file;
     this.#seen = undefined;
     if (file !== undefined) this.#render();
-    // The status says whether this user may see older versions.
-    if (this.#ring.status === undefined) await this.#ring.loadStatus();
     const { status } = this.#ring;
     const versions = status?.needsLogin || !mayChange(status, name) ? [] : await readVersions(name);
     if (this.#shown !== shown || !isChosen(name)) return;

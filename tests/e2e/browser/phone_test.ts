@@ -78,6 +78,11 @@ Deno.test({
     await page.click("#question-confirm");
     await watched.waitForText("#toast-text", "1 file added.");
     assertEquals(await statusOf("www/1.jpg"), 200);
+
+    // The address for visitors is at the site, also if the page starts with the file.
+    await page.goto(new URL("#/files/www/1.jpg", page.url()).href);
+    await page.reload();
+    await page.waitForSelector(`code:text-is("${webOrigin(server)}/www/1.jpg")`);
   },
 });
 
