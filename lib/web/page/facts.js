@@ -51,6 +51,7 @@ export function factsOf(ring, { uploads = 0, past, now = Date.now() } = {}) {
       : { joinCommand: joinCommand(first, ring) }),
     ...(past === undefined ? {} : { past }),
     ...{ uploads, now, isReader: status?.needsLogin === true, isGuest: isGuest(status) },
+    lacksStatus: status === undefined,
   };
 }
 

@@ -42,6 +42,7 @@ import { capitalize, formatCount, formatMoment, formatPast, formatSize } from ".
  * @property {string} [joinCommand] the command that adds a server
  * @property {boolean} [isReader] whether this user cannot change anything
  * @property {boolean} [isGuest] whether this user has a link or a key for some folders only
+ * @property {boolean} [lacksStatus] whether the status has not arrived yet, which says who this user is
  * @property {{ at: number, folder: string, files?: number }} [past] the time, the folder and its number of files, if
  *   the list shows the past
  * @property {number} [now] milliseconds since 1970
@@ -72,7 +73,11 @@ export function describeState(facts) {
   const members = servers.filter(({ state }) => state !== "left");
   const silent = members.filter(({ state }) => state === "dead");
   const live = members.filter(({ state }) => state !== "dead");
-  if (members.length === 0) return { tone: "calm", title: "Asking the servers…", why: [] };
+  // Guests get a list with one server, however many there are.
+  const mayBeGuest = members.length === 1 && facts.lacksStatus && facts.silentSince === undefined;
+  if (members.length === 0 || mayBeGuest) {
+    return { tone: "calm", title: "Asking the servers…", why: [] };
+  }
   if (facts.isGuest) return describeForGuest(facts);
   if (facts.silentSince !== undefined) return describeOwnGone(facts, live);
   if (silent.length > 1 && silent.length * 2 >= members.length) {

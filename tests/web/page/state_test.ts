@@ -105,6 +105,10 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
     ...["calm", "All 3 servers are ready", "No files."] as const,
   ],
   "no server has answered yet": [{ servers: [] }, "calm", "Asking the servers…", ""],
+  "the only server in the list may be all that a guest sees": [
+    { servers: servers(1), lacksStatus: true },
+    ...["calm", "Asking the servers…", ""] as const,
+  ],
   "files are on their way": [
     { servers: servers(3), ...stored, uploads: 2 },
     ...["calm", "Copying files to all 3 servers", "as soon as it is on all 3."] as const,
