@@ -242,7 +242,14 @@ testAsOwner(
       await owner.assertFiles({ private: ["photos/a.jpg"] });
       await owner.run("delete photos/a.jpg");
     }
-    for (const line of ["put ~/photos", "put ~/other/", "put ~/photos/a.jpg --as logo.jpg"]) {
+    for (
+      const line of [
+        "put ~/photos",
+        "put ~/photos ~/other",
+        "put ~/other/",
+        "put ~/photos/a.jpg --as logo.jpg",
+      ]
+    ) {
       assertEquals((await owner.run(line)).json.public, undefined, line);
     }
   },
