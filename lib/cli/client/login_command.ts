@@ -115,7 +115,14 @@ async function listLogins(client: RingClient): Promise<void> {
     printLine(printable([id, dateText(new Date(since)), client, browser, ...key].join("  ")));
   }
   if (logins.length === 0) {
-    printNote("No browser is logged in; `ring key list` shows the links of guests");
+    printNote("No login is stored; `ring key list` shows the links of guests");
+  }
+  // The page's own origin accepts no session of an older version.
+  if ((await client.status()).page === undefined) {
+    printNote(
+      "Logins at servers of an older version are not listed, and last up to a week. " +
+        "When all servers are updated, `ring login separate` ends them",
+    );
   }
 }
 
