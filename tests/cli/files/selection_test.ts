@@ -29,7 +29,7 @@ const rows: readonly {
   { name: ".env.swp" },
   { name: ".a.kdbx.lock" },
   { name: "~$letter.docx" },
-  { name: "other/.ring/mirror.db" },
+  { name: "other/.ring/.gitignore" },
   { name: "example.txt", text: privateKey, becomes: "public", ignored: "!example.txt" },
   { name: "CVS/Entries" },
   { name: "CVS/Root" },
