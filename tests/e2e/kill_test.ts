@@ -102,7 +102,8 @@ testOnMachine("a large PUT whose server dies during it stores nothing", async (m
   await waitForRing([second], { withinMs: closeMsMax });
   assertEquals(await getText(second, "large"), undefined);
   const unfinished = machine.path("ring-data", "4044", "bodies", "tmp");
-  assertEquals([...Deno.readDirSync(unfinished)], []);
+  // The server removes the file in the background.
+  await eventually(() => [...Deno.readDirSync(unfinished)].length === 0);
 });
 
 /** Asserts that clients at `servers` can put, get and delete files, and see the right number of copies. */
