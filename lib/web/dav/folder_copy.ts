@@ -10,7 +10,13 @@
  */
 import { type ClientFile, tagOf } from "../../files/backend.ts";
 import type { ChangeResult, FileChange } from "../../files/change.ts";
-import { isOwnFile, markerFolder, nameError, quoteText } from "../../protocol/name.ts";
+import {
+  isHeadersFile,
+  isOwnFile,
+  markerFolder,
+  nameError,
+  quoteText,
+} from "../../protocol/name.ts";
 import { factsBesideOrigin } from "../../protocol/origin.ts";
 import { kindOf } from "../../protocol/own_files.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
@@ -71,7 +77,7 @@ export class FolderCopy {
     const files = await this.#list(copying);
     const result = await this.#resources.changeFiles(files, {
       what: `${isMove ? "move" : "copy"} ${from}/ to ${to}/`,
-      ...(isMove && { beforeSteps: () => this.#beginMove(copying) }),
+      beforeSteps: () => isMove ? this.#beginMove(copying) : this.#beginCopy(copying),
     });
     await forEachInTurns(result.stamps, ([name, stamp]) => this.#replaceable?.set(name, stamp));
     await forEachInTurns(result.stamps.keys(), (name) => this.#changed.add(name));
@@ -104,16 +110,27 @@ export class FolderCopy {
   async #beginMove(copying: FolderCopying): Promise<void> {
     const { from, to, isRepeated } = copying;
     if (isRepeated) return;
-    const replaced = [...(await this.#filesAt(copying)).values()].map((file) =>
-      deletionOf(file, to)
-    );
+    await this.#deleteAt(to, await this.#filesAt(copying));
+    await this.#resources.change(markerFolder + from, () => to);
+    // The list of files is outdated now. The next try continues the MOVE.
+    throw new ChangedError();
+  }
+
+  /** Makes room for a COPY in several steps, if a later step would delete the passwords that protect the first copies. */
+  async #beginCopy(copying: FolderCopying): Promise<void> {
+    const there = [...await this.#filesAt(copying)].filter(([, file]) => this.#mayReplace(file));
+    if (!there.some(([name]) => isHeadersFile(name))) return;
+    await this.#deleteAt(copying.to, new Map(there));
+    throw new ChangedError();
+  }
+
+  /** Deletes these files at the destination. */
+  async #deleteAt(to: string, files: ReadonlyMap<string, ClientFile>): Promise<void> {
+    const replaced = [...files.values()].map((file) => deletionOf(file, to));
     this.#assertChanged(await this.#resources.changeFiles(replaced, { what: `delete ${to}/` }));
     await forEachInTurns(replaced, ({ name }) => this.#changed.add(name));
     // The folder above may have lost its last file, and the next try needs it.
     this.#resources.noteRemoved(to);
-    await this.#resources.change(markerFolder + from, () => to);
-    // The list of files is outdated now. The next try continues the MOVE.
-    throw new ChangedError();
   }
 
   /** The files to change. */
