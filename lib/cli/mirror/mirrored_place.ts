@@ -169,8 +169,7 @@ export async function keepPrivate(
 ): Promise<boolean> {
   try {
     if (await findPrivateAbove(client, prefix) !== undefined) return true;
-    const hasFiles = !(await client.list(prefix).next()).done;
-    if (hasFiles && !closesFiles && (await findPublic(client, [prefix])).length > 0) return false;
+    if (!closesFiles && await hasPublicFiles(client, prefix)) return false;
     if (!dryRun) await client.change([markerLine(prefix, "private")]);
     return true;
   } catch (cause) {
@@ -180,6 +179,16 @@ export async function keepPrivate(
       { cause },
     );
   }
+}
+
+/** Whether a folder has files and is public, or contains such a folder that a private ring has published. */
+async function hasPublicFiles(client: RingClient, prefix: string): Promise<boolean> {
+  const { published = [] } = await client.status();
+  const inside = published.filter((place) => place.startsWith(prefix.normalize()));
+  for (const place of await findPublic(client, [prefix, ...inside])) {
+    if (!(await client.list(place).next()).done) return true;
+  }
+  return false;
 }
 
 /** The error of a private mirror whose folder has public files. */
