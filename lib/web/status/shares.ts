@@ -6,8 +6,9 @@
  * it, and it ends as soon as the key is removed. The link logs a browser in with this key.
  * It also ends with its folder (`lib/server/link_ends.ts`).
  */
-import { findRecord, isInRing } from "../../files/backend.ts";
+import { type ClientFile, findRecord, isInRing } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
+import { effectOf } from "../../files/place_end.ts";
 import {
   type AccessKey,
   createKey,
@@ -24,6 +25,7 @@ import { privacyLines } from "../../protocol/privacy.ts";
 import { Secret } from "../../protocol/secret.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
+import { nextTurn } from "../../turn.ts";
 import { makeLoginReference } from "../auth/token.ts";
 import type { Backend } from "../backend.ts";
 import { closeSecrets } from "../files/kept_secrets.ts";
@@ -42,6 +44,9 @@ const sharesMax = 1000;
 
 /** How many files of a folder a new link looks at. While one of them is there, the folder is the same. */
 const metMax = 100;
+
+/** How many records of a folder are read at a time. */
+const pageRecords = 1000;
 
 const noSecret: Problem = {
   status: 409,
@@ -128,7 +133,25 @@ async function meetPlace(backend: Backend, place: string): Promise<Stamp> {
   const files = await backend.list({ prefix: place, limit: isFolder(place) ? metMax : 1 }) ?? [];
   const stamps = files.filter((file) => isInRing(file) && (isFolder(place) || file.name === place))
     .map(({ stamp }) => stamp);
-  return stamps.sort().at(-1) ?? stampLast;
+  if (stamps.length === 0) return stampLast;
+  // A file that was written while its folder was renamed can be older than that rename.
+  const removals = place.endsWith("/") ? await findRemovals(backend, place) : [];
+  return [...stamps, ...removals].sort().at(-1) ?? stampLast;
+}
+
+/** The stamps of the changes that have removed earlier folders of this name. */
+async function findRemovals(backend: Backend, place: string): Promise<ReadonlySet<Stamp>> {
+  const stamps = new Set<Stamp>();
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const query = { prefix: place, after, limit: pageRecords, tombstones: true };
+    const page: readonly ClientFile[] = await backend.list(query) ?? [];
+    for (const record of page) {
+      if (record.deleted && effectOf(record, { place }) === "ends") stamps.add(record.stamp);
+    }
+    after = page.length < pageRecords ? undefined : page.at(-1)?.name;
+    if (after !== undefined) await nextTurn();
+  }
+  return stamps;
 }
 
 /** The rights that a request for a share asks for, or why they are not valid. */
