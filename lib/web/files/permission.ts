@@ -114,9 +114,10 @@ function permissionOfVersion(
     const staysPrivate = factOf(record, "staysPrivate");
     const isNameClosed = isDeclared(name) && !(staysPrivate && end.stamp === here?.stamp &&
       end.sha256 !== record.sha256);
-    // Equal stamps mean one change. Making the folder private in that change ends the exception; deleting it does not.
-    const isFolderClosed = markersAbove(backend, record.name).some(({ stamp, deleted }) =>
-      deleted ? stamp > end.stamp : stamp >= end.stamp
+    // Equal stamps mean one change. Making the folder private in that change ends the exception; deleting or keeping it
+    // does not.
+    const isFolderClosed = markersAbove(backend, record.name).some((marker) =>
+      marker.deleted || factOf(marker, "was") ? marker.stamp > end.stamp : marker.stamp >= end.stamp
     );
     if (!isNameClosed && !isFolderClosed) return { acl: "public-read", staysPrivate };
   }
