@@ -11,6 +11,7 @@
  * A link does not follow a folder that is renamed: S3 and mirrors rename by copying and deleting, so the server would
  * have to guess the new name. The file of the key is never rewritten: after a partition, that could undo a click on End.
  */
+import type { ClientFile } from "../files/backend.ts";
 import { receiveFile, sourceOf } from "../files/file_request.ts";
 import { folderOf } from "../files/folder.ts";
 import { effectOf, findEnd, hasOldFile, type KnownPlace } from "../files/place_end.ts";
@@ -197,8 +198,13 @@ export class LinkEnds {
     { lines, stamp }: { readonly lines: readonly ListedFile[]; readonly stamp: Stamp },
   ): Promise<void> {
     const restored = new Set(lines.map(({ name }) => name.normalize()));
-    const isOther = ({ name }: { name: string }) =>
-      isAt(link, name) && !restored.has(name.normalize());
+    const ended = this.#endOf(link) ?? "";
+    // An undo leaves a file alone that has the same content as before.
+    const isAsBefore = ({ name, sha256 }: ClientFile) =>
+      sha256 !== undefined &&
+      this.#backend.past.versions(name).find(({ stamp }) => stamp < ended)?.sha256 === sha256;
+    const isOther = (file: ClientFile) =>
+      isAt(link, file.name) && !restored.has(file.name.normalize()) && !isAsBefore(file);
     for (let after: string | undefined = ""; after !== undefined;) {
       const files = await this.#backend.list({ prefix: link.place, after, limit: pageRecords });
       if (files === undefined || files.some(isOther)) return;
