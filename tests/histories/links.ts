@@ -70,7 +70,9 @@ function dueAfter({ step, isOk, before, after }: Played, { place, kind }: Grant)
     // WebDAV removes the destination first.
     const isReplaced = step.via === "dav" && step.to !== undefined &&
       place.startsWith(step.to.replace(/\/?$/, "/"));
-    return isReplaced ? undefined : true;
+    // A guest who removes the shared folder cannot delete the rule files in it.
+    const isRemoved = step.do === "delete" && isFolder(place) && step.place === place;
+    return isReplaced || isRemoved ? undefined : true;
   }
   if (had.length === 0 || !isOk) return undefined;
   if (!isFolder(place)) return false;
