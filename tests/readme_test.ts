@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { fileURLToPath } from "node:url";
 import { helpOn } from "../lib/cli/ring_command.ts";
 import { RingClient } from "../lib/client/client.ts";
-import { Credentials } from "../lib/protocol/credentials.ts";
+import { Credentials } from "../lib/protocol/wire/credentials.ts";
 import { parseAddress } from "../lib/ring/address.ts";
 import { startServer } from "../lib/server/server.ts";
 import { needsProgram } from "./e2e/web_front.ts";

@@ -1,7 +1,7 @@
 import { assert } from "@std/assert";
+import { searchVisible, visibleFiles } from "../lib/files/access/visible_files.ts";
 import { History } from "../lib/files/history.ts";
 import { nextTurn } from "../lib/turn.ts";
-import { searchVisible, visibleFiles } from "../lib/web/files/visible_files.ts";
 import { countCalls, longestTurn } from "./longest_turn.ts";
 import { needs } from "./permission.ts";
 import { FakeBackend } from "./web/fake_backend.ts";

@@ -8,9 +8,9 @@
  * Source: Amazon S3 API Reference.
  */
 import { hash } from "node:crypto";
-import { encodeText } from "../protocol/aws_signature.ts";
-import { mountPartBytes, partBytesOf } from "../protocol/mount.ts";
-import { storedFieldNames } from "../protocol/facts.ts";
+import { mountPartBytes, partBytesOf } from "../protocol/own_files/mount.ts";
+import { storedFieldNames } from "../protocol/records/facts.ts";
+import { encodeText } from "../protocol/s3/aws_signature.ts";
 import { childElements } from "../protocol/xml.ts";
 import { BucketError, changedMeanwhile } from "./bucket_error.ts";
 import { PartUploads } from "./part_uploads.ts";

@@ -1,5 +1,5 @@
 /** Errors of object stores. */
-import { quoteText } from "../protocol/name.ts";
+import { quoteText } from "../protocol/records/name.ts";
 import type { BucketPlace } from "./bucket.ts";
 
 /** The kinds of errors that a caller can distinguish. */

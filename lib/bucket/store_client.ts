@@ -6,13 +6,13 @@
  */
 import { hash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
+import { quoteText } from "../protocol/records/name.ts";
 import {
   emptyBodySha256,
   encodeText,
   signatureDate,
   signContent,
-} from "../protocol/aws_signature.ts";
-import { quoteText } from "../protocol/name.ts";
+} from "../protocol/s3/aws_signature.ts";
 import { childElements, readXml, textIn, type XmlElement, XmlError } from "../protocol/xml.ts";
 import type { BucketPlace, Credentials } from "./bucket.ts";
 import { BucketError, errorOfAnswer } from "./bucket_error.ts";

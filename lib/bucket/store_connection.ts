@@ -5,7 +5,7 @@
  * `Content-Encoding: gzip`, and does not tell whether an upload still moves.
  */
 import { Buffer } from "node:buffer";
-import { connectTcp } from "../protocol/opening.ts";
+import { connectTcp } from "../protocol/wire/opening.ts";
 import { BucketError } from "./bucket_error.ts";
 import {
   type BodyLength,

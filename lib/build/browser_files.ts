@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 
 /** The style sheets of the lab, in this order. */
 const labStyles = [
-  "web/page/base.css",
+  "page/base.css",
   "lab/page/film.css",
   "lab/page/ring.css",
   "lab/page/lab.css",
@@ -23,10 +23,10 @@ const labStyles = [
 ];
 
 const makers = {
-  "page.js": () => bundleForBrowsers("web/page/page.js", "esm"),
-  "on_demand.js": () => bundleForBrowsers("web/page/on_demand.js", "esm"),
-  "thumbnail_worker.js": () => bundleForBrowsers("web/page/thumbnail_worker.js", "iife"),
-  "inbox_worker.js": () => bundleForBrowsers("web/page/inbox_worker.js", "iife"),
+  "page.js": () => bundleForBrowsers("page/page.js", "esm"),
+  "on_demand.js": () => bundleForBrowsers("page/on_demand.js", "esm"),
+  "thumbnail_worker.js": () => bundleForBrowsers("page/thumbnail_worker.js", "iife"),
+  "inbox_worker.js": () => bundleForBrowsers("page/inbox_worker.js", "iife"),
   "lab/index.html": () => Deno.readTextFile(join(root, "lib/lab/page/lab.html")),
   "lab/lab.css": async () => {
     const sheets = labStyles.map((path) => Deno.readTextFile(join(root, "lib", path)));

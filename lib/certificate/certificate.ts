@@ -3,7 +3,7 @@
  *
  * A ring with a secret is encrypted without a certificate authority: each server makes a self-signed certificate when
  * it starts. Nothing in that certificate is trusted. Instead, both sides prove that they know the secret, and their
- * proofs cover the certificate (`lib/protocol/handshake.ts`).
+ * proofs cover the certificate (`lib/protocol/wire/handshake.ts`).
  */
 import { Buffer } from "node:buffer";
 import {

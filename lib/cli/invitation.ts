@@ -1,14 +1,14 @@
 /** Makes invitations to a ring, and accepts them. An invitation is a short text that gives access for a limited time. */
 import { RingError } from "../client/ring_error.ts";
-import { ConnectionError } from "../protocol/byte_stream.ts";
-import { HandshakeError } from "../protocol/handshake.ts";
+import { ConnectionError } from "../protocol/wire/byte_stream.ts";
+import { HandshakeError } from "../protocol/wire/handshake.ts";
 import {
   formatInvitation,
   type Invitation,
   redeem,
   type Redeemed,
-} from "../protocol/invitation.ts";
-import type { Secret } from "../protocol/secret.ts";
+} from "../protocol/wire/invitation.ts";
+import type { Secret } from "../protocol/wire/secret.ts";
 import type { Address } from "../ring/address.ts";
 
 /** How long an invitation is valid unless the user says otherwise, in milliseconds. */

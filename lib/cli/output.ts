@@ -1,7 +1,7 @@
 /** Writes results to stdout and notes to stderr, and formats numbers, sizes and names. */
 import { format as formatBytes } from "@std/fmt/bytes";
 import { dim, green } from "@std/fmt/colors";
-import { printable, quoteText } from "../protocol/name.ts";
+import { printable, quoteText } from "../protocol/records/name.ts";
 import { localFailure } from "./errors.ts";
 
 /** How many names of a long list are shown. */

@@ -1,6 +1,6 @@
 /** `ring` itself: its help, its version, and the short commands of the client, such as `ring put`. */
 import config from "../../deno.json" with { type: "json" };
-import { Secret } from "../protocol/secret.ts";
+import { Secret } from "../protocol/wire/secret.ts";
 import { type ExitCode, exitCode, UsageError } from "./errors.ts";
 import { reportFailure } from "./failure.ts";
 import { actionFlags, fileActions, ringActions } from "./flags/client_actions.ts";

@@ -11,9 +11,9 @@
  */
 import { createHash } from "node:crypto";
 import { logger } from "../log.ts";
-import { ConnectionError, type FrameConnection } from "../protocol/connection.ts";
-import { decodeAnswer, encodeRequest } from "../protocol/messages.ts";
-import { ProtocolError } from "../protocol/protocol_error.ts";
+import { ConnectionError, type FrameConnection } from "../protocol/wire/connection.ts";
+import { decodeAnswer, encodeRequest } from "../protocol/wire/messages.ts";
+import { ProtocolError } from "../protocol/wire/protocol_error.ts";
 import type { Address } from "../ring/address.ts";
 import type { ClientAnswer, ClientRequest } from "../ring/request.ts";
 import { describe } from "./answer.ts";

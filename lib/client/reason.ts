@@ -1,6 +1,6 @@
 /** Describes connection errors for messages. */
-import { ConnectionError } from "../protocol/connection.ts";
-import { ProtocolError } from "../protocol/protocol_error.ts";
+import { ConnectionError } from "../protocol/wire/connection.ts";
+import { ProtocolError } from "../protocol/wire/protocol_error.ts";
 
 /** Explains in a few words why a connection could not be opened. */
 export function connectReason(error: unknown): string {

@@ -1,19 +1,23 @@
 /**
  * The history of the files: which commands have changed them, and which steps undo a command.
  *
- * Nothing is stored for this. Each record contains the ID of its command (`lib/protocol/origin.ts`), and a store keeps
+ * Nothing is stored for this. Each record contains the ID of its command (`lib/protocol/records/origin.ts`), and a store keeps
  * replaced records as versions. So the log of commands is a list of records, in the order of their stamps, and the
  * state of a file at a time is its record with the greatest stamp up to that time.
  *
  * An undo and a restore are plans: a list of steps, one for each file, which the client then carries out. Each step is
  * a conditional write, so it does not overwrite what others have changed in the meantime.
  */
-import { Turns } from "../turn.ts";
-import { isLongerThan } from "../protocol/name.ts";
-import { logCommandsMax, logNamesMax, logRecordsMax } from "../protocol/history_messages.ts";
-import { commandTime } from "../protocol/command_id.ts";
-import { factOf } from "../protocol/facts.ts";
-import { isMirrorCommand, mirrorSaveText, type Origin, originOf } from "../protocol/origin.ts";
+import { commandTime } from "../protocol/records/command_id.ts";
+import { factOf } from "../protocol/records/facts.ts";
+import { isLongerThan } from "../protocol/records/name.ts";
+import {
+  isMirrorCommand,
+  mirrorSaveText,
+  type Origin,
+  originOf,
+} from "../protocol/records/origin.ts";
+import { logCommandsMax, logNamesMax, logRecordsMax } from "../protocol/wire/history_messages.ts";
 import { isLoopback } from "../ring/address.ts";
 import {
   describeFile,
@@ -43,9 +47,10 @@ import {
   hasVersions,
   readLogCursor,
 } from "../storage/version_rules.ts";
+import { Turns } from "../turn.ts";
 import { type FileBackend, findRecord } from "./backend.ts";
-import { folderOf } from "./folder.ts";
 import { nameForms, receiveFile, sourceOf } from "./file_request.ts";
+import { folderOf } from "./folder.ts";
 import {
   factsToRestore,
   fileAt,

@@ -1,8 +1,8 @@
 /** Decides for one file which step an undo or a restore needs. `history.ts` collects these steps into a plan. */
-import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/facts.ts";
-import { isFromGuest } from "../protocol/guest_files.ts";
-import { isLongerThan } from "../protocol/name.ts";
-import { factsBesideOrigin, originOf } from "../protocol/origin.ts";
+import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/records/facts.ts";
+import { isFromGuest } from "../protocol/records/guest_files.ts";
+import { isLongerThan } from "../protocol/records/name.ts";
+import { factsBesideOrigin, originOf } from "../protocol/records/origin.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { PlannedStep } from "../ring/request.ts";
 import { stampMillis } from "../ring/stamp.ts";

@@ -11,9 +11,9 @@
  *
  * The last row is for S3, syncs, mirrors and older releases, where a folder is only the beginning of names.
  */
-import { factOf, withFacts } from "../protocol/facts.ts";
-import { markerNameOf } from "../protocol/marker.ts";
-import { foldersOf } from "../protocol/name.ts";
+import { markerNameOf } from "../protocol/own_files/marker.ts";
+import { factOf, withFacts } from "../protocol/records/facts.ts";
+import { foldersOf } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { type Stamp, stampLast, stampMillis } from "../ring/stamp.ts";
 import type { Store } from "../storage/store.ts";

@@ -1,11 +1,11 @@
 /** Observes the inputs and effects of each core, and describes them in sentences. */
+import { type Member as PageMember, mergeLists } from "../page/members.js";
 import type { Member, MemberId } from "../ring/membership/member.ts";
 import type { MemberMessage } from "../ring/message.ts";
 import type { FileAnswer } from "../ring/request.ts";
 import type { Effect, Input } from "../ring/step.ts";
 import type { Core } from "../simulator/process.ts";
 import type { World } from "../simulator/world.ts";
-import { type Member as PageMember, mergeLists } from "../web/page/members.js";
 import { describeChange } from "./page/sentences.js";
 import { describeMessage } from "./words.ts";
 

@@ -1,13 +1,13 @@
 /**
  * Changes by clients: which client makes a write, and in which command.
  *
- * Each record stores both in its field `more` (`lib/protocol/origin.ts`). The server's log shows how many files each
+ * Each record stores both in its field `more` (`lib/protocol/records/origin.ts`). The server's log shows how many files each
  * client has replaced and deleted.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { commandId } from "../protocol/command_id.ts";
-import { isOwnFile } from "../protocol/name.ts";
-import { type Origin } from "../protocol/origin.ts";
+import { commandId } from "../protocol/records/command_id.ts";
+import { isOwnFile } from "../protocol/records/name.ts";
+import { type Origin } from "../protocol/records/origin.ts";
 import type { FileAnswer, ListedFile } from "../ring/request.ts";
 
 /** How long changes are collected before they are logged together, in milliseconds. */
@@ -23,7 +23,7 @@ const clientsMax = 1000;
 export interface Requester extends Origin {
   /** Its IP address, or the name of its key. */
   readonly by: string;
-  /** Whether it has a link: its files are only data (`lib/protocol/guest_files.ts`). */
+  /** Whether it has a link: its files are only data (`lib/protocol/records/guest_files.ts`). */
   readonly isGuest?: boolean;
 }
 

@@ -20,8 +20,8 @@
  *
  * The key is random. So nobody can guess the hash of the list, which is the key to the preview.
  */
-import { type FileRecord, nameBytesMax } from "../ring/file_record.ts";
 import { addressLengthMax } from "../ring/address.ts";
+import { type FileRecord, nameBytesMax } from "../ring/file_record.ts";
 import type { ListedFile, PlannedStep, Readers, Replaceable } from "../ring/request.ts";
 import {
   emptyOr,
@@ -38,11 +38,11 @@ import {
   readTrue,
   textUpTo,
 } from "./field.ts";
-import { encodeMore, factsBytesMax, withFacts } from "./facts.ts";
-import { isLongerThan } from "./name.ts";
-import { factsBesideOrigin, originOf } from "./origin.ts";
-import { ProtocolError } from "./protocol_error.ts";
-import { SharedTexts } from "./shared_texts.ts";
+import { encodeMore, factsBytesMax, withFacts } from "./records/facts.ts";
+import { isLongerThan } from "./records/name.ts";
+import { factsBesideOrigin, originOf } from "./records/origin.ts";
+import { ProtocolError } from "./wire/protocol_error.ts";
+import { SharedTexts } from "./wire/shared_texts.ts";
 
 /** Facts about a preview: a change that is not made yet. */
 export interface PreviewFacts {

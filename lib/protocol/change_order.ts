@@ -1,6 +1,6 @@
 /** The order in which many files change if that is not possible at one moment. */
-import { foldersOf, isHeadersFile } from "./name.ts";
-import { placeOf } from "./own_files.ts";
+import { placeOf } from "./own_files/own_files.ts";
+import { foldersOf, isHeadersFile } from "./records/name.ts";
 
 /** Whether a file is a web page. */
 export function isPage({ name }: { readonly name: string }): boolean {

@@ -22,9 +22,9 @@ import {
 import type { MemberId } from "../ring/membership/member.ts";
 import { positionDigitsMax } from "../ring/membership/position.ts";
 import { isStamp, type Stamp } from "../ring/stamp.ts";
-import { isJsonObject } from "./frame.ts";
-import { isLongerThan, nameError, quoteText } from "./name.ts";
-import { ProtocolError } from "./protocol_error.ts";
+import { isLongerThan, nameError, quoteText } from "./records/name.ts";
+import { isJsonObject } from "./wire/frame.ts";
+import { ProtocolError } from "./wire/protocol_error.ts";
 
 /** The most characters in an error message. */
 export const errorLengthMax = 4096;
@@ -158,7 +158,7 @@ export const readStatus: Reader<number> = (value, at) => {
   throw mismatch(at, { is: value, should: "an integer from 100 to 599" });
 };
 
-/** Reads the name of a file (`name.ts`). */
+/** Reads the name of a file (`lib/protocol/records/name.ts`). */
 export const readName: Reader<string> = (value, at) => {
   if (typeof value !== "string") throw mismatch(at, { is: value, should: "a string" });
   const error = nameError(value);
@@ -236,7 +236,7 @@ export const readError: Reader<string> = textThat(
   `text of at most ${errorLengthMax} characters`,
 );
 
-/** Reads the field `more` of a record (`facts.ts`). */
+/** Reads the field `more` of a record (`lib/protocol/records/facts.ts`). */
 export const readMore: Reader<string> = textThat(
   (text) =>
     // JSON without spaces has no control characters, which would take six bytes each in a message.

@@ -1,13 +1,13 @@
 /** The options of a server, the interface of a running server, and the errors that stop it. */
+import type { Credentials } from "../protocol/wire/credentials.ts";
+import type { Secret } from "../protocol/wire/secret.ts";
 import type { Address } from "../ring/address.ts";
-import type { Credentials } from "../protocol/credentials.ts";
-import type { Secret } from "../protocol/secret.ts";
 import type { Member } from "../ring/membership/member.ts";
-import type { NotifyOptions } from "./notifier.ts";
-import type { AuthorityOptions } from "./site_certificate.ts";
 import type { Store } from "../storage/store.ts";
 import type { AccessLog } from "../web/http/access_log.ts";
 import type { WebOptions } from "../web/web_options.ts";
+import type { NotifyOptions } from "./news/notifier.ts";
+import type { AuthorityOptions } from "./sites/site_certificate.ts";
 
 /** How to start a server. */
 export interface ServerOptions {

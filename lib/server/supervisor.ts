@@ -6,7 +6,7 @@
  * servers send the rest, as to any server that was away.
  */
 import { logger } from "../log.ts";
-import type { Credentials } from "../protocol/credentials.ts";
+import type { Credentials } from "../protocol/wire/credentials.ts";
 import type { Address } from "../ring/address.ts";
 import { StoreDamagedError } from "../storage/store.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "./options.ts";

@@ -1,7 +1,7 @@
 /**
  * The web front of a server: the ports on which it listens for HTTP, and the URLs at which others reach it.
  *
- * If the ring's page has an origin of its own (`page_origin.ts`), that is the ring's port, 4043. It is open already for
+ * If the ring's page has an origin of its own (`lib/server/sites/page_origin.ts`), that is the ring's port, 4043. It is open already for
  * everybody who uses `ring`, and the first byte tells HTTP from frames. A further port would need a rule in each firewall,
  * and a host name would need DNS and a certificate.
  *
@@ -13,19 +13,19 @@
  * - With `--http-ip`. The ring's port would serve HTTP at an address where the user has not asked for it.
  * - If browsers refuse the ring's port, as they do 4045, that of the third server on a machine.
  */
-import { type Address, formatAddress, isWildcard, parseAddress } from "../ring/address.ts";
-import { Admission } from "../load/admission.ts";
-import type { Traffic } from "../load/activity.ts";
-import { logger } from "../log.ts";
-import { type Side, type WebOptions, webPortOffset } from "../web/web_options.ts";
 import { makeSelfSignedCertificate } from "../certificate/certificate.ts";
+import type { Traffic } from "../load/activity.ts";
+import { Admission } from "../load/admission.ts";
+import { logger } from "../log.ts";
+import { Credentials } from "../protocol/wire/credentials.ts";
+import { type Address, formatAddress, isWildcard, parseAddress } from "../ring/address.ts";
 import type { SiteAddress } from "../ring/request.ts";
-import type { Site } from "../web/site.ts";
 import type { AccessLog } from "../web/http/access_log.ts";
 import type { Service } from "../web/http/connection.ts";
 import type { BegunConnection } from "../web/http/stream_socket.ts";
 import { type WebListenOptions, WebServer } from "../web/http/web_server.ts";
-import { Credentials } from "../protocol/credentials.ts";
+import type { Site } from "../web/site.ts";
+import { type Side, type WebOptions, webPortOffset } from "../web/web_options.ts";
 import { ServerError, type ServerOptions } from "./options.ts";
 
 /** The default ports of HTTPS and HTTP. */

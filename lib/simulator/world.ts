@@ -1,5 +1,5 @@
 /** The simulated world of one seed: virtual time, servers, clients, and the network between them. */
-import { sendQueueBytesMax } from "../protocol/frame.ts";
+import { sendQueueBytesMax } from "../protocol/wire/frame.ts";
 import type { NodeOptions } from "../ring/node.ts";
 import { Checks } from "./checks/checks.ts";
 import type { Client } from "./client.ts";
@@ -7,12 +7,12 @@ import type { Disk } from "./disk.ts";
 import { EventQueue } from "./event_queue.ts";
 import { assertCheck } from "./failure.ts";
 import { Network, type NetworkQuality, type Travel } from "./network/network.ts";
+import type { Upload } from "./network/transfer.ts";
 import type { Core } from "./process.ts";
 import { Random } from "./random.ts";
 import { Server } from "./server.ts";
 import { Statistics } from "./statistics.ts";
 import type { Trace } from "./trace.ts";
-import type { Upload } from "./network/transfer.ts";
 
 /**
  * How many messages of one server may be on their way: as many as fit into the queue of one connection, at 1 KiB each.

@@ -213,7 +213,7 @@ export class RecordTotals {
 
 /**
  * A tombstone with this text in its field `more` is never dropped: it keeps the name of a deleted file or folder private
- * (`lib/web/files/private_folders.ts`).
+ * (`lib/files/access/private_folders.ts`).
  */
 export const privateFact = '"acl":"private"';
 

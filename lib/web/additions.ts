@@ -5,21 +5,21 @@
  * Such a key has no folders to read or write. So every other part of the ring refuses it by itself, and only this file
  * accepts something.
  *
- * An added file is only data (`../protocol/guest_files.ts`). A server of an older version does not know that, and may
+ * An added file is only data (`lib/protocol/records/guest_files.ts`). A server of an older version does not know that, and may
  * join the ring at any time. So pages and scripts are stored as plain text, and no file gets the name of a rule.
  */
+import { keepsMarks } from "../files/access/guest_marks.ts";
 import { lookHere } from "../files/backend.ts";
-import { contentTypeOf } from "../protocol/content_type.ts";
-import { isActiveType, isRuleName, plainTextType } from "../protocol/guest_files.ts";
-import { foldersOf, nameError } from "../protocol/name.ts";
+import type { Backend } from "../files/server_backend.ts";
+import { contentTypeOf } from "../protocol/records/content_type.ts";
+import { isActiveType, isRuleName, plainTextType } from "../protocol/records/guest_files.ts";
+import { foldersOf, nameError } from "../protocol/records/name.ts";
 import { nextTurn } from "../turn.ts";
 import type { Key } from "./auth/keys.ts";
-import type { Backend } from "./backend.ts";
-import { keepsMarks } from "./files/guest_marks.ts";
+import { incompleteList } from "./files/listing.ts";
 import { putFile } from "./files/writes.ts";
 import type { Problem, Reply } from "./http/reply.ts";
 import type { WebRequest } from "./http/request.ts";
-import { incompleteList } from "./files/listing.ts";
 import { fileBytesDefault } from "./web_options.ts";
 
 /** The beginning of the paths where files are added: `_ring/add/photo.jpg`. */

@@ -2,14 +2,14 @@
  * Origins: leads browsers between the site and the ring's page, and keeps the two apart.
  *
  * Within one origin, every script of a site can use the login of its visitor. So a new ring has its page at another port
- * (`lib/server/page_origin.ts`). Three things protect it there:
+ * (`lib/server/sites/page_origin.ts`). Three things protect it there:
  *
  * 1. The site ignores the sessions of the page (`auth/logins.ts`).
  * 2. The page accepts no writes from other origins (`auth/authorization.ts`), and they cannot embed its replies.
  * 3. The page's origin sends stored files as data: no script in them runs, and `_headers` and `_redirects` do not apply.
  */
-import { encodeReference } from "../protocol/name.ts";
-import type { Backend } from "./backend.ts";
+import type { Backend } from "../files/server_backend.ts";
+import { encodeReference } from "../protocol/records/name.ts";
 import { sandboxFor } from "./files/guest_fields.ts";
 import { redirect, type Reply, type ReplyFields, withFields } from "./http/reply.ts";
 import { forwardedFields, originFor, type WebRequest } from "./http/request.ts";

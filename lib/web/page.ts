@@ -8,16 +8,16 @@ import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { gzipSync } from "node:zlib";
 import browserFile, { type BrowserFile } from "#browser_files";
-import pageHtml from "./page/page.html" with { type: "text" };
-import baseCss from "./page/base.css" with { type: "text" };
-import pageCss from "./page/page.css" with { type: "text" };
-import ringCss from "./page/ring.css" with { type: "text" };
-import filesCss from "./page/files.css" with { type: "text" };
-import photosCss from "./page/photos.css" with { type: "text" };
-import historyCss from "./page/history.css" with { type: "text" };
-import serversCss from "./page/servers.css" with { type: "text" };
-import narrowCss from "./page/narrow.css" with { type: "text" };
-import onDemandCss from "./page/on_demand.css" with { type: "text" };
+import pageHtml from "../page/page.html" with { type: "text" };
+import baseCss from "../page/base.css" with { type: "text" };
+import pageCss from "../page/page.css" with { type: "text" };
+import ringCss from "../page/ring.css" with { type: "text" };
+import filesCss from "../page/files.css" with { type: "text" };
+import photosCss from "../page/photos.css" with { type: "text" };
+import historyCss from "../page/history.css" with { type: "text" };
+import serversCss from "../page/servers.css" with { type: "text" };
+import narrowCss from "../page/narrow.css" with { type: "text" };
+import onDemandCss from "../page/on_demand.css" with { type: "text" };
 import { drawAppIcon } from "./app_icon.ts";
 import { acceptedCodings } from "./files/content_coding.ts";
 import { type Reply, sendReply } from "./http/reply.ts";
@@ -64,7 +64,7 @@ const home = asset(html, page.replaceAll('="./', '="./_ring/'));
 /** The widths of the icons for home screens, in pixels. */
 const iconSizes = [192, 512];
 
-/** Lets phones put the page on their home screen, and into their share menu (`page/inbox.js`). */
+/** Lets phones put the page on their home screen, and into their share menu (`lib/page/inbox.js`). */
 const manifest = {
   ...{ name: "ring", short_name: "ring", start_url: "./", scope: "./", display: "standalone" },
   ...{ background_color: "#faf9f6", theme_color: "#faf9f6" },

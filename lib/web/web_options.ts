@@ -1,6 +1,6 @@
 /** The options of a web front, as the command line and tests set them. */
 
-import type { Secret } from "../protocol/secret.ts";
+import type { Secret } from "../protocol/wire/secret.ts";
 
 /** A public host name, and the folder that it serves: empty for all files, else with a slash at its end. */
 export interface Domain {

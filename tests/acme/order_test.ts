@@ -4,7 +4,7 @@ import { Account, AcmeError } from "../../lib/acme/account.ts";
 import { orderCertificate } from "../../lib/acme/order.ts";
 import { fetchRenewalInfo } from "../../lib/acme/renewal_info.ts";
 import { deriveKey, renewalIdOf } from "../../lib/certificate/certificate.ts";
-import { pemBlocks } from "../../lib/protocol/credentials.ts";
+import { pemBlocks } from "../../lib/protocol/wire/credentials.ts";
 import { freePort } from "../free_port.ts";
 import { testWithNet } from "../permission.ts";
 import { Authority, needsOpenssl } from "../tls/authority.ts";

@@ -7,8 +7,8 @@
  */
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
-import { FrameConnection } from "../../lib/protocol/connection.ts";
-import { decodeIncoming, encodeMessage, withBody } from "../../lib/protocol/messages.ts";
+import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
+import { decodeIncoming, encodeMessage, withBody } from "../../lib/protocol/wire/messages.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import type { Forward } from "../../lib/ring/message.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";

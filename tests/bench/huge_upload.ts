@@ -1,5 +1,5 @@
 /** Measures the time and memory for uploading an object of 5 GiB in parts over S3 to one of three servers. */
-import { Secret } from "../../lib/protocol/secret.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { residentMiB } from "../e2e/process_cost.ts";
 import { Machine } from "../e2e/ring_process.ts";
 import { sampleBytes } from "../e2e/sample.ts";

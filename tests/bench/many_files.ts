@@ -4,8 +4,8 @@
  */
 import { hash } from "node:crypto";
 import { RingClient } from "../../lib/client/client.ts";
-import { commandId } from "../../lib/protocol/command_id.ts";
-import { encodeMore } from "../../lib/protocol/origin.ts";
+import { commandId } from "../../lib/protocol/records/command_id.ts";
+import { encodeMore } from "../../lib/protocol/records/origin.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import { openDiskStore } from "../../lib/storage/disk_store.ts";
 import { freePort } from "../free_port.ts";

@@ -5,7 +5,7 @@
  * such as Ceph's gateway. Each object is read only once, so that no answer comes from memory.
  */
 import { Agent, request } from "node:http";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { Machine } from "../e2e/ring_process.ts";
 import { webOrigin } from "../e2e/web_front.ts";
 import { signedRequest, type Signer } from "../web/s3/s3_client.ts";

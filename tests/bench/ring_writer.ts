@@ -1,5 +1,5 @@
 /** Sends pipelined PUTs over the ring protocol: a minimal client, which only writes and reads frames. */
-import { encodeFrame, FrameDecoder } from "../../lib/protocol/frame.ts";
+import { encodeFrame, FrameDecoder } from "../../lib/protocol/wire/frame.ts";
 import { type Address, parseAddress } from "../../lib/ring/address.ts";
 import { type BatchWriter, exchange } from "./pipeline.ts";
 

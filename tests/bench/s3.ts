@@ -4,7 +4,7 @@
  * `RING_BENCH_S3=http://ACCESS_KEY:SECRET_KEY@127.0.0.1:8000` names another S3 server that runs already, such as Ceph's
  * gateway. It is measured in the same way.
  */
-import { Secret } from "../../lib/protocol/secret.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { cpuSeconds } from "../e2e/process_cost.ts";
 import { Machine } from "../e2e/ring_process.ts";
 import { isInstalled, webOrigin } from "../e2e/web_front.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Bucket, type BucketLimits } from "../../lib/bucket/bucket.ts";
 import { BucketError } from "../../lib/bucket/bucket_error.ts";
-import { fieldValueOf } from "../../lib/protocol/aws_signature.ts";
+import { fieldValueOf } from "../../lib/protocol/s3/aws_signature.ts";
 import { testWithNet } from "../permission.ts";
 import type { Ring } from "../server/ring.ts";
 import { portOf, secretKey, startS3Ring } from "../web/s3/s3_ring.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { makeSelfSignedCertificate } from "../../lib/certificate/certificate.ts";
-import { Credentials } from "../../lib/protocol/credentials.ts";
+import { Credentials } from "../../lib/protocol/wire/credentials.ts";
 
 Deno.test("a self-signed certificate is signed by its own key, and never expires", () => {
   const { certificate, key } = makeSelfSignedCertificate();

@@ -5,12 +5,17 @@ import { runAction } from "../../lib/cli/client/client_command.ts";
 import { ClientContext, type Outcome } from "../../lib/cli/client/client_context.ts";
 import { parseClientCommand, shortCommandFlags } from "../../lib/cli/flags/client_flags.ts";
 import { mirrorFolder } from "../../lib/cli/mirror/mirror_command.ts";
-import { type AccessKey, createKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
-import { commandId } from "../../lib/protocol/command_id.ts";
-import type { Acl } from "../../lib/protocol/facts.ts";
-import { markerLine } from "../../lib/protocol/marker.ts";
-import { encodeReference } from "../../lib/protocol/name.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import {
+  type AccessKey,
+  createKey,
+  keyFileOf,
+  passwordOf,
+} from "../../lib/protocol/own_files/access_key.ts";
+import { markerLine } from "../../lib/protocol/own_files/marker.ts";
+import { commandId } from "../../lib/protocol/records/command_id.ts";
+import type { Acl } from "../../lib/protocol/records/facts.ts";
+import { encodeReference } from "../../lib/protocol/records/name.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";

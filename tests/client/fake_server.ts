@@ -1,7 +1,7 @@
 /** A fake server, whose answers are defined by the test. */
-import { FrameConnection } from "../../lib/protocol/connection.ts";
-import { encodeAnswer } from "../../lib/protocol/messages.ts";
-import type { JsonObject } from "../../lib/protocol/frame.ts";
+import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
+import type { JsonObject } from "../../lib/protocol/wire/frame.ts";
+import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import { formatAddress } from "../../lib/ring/address.ts";
 import type { ClientAnswer } from "../../lib/ring/request.ts";
 

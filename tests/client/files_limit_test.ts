@@ -1,9 +1,9 @@
 /** The most files in one command. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { UsageError } from "../../lib/cli/errors.ts";
-import { findLocalFiles } from "../../lib/cli/files/local_files.ts";
 import { collectFiles } from "../../lib/client/files_limit.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
+import { findLocalFiles } from "../../lib/sync/folder/local_files.ts";
 import { testInDirectory } from "../storage/in_directory.ts";
 
 Deno.test("a list with too many files is refused before its rest is read", async () => {

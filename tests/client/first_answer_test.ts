@@ -3,7 +3,7 @@ import { ClientContext } from "../../lib/cli/client/client_context.ts";
 import { RingClient } from "../../lib/client/client.ts";
 import { connectToFirst } from "../../lib/client/first_answer.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../permission.ts";
 import { answering, withServer } from "./fake_server.ts";
 

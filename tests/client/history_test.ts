@@ -2,7 +2,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import type { JsonObject } from "../../lib/protocol/frame.ts";
+import type { JsonObject } from "../../lib/protocol/wire/frame.ts";
 import type { LoggedCommand } from "../../lib/ring/request.ts";
 import { answering, withServer } from "./fake_server.ts";
 import { patient, test, withClient } from "./scripted_client.ts";

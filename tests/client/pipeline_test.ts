@@ -1,10 +1,10 @@
 /** Overlapping requests on one connection of the client library. */
 import { assert, assertEquals } from "@std/assert";
 import { Pipeline } from "../../lib/client/pipeline.ts";
-import { FrameConnection } from "../../lib/protocol/connection.ts";
-import { encodeAnswer } from "../../lib/protocol/messages.ts";
+import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
+import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { FileAnswer } from "../../lib/ring/request.ts";
-import { memoryPair } from "../protocol/memory_stream.ts";
+import { memoryPair } from "../protocol/wire/memory_stream.ts";
 import {
   bytes,
   failure,

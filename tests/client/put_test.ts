@@ -1,6 +1,6 @@
 /** Uploads with the client library. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { encodeAnswer } from "../../lib/protocol/messages.ts";
+import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import { answering, type Script } from "./fake_server.ts";
 import {
   bytes,

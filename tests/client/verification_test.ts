@@ -6,7 +6,7 @@ import {
   lacksRoom,
   verifyMember,
 } from "../../lib/client/verification.ts";
-import { encodeAnswer } from "../../lib/protocol/messages.ts";
+import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { Member } from "../../lib/ring/membership/member.ts";
 import type { ClientAnswer, StatusAnswer } from "../../lib/ring/request.ts";
 import { needs } from "../permission.ts";

@@ -1,9 +1,9 @@
 /** `ring backup`, and the way back into an empty ring: everything is as it was. */
 import { assertEquals, assertMatch, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
-import { backedFile, listRecords } from "../../lib/cli/client/backup_records.ts";
-import type { BackedFile } from "../../lib/cli/files/backup_list.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
+import type { BackedFile } from "../../lib/sync/backup/backup_list.ts";
+import { backedFile, listRecords } from "../../lib/sync/backup/backup_records.ts";
 import type { Ring } from "../server/ring.ts";
 import { ask } from "../web/exchange.ts";
 import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../web/s3/s3_ring.ts";

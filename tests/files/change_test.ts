@@ -1,7 +1,7 @@
 /** `changeFiles()`: at one moment where that is possible, one by one where it is not. */
 import { assertEquals } from "@std/assert";
 import { type ChangeOptions, type FileChange, findConflicts } from "../../lib/files/change.ts";
-import { markerFolder } from "../../lib/protocol/name.ts";
+import { markerFolder } from "../../lib/protocol/records/name.ts";
 import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import { bytesOf, recordOf } from "../storage/sample.ts";
 import { FakeBackend } from "../web/fake_backend.ts";

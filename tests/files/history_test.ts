@@ -1,6 +1,6 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { History } from "../../lib/files/history.ts";
-import { encodeMore, type Origin } from "../../lib/protocol/origin.ts";
+import { encodeMore, type Origin } from "../../lib/protocol/records/origin.ts";
 import { purgedFolder } from "../../lib/ring/file_record.ts";
 import type { LoggedCommand, PlanAnswer, PlannedStep } from "../../lib/ring/request.ts";
 import { stampLast, stampMillis } from "../../lib/ring/stamp.ts";

@@ -6,20 +6,20 @@
  * encoded and decoded again.
  */
 import {
-  decodeAnswer,
-  decodeIncoming,
-  decodeReply,
-  encodeAnswer,
-  encodeMessage,
-} from "../../lib/protocol/messages.ts";
-import {
   encodeFrame,
   FrameDecoder,
   type FrameEvent,
   jsonDepthMax,
   type JsonObject,
-} from "../../lib/protocol/frame.ts";
-import { ProtocolError } from "../../lib/protocol/protocol_error.ts";
+} from "../../lib/protocol/wire/frame.ts";
+import {
+  decodeAnswer,
+  decodeIncoming,
+  decodeReply,
+  encodeAnswer,
+  encodeMessage,
+} from "../../lib/protocol/wire/messages.ts";
+import { ProtocolError } from "../../lib/protocol/wire/protocol_error.ts";
 import type { Random } from "../../lib/simulator/random.ts";
 import type { Message } from "./messages.ts";
 

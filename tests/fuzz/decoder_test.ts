@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import { frameBytesMax } from "../../lib/protocol/frame.ts";
+import { frameBytesMax } from "../../lib/protocol/wire/frame.ts";
 import { Random } from "../../lib/simulator/random.ts";
 import { AllocationMeter, judge, outcomes } from "./decoder_oracle.ts";
 import { runDecoder } from "./decoder_run.ts";

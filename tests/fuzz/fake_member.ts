@@ -2,14 +2,14 @@
  * A misbehaving member. It joins the ring like any other server, answers CHECK messages to count as
  * alive, and forwards messages. It also sends lies, and answers requests wrongly or not at all.
  */
-import { FrameConnection } from "../../lib/protocol/connection.ts";
-import { decodeIncoming, encodeMessage } from "../../lib/protocol/messages.ts";
-import { encodeFrame, type JsonObject } from "../../lib/protocol/frame.ts";
+import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
+import { encodeFrame, type JsonObject } from "../../lib/protocol/wire/frame.ts";
+import { decodeIncoming, encodeMessage } from "../../lib/protocol/wire/messages.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
 import { compareMember, isLive, type Member } from "../../lib/ring/membership/member.ts";
 import type { Forward, MemberMessage, Update } from "../../lib/ring/message.ts";
-import { eventually } from "../eventually.ts";
 import type { Random } from "../../lib/simulator/random.ts";
+import { eventually } from "../eventually.ts";
 import { lyingPage } from "./lies.ts";
 
 /** A body that matches none of the requested hashes. */

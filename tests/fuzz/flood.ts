@@ -1,5 +1,5 @@
 /** The campaign with a flood of connections: more than the limit of open files of a server. */
-import { connectTcp } from "../../lib/protocol/opening.ts";
+import { connectTcp } from "../../lib/protocol/wire/opening.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
 import { isReset } from "../eventually.ts";
 import type { CampaignOptions } from "./campaign.ts";

@@ -7,9 +7,8 @@
  * so that they no longer find each other; it can report in the name of another server what that server has stored;
  * and it can tell a server that has just started that it runs on a copy of another server's data.
  */
-import { stampZero } from "../../lib/ring/stamp.ts";
-import { encodeMessage } from "../../lib/protocol/messages.ts";
-import { encodeFrame } from "../../lib/protocol/frame.ts";
+import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
+import { encodeMessage } from "../../lib/protocol/wire/messages.ts";
 import { emptySha256, type FileRecord, pageRecordsMax } from "../../lib/ring/file_record.ts";
 import { type Member, membersMax } from "../../lib/ring/membership/member.ts";
 import {
@@ -19,6 +18,7 @@ import {
   type Page,
   visitsMax,
 } from "../../lib/ring/message.ts";
+import { stampZero } from "../../lib/ring/stamp.ts";
 import type { Random } from "../../lib/simulator/random.ts";
 
 /** The lying member, the server that receives the lie, and the known state of the ring. */

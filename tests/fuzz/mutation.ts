@@ -4,7 +4,7 @@
  * Some change the JSON text but keep the frame around it valid, to reach the layers behind the frame decoder. Others
  * change any bytes, including the length.
  */
-import { frameBytesMax } from "../../lib/protocol/frame.ts";
+import { frameBytesMax } from "../../lib/protocol/wire/frame.ts";
 import type { Random } from "../../lib/simulator/random.ts";
 
 /** The size of the length field before each frame, in bytes. */

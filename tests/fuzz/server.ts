@@ -1,8 +1,8 @@
 /** The campaign against running servers: strangers send hostile frames, one connection after another. */
+import { FrameDecoder } from "../../lib/protocol/wire/frame.ts";
+import { decodeIncoming } from "../../lib/protocol/wire/messages.ts";
+import { ProtocolError } from "../../lib/protocol/wire/protocol_error.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
-import { decodeIncoming } from "../../lib/protocol/messages.ts";
-import { FrameDecoder } from "../../lib/protocol/frame.ts";
-import { ProtocolError } from "../../lib/protocol/protocol_error.ts";
 import type { CampaignOptions } from "./campaign.ts";
 import { makeFrame } from "./hostile_frame.ts";
 import type { Cast } from "./messages.ts";

@@ -3,8 +3,8 @@
  * (pipelining). The rules send a hundred requests after a step: `fetch` would take five times as long for them.
  */
 import { Buffer } from "node:buffer";
-import type { ByteStream } from "../../lib/protocol/byte_stream.ts";
-import { secure } from "../../lib/protocol/tls_stream.ts";
+import type { ByteStream } from "../../lib/protocol/wire/byte_stream.ts";
+import { secure } from "../../lib/protocol/wire/tls_stream.ts";
 
 /** Header fields, with names in lower case. */
 export type Fields = Readonly<Record<string, string>>;

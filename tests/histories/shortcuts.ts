@@ -9,7 +9,7 @@ export const shortcuts: readonly Mutant[] = [
   {
     name:
       "connections to the ring's port prove the secret without TLS, as those of older releases do",
-    file: "lib/protocol/opening.ts",
+    file: "lib/protocol/wire/opening.ts",
     find: "credentials === undefined && party === undefined",
     replace: "credentials === undefined && party?.invitation === undefined",
   },

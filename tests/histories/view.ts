@@ -1,9 +1,9 @@
 /** A view: the files of a ring at one moment, and who can really read them. */
-import { isFromGuest } from "../../lib/protocol/guest_files.ts";
-import { isClosing } from "../../lib/protocol/marker.ts";
-import { isOwnFile } from "../../lib/protocol/name.ts";
-import { originOf } from "../../lib/protocol/origin.ts";
-import { placeOf } from "../../lib/protocol/own_files.ts";
+import { isClosing } from "../../lib/protocol/own_files/marker.ts";
+import { placeOf } from "../../lib/protocol/own_files/own_files.ts";
+import { isFromGuest } from "../../lib/protocol/records/guest_files.ts";
+import { isOwnFile } from "../../lib/protocol/records/name.ts";
+import { originOf } from "../../lib/protocol/records/origin.ts";
 import {
   type Content,
   contentOf,

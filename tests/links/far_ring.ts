@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { RingClient } from "../../lib/client/client.ts";
-import type { Credentials } from "../../lib/protocol/credentials.ts";
+import type { Credentials } from "../../lib/protocol/wire/credentials.ts";
 import { DataDisk } from "../chaos/data_disk.ts";
 import { Observer } from "../chaos/observer.ts";
 import { ServerProcess } from "../chaos/server_process.ts";

@@ -7,7 +7,7 @@
  */
 import { join } from "node:path";
 import { RingClient } from "../../lib/client/client.ts";
-import { Credentials } from "../../lib/protocol/credentials.ts";
+import { Credentials } from "../../lib/protocol/wire/credentials.ts";
 
 const chunkBytes = 65536;
 const timeoutMs = 120_000;

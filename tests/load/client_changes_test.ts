@@ -6,7 +6,7 @@ import {
   handleFor,
   ImpliedCommands,
 } from "../../lib/load/client_changes.ts";
-import { commandTime } from "../../lib/protocol/command_id.ts";
+import { commandTime } from "../../lib/protocol/records/command_id.ts";
 
 Deno.test("the changes of each client are counted together", () => {
   const reported: ClientChanges[] = [];

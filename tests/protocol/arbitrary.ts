@@ -1,13 +1,13 @@
 /** Random messages of every type, from one server to another or to a client, for fast-check. */
-import { nameError } from "../../lib/protocol/name.ts";
-import { encodeMore } from "../../lib/protocol/origin.ts";
-import { memberStatuses } from "../../lib/ring/membership/member.ts";
+import { nameError } from "../../lib/protocol/records/name.ts";
+import { encodeMore } from "../../lib/protocol/records/origin.ts";
 import {
   bucketCount,
   bucketDigits,
   emptySha256,
   type FileRecord,
 } from "../../lib/ring/file_record.ts";
+import { memberStatuses } from "../../lib/ring/membership/member.ts";
 import { deliveryStatuses } from "../../lib/ring/message.ts";
 import type { MemberMessage } from "../../lib/ring/message.ts";
 import type { ClientAnswer } from "../../lib/ring/request.ts";

@@ -1,6 +1,6 @@
 /** Functions for tests that build frames byte by byte, and decode them in pieces. */
-import { FrameDecoder } from "../../lib/protocol/frame.ts";
-import type { FrameEvent } from "../../lib/protocol/frame.ts";
+import { FrameDecoder } from "../../lib/protocol/wire/frame.ts";
+import type { FrameEvent } from "../../lib/protocol/wire/frame.ts";
 
 /** Joins the bytes of all parts: texts as UTF-8, arrays, and numbers as four bytes (the length of a frame). */
 export function bytesOf(...parts: readonly (string | Uint8Array | number)[]): Uint8Array {

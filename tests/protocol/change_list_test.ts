@@ -7,9 +7,9 @@ import {
   listedFilesMax,
   recordOfListed,
 } from "../../lib/protocol/change_list.ts";
-import { decodeIncoming } from "../../lib/protocol/messages.ts";
-import { factsBesideOrigin } from "../../lib/protocol/origin.ts";
-import { ProtocolError } from "../../lib/protocol/protocol_error.ts";
+import { factsBesideOrigin } from "../../lib/protocol/records/origin.ts";
+import { decodeIncoming } from "../../lib/protocol/wire/messages.ts";
+import { ProtocolError } from "../../lib/protocol/wire/protocol_error.ts";
 import { changeName } from "../../lib/ring/file_record.ts";
 import type { ListedFile } from "../../lib/ring/request.ts";
 import { bytesOf, recordOf } from "../storage/sample.ts";

@@ -1,12 +1,12 @@
 /** Encodes and decodes messages, to compare the result with the original. */
 import { assert } from "@std/assert";
+import type { FrameEvent } from "../../lib/protocol/wire/frame.ts";
 import {
   decodeIncoming,
   decodeReply,
   encodeMessage,
   withBody,
-} from "../../lib/protocol/messages.ts";
-import type { FrameEvent } from "../../lib/protocol/frame.ts";
+} from "../../lib/protocol/wire/messages.ts";
 import type { MemberMessage } from "../../lib/ring/message.ts";
 import { bytesOf, eventsOf } from "./bytes.ts";
 

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { encodeFrame, frameBytesMax, jsonDepthMax } from "../../lib/protocol/frame.ts";
+import { encodeFrame, frameBytesMax, jsonDepthMax } from "../../lib/protocol/wire/frame.ts";
 import { inlineBytesMax, nameBytesMax } from "../../lib/ring/file_record.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";

@@ -1,16 +1,16 @@
 /** Limits of a server. Each is reached over real sockets, while another client still gets answers. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { ConnectionError } from "../../lib/protocol/connection.ts";
-import { encodeFrame } from "../../lib/protocol/frame.ts";
-import { handshakeMs } from "../../lib/protocol/handshake.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { ConnectionError } from "../../lib/protocol/wire/connection.ts";
+import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
+import { handshakeMs } from "../../lib/protocol/wire/handshake.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { listenersMax } from "../../lib/web/status/event_stream.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
-import { TestClock } from "../test_clock.ts";
 import { bytesOf } from "../storage/sample.ts";
+import { TestClock } from "../test_clock.ts";
 import { encodeRequest } from "../web/exchange.ts";
 import { Client } from "./crowd.ts";
 import { refused } from "./metric.ts";

@@ -1,8 +1,11 @@
 /** When a server orders a certificate, and how it stores it. These tests need no ring. */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
-import type { Credentials } from "../../lib/protocol/credentials.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
-import { SiteCertificate, type SiteCertificateOptions } from "../../lib/server/site_certificate.ts";
+import type { Credentials } from "../../lib/protocol/wire/credentials.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
+import {
+  SiteCertificate,
+  type SiteCertificateOptions,
+} from "../../lib/server/sites/site_certificate.ts";
 import { FakeAuthority } from "../acme/fake_authority.ts";
 import { needsPebble, Pebble, pollMs } from "../acme/pebble.ts";
 import { eventually } from "../eventually.ts";

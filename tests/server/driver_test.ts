@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { assert, assertEquals } from "@std/assert";
+import { Activity, Refusals } from "../../lib/load/activity.ts";
 import { encodeList } from "../../lib/protocol/change_list.ts";
 import {
   besideFolder,
@@ -8,20 +9,19 @@ import {
   emptySha256,
 } from "../../lib/ring/file_record.ts";
 import { checkIntervalDefaultMs, lateMsMax } from "../../lib/ring/membership/failure_detector.ts";
-import type { FileRequest } from "../../lib/ring/step.ts";
-import { BodyTransfers } from "../../lib/server/body_transfers.ts";
-import { Dialler } from "../../lib/server/dialler.ts";
-import { batchWritesMax, Driver } from "../../lib/server/driver.ts";
-import { Fetcher } from "../../lib/server/fetcher.ts";
-import { Peers } from "../../lib/server/peers.ts";
-import { StoreFailedError } from "../../lib/storage/store.ts";
-import { MemoryStore } from "../../lib/storage/memory_store.ts";
-import { Activity, Refusals } from "../../lib/load/activity.ts";
 import { collectRecordsMax } from "../../lib/ring/repair/tombstone_gc.ts";
+import type { FileRequest } from "../../lib/ring/step.ts";
+import { BodyTransfers } from "../../lib/server/bodies/body_transfers.ts";
+import { Fetcher } from "../../lib/server/bodies/fetcher.ts";
+import { batchWritesMax, Driver } from "../../lib/server/driver.ts";
+import { Dialler } from "../../lib/server/peers/dialler.ts";
+import { Peers } from "../../lib/server/peers/peers.ts";
+import { MemoryStore } from "../../lib/storage/memory_store.ts";
+import { StoreFailedError } from "../../lib/storage/store.ts";
 import { eventually } from "../eventually.ts";
 import { countCalls, longestTurn } from "../longest_turn.ts";
-import { sha256Of, tombstone } from "../storage/sample.ts";
 import { needs } from "../permission.ts";
+import { sha256Of, tombstone } from "../storage/sample.ts";
 
 const body = new Uint8Array([1]);
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
-import type { Credentials } from "../../lib/protocol/credentials.ts";
-import { ExpiryWarning } from "../../lib/server/site_certificate.ts";
+import type { Credentials } from "../../lib/protocol/wire/credentials.ts";
+import { ExpiryWarning } from "../../lib/server/sites/site_certificate.ts";
 
 const dayMs = 86_400_000;
 const now = Date.parse("2027-01-01");

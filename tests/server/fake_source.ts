@@ -1,6 +1,6 @@
 /** A fake server that answers FETCH and receives bodies. Tests decide whether its answers are correct. */
-import { FrameConnection } from "../../lib/protocol/connection.ts";
-import { decodeIncoming, encodeAnswer } from "../../lib/protocol/messages.ts";
+import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
+import { decodeIncoming, encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { BodyMessage } from "../../lib/ring/message.ts";
 import { ip } from "./ring.ts";
 

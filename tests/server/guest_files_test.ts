@@ -3,9 +3,14 @@ import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } fro
 import { gzipSync } from "node:zlib";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
-import { encodeMount, mountFileOf } from "../../lib/protocol/mount.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import {
+  clientSecretIn,
+  createKey,
+  keyFileOf,
+  passwordOf,
+} from "../../lib/protocol/own_files/access_key.ts";
+import { encodeMount, mountFileOf } from "../../lib/protocol/own_files/mount.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { Key } from "../../lib/web/auth/keys.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { encodeFrame } from "../../lib/protocol/frame.ts";
+import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";

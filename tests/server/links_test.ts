@@ -1,11 +1,11 @@
 /** The rights of links and their end, at real servers. `../histories/links.ts` has the same rules for random histories. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
-import { commandId } from "../../lib/protocol/command_id.ts";
-import { linkNoteOf } from "../../lib/protocol/link_note.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
-import { sweepMs } from "../../lib/server/link_ends.ts";
+import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
+import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
+import { commandId } from "../../lib/protocol/records/command_id.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
+import { sweepMs } from "../../lib/server/access/link_ends.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { eventually } from "../eventually.ts";
 import { testWithNet } from "../permission.ts";

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { History } from "../../lib/files/history.ts";
-import { commandId } from "../../lib/protocol/command_id.ts";
+import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import { testWithNet } from "../permission.ts";
 import { replaceMethod } from "./double.ts";

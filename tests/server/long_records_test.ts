@@ -1,7 +1,7 @@
 /** Records of the maximum length: lists of them still fit in a message. */
 import { assert, assertEquals } from "@std/assert";
 import { contentTypeLengthMax } from "../../lib/protocol/field.ts";
-import { encodeMessage } from "../../lib/protocol/messages.ts";
+import { encodeMessage } from "../../lib/protocol/wire/messages.ts";
 import { type FileRecord, moreBytesMax, nameBytesMax } from "../../lib/ring/file_record.ts";
 import { membersMax } from "../../lib/ring/membership/member.ts";
 import { visitsMax } from "../../lib/ring/message.ts";

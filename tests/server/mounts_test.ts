@@ -2,15 +2,15 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { encodeMount, mountFileOf } from "../../lib/protocol/mount.ts";
-import { markerFolder } from "../../lib/protocol/name.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
-import { eventually } from "../eventually.ts";
-import { s3Client } from "../web/s3/s3_client.ts";
-import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../web/s3/s3_ring.ts";
+import { encodeMount, mountFileOf } from "../../lib/protocol/own_files/mount.ts";
+import { markerFolder } from "../../lib/protocol/records/name.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { Driver } from "../../lib/server/driver.ts";
 import { startServer } from "../../lib/server/server.ts";
+import { eventually } from "../eventually.ts";
 import { testWithNet } from "../permission.ts";
+import { s3Client } from "../web/s3/s3_client.ts";
+import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../web/s3/s3_ring.ts";
 import { replaceMethod } from "./double.ts";
 import { ip, Ring } from "./ring.ts";
 

@@ -11,13 +11,17 @@ import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import * as der from "../../lib/certificate/der.ts";
 import { makeSelfSignedCertificate } from "../../lib/certificate/certificate.ts";
-import { ByteDuplex, type ByteStream, ConnectionError } from "../../lib/protocol/byte_stream.ts";
-import { Credentials } from "../../lib/protocol/credentials.ts";
-import { HandshakeError } from "../../lib/protocol/handshake.ts";
-import { formatInvitation, parseInvitation, redeem } from "../../lib/protocol/invitation.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
-import { acceptTls, secure } from "../../lib/protocol/tls_stream.ts";
-import { encodeAnswer } from "../../lib/protocol/messages.ts";
+import {
+  ByteDuplex,
+  type ByteStream,
+  ConnectionError,
+} from "../../lib/protocol/wire/byte_stream.ts";
+import { Credentials } from "../../lib/protocol/wire/credentials.ts";
+import { HandshakeError } from "../../lib/protocol/wire/handshake.ts";
+import { formatInvitation, parseInvitation, redeem } from "../../lib/protocol/wire/invitation.ts";
+import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
+import { acceptTls, secure } from "../../lib/protocol/wire/tls_stream.ts";
 import { needs } from "../permission.ts";
 import { bytesOf } from "../storage/sample.ts";
 import { needsOpenssl } from "../tls/authority.ts";

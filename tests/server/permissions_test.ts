@@ -5,10 +5,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { lineOfRecord, lineOfStep } from "../../lib/protocol/change_list.ts";
-import { commandId } from "../../lib/protocol/command_id.ts";
-import { type Acl, withFacts } from "../../lib/protocol/facts.ts";
-import { markerLine } from "../../lib/protocol/marker.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { markerLine } from "../../lib/protocol/own_files/marker.ts";
+import { commandId } from "../../lib/protocol/records/command_id.ts";
+import { type Acl, withFacts } from "../../lib/protocol/records/facts.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { FileRecord } from "../../lib/ring/file_record.ts";
 import type { FileAnswer, ListedFile } from "../../lib/ring/request.ts";
 import { testWithNet } from "../permission.ts";

@@ -2,11 +2,11 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { commandId } from "../../lib/protocol/command_id.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { commandId } from "../../lib/protocol/records/command_id.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ListedFile } from "../../lib/ring/request.ts";
-import { startServer } from "../../lib/server/server.ts";
 import type { RunningServer } from "../../lib/server/options.ts";
+import { startServer } from "../../lib/server/server.ts";
 import { needs } from "../permission.ts";
 import { ask, type HttpAnswer } from "../web/exchange.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";

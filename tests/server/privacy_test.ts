@@ -2,9 +2,14 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { configureLog } from "../../lib/log.ts";
-import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
-import { privacyLines, publishedMax } from "../../lib/protocol/privacy.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import {
+  clientSecretIn,
+  createKey,
+  keyFileOf,
+  passwordOf,
+} from "../../lib/protocol/own_files/access_key.ts";
+import { privacyLines, publishedMax } from "../../lib/protocol/own_files/privacy.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";

@@ -1,9 +1,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { configureLog } from "../../lib/log.ts";
-import { encodeFrame } from "../../lib/protocol/frame.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
-import { RefusedHostLog } from "../../lib/server/ring_port.ts";
+import { RefusedHostLog } from "../../lib/server/port/ring_port.ts";
 import { needs } from "../permission.ts";
 import { bytesOf } from "../storage/sample.ts";
 import { Ring } from "./ring.ts";

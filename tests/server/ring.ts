@@ -1,5 +1,5 @@
 /** Rings of real servers on loopback, in this process, for as long as a test runs. */
-import type { Secret } from "../../lib/protocol/secret.ts";
+import type { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { eventually } from "../eventually.ts";

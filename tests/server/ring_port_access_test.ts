@@ -14,11 +14,16 @@
 import { Buffer } from "node:buffer";
 import { assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
 import { encodeList } from "../../lib/protocol/change_list.ts";
-import { HandshakeError } from "../../lib/protocol/handshake.ts";
-import type { Incoming } from "../../lib/protocol/messages.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import {
+  clientSecretIn,
+  encodeKey,
+  keyFileOf,
+  passwordOf,
+} from "../../lib/protocol/own_files/access_key.ts";
+import { HandshakeError } from "../../lib/protocol/wire/handshake.ts";
+import type { Incoming } from "../../lib/protocol/wire/messages.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { besideFolder } from "../../lib/ring/file_record.ts";
 import type { ListedFile } from "../../lib/ring/request.ts";
 import { sha256Of } from "../../lib/storage/body.ts";

@@ -2,10 +2,10 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
+import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { ServerError, type ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { needs } from "../permission.ts";
 import { memberMessages } from "../protocol/sample.ts";
 import { bytesOf } from "../storage/sample.ts";

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { testWithNet } from "../permission.ts";
 import { ask, type HttpRequest } from "../web/exchange.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { encodeFrame } from "../../lib/protocol/frame.ts";
+import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
 import { DiskStore } from "../../lib/storage/disk_store.ts";
 import { eventually } from "../eventually.ts";
 import { needs } from "../permission.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { encodeFrame } from "../../lib/protocol/frame.ts";
+import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
 import { eventually, untilRefused } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { bytesOf as textOf } from "../protocol/bytes.ts";

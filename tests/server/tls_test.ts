@@ -2,13 +2,13 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { Credentials } from "../../lib/protocol/credentials.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { type Bound, Refusals } from "../../lib/load/activity.ts";
+import { Credentials } from "../../lib/protocol/wire/credentials.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../lib/server/options.ts";
-import { Dialler } from "../../lib/server/dialler.ts";
-import { Peers } from "../../lib/server/peers.ts";
-import { type Bound, Refusals } from "../../lib/load/activity.ts";
+import { Dialler } from "../../lib/server/peers/dialler.ts";
+import { Peers } from "../../lib/server/peers/peers.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { eventually } from "../eventually.ts";
 import { memberMessages } from "../protocol/sample.ts";

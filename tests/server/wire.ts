@@ -3,11 +3,11 @@
  * point. It decodes answers, and reads every body to its end.
  */
 import { clearTimeout, setTimeout } from "node:timers";
-import { FrameConnection } from "../../lib/protocol/connection.ts";
-import { decodeAnswer } from "../../lib/protocol/messages.ts";
-import { encodeFrame, type JsonObject } from "../../lib/protocol/frame.ts";
-import { greet } from "../../lib/protocol/handshake.ts";
-import type { Secret } from "../../lib/protocol/secret.ts";
+import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
+import { encodeFrame, type JsonObject } from "../../lib/protocol/wire/frame.ts";
+import { greet } from "../../lib/protocol/wire/handshake.ts";
+import { decodeAnswer } from "../../lib/protocol/wire/messages.ts";
+import type { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
 import type { ClientAnswer } from "../../lib/ring/request.ts";
 

@@ -3,8 +3,8 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { History } from "../../lib/files/history.ts";
 import { ImpliedCommands } from "../../lib/load/client_changes.ts";
-import { commandId } from "../../lib/protocol/command_id.ts";
-import { encodeMore } from "../../lib/protocol/origin.ts";
+import { commandId } from "../../lib/protocol/records/command_id.ts";
+import { encodeMore } from "../../lib/protocol/records/origin.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
 import {

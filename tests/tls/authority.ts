@@ -2,8 +2,8 @@
  * Creates certificates for tests with OpenSSL. They are created during the test: a certificate contains the address of
  * its server, which is not known before.
  */
+import { Credentials, type CredentialTexts } from "../../lib/protocol/wire/credentials.ts";
 import { needs } from "../permission.ts";
-import { Credentials, type CredentialTexts } from "../../lib/protocol/credentials.ts";
 
 /** Ignores tests that make certificates, unless OpenSSL 3 is available. */
 export const needsOpenssl: { ignore: boolean } = (() => {

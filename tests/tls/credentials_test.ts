@@ -3,7 +3,7 @@ import {
   Credentials,
   CredentialsError,
   type CredentialTexts,
-} from "../../lib/protocol/credentials.ts";
+} from "../../lib/protocol/wire/credentials.ts";
 import { Authority, needsOpenssl } from "./authority.ts";
 
 Deno.test({

@@ -1,8 +1,17 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { ByteDuplex, type ByteStream, ConnectionError } from "../../lib/protocol/byte_stream.ts";
-import { Credentials } from "../../lib/protocol/credentials.ts";
-import { HandshakeError } from "../../lib/protocol/handshake.ts";
-import { type Accepted, acceptTls, type Connected, secure } from "../../lib/protocol/tls_stream.ts";
+import {
+  ByteDuplex,
+  type ByteStream,
+  ConnectionError,
+} from "../../lib/protocol/wire/byte_stream.ts";
+import { Credentials } from "../../lib/protocol/wire/credentials.ts";
+import { HandshakeError } from "../../lib/protocol/wire/handshake.ts";
+import {
+  type Accepted,
+  acceptTls,
+  type Connected,
+  secure,
+} from "../../lib/protocol/wire/tls_stream.ts";
 import { Authority, needsOpenssl, unchecked } from "./authority.ts";
 
 const hostname = "127.0.0.1";

@@ -1,10 +1,10 @@
 /** A site that listens on free ports, over a fake backend. */
-import { Secret } from "../../lib/protocol/secret.ts";
-import type { Side } from "../../lib/web/web_options.ts";
-import { Site } from "../../lib/web/site.ts";
-import type { WebOptions } from "../../lib/web/web_options.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { Service } from "../../lib/web/http/connection.ts";
 import { WebServer } from "../../lib/web/http/web_server.ts";
+import { Site } from "../../lib/web/site.ts";
+import type { Side } from "../../lib/web/web_options.ts";
+import type { WebOptions } from "../../lib/web/web_options.ts";
 import { ask, type HttpAnswer, HttpConnection, type HttpRequest } from "./exchange.ts";
 import { FakeBackend } from "./fake_backend.ts";
 

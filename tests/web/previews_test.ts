@@ -1,7 +1,7 @@
 /** Previews at public host names, and with a port for `/_ring/`. `tests/server/preview_test.ts` has real ones. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { contentTypeOf } from "../../lib/protocol/content_type.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { contentTypeOf } from "../../lib/protocol/records/content_type.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { purgedFolder } from "../../lib/ring/file_record.ts";
 import { testWithNet } from "../permission.ts";
 import type { HttpRequest } from "./exchange.ts";

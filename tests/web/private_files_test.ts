@@ -3,11 +3,11 @@
  * `files/passwords_test.ts` has the same for passwords.
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { encodeKey, keyFileOf, passwordOf } from "../../lib/protocol/access_key.ts";
-import { lockFolder, markerFolder } from "../../lib/protocol/name.ts";
+import { encodeKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
+import { withFacts } from "../../lib/protocol/records/facts.ts";
+import { lockFolder, markerFolder } from "../../lib/protocol/records/name.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { emptySha256 } from "../../lib/ring/file_record.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
-import { withFacts } from "../../lib/protocol/facts.ts";
 import type { WebOptions } from "../../lib/web/web_options.ts";
 import { eventually } from "../eventually.ts";
 import { testWithNet } from "../permission.ts";

@@ -1,8 +1,8 @@
 /** Shares: links that give people access to one folder, and folders to which people add files. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { decodeKey, encodeKey } from "../../lib/protocol/access_key.ts";
-import { linkNoteOf } from "../../lib/protocol/link_note.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { decodeKey, encodeKey } from "../../lib/protocol/own_files/access_key.ts";
+import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { stampLast } from "../../lib/ring/stamp.ts";
 import { testWithNet } from "../permission.ts";
 import { openSite } from "./open_site.ts";

@@ -1,8 +1,8 @@
 /** `--ring-http-port`: the files and `/_ring/` have separate ports, and so separate origins. Tests both ports. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { testWithNet } from "../permission.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { attemptsMax } from "../../lib/web/auth/authorization.ts";
+import { testWithNet } from "../permission.ts";
 import type { HttpAnswer } from "./exchange.ts";
 import { type OpenSite, openSite } from "./open_site.ts";
 

@@ -1,10 +1,10 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { testWithNet } from "../permission.ts";
 import { MountError } from "../../lib/files/backend.ts";
-import { Secret } from "../../lib/protocol/secret.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
+import { davAllow } from "../../lib/web/dav/dav.ts";
+import { testWithNet } from "../permission.ts";
 import { encodeRequest } from "./exchange.ts";
 import { openSite } from "./open_site.ts";
-import { davAllow } from "../../lib/web/dav/dav.ts";
 
 const secret = new Secret("a-secret-of-tests");
 const authorized = { "Authorization": `Bearer ${secret.reveal()}` };

@@ -2,33 +2,38 @@
  * `ring backup`: makes a local folder equal to the ring.
  *
  * - The folder has the files, so people can read them without a ring. The rest is in the list of the
- *   backup (`../files/backup_list.ts`), with the SHA-256 of each file.
+ *   backup (`lib/sync/backup/backup_list.ts`), with the SHA-256 of each file.
  * - The next backup gets only files whose SHA-256 has changed. If the list does not tell what a local file has, as after
  *   an interrupted backup, the file is read.
- * - With `--keep`, each backup has a folder of its own (`../files/kept_backups.ts`).
+ * - With `--keep`, each backup has a folder of its own (`lib/sync/backup/kept_backups.ts`).
  *
  * Not in a backup: files in buckets, keys, mounts, locks, previews, and older versions.
  */
 import { Buffer } from "node:buffer";
 import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
-import { quoteText } from "../../protocol/name.ts";
-import { placeOf } from "../../protocol/own_files.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { emptySha256, inlineBytesMax } from "../../ring/file_record.ts";
 import { diskError } from "../../storage/disk_error.ts";
 import { StoreFullError } from "../../storage/store.ts";
+import { type BackedFile, readBackupList, writeBackupList } from "../../sync/backup/backup_list.ts";
+import { backedFile, listRing, placeFiles } from "../../sync/backup/backup_records.ts";
+import {
+  beginBackup,
+  closeFolder,
+  finishBackup,
+  listBackups,
+} from "../../sync/backup/kept_backups.ts";
+import { type DiskRules, findDiskRules, pathOn } from "../../sync/folder/disk_paths.ts";
+import { writePrivateList } from "../../sync/folder/private_list.ts";
+import { hashFile } from "../../sync/folder/read_file.ts";
+import { saveFile } from "../../sync/folder/write_file.ts";
 import { exitCode, LocalError, localFailure } from "../errors.ts";
 import { describeFailure, type Failure, failureJson } from "../failure.ts";
-import { type BackedFile, readBackupList, writeBackupList } from "../files/backup_list.ts";
-import { type DiskRules, findDiskRules, pathOn } from "../files/disk_paths.ts";
-import { beginBackup, closeFolder, finishBackup, listBackups } from "../files/kept_backups.ts";
-import { writePrivateList } from "../files/private_list.ts";
-import { hashFile } from "../files/read_file.ts";
-import { saveFile } from "../files/write_file.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { optional } from "../flags/parse_flags.ts";
 import { countText, numberText, sizeText } from "../output.ts";
-import { backedFile, listRing, placeFiles } from "./backup_records.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { isDrasticDeletion } from "./delete.ts";
 import { pipelined } from "./get.ts";

@@ -2,9 +2,9 @@
  * Access to a bucket: its key, region and authority, for `ring mount`. They come from the environment variables that other
  * programs for S3 read, or from the terminal.
  */
-import type { MountCredentials, MountPlace } from "../../protocol/mount.ts";
+import type { MountCredentials, MountPlace } from "../../protocol/own_files/mount.ts";
+import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError } from "../errors.ts";
-import { readTextFile } from "../files/read_file.ts";
 import { printNote } from "../output.ts";
 
 export const accessKeyVariable = "AWS_ACCESS_KEY_ID";

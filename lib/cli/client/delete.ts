@@ -2,14 +2,9 @@
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { removalFacts } from "../../files/place_end.ts";
-import { quoteText } from "../../protocol/name.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
-import { exitCode, LocalError } from "../errors.ts";
-import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
-import type { ClientAction } from "../flags/client_actions.ts";
-import { isFolderName } from "../flags/ring_names.ts";
-import { countText, namesText, numberText } from "../output.ts";
 import {
   type Changed,
   changeFiles,
@@ -17,11 +12,16 @@ import {
   deletionOf,
   deployOf,
   type FileChange,
-} from "./change.ts";
+} from "../../sync/send/change.ts";
+import { exitCode, LocalError } from "../errors.ts";
+import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
+import type { ClientAction } from "../flags/client_actions.ts";
+import { isFolderName } from "../flags/ring_names.ts";
+import { countText, namesText, numberText } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { isFolder } from "./get.ts";
-import { areInBucket, canUndo, showPlace } from "./place.ts";
 import { expandNames, type RemoteFile } from "./list.ts";
+import { areInBucket, canUndo, showPlace } from "./place.ts";
 
 /** Deletes files. If one fails, reports it and goes on. Asks before it deletes a folder that cannot be brought back. */
 export async function deleteFiles(

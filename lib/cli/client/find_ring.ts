@@ -11,11 +11,11 @@
  * A client can safely try all secrets that it knows: it proves a secret only after the server has proven the same one.
  */
 import { RingClient } from "../../client/client.ts";
-import { clientSecretIn } from "../../protocol/access_key.ts";
-import { Secret } from "../../protocol/secret.ts";
+import { clientSecretIn } from "../../protocol/own_files/access_key.ts";
+import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, formatAddress, parseAddress, portDefault } from "../../ring/address.ts";
+import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { exitCode, LocalError } from "../errors.ts";
-import { readPrivateFile, writePrivateFile } from "../files/write_file.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { isLoopback } from "../flags/flag_value.ts";
 import { optional } from "../flags/parse_flags.ts";

@@ -2,13 +2,13 @@
 import { dirname, join } from "node:path";
 import type { Download, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { keyFolder, quoteText } from "../../protocol/name.ts";
-import { hiddenNameOf, objectAbout } from "../../protocol/object_key.ts";
+import { keyFolder, quoteText } from "../../protocol/records/name.ts";
+import { hiddenNameOf, objectAbout } from "../../protocol/s3/object_key.ts";
+import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
+import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
+import { findOutput, saveFile } from "../../sync/folder/write_file.ts";
 import { exitCode, LocalError, localFailure, UsageError } from "../errors.ts";
 import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
-import { findDiskRules, pathOn, separatePaths } from "../files/disk_paths.ts";
-import { privateListName, writePrivateList } from "../files/private_list.ts";
-import { findOutput, saveFile } from "../files/write_file.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { formatTime } from "../flags/past_time.ts";
 import { isFolderName } from "../flags/ring_names.ts";
@@ -170,7 +170,7 @@ export function getFiles(
   });
 }
 
-/** How many objects in these folders are hidden by older servers (`lib/server/hidden_objects.ts`). */
+/** How many objects in these folders are hidden by older servers (`lib/server/buckets/hidden_objects.ts`). */
 export async function countHidden(client: RingClient, names: readonly string[]): Promise<number> {
   let count = 0;
   for (const name of names) {

@@ -1,10 +1,10 @@
 /** `ring log`, `ring versions` and `ring purge`: list the changes of files, and delete a file with its versions. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { quoteText } from "../../protocol/name.ts";
-import { commandTime } from "../../protocol/command_id.ts";
-import { logRecordsMax } from "../../protocol/history_messages.ts";
-import { originOf } from "../../protocol/origin.ts";
+import { commandTime } from "../../protocol/records/command_id.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import { logRecordsMax } from "../../protocol/wire/history_messages.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { LoggedCommand } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";

@@ -1,4 +1,4 @@
-/** `ring key`: makes, lists and removes keys, which give access to some folders (`lib/protocol/access_key.ts`). */
+/** `ring key`: makes, lists and removes keys, which give access to some folders (`lib/protocol/own_files/access_key.ts`). */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { configureLog } from "../../log.ts";
@@ -9,13 +9,14 @@ import {
   keyFileOf,
   keyNameError,
   passwordOf,
-} from "../../protocol/access_key.ts";
-import { decodeLinkNote, linkNoteOf } from "../../protocol/link_note.ts";
-import { accessFolder, printable } from "../../protocol/name.ts";
+} from "../../protocol/own_files/access_key.ts";
+import { decodeLinkNote, linkNoteOf } from "../../protocol/own_files/link_note.ts";
+import { accessFolder, printable } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
+import { findPublic } from "../../sync/public_places.ts";
+import { assertNoKey } from "../credential_files.ts";
 import { type ExitCode, exitCode, LocalError, UsageError } from "../errors.ts";
 import { reportFailure } from "../failure.ts";
-import { assertNoKey } from "../files/credential_files.ts";
 import { helpText } from "../flags/help.ts";
 import {
   type Flag,
@@ -29,7 +30,6 @@ import { printLine, printNote, printText, sizeText } from "../output.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
 import { dateText } from "./list.ts";
 import { findRecord } from "./list.ts";
-import { findPublic } from "./public_places.ts";
 
 const folderFlags: readonly Flag[] = [
   {

@@ -8,12 +8,12 @@ import {
   loginFolder,
   separatePageFile,
   type StoredLogin,
-} from "../../protocol/login_files.ts";
-import { accessFolder, printable, quoteText } from "../../protocol/name.ts";
+} from "../../protocol/own_files/login_files.ts";
+import { accessFolder, printable, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { makeLoginUrl } from "../../web/auth/token.ts";
+import { assertNoKey } from "../credential_files.ts";
 import { type ExitCode, exitCode, LocalError, UsageError } from "../errors.ts";
-import { assertNoKey } from "../files/credential_files.ts";
 import type { Flag, FlagTable, GivenFlags } from "../flags/parse_flags.ts";
 import { printLine, printNote } from "../output.ts";
 import { runCommand } from "../run_command.ts";

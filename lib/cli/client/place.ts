@@ -1,8 +1,8 @@
 /** The last lines of a command that has changed files: how to undo it, and the address of the files. */
 import type { RingClient } from "../../client/client.ts";
 import { BusyError, RingError } from "../../client/ring_error.ts";
-import { encodeReference } from "../../protocol/name.ts";
-import { standInsOf } from "../../protocol/stand_ins.ts";
+import { encodeReference } from "../../protocol/records/name.ts";
+import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { bytesOfVersion } from "../../storage/version_rules.ts";

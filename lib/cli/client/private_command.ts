@@ -2,20 +2,22 @@
 import type { RingClient } from "../../client/client.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
-import { type Acl, factOf, withFacts } from "../../protocol/facts.ts";
-import { markerLine } from "../../protocol/marker.ts";
-import { foldersOf, printable, quoteText } from "../../protocol/name.ts";
-import { placeOf } from "../../protocol/own_files.ts";
-import { isPublished, isPublishedAlone } from "../../protocol/privacy.ts";
+import { markerLine } from "../../protocol/own_files/marker.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
+import { type Acl, factOf, withFacts } from "../../protocol/records/facts.ts";
+import { foldersOf, printable, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
+import { isWithin } from "../../sync/folder/private_list.ts";
+import { findPrivateAbove, listPrivateFolders } from "../../sync/public_places.ts";
+import { compareAndChange } from "../../sync/send/change.ts";
+import { assertHasSecret, assertKeepsPrivate } from "../../sync/send/private_places.ts";
 import { type ExitCode, exitCode, LocalError } from "../errors.ts";
-import { isWithin } from "../files/private_list.ts";
 import type { FlagTable } from "../flags/parse_flags.ts";
 import { isFolderName, readNames } from "../flags/ring_names.ts";
 import { namesText, printLine, printNote } from "../output.ts";
 import { runCommand } from "../run_command.ts";
-import { compareAndChange } from "./change.ts";
 import type { ClientContext } from "./client_context.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
 import { findRecord } from "./list.ts";
@@ -27,8 +29,6 @@ import {
   describePrivacyChange,
   planPrivacy,
 } from "./private_ring.ts";
-import { assertHasSecret, assertKeepsPrivate } from "./private_places.ts";
-import { findPrivateAbove, listPrivateFolders } from "./public_places.ts";
 
 const flags = [{ title: "Flags, with defaults in brackets", flags: ringFlags }];
 

@@ -1,7 +1,7 @@
-/** The part of `ring private` and `ring public` that is about a ring that is private as a whole (`protocol/privacy.ts`). */
+/** The part of `ring private` and `ring public` that is about a ring that is private as a whole (`protocol/own_files/privacy.ts`). */
 import type { RingClient } from "../../client/client.ts";
-import type { Acl } from "../../protocol/facts.ts";
-import { isPublished, privacyLines } from "../../protocol/privacy.ts";
+import { isPublished, privacyLines } from "../../protocol/own_files/privacy.ts";
+import type { Acl } from "../../protocol/records/facts.ts";
 import type { ListedFile, StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../errors.ts";
 

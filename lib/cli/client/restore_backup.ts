@@ -3,7 +3,7 @@
  * metadata:
  *
  * 1. It reads the files of the backup, and leaves out those that are damaged.
- * 2. The ring (`backup_privacy.ts`) and private folders become private, and so do newer files whose password the backup removes.
+ * 2. The ring (`lib/sync/backup/backup_privacy.ts`) and private folders become private, and so do newer files whose password the backup removes.
  * 3. The files are uploaded, and become live at one moment.
  * 4. Empty folders and the properties of WebDAV follow.
  *
@@ -13,25 +13,25 @@
 import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { factOf, withFacts } from "../../protocol/facts.ts";
-import { isHeadersFile, quoteText } from "../../protocol/name.ts";
-import { placeOf, subjectOf } from "../../protocol/own_files.ts";
-import { privacyFolder } from "../../protocol/privacy.ts";
+import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { privacyFolder } from "../../protocol/own_files/privacy.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Replaceable } from "../../ring/request.ts";
+import { type BackedFile, readBackupList } from "../../sync/backup/backup_list.ts";
+import { keepProtected } from "../../sync/backup/backup_passwords.ts";
+import { planRestoredPrivacy } from "../../sync/backup/backup_privacy.ts";
+import { readBackupReaders } from "../../sync/backup/backup_readers.ts";
+import { backedFile, listRecords } from "../../sync/backup/backup_records.ts";
+import { listBackups } from "../../sync/backup/kept_backups.ts";
+import type { LocalFailure } from "../../sync/folder/local_files.ts";
+import { hashFile } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../errors.ts";
-import { type BackedFile, readBackupList } from "../files/backup_list.ts";
-import { readBackupReaders } from "../files/backup_readers.ts";
-import { listBackups } from "../files/kept_backups.ts";
-import type { LocalFailure } from "../files/local_files.ts";
-import { hashFile } from "../files/read_file.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { optional } from "../flags/parse_flags.ts";
 import { numberText, sizeText } from "../output.ts";
-import { backedFile, listRecords } from "./backup_records.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
-import { keepProtected } from "./backup_passwords.ts";
-import { planRestoredPrivacy } from "./backup_privacy.ts";
 import { findRecord } from "./list.ts";
 import { areInBucket, showPlace } from "./place.ts";
 import { Uploads } from "./put.ts";

@@ -7,15 +7,15 @@
  */
 import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
-import { quoteText } from "../../protocol/name.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import type { BackedFile } from "../../sync/backup/backup_list.ts";
+import { listRecords } from "../../sync/backup/backup_records.ts";
+import { hashFile, openFile } from "../../sync/folder/read_file.ts";
 import { exitCode, localFailure } from "../errors.ts";
 import { failureJson } from "../failure.ts";
-import type { BackedFile } from "../files/backup_list.ts";
-import { hashFile, openFile } from "../files/read_file.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { numberText, sizeText } from "../output.ts";
-import { listRecords } from "./backup_records.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { openBackup } from "./restore_backup.ts";
 

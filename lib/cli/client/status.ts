@@ -1,5 +1,5 @@
 /** `ring status`: shows the servers of the ring, and how much the connected server stores. */
-import { dayOf } from "../../protocol/credentials.ts";
+import { dayOf } from "../../protocol/wire/credentials.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { exitCode } from "../errors.ts";
 import { countText, sizeText, widthOf } from "../output.ts";

@@ -1,16 +1,16 @@
 /** The flags of `ring client` and of the commands that are short for its actions: how to read them, and their help. */
-import type { Secret } from "../../protocol/secret.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
 import { portDefault } from "../../ring/address.ts";
-import { UsageError } from "../errors.ts";
 import {
   clientSecret,
   clientSecretFlag,
   readEnvironment,
   type TlsFiles,
   tlsFiles,
-} from "../files/credential_files.ts";
-import { actionFlags, type ClientAction, detailFlags } from "./client_actions.ts";
+} from "../credential_files.ts";
+import { UsageError } from "../errors.ts";
 import { ipDefaults } from "../server/server_folder.ts";
+import { actionFlags, type ClientAction, detailFlags } from "./client_actions.ts";
 import { remotePorts } from "./flag_value.ts";
 import {
   type Flag,

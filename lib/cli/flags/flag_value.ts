@@ -1,6 +1,10 @@
 /** The value of a flag, as a person types it: a number, a size such as `500MB`, a time such as `10m`, a host. */
-import { type Invitation, InvitationError, parseInvitation } from "../../protocol/invitation.ts";
-import { isCommandId } from "../../protocol/command_id.ts";
+import { isCommandId } from "../../protocol/records/command_id.ts";
+import {
+  type Invitation,
+  InvitationError,
+  parseInvitation,
+} from "../../protocol/wire/invitation.ts";
 import { formatAddress, parseAddress } from "../../ring/address.ts";
 import { UsageError } from "../errors.ts";
 import { formatTime, parsePastTime, timeExamples } from "./past_time.ts";

@@ -1,22 +1,22 @@
 /** The flags of `ring server`. To add one that sets an option of the server, add a row with `sets`. */
 import { connectionsDefault } from "../../load/admission.ts";
 import { type LogFormat, logFormats } from "../../log.ts";
-import type { Invitation } from "../../protocol/invitation.ts";
-import { nameError } from "../../protocol/name.ts";
-import { isServerName, serverNameRule } from "../../protocol/server_name.ts";
+import { nameError } from "../../protocol/records/name.ts";
+import type { Invitation } from "../../protocol/wire/invitation.ts";
+import { isServerName, serverNameRule } from "../../protocol/wire/server_name.ts";
 import { formatAddress, isWildcard, parseAddress, portDefault } from "../../ring/address.ts";
 import { membersMax } from "../../ring/membership/member.ts";
 import type { ServerOptions } from "../../server/options.ts";
 import { filesMaxDefault } from "../../storage/store_rules.ts";
 import type { Domain, WebOptions } from "../../web/web_options.ts";
-import { UsageError } from "../errors.ts";
 import {
   readEnvironment,
   secretFile,
   secretFileFlag,
   type TlsFiles,
   tlsFiles,
-} from "../files/credential_files.ts";
+} from "../credential_files.ts";
+import { UsageError } from "../errors.ts";
 import { numberText } from "../output.ts";
 import { folderOf, ipDefaults } from "../server/server_folder.ts";
 import {

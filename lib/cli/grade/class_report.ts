@@ -3,7 +3,7 @@ import { filmOf } from "../../grade/film.ts";
 import type { Result } from "../../grade/grade.ts";
 import { SetupError } from "../../grade/languages.ts";
 import { tellStory } from "../../grade/story.ts";
-import { printable } from "../../protocol/name.ts";
+import { printable } from "../../protocol/records/name.ts";
 import { printLine, widthOf } from "../output.ts";
 import type { LabLinks } from "./lab_links.ts";
 import { gradeSubmission, type Settings, type Submission } from "./submission.ts";

@@ -4,7 +4,7 @@ import type { Result } from "../../grade/grade.ts";
 import type { SetupError } from "../../grade/languages.ts";
 import { tellStory } from "../../grade/story.ts";
 import { type Task, tasks } from "../../grade/tasks.ts";
-import { printable } from "../../protocol/name.ts";
+import { printable } from "../../protocol/records/name.ts";
 import { wrap } from "../flags/help.ts";
 import { countText, painterFor, printLine, widthOf } from "../output.ts";
 import type { LabLinks } from "./lab_links.ts";

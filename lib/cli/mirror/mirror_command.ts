@@ -3,24 +3,19 @@ import { basename } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { quoteText } from "../../protocol/name.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
-import type { ClientContext, Outcome } from "../client/client_context.ts";
-import { thisMachine } from "../client/find_ring.ts";
-import { exitCode, LocalError, localFailure } from "../errors.ts";
-import { numberText, sizeText } from "../output.ts";
-import { isServerFolder } from "../server/server_folder.ts";
-import { Alarm } from "./alarm.ts";
-import type { MirrorParts } from "./bookkeeping.ts";
-import { FolderWriter, makeOwnFolder, prepareDisk } from "./folder_writer.ts";
-import { checkRing, findJoined, serversIn } from "./known_servers.ts";
-import { LocalBodies } from "./local_bodies.ts";
-import { exists, LocalTree } from "./local_tree.ts";
-import { identifyFolder, regainState } from "./lost_state.ts";
-import { Mirror } from "./mirror.ts";
-import { MirroredFolder } from "./mirrored_folder.ts";
-import { MirroredNames } from "./mirrored_names.ts";
+import { Alarm } from "../../sync/mirror/alarm.ts";
+import type { MirrorParts } from "../../sync/mirror/bookkeeping.ts";
+import { FolderWriter, makeOwnFolder, prepareDisk } from "../../sync/mirror/folder_writer.ts";
+import { checkRing, findJoined, serversIn } from "../../sync/mirror/known_servers.ts";
+import { LocalBodies } from "../../sync/mirror/local_bodies.ts";
+import { exists, LocalTree } from "../../sync/mirror/local_tree.ts";
+import { identifyFolder, regainState } from "../../sync/mirror/lost_state.ts";
+import { Mirror } from "../../sync/mirror/mirror.ts";
+import { MirroredFolder } from "../../sync/mirror/mirrored_folder.ts";
+import { MirroredNames } from "../../sync/mirror/mirrored_names.ts";
 import {
   assertSamePlace,
   type MirrorAction,
@@ -28,12 +23,17 @@ import {
   notePlace,
   placeIn,
   preparePlace,
-} from "./mirrored_place.ts";
-import { MirroredRing } from "./mirrored_ring.ts";
-import { assertNotNested } from "./nested_mirrors.ts";
-import { Notes } from "./notes.ts";
-import type { FolderStep, RingStep } from "./plan.ts";
-import { MirrorState } from "./state.ts";
+} from "../../sync/mirror/mirrored_place.ts";
+import { MirroredRing } from "../../sync/mirror/mirrored_ring.ts";
+import { assertNotNested } from "../../sync/mirror/nested_mirrors.ts";
+import { Notes } from "../../sync/mirror/notes.ts";
+import type { FolderStep, RingStep } from "../../sync/mirror/plan.ts";
+import { MirrorState } from "../../sync/mirror/state.ts";
+import type { ClientContext, Outcome } from "../client/client_context.ts";
+import { thisMachine } from "../client/find_ring.ts";
+import { exitCode, LocalError, localFailure } from "../errors.ts";
+import { numberText, sizeText } from "../output.ts";
+import { isServerFolder } from "../server/server_folder.ts";
 
 /** How long another server may take to say which version it has, in milliseconds. */
 const connectMsMax = 2000;

@@ -4,13 +4,13 @@
  */
 import { resolve } from "node:path";
 import { escapeXml } from "../../protocol/xml.ts";
+import { MirroredFolder } from "../../sync/mirror/mirrored_folder.ts";
 import { parseClientCommand, shortCommandFlags } from "../flags/client_flags.ts";
 import { helpText } from "../flags/help.ts";
 import { parseFlags } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
 import { shellWord } from "../output.ts";
 import { quoteWord, wordsOf } from "../server/service_command.ts";
-import { MirroredFolder } from "./mirrored_folder.ts";
 
 /**
  * The file for a mirror with these arguments; with `--help`, the help. Their paths are relative to `folder`.

@@ -1,5 +1,5 @@
 /** The name of this machine: for a server without `--name`, and for the copies that a mirror makes in a conflict. */
-import { isServerName } from "../../protocol/server_name.ts";
+import { isServerName } from "../../protocol/wire/server_name.ts";
 import { isLoopback } from "../flags/flag_value.ts";
 
 /**

@@ -7,7 +7,7 @@
  *
  * The server then keeps the secret in its folder.
  */
-import { Secret } from "../../protocol/secret.ts";
+import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, isWildcard } from "../../ring/address.ts";
 import { ServerError } from "../../server/options.ts";
 import { optional } from "../flags/parse_flags.ts";

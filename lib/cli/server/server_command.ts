@@ -1,23 +1,23 @@
 /** `ring server`: runs a server until a signal or `ring leave` stops it. */
 import { configureLog, jsonLine, logger, logsJson } from "../../log.ts";
-import { type Credentials, dayOf } from "../../protocol/credentials.ts";
-import { printable, quoteText } from "../../protocol/name.ts";
-import type { Secret } from "../../protocol/secret.ts";
+import { printable, quoteText } from "../../protocol/records/name.ts";
+import { type Credentials, dayOf } from "../../protocol/wire/credentials.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, parseAddress } from "../../ring/address.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../server/options.ts";
 import { startServer } from "../../server/server.ts";
-import type { AuthorityOptions } from "../../server/site_certificate.ts";
+import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
+import { readTextFile } from "../../sync/folder/read_file.ts";
 import { AccessLog } from "../../web/http/access_log.ts";
-import { type ExitCode, exitCode, LocalError, localFailure } from "../errors.ts";
-import { asksFor, describeFailure, refusedHostText, reportFailure } from "../failure.ts";
 import {
   assertNoKey,
   isReadableByOthers,
   readCredentials,
   readSecret,
   type TlsFiles,
-} from "../files/credential_files.ts";
-import { readTextFile } from "../files/read_file.ts";
+} from "../credential_files.ts";
+import { type ExitCode, exitCode, LocalError, localFailure } from "../errors.ts";
+import { asksFor, describeFailure, refusedHostText, reportFailure } from "../failure.ts";
 import { helpText } from "../flags/help.ts";
 import { optional } from "../flags/parse_flags.ts";
 import {

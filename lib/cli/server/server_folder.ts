@@ -9,13 +9,13 @@
  * port        the port that the server listens on, unless the folder is named after it
  * ```
  */
-import { quoteText } from "../../protocol/name.ts";
-import type { Secret } from "../../protocol/secret.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
 import { portDefault } from "../../ring/address.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
+import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
+import { parseSecret } from "../credential_files.ts";
 import { LocalError, localFailure } from "../errors.ts";
-import { parseSecret } from "../files/credential_files.ts";
-import { readPrivateFile, writePrivateFile } from "../files/write_file.ts";
 import { parseHost } from "../flags/flag_value.ts";
 import { optional } from "../flags/parse_flags.ts";
 

@@ -5,13 +5,13 @@
  * server does not take another port: there it would be a new server without files. It waits, as its last process may
  * still be stopping, and then reports which program uses the port.
  */
-import { quoteText } from "../../protocol/name.ts";
 import { logger } from "../../log.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { type RunningServer, ServerError } from "../../server/options.ts";
 import { isInUse, lockDirectory } from "../../storage/data_directory.ts";
 import { StoreInUseError } from "../../storage/store.ts";
-import { isNewcomer, type ServeCommand } from "../flags/server_flags.ts";
 import { optional } from "../flags/parse_flags.ts";
+import { isNewcomer, type ServeCommand } from "../flags/server_flags.ts";
 import { folderOf, isServerFolder, portsWithData, readSettings } from "./server_folder.ts";
 
 /** How long a server waits for its port and its folder, in milliseconds: as long as another one may take to stop. */

@@ -5,9 +5,9 @@
  * Source: launchd.plist(5).
  */
 import { basename, dirname, resolve } from "node:path";
-import { type ExitCode, exitCode } from "../errors.ts";
-import { quoteText } from "../../protocol/name.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { escapeXml } from "../../protocol/xml.ts";
+import { type ExitCode, exitCode } from "../errors.ts";
 import { reportFailure } from "../failure.ts";
 import {
   flagsOf,

@@ -11,7 +11,7 @@
  */
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { quoteText } from "../../protocol/name.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { isInUse, readLock } from "../../storage/data_directory.ts";
 import { copyDatabase, PrivateFolder, restoreDatabase, tryData } from "../../storage/data_trial.ts";
 import { type ExitCode, exitCode, LocalError, localFailure, UsageError } from "../errors.ts";

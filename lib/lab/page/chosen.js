@@ -1,6 +1,6 @@
 /** The panel of the chosen server, with its actions, or of the chosen message. */
-import { encodeMessage } from "../../protocol/messages.ts";
-import { element, find, setText } from "../../web/page/element.js";
+import { element, find, setText } from "../../page/element.js";
+import { encodeMessage } from "../../protocol/wire/messages.ts";
 import { action, itemLengthMax } from "../action.ts";
 import { item } from "../lesson.ts";
 import { lastItem, versionsOf } from "../versions.ts";

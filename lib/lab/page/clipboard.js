@@ -1,5 +1,5 @@
 /** Copies text for a button. */
-import { setText } from "../../web/page/element.js";
+import { setText } from "../../page/element.js";
 
 /** How long a button shows the outcome, in milliseconds. */
 const copiedMs = 3_000;

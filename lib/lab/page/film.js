@@ -1,6 +1,6 @@
 /** Shows a film of `ring grade`: the recorded run of a student's servers, forward, back, and step by step. */
 import { decodeFilm, FilmError, filmPrefix } from "../../grade/film.ts";
-import { element, find, setAttributes, setText } from "../../web/page/element.js";
+import { element, find, setAttributes, setText } from "../../page/element.js";
 import { Picture } from "./picture.js";
 import { formatTime } from "./story.js";
 import { Travellers } from "./travellers.js";

@@ -1,5 +1,5 @@
 /** The list of guarantees, in which a broken one turns red. */
-import { element, find } from "../../web/page/element.js";
+import { element, find } from "../../page/element.js";
 import { isHidden } from "../bugs.ts";
 import { promiseOf, promises } from "../promises.ts";
 import { formatTime } from "./story.js";

@@ -1,5 +1,5 @@
 /** The dialog in which a student collects experiments, and gets the link that hands all work in. */
-import { element, find, setText } from "../../web/page/element.js";
+import { element, find, setText } from "../../page/element.js";
 import { readLink, writeLink } from "../experiment.ts";
 import { experimentsMax, nameLengthMax, noteLengthMax, noWork, writeWorkLink } from "../work.ts";
 import { copy } from "./clipboard.js";

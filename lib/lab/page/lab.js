@@ -1,8 +1,8 @@
 /** The lab: shows an experiment at some moment, with controls for it. */
-import { element, find, setAttributes, setText } from "../../web/page/element.js";
-import { startTheme } from "../../web/page/theme.js";
-import { bugs, findBug } from "../bugs.ts";
+import { element, find, setAttributes, setText } from "../../page/element.js";
+import { startTheme } from "../../page/theme.js";
 import { action } from "../action.ts";
+import { bugs, findBug } from "../bugs.ts";
 import { Course, lessonPrefix } from "../course.ts";
 import { freshRing, LinkError, readLink, writeLink } from "../experiment.ts";
 import { Timeline } from "../timeline.ts";

@@ -3,10 +3,10 @@
  * stopped ones are inside it, between their neighbours. Places are polar: an angle in radians, clockwise from the top, and
  * a distance from the middle.
  */
-import { clockwise, pointOf } from "../../web/page/geometry.js";
-import { isLive } from "../../web/page/members.js";
+import { clockwise, pointOf } from "../../page/geometry.js";
+import { isLive } from "../../page/members.js";
 
-/** @typedef {import("../../web/page/members.js").Member} Member */
+/** @typedef {import("../../page/members.js").Member} Member */
 /** @typedef {{ angle: number, radius: number, size: number, opacity: number }} Place */
 
 const turn = 2 * Math.PI;

@@ -1,5 +1,5 @@
 /** The lesson card: the list of lessons, the text and the question of the open one, and the praise at its end. */
-import { element, find, setAttributes, setText } from "../../web/page/element.js";
+import { element, find, setAttributes, setText } from "../../page/element.js";
 import { Attempt } from "../attempt.ts";
 import { writeLink } from "../experiment.ts";
 import { bugHunts } from "../hidden_bugs.ts";

@@ -2,9 +2,9 @@
  * The picture: draws the servers, and moves them to their new places when the ring changes. New servers come from outside,
  * and stopped ones move inside the circle.
  */
-import { setAttributes, shape } from "../../web/page/element.js";
-import { arcPath, clockwise, pointOf, round } from "../../web/page/geometry.js";
-import { isLive } from "../../web/page/members.js";
+import { setAttributes, shape } from "../../page/element.js";
+import { arcPath, clockwise, pointOf, round } from "../../page/geometry.js";
+import { isLive } from "../../page/members.js";
 import { chordOf, frameFor, placesOf } from "./layout.js";
 import { ServerMark } from "./server_mark.js";
 

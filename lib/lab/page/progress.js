@@ -1,5 +1,5 @@
 /** Progress: the student's work so far. The browser keeps it, if it allows that. */
-import { readStored, store } from "../../web/page/stored.js";
+import { readStored, store } from "../../page/stored.js";
 import { LinkError } from "../experiment.ts";
 import { decodeWork, encodeWork, noWork } from "../work.ts";
 

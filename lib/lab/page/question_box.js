@@ -1,5 +1,5 @@
 /** The question of a lesson, with a button for each answer. */
-import { element, find, setAttributes, setText } from "../../web/page/element.js";
+import { element, find, setAttributes, setText } from "../../page/element.js";
 
 /** Shows the question of an attempt. */
 export class QuestionBox {

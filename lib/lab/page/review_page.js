@@ -1,5 +1,5 @@
 /** The page that a teacher sees for a student's link: each lesson with its verdict, and the student's experiments. */
-import { element, find, setText } from "../../web/page/element.js";
+import { element, find, setText } from "../../page/element.js";
 import { readLink, writeLink } from "../experiment.ts";
 import { reviewLesson, withNamedBug } from "../review.ts";
 import { describeMoment } from "./hand_in.js";

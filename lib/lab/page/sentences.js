@@ -1,7 +1,7 @@
 /** Sentences: describes changes of the list of servers. */
-import { isLive, shortNames, stateOf } from "../../web/page/members.js";
+import { isLive, shortNames, stateOf } from "../../page/members.js";
 
-/** @typedef {import("../../web/page/members.js").Member} Member */
+/** @typedef {import("../../page/members.js").Member} Member */
 /** @typedef {{ text: string, tone: "good" | "bad" | "plain" }} Sentence */
 
 /**

@@ -1,7 +1,7 @@
 /** The mark of one server in the picture: a disc with its short name, its address and its state. */
-import { setAttributes, setText, shape } from "../../web/page/element.js";
-import { pointOf, round } from "../../web/page/geometry.js";
-import { isLive, stateOf } from "../../web/page/members.js";
+import { setAttributes, setText, shape } from "../../page/element.js";
+import { pointOf, round } from "../../page/geometry.js";
+import { isLive, stateOf } from "../../page/members.js";
 import { lettersMax, shortest } from "./layout.js";
 
 /** @typedef {import("./layout.js").Place} Place */
@@ -10,12 +10,12 @@ import { lettersMax, shortest } from "./layout.js";
  * A server as it is shown.
  *
  * @typedef {object} ServerView
- * @property {import("../../web/page/members.js").Member} member
+ * @property {import("../../page/members.js").Member} member
  * @property {string} name the shortest unique name
  * @property {boolean} isChosen
  * @property {string} state in words
  * @property {string} files in words; empty if not known
- * @property {import("../../web/page/ring.js").Equality} equality
+ * @property {import("../../page/ring.js").Equality} equality
  * @property {{ writer: string, colour: string, deleted: boolean }} [version] of the last file, by its writer
  */
 
@@ -173,7 +173,7 @@ export class ServerMark {
     setAttributes(this.#state, { x: round(x), y: round(y + 18), "text-anchor": anchor });
   }
 
-  /** @param {import("../../web/page/ring.js").Equality} equality */
+  /** @param {import("../../page/ring.js").Equality} equality */
   #showBadge(equality) {
     const isKnown = equality === "equal" || equality === "differs";
     setAttributes(this.#badge, { class: isKnown ? `badge ${equality}` : "badge none" });

@@ -1,11 +1,11 @@
 /** The stage: the picture of the ring, with messages and cut links. */
-import { shape } from "../../web/page/element.js";
-import { clockwise, pointOf, round } from "../../web/page/geometry.js";
+import { shape } from "../../page/element.js";
+import { clockwise, pointOf, round } from "../../page/geometry.js";
+import { colourOf, writerIn } from "../versions.ts";
+import { cargoOf } from "../words.ts";
 import { chordOf } from "./layout.js";
 import { Picture } from "./picture.js";
 import { Travellers } from "./travellers.js";
-import { colourOf, writerIn } from "../versions.ts";
-import { cargoOf } from "../words.ts";
 
 /** @typedef {import("../run.ts").Run} Run */
 /** @typedef {import("../view.ts").View} View */
@@ -21,7 +21,7 @@ export class Stage {
   #cuts = shape("g", { class: "cuts", "aria-hidden": "true" });
   /** @type {View["cuts"]} */
   #cutWays = [];
-  /** @type {WeakMap<Way, import("../../web/page/hops.js").Travel>} */
+  /** @type {WeakMap<Way, import("../../page/hops.js").Travel>} */
   #shown = new WeakMap();
 
   /**

@@ -1,5 +1,5 @@
 /** The story: events as sentences, and as marks above the time slider. */
-import { element, find, setAttributes, setText, shape } from "../../web/page/element.js";
+import { element, find, setAttributes, setText, shape } from "../../page/element.js";
 import { colourOf } from "../versions.ts";
 
 /** @typedef {import("../timeline.ts").Timeline} Timeline */

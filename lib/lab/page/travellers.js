@@ -1,11 +1,11 @@
 /**
  * Travellers: messages on their way in the picture. Messages for the next server go along the circle, others across it.
  */
-import { setAttributes, shape } from "../../web/page/element.js";
-import { arcPath, clockwise, pointOf, round } from "../../web/page/geometry.js";
+import { setAttributes, shape } from "../../page/element.js";
+import { arcPath, clockwise, pointOf, round } from "../../page/geometry.js";
 import { bendOf } from "./layout.js";
 
-/** @typedef {import("../../web/page/hops.js").Travel} Hopping */
+/** @typedef {import("../../page/hops.js").Travel} Hopping */
 /** @typedef {Hopping & { hop: { writer?: string, colour?: string } }} Travel with who wrote the file that it is about */
 
 /** The most messages that are drawn at a time. */

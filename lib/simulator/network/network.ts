@@ -11,15 +11,15 @@
  * - If a process dies on a running host, its connections are reset, and new ones are refused.
  *
  * If hosts are in different places, the time of a message depends on its link and its size (`links.ts`), and
- * the messages of the failure detector have their own connection, as in `lib/server/peers.ts`.
+ * the messages of the failure detector have their own connection, as in `lib/server/peers/peers.ts`.
  */
-import { encodeMessage } from "../../protocol/messages.ts";
-import { sendQueueBytesMax } from "../../protocol/frame.ts";
+import { sendQueueBytesMax } from "../../protocol/wire/frame.ts";
+import { encodeMessage } from "../../protocol/wire/messages.ts";
 import type { Address } from "../../ring/address.ts";
 import type { MemberMessage } from "../../ring/message.ts";
 import type { Link } from "../../ring/step.ts";
-import { hostOf, Links, type Stream } from "./links.ts";
 import type { Random } from "../random.ts";
+import { hostOf, Links, type Stream } from "./links.ts";
 
 /** The quality of the network. Times are in milliseconds, and chances apply to each message. */
 export interface NetworkQuality {

@@ -6,7 +6,7 @@
  *
  * | the browser has logged in with        | its session counts while                                       |
  * | ------------------------------------- | -------------------------------------------------------------- |
- * | the secret, a key's password, a code  | the file of its login exists (`../../protocol/login_files.ts`) |
+ * | the secret, a key's password, a code  | the file of its login exists (`lib/protocol/own_files/login_files.ts`) |
  * | a link that shares a folder           | the link exists, and no file says that it has logged out       |
  *
  * Links are not stored as logins: hundreds of people may open one, and each can open it again. Sessions of older versions
@@ -14,6 +14,7 @@
  * to log in to a full ring, to delete something. These last only for an hour.
  */
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
+import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
 import {
   currentLogins,
@@ -22,11 +23,10 @@ import {
   loginFolder,
   loginIdDigits,
   type StoredLogin,
-} from "../../protocol/login_files.ts";
-import { noticeFolder } from "../../protocol/name.ts";
-import type { Secret } from "../../protocol/secret.ts";
+} from "../../protocol/own_files/login_files.ts";
+import { noticeFolder } from "../../protocol/records/name.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import type { Backend } from "../backend.ts";
 import { type Problem, releaseReply, type Reply } from "../http/reply.ts";
 import { clientOf, isFromBrowser, programOf, queryOf, type WebRequest } from "../http/request.ts";
 import type { Side } from "../web_options.ts";

@@ -13,8 +13,8 @@
  * colon.
  */
 import { randomBytes } from "node:crypto";
-import { loginIdDigits } from "../../protocol/login_files.ts";
-import type { Secret } from "../../protocol/secret.ts";
+import { loginIdDigits } from "../../protocol/own_files/login_files.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
 
 /** How long a session lasts, in seconds: a week. */
 export const sessionSeconds = 7 * 24 * 3600;

@@ -10,15 +10,15 @@
  */
 import { type ClientFile, tagOf } from "../../files/backend.ts";
 import type { ChangeResult, FileChange } from "../../files/change.ts";
+import { kindOf } from "../../protocol/own_files/own_files.ts";
 import {
   isHeadersFile,
   isOwnFile,
   markerFolder,
   nameError,
   quoteText,
-} from "../../protocol/name.ts";
-import { factsBesideOrigin } from "../../protocol/origin.ts";
-import { kindOf } from "../../protocol/own_files.ts";
+} from "../../protocol/records/name.ts";
+import { factsBesideOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { forEachInTurns } from "../../turn.ts";

@@ -2,10 +2,10 @@
  * Properties of files and folders (RFC 4918, section 15). Most are computed from the file itself. Programs can set
  * others, which the ring stores as JSON in a hidden file.
  */
-import { isLongerThan, propertyFolder } from "../../protocol/name.ts";
+import { isLongerThan, propertyFolder } from "../../protocol/records/name.ts";
 import { escapeXml, type XmlName } from "../../protocol/xml.ts";
-import type { Entry } from "../files/listing.ts";
 import { formatHttpDate, parseHttpDate } from "../files/conditional.ts";
+import type { Entry } from "../files/listing.ts";
 import { supportedLocks } from "./locks.ts";
 import type { Resources } from "./resources.ts";
 import { dav, writeElement } from "./xml.ts";

@@ -8,10 +8,10 @@
  * Other files are gone at once: a passport, a list of customers or a key that was uploaded by mistake must not stay
  * public.
  */
-import { originOf } from "../../protocol/origin.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import type { Backend } from "../backend.ts";
 import { isHashedName } from "./hashed_name.ts";
 
 /** How long an asset is sent after its deletion, in milliseconds: a day. */

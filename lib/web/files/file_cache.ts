@@ -13,12 +13,12 @@ import {
   type NameOptions,
 } from "../../files/backend.ts";
 import { type Folder, folderOf } from "../../files/folder.ts";
-import { isFromGuest } from "../../protocol/guest_files.ts";
-import { nameError } from "../../protocol/name.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { isFromGuest } from "../../protocol/records/guest_files.ts";
+import { nameError } from "../../protocol/records/name.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import { BodyDamagedError, type BodyReader } from "../../storage/store.ts";
-import type { Backend } from "../backend.ts";
 import type { Problem } from "../http/reply.ts";
 import { lastVersionOfAsset } from "./deleted_assets.ts";
 import { readStart, type Representation, representStored } from "./representation.ts";

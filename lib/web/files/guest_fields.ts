@@ -1,12 +1,12 @@
 /**
- * Guest fields: the header fields that keep browsers from running a guest's file (`lib/protocol/guest_files.ts`).
+ * Guest fields: the header fields that keep browsers from running a guest's file (`lib/protocol/records/guest_files.ts`).
  *
  * - A page is shown in a sandbox: without scripts, forms and cookies.
  * - A script or a style is sent as plain text. With `nosniff`, browsers then refuse to load it into a page, as a worker,
  *   or as a service worker. A sandbox alone does not prevent this.
  */
-import { contentTypeOf } from "../../protocol/content_type.ts";
-import { isCodeType, isPageType, plainTextType } from "../../protocol/guest_files.ts";
+import { contentTypeOf } from "../../protocol/records/content_type.ts";
+import { isCodeType, isPageType, plainTextType } from "../../protocol/records/guest_files.ts";
 import type { ReplyFields } from "../http/reply.ts";
 
 /** The `Content-Security-Policy` that lets no script of a file run. */

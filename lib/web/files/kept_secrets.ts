@@ -2,19 +2,19 @@
  * Kept secrets: when the page opens a private folder, files such as `.env` and `*.kdbx` stay private. Only their names
  * count here. `ring public` also searches the contents (`lib/cli/client/opened_files.ts`).
  */
+import { aclOf, PrivateFolders } from "../../files/access/private_folders.ts";
 import { isInRing } from "../../files/backend.ts";
+import type { Backend } from "../../files/server_backend.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
-import { withFacts } from "../../protocol/facts.ts";
-import { markerLine } from "../../protocol/marker.ts";
-import { isOwnFile, quoteText } from "../../protocol/name.ts";
-import { isPublished } from "../../protocol/privacy.ts";
-import { findSecretPlace } from "../../protocol/secret_places.ts";
+import { markerLine } from "../../protocol/own_files/marker.ts";
+import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
+import { findSecretPlace } from "../../protocol/records/secret_places.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { nextTurn } from "../../turn.ts";
-import type { Backend } from "../backend.ts";
 import type { Problem } from "../http/reply.ts";
 import { incompleteList } from "./listing.ts";
-import { aclOf, PrivateFolders } from "./private_folders.ts";
 
 /** How many records are read at a time. */
 const pageRecords = 1000;

@@ -7,7 +7,7 @@
  */
 import { Buffer } from "node:buffer";
 import { listOf, objectOf, readCount, textThat } from "../../protocol/field.ts";
-import { ProtocolError } from "../../protocol/protocol_error.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
 import { callHandler, type Handler, type Problem, type Reply } from "../http/reply.ts";
 import { encodeName, readBody, type WebRequest } from "../http/request.ts";

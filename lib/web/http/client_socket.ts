@@ -7,9 +7,9 @@
 import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { type SecureContext, TLSSocket } from "node:tls";
-import { ConnectionError } from "../../protocol/byte_stream.ts";
-import { HandshakeError } from "../../protocol/protocol_error.ts";
-import { acceptReason, beginsTls } from "../../protocol/tls_stream.ts";
+import { ConnectionError } from "../../protocol/wire/byte_stream.ts";
+import { HandshakeError } from "../../protocol/wire/protocol_error.ts";
+import { acceptReason, beginsTls } from "../../protocol/wire/tls_stream.ts";
 
 /** How to open a socket. */
 export interface OpeningOptions {

@@ -14,8 +14,10 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Traffic } from "../../load/activity.ts";
 import { type LogFields, logger } from "../../log.ts";
-import { StallDetector } from "../../protocol/stall.ts";
+import { StallDetector } from "../../protocol/wire/stall.ts";
 import { formatAddress } from "../../ring/address.ts";
+import type { AccessLog } from "./access_log.ts";
+import { discard } from "./discard.ts";
 import {
   bodyProblem,
   connectProblem,
@@ -24,8 +26,6 @@ import {
   parseProblem,
   refusedLineOf,
 } from "./parse_error.ts";
-import { discard } from "./discard.ts";
-import type { AccessLog } from "./access_log.ts";
 import type { QuickReader } from "./quick_reader.ts";
 import {
   callHandler,

@@ -2,8 +2,8 @@
 import { type IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { Requester } from "../../load/client_changes.ts";
-import { encodeReference, nameError } from "../../protocol/name.ts";
-import { shortenWhat } from "../../protocol/origin.ts";
+import { encodeReference, nameError } from "../../protocol/records/name.ts";
+import { shortenWhat } from "../../protocol/records/origin.ts";
 import type { Problem } from "./reply.ts";
 
 /** The methods that files support. */
@@ -198,7 +198,7 @@ export function programOf(request: Pick<WebRequest, "headers">): string {
 
 /**
  * The client that sends a request, and the command that the request belongs to. The ring's page sends the command in
- * `Ring-Command`: an ID (`lib/protocol/origin.ts`), a space, and the command as people write it, percent-encoded.
+ * `Ring-Command`: an ID (`lib/protocol/records/origin.ts`), a space, and the command as people write it, percent-encoded.
  * Writes of other programs are grouped by the name of the program.
  */
 export function requesterOf(request: Pick<WebRequest, "headers" | "socket">): Requester {

@@ -1,7 +1,7 @@
 /** Stream sockets: let a web server use a connection that the ring's port has accepted. */
 import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
-import { ByteDuplex, type ByteStream } from "../../protocol/byte_stream.ts";
+import { ByteDuplex, type ByteStream } from "../../protocol/wire/byte_stream.ts";
 
 /** A connection whose first bytes have been read. */
 export interface BegunConnection {

@@ -8,7 +8,7 @@
  *
  * Everything else is refused. The owner may do everything in any case, so grants to the owner change nothing.
  */
-import type { Acl } from "../../protocol/facts.ts";
+import type { Acl } from "../../protocol/records/facts.ts";
 import { childElements, readXml, textIn, type XmlElement } from "../../protocol/xml.ts";
 import type { Reply } from "../http/reply.ts";
 import type { WebRequest } from "../http/request.ts";

@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { type Algorithm, algorithms } from "../../protocol/facts.ts";
+import { type Algorithm, algorithms } from "../../protocol/records/facts.ts";
 
 export type { Algorithm };
 

@@ -9,9 +9,9 @@
  * locks and limits hold for both.
  */
 import { Buffer } from "node:buffer";
-import { encodeReference } from "../../protocol/name.ts";
-import { storedFieldNames } from "../../protocol/facts.ts";
-import { isJsonObject } from "../../protocol/frame.ts";
+import { storedFieldNames } from "../../protocol/records/facts.ts";
+import { encodeReference } from "../../protocol/records/name.ts";
+import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { redirect, type Reply, withFields } from "../http/reply.ts";
 import { isEncrypted, readBody, type WebRequest } from "../http/request.ts";
 import { S3Error } from "./s3_error.ts";

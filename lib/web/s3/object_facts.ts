@@ -1,5 +1,5 @@
 /**
- * Object facts: what S3 stores with a file besides its content (`lib/protocol/facts.ts`), and the header fields that
+ * Object facts: what S3 stores with a file besides its content (`lib/protocol/records/facts.ts`), and the header fields that
  * clients send and receive for it.
  *
  * A file that came over HTTP or from `ring sync` has none of these. Its ETag is the beginning of its SHA-256 with `-1`:
@@ -13,8 +13,8 @@ import {
   factsOf,
   storedFieldNames,
   withFacts,
-} from "../../protocol/facts.ts";
-import { isLongerThan } from "../../protocol/name.ts";
+} from "../../protocol/records/facts.ts";
+import { isLongerThan } from "../../protocol/records/name.ts";
 import { writtenAt } from "../../ring/file_record.ts";
 import type { ReplyFields } from "../http/reply.ts";
 import { aclIn } from "./acl.ts";

@@ -18,7 +18,7 @@ import {
   type SignedContent,
   signingKeyOf,
   trimField,
-} from "../../protocol/aws_signature.ts";
+} from "../../protocol/s3/aws_signature.ts";
 import type { WebRequest } from "../http/request.ts";
 import { S3Error } from "./s3_error.ts";
 

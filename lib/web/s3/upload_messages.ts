@@ -4,7 +4,7 @@
  */
 import type { ClientFile } from "../../files/backend.ts";
 import { logger } from "../../log.ts";
-import type { Facts } from "../../protocol/facts.ts";
+import type { Facts } from "../../protocol/records/facts.ts";
 import { childElements, readXml, textIn } from "../../protocol/xml.ts";
 import type { BodyRange } from "../../storage/store.ts";
 import type { Reply } from "../http/reply.ts";

@@ -1,12 +1,12 @@
 /** The folders of the ring as its page shows them: one at a time, with the number of files in each subfolder. */
+import { PrivateFolders } from "../../files/access/private_folders.ts";
 import { isOnDisk } from "../../files/folder.ts";
-import { factOf } from "../../protocol/facts.ts";
-import { isPublished, isPublishedAlone } from "../../protocol/privacy.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
+import { factOf } from "../../protocol/records/facts.ts";
 import { modifiedAt } from "../../ring/file_record.ts";
 import { nextTurn } from "../../turn.ts";
-import type { Backend } from "../backend.ts";
 import { type Entry, incompleteList, jsonOf, listFolder } from "../files/listing.ts";
-import { PrivateFolders } from "../files/private_folders.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 
 /**

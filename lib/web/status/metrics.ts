@@ -1,7 +1,7 @@
 /** Metrics: the counters and gauges of a server, in the text format of Prometheus, version 0.0.4. */
-import { memberStatuses } from "../../ring/membership/member.ts";
+import type { Backend } from "../../files/server_backend.ts";
 import { type Activity, bucketSeconds, type Histogram } from "../../load/activity.ts";
-import type { Backend } from "../backend.ts";
+import { memberStatuses } from "../../ring/membership/member.ts";
 
 /** The content type of metrics. */
 export const metricsType = "text/plain; version=0.0.4; charset=utf-8";

@@ -1,10 +1,10 @@
 /** Tells the owner who can read a file or a folder, and what a link to it would open. */
-import { isClosing } from "../../protocol/marker.ts";
-import { foldersOf, markerFolder } from "../../protocol/name.ts";
-import { placeOf } from "../../protocol/own_files.ts";
-import { isPublished, isPublishedAlone } from "../../protocol/privacy.ts";
-import type { Backend } from "../backend.ts";
-import { PrivateFolders } from "../files/private_folders.ts";
+import { PrivateFolders } from "../../files/access/private_folders.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { isClosing } from "../../protocol/own_files/marker.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
+import { foldersOf, markerFolder } from "../../protocol/records/name.ts";
 
 /** How many markers are searched for private folders at a time, and how many of these folders are named. */
 const pageMarkers = 1000;

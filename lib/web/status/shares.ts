@@ -2,13 +2,16 @@
  * Shares: links that give people access to one folder, without an account. They look at it, change it, or only add files
  * to it. A link can also show a single file.
  *
- * Each share is a key of the ring (`../../protocol/access_key.ts`), so it is known to every server, `ring key list` shows
+ * Each share is a key of the ring (`lib/protocol/own_files/access_key.ts`), so it is known to every server, `ring key list` shows
  * it, and it ends as soon as the key is removed. The link logs a browser in with this key.
- * It also ends with its folder (`lib/server/link_ends.ts`).
+ * It also ends with its folder (`lib/server/access/link_ends.ts`).
  */
+import { markFolder, parentOf, PrivateFolders } from "../../files/access/private_folders.ts";
 import { type ClientFile, findRecord, isInRing } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import { effectOf } from "../../files/place_end.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { lineOfRecord } from "../../protocol/change_list.ts";
 import {
   type AccessKey,
   createKey,
@@ -16,21 +19,18 @@ import {
   keyFileOf,
   keyNameError,
   passwordOf,
-} from "../../protocol/access_key.ts";
-import { lineOfRecord } from "../../protocol/change_list.ts";
-import { type Acl, withFacts } from "../../protocol/facts.ts";
-import { markerLine } from "../../protocol/marker.ts";
-import { accessFolder, isHeadersFile, isOwnFile, nameError } from "../../protocol/name.ts";
-import { privacyLines } from "../../protocol/privacy.ts";
-import { Secret } from "../../protocol/secret.ts";
+} from "../../protocol/own_files/access_key.ts";
+import { markerLine } from "../../protocol/own_files/marker.ts";
+import { privacyLines } from "../../protocol/own_files/privacy.ts";
+import { type Acl, withFacts } from "../../protocol/records/facts.ts";
+import { accessFolder, isHeadersFile, isOwnFile, nameError } from "../../protocol/records/name.ts";
+import { Secret } from "../../protocol/wire/secret.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
 import { nextTurn } from "../../turn.ts";
 import { makeLoginReference } from "../auth/token.ts";
-import type { Backend } from "../backend.ts";
 import { closeSecrets } from "../files/kept_secrets.ts";
 import { incompleteList } from "../files/listing.ts";
-import { markFolder, parentOf, PrivateFolders } from "../files/private_folders.ts";
 import { jsonReply, type Problem, type Reply } from "../http/reply.ts";
 import { queryOf, type WebRequest } from "../http/request.ts";
 import type { ActionContext } from "./actions.ts";

@@ -1,12 +1,12 @@
 /** Commands that change a folder while somebody else deploys it. */
 import { assertEquals, assertRejects } from "@std/assert";
-import { compareAndChange } from "../../../lib/cli/client/change.ts";
 import { ClientContext } from "../../../lib/cli/client/client_context.ts";
 import { deleteFiles } from "../../../lib/cli/client/delete.ts";
 import { moveFolder } from "../../../lib/cli/client/move_command.ts";
 import { restoreFiles } from "../../../lib/cli/client/restore.ts";
 import { RingClient } from "../../../lib/client/client.ts";
 import { ChangedError } from "../../../lib/client/ring_error.ts";
+import { compareAndChange } from "../../../lib/sync/send/change.ts";
 import { eventually } from "../../eventually.ts";
 import { testWithNet } from "../../permission.ts";
 import { Ring } from "../../server/ring.ts";

@@ -8,8 +8,8 @@ import {
   type Target,
 } from "../../../lib/cli/client/find_ring.ts";
 import { readServiceSettings, saveSettings } from "../../../lib/cli/server/server_folder.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { openDiskStore } from "../../../lib/storage/disk_store.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
 import { needs } from "../../permission.ts";
 
 const [kept, last, earlier] = ["kept", "last", "earlier"].map((name) => `the-secret-of-${name}`);

@@ -1,7 +1,7 @@
 /** `ring public` of a folder with a person's files. */
 import { assertEquals } from "@std/assert";
 import { setAcl } from "../../../lib/cli/client/private_command.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { testAsOwner } from "../owner.ts";
 
 testAsOwner("ring public lists what it opens, and keeps secrets private", async (owner) => {

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { setAcl } from "../../../lib/cli/client/private_command.ts";
 import { describePrivacy } from "../../../lib/cli/client/private_ring.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
 import { ip, Ring } from "../../server/ring.ts";
 import { Owner, testAsOwner } from "../owner.ts";

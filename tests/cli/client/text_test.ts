@@ -1,10 +1,10 @@
 /** The output of the client: the ring, a list of files and a status. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { listLine } from "../../../lib/cli/client/list.ts";
+import { statusLines } from "../../../lib/cli/client/status.ts";
 import { colourPainter, countText, plainPainter } from "../../../lib/cli/output.ts";
 import { ringLine } from "../../../lib/cli/server/server_command.ts";
-import { statusLines } from "../../../lib/cli/client/status.ts";
-import { printable, quoteText } from "../../../lib/protocol/name.ts";
+import { printable, quoteText } from "../../../lib/protocol/records/name.ts";
 import type { StatusAnswer } from "../../../lib/ring/request.ts";
 
 const id = "a".repeat(32);

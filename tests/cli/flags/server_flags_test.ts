@@ -1,13 +1,13 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
+import { UsageError } from "../../../lib/cli/errors.ts";
 import {
   parseServerCommand,
   type ServeCommand,
   serverOptions,
 } from "../../../lib/cli/flags/server_flags.ts";
-import { formatInvitation } from "../../../lib/protocol/invitation.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
-import { UsageError } from "../../../lib/cli/errors.ts";
 import type { Variables } from "../../../lib/cli/flags/variables.ts";
+import { formatInvitation } from "../../../lib/protocol/wire/invitation.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
 
 const defaults = { type: "serve", web: {}, verbose: false, logFormat: "text" };

@@ -1,8 +1,8 @@
 /** Files from links in a browser: nothing in them runs, and media still open. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/access_key.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../eventually.ts";
 import { ask } from "../../web/exchange.ts";
 import { portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";

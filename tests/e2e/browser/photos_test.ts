@@ -1,12 +1,12 @@
 /** Photos and films: tiles in the list, and one after the other in full size. */
 import { assertEquals } from "@std/assert";
+import { commandId } from "../../../lib/protocol/records/command_id.ts";
+import { eventually } from "../../eventually.ts";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
-import { eventually } from "../../eventually.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
-import { WatchedPage } from "./watched_page.ts";
-import { commandId } from "../../../lib/protocol/command_id.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
+import { WatchedPage } from "./watched_page.ts";
 
 /** A picture of one pixel. */
 const pixel = Uint8Array.fromBase64(

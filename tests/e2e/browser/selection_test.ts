@@ -1,6 +1,6 @@
 /** Files that are selected on the page, and deleted or downloaded together. */
 import { assert, assertEquals } from "@std/assert";
-import { archiveName } from "../../../lib/web/page/download.js";
+import { archiveName } from "../../../lib/page/download.js";
 import { needsBrowser } from "./browser.ts";
 import { fakeFile } from "./fake_ring.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";

@@ -6,10 +6,10 @@ import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@st
 import { join } from "node:path";
 import { writeSelfExtracting } from "../../../lib/build/executable.ts";
 import { runtimeFlags } from "../../../lib/build/permissions.ts";
-import { eventually } from "../../eventually.ts";
 import { JoinedRings } from "../../../lib/cli/client/find_ring.ts";
 import { saveSettings } from "../../../lib/cli/server/server_folder.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
 
 const needed: { ignore: boolean } = Deno.build.os === "windows"

@@ -1,6 +1,6 @@
 /** S3 programs store their files in a ring with a secret, and use any server. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { Machine, ServerProcess } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram, webOrigin } from "../web_front.ts";

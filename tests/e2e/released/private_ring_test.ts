@@ -1,6 +1,6 @@
 /** A released server knows only its own `--private`. The servers of today never pretend that it follows the ring. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../eventually.ts";
 import { waitForRing } from "../ring_process.ts";
 import { testReleases } from "./release.ts";

@@ -1,8 +1,8 @@
 /** Steps that upload, delete, move and copy files, through every door that can do it. */
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
-import { commandId } from "../../../lib/protocol/command_id.ts";
-import { hmac, signatureDate, signingKeyOf } from "../../../lib/protocol/aws_signature.ts";
+import { commandId } from "../../../lib/protocol/records/command_id.ts";
+import { hmac, signatureDate, signingKeyOf } from "../../../lib/protocol/s3/aws_signature.ts";
 import type { Actor, Result } from "../actor.ts";
 import { type Fields, fieldsIn } from "../http_connection.ts";
 import type { Files, Write } from "../model.ts";

@@ -30,11 +30,11 @@ import {
   encodeKey,
   keyFileOf,
   passwordOf,
-} from "../../../lib/protocol/access_key.ts";
-import { contentTypeOf } from "../../../lib/protocol/content_type.ts";
-import { type Acl, withFacts } from "../../../lib/protocol/facts.ts";
-import { markerFolder } from "../../../lib/protocol/name.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
+} from "../../../lib/protocol/own_files/access_key.ts";
+import { contentTypeOf } from "../../../lib/protocol/records/content_type.ts";
+import { type Acl, withFacts } from "../../../lib/protocol/records/facts.ts";
+import { markerFolder } from "../../../lib/protocol/records/name.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { sha256Of } from "../../../lib/storage/body.ts";
 import { issueTicket, startSession } from "../../../lib/web/auth/token.ts";

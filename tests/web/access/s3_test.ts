@@ -1,6 +1,6 @@
 /** Access over S3. `access_table.ts` explains the tables; here the letters stand for other clients. */
 import { assertEquals } from "@std/assert";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { operations } from "../../../lib/web/s3/operations.ts";
 import {
   signedFieldsV2,

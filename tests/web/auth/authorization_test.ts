@@ -1,7 +1,6 @@
 /** Tests which clients may read and write over HTTP. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { testWithNet } from "../../permission.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import {
   allAttemptsMax,
   Attempts,
@@ -10,6 +9,7 @@ import {
 } from "../../../lib/web/auth/authorization.ts";
 import { makeLoginUrl } from "../../../lib/web/auth/token.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
+import { testWithNet } from "../../permission.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 import { s3Client } from "../s3/s3_client.ts";
 

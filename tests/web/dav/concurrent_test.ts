@@ -1,6 +1,6 @@
 /** WebDAV while other clients write the same names: no acknowledged write is lost. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { isOwnFile } from "../../../lib/protocol/name.ts";
+import { isOwnFile } from "../../../lib/protocol/records/name.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { testWithNet } from "../../permission.ts";
 import fc from "../../property.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { markerFolder } from "../../../lib/protocol/name.ts";
+import { markerFolder } from "../../../lib/protocol/records/name.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { FolderCopy } from "../../../lib/web/dav/folder_copy.ts";
 import { ChangedError, ResourceError, Resources } from "../../../lib/web/dav/resources.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { withFacts } from "../../../lib/protocol/facts.ts";
+import { withFacts } from "../../../lib/protocol/records/facts.ts";
 import { writtenAt } from "../../../lib/ring/file_record.ts";
 import {
   allowsRange,

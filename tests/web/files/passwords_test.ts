@@ -1,7 +1,7 @@
 /** Passwords in `_headers` (`Basic-Auth`), for every way to read a file. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { commandId } from "../../../lib/protocol/command_id.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { commandId } from "../../../lib/protocol/records/command_id.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { attemptsMax } from "../../../lib/web/auth/authorization.ts";
 import { startSession } from "../../../lib/web/auth/token.ts";

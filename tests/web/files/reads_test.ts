@@ -1,11 +1,11 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { IncomingMessage } from "node:http";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { sha256Of } from "../../../lib/storage/body.ts";
 import { opensPage } from "../../../lib/web/files/reads.ts";
 import { encodeName } from "../../../lib/web/http/request.ts";
-import { testWithNet } from "../../permission.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
+import { testWithNet } from "../../permission.ts";
 import type { HttpAnswer, HttpRequest } from "../exchange.ts";
 import { openSite, openSiteAsOwner } from "../open_site.ts";
 

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { gzipSync } from "node:zlib";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../eventually.ts";
 import { needs, testWithNet } from "../../permission.ts";
 import { bytesOf, sha256Of } from "../../storage/sample.ts";

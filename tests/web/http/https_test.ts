@@ -1,9 +1,9 @@
 /** Tests the web server over TLS, and its redirects from plain HTTP. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import type { Handler } from "../../../lib/web/http/reply.ts";
 import { isEncrypted } from "../../../lib/web/http/request.ts";
 import { Site } from "../../../lib/web/site.ts";
-import type { Handler } from "../../../lib/web/http/reply.ts";
 import { eventually } from "../../eventually.ts";
 import { needsOpenssl } from "../../tls/authority.ts";
 import { ask, encodeRequest, HttpConnection } from "../exchange.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { EventEmitter } from "node:events";
 import type { Server } from "node:http";
-import { connectTcp } from "../../../lib/protocol/opening.ts";
+import { connectTcp } from "../../../lib/protocol/wire/opening.ts";
 import { ListenerCheck } from "../../../lib/web/http/listener_check.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { nameError } from "../../../lib/protocol/name.ts";
+import { nameError } from "../../../lib/protocol/records/name.ts";
 import { encodeName, parseTarget } from "../../../lib/web/http/request.ts";
 import fc from "../../property.ts";
 import { anyText } from "../../protocol/any_text.ts";

@@ -1,11 +1,11 @@
 import { connect, Server } from "node:net";
 import { assert, assertEquals } from "@std/assert";
 import { Admission, connectionsDefault } from "../../../lib/load/admission.ts";
-import { stepBytes } from "../../../lib/protocol/stall.ts";
+import { stepBytes } from "../../../lib/protocol/wire/stall.ts";
 import { eventually, untilRefused } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
-import { TestClock } from "../../test_clock.ts";
 import { replaceMethod } from "../../server/double.ts";
+import { TestClock } from "../../test_clock.ts";
 import { needsOpenssl } from "../../tls/authority.ts";
 import { encodeRequest, HttpConnection } from "../exchange.ts";
 import { echo, echoAfter, Fixture } from "../web_server_fixture.ts";

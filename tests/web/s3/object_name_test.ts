@@ -1,9 +1,9 @@
 /** Objects whose keys no file can have, or that have another form of Unicode, for all programs. */
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { hiddenNameOf, indexNameOf } from "../../../lib/protocol/object_key.ts";
-import { indexFolder } from "../../../lib/protocol/name.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { indexFolder } from "../../../lib/protocol/records/name.ts";
+import { hiddenNameOf, indexNameOf } from "../../../lib/protocol/s3/object_key.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../../permission.ts";
 import type { Ring } from "../../server/ring.ts";
 import { ask } from "../exchange.ts";

@@ -1,7 +1,7 @@
 /** Objects of S3 in a ring of real servers. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { createHash, createHmac } from "node:crypto";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../../permission.ts";
 import { ask } from "../exchange.ts";
 import { openSite } from "../open_site.ts";

@@ -1,5 +1,5 @@
 /** Rings for tests of S3, with a signing client for each server. */
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
 import { Ring } from "../../server/ring.ts";
 import type { HttpAnswer } from "../exchange.ts";

@@ -1,8 +1,8 @@
 /** Actions of the page, such as undo and restore. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { commandId } from "../../../lib/protocol/command_id.ts";
-import { parseInvitation } from "../../../lib/protocol/invitation.ts";
-import { Secret } from "../../../lib/protocol/secret.ts";
+import { commandId } from "../../../lib/protocol/records/command_id.ts";
+import { parseInvitation } from "../../../lib/protocol/wire/invitation.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { formatLogCursor } from "../../../lib/storage/version_rules.ts";
 import { needs } from "../../permission.ts";
 import { firstPutMillis } from "../fake_backend.ts";

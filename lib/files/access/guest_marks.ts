@@ -1,0 +1,176 @@
+/**
+ * Guest marks: decides whether the content of a write is a guest's (`lib/protocol/records/guest_files.ts`). Every single write
+ * and every line of a change passes here. The first case that applies decides:
+ *
+ * 1. A write that has the mark keeps it: clients pass on the facts of a file that they move or restore.
+ * 2. An upload of the content that the file has already keeps the mark as it is.
+ * 3. All other writes of a link get the mark, also copies of the owner's files: a new name can make a text a page.
+ * 4. A copy or a restored version of a guest's file gets the mark.
+ *
+ * A bucket cannot store the mark, and neither can a ring with a server that drops facts. There, a guest's file is
+ * refused if a browser could run it.
+ */
+import { currentRequester } from "../../load/client_changes.ts";
+import {
+  type AccessKey,
+  decodeKey,
+  keyFileOf,
+  keyNameError,
+} from "../../protocol/own_files/access_key.ts";
+import { contentTypeOf } from "../../protocol/records/content_type.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { isActiveType, isFromGuest } from "../../protocol/records/guest_files.ts";
+import { isOwnFile, keyFolder, partFolder, quoteText } from "../../protocol/records/name.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+import type { FileRequest } from "../../ring/step.ts";
+import { forEachInTurns } from "../../turn.ts";
+import type { NameOptions, Source } from "../backend.ts";
+import type { FileChange, Refused } from "../change.ts";
+import { folderOf } from "../folder.ts";
+import type { Backend } from "../server_backend.ts";
+
+/** The parts of a server that the marks depend on. */
+export type MarkingBackend = Pick<Backend, "look" | "openBody" | "past" | "keepsMore" | "folderOf">;
+
+/** Adds the mark to a request if it stores a guest's content, or returns why it is refused. */
+export function markRequest(
+  backend: MarkingBackend,
+  ask: FileRequest,
+  options?: NameOptions,
+): FileRequest | Refused {
+  if (ask.type !== "PUT") return ask;
+  const line = withGuestMark(backend, { ...ask, name: ask.item }, options);
+  const { more } = line;
+  return refuseMarked(backend, line) ??
+    (more === undefined || more === ask.more ? ask : { ...ask, more });
+}
+
+/** Adds the mark to a write if its content is a guest's. `sources` are the files that it copies. */
+function withGuestMark(
+  backend: MarkingBackend,
+  line: FileChange,
+  { sources = line.source ? [line.source] : [] }: NameOptions = {},
+): FileChange {
+  const { name, sha256, source } = line;
+  if (sha256 === undefined && source === undefined) return line;
+  const isGuest = currentRequester()?.isGuest === true;
+  // Only the owner opens a file or a folder.
+  const opens = isGuest && factOf(line, "acl") === "public-read";
+  const kept = opens ? { ...line, more: withFacts(line.more, { acl: undefined }) } : line;
+  const hasContent = !isOwnFile(name) || name.startsWith(keyFolder) || name.startsWith(partFolder);
+  if (!hasContent || isFromGuest(line)) return kept;
+  return needsMark(backend, line, { isGuest, sources })
+    ? { ...kept, more: withFacts(kept.more, { guest: true }) }
+    : kept;
+}
+
+/** Adds the mark to those lines of a change whose content is a guest's. */
+export async function withGuestMarks(
+  backend: MarkingBackend,
+  lines: readonly FileChange[],
+): Promise<readonly FileChange[]> {
+  const marked: FileChange[] = [];
+  await forEachInTurns(lines, (line) => {
+    marked.push(withGuestMark(backend, line));
+  });
+  return marked;
+}
+
+function needsMark(
+  backend: MarkingBackend,
+  line: FileChange,
+  { isGuest, sources }: { readonly isGuest: boolean; readonly sources: readonly Source[] },
+): boolean {
+  const restores = factOf(line, "restores");
+  const here = backend.look(line.name);
+  const isSame = here !== undefined && here.sha256 === line.sha256 && restores === undefined;
+  if (isSame && isFromGuest(here)) return true;
+  if (isGuest) return !isSame || !isSentAlike(here, line);
+  if (restores?.stamp !== undefined) return isOlderGuestVersion(backend, line.name, restores.stamp);
+  return sources.some((source) => {
+    if (source.stamp !== undefined) return isFromGuest(source);
+    // A client names the source of a file that it has read itself. Both may have got other contents since.
+    if (!folderOf(backend, line.name).hasRecords) {
+      return isFromGuest(backend.look(source.name) ?? {});
+    }
+    const read = backend.past.versions(source.name).find(({ sha256 }) => sha256 === line.sha256);
+    return read !== undefined && isFromGuest(read);
+  });
+}
+
+/** Whether a write leaves the header fields of a file as they are. */
+function isSentAlike(record: FileRecord, line: FileChange): boolean {
+  const fieldsOf = (file: Pick<FileChange, "contentType" | "more">) =>
+    JSON.stringify([file.contentType, factOf(file, "type"), factOf(file, "headers")]);
+  return fieldsOf(record) === fieldsOf(line);
+}
+
+/** Whether a link has written a version at an older server, which has not marked it (`lib/server/access/older_guest_files.ts`). */
+function isOlderGuestVersion(backend: MarkingBackend, name: string, stamp: Stamp): boolean {
+  const versions = backend.past.versions(name);
+  const version = versions.find((record) => record.stamp === stamp);
+  const { by = "" } = originOf(version ?? {});
+  if (version === undefined || keyNameError(by) !== undefined) return false;
+  const link = findLink(backend, by);
+  // The link may have ended after a later version got the mark.
+  return (link !== undefined && link.since < stamp) ||
+    versions.some((other) =>
+      other.sha256 === version.sha256 && originOf(other).by === by && isFromGuest(other)
+    );
+}
+
+/** The link of this name, also after its time, and the stamp with which it was made. */
+export function findLink(
+  backend: Pick<Backend, "look" | "openBody">,
+  name: string,
+): AccessKey & { readonly since: Stamp } | undefined {
+  const record = backend.look(keyFileOf(name));
+  if (record === undefined || record.deleted) return undefined;
+  const body = backend.openBody(record.sha256);
+  try {
+    const key = decodeKey(name, new TextDecoder().decode(body?.bytes), record);
+    return key?.isLink ? { ...key, since: record.stamp } : undefined;
+  } finally {
+    body?.close();
+  }
+}
+
+/** Whether a file of this name, or in this folder, can have the mark. */
+export function keepsMarks(backend: MarkingBackend, name: string): boolean {
+  return backend.keepsMore && folderOf(backend, name).hasRecords;
+}
+
+/** Why a write is refused: its content is a guest's, it cannot have the mark, and a browser could run it. */
+export function refuseUnmarked(backend: MarkingBackend, line: FileChange): Refused | undefined {
+  if (keepsMarks(backend, line.name)) return undefined;
+  return refuseMarked(backend, withGuestMark(backend, line));
+}
+
+/** As {@linkcode refuseUnmarked}, for the first of many writes that is refused. */
+export async function findUnmarked(
+  backend: MarkingBackend,
+  lines: readonly FileChange[],
+): Promise<Refused | undefined> {
+  let refusal: Refused | undefined;
+  await forEachInTurns(lines, (line) => {
+    refusal ??= refuseUnmarked(backend, line);
+  });
+  return refusal;
+}
+
+function refuseMarked(backend: MarkingBackend, line: FileChange): Refused | undefined {
+  if (!isFromGuest(line)) return undefined;
+  const { name, contentType = "" } = line;
+  if (keepsMarks(backend, name)) return undefined;
+  if (![contentTypeOf(name), contentType, factOf(line, "type") ?? ""].some(isActiveType)) {
+    return undefined;
+  }
+  const why = backend.keepsMore
+    ? "in a bucket"
+    : "while a server of an older version is in the ring";
+  const error = `${quoteText(name)} comes from a link, and browsers would run it ${why}: ` +
+    "add .txt to its name, or pack it into an archive";
+  return { status: 403, error };
+}

@@ -1,0 +1,86 @@
+/**
+ * The ring as guests see it. A link gives its folder, and nothing else: no addresses of servers or of the owner, and
+ * nothing that was deleted or replaced before the link was made.
+ */
+import type { RingEvent } from "../../load/activity.ts";
+import { linkNoteOf } from "../../protocol/own_files/link_note.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import type { Key } from "../../web/auth/keys.ts";
+import type { Problem, Reply } from "../../web/http/reply.ts";
+import type { History } from "../history.ts";
+import type { Backend } from "../server_backend.ts";
+
+/** The status for a guest: it has only this server, without its address. Fields that are not named here are left out. */
+export function statusForGuest(status: StatusAnswer, key: Key): StatusAnswer {
+  const { type, version, id, members, readOnly, undoBytes, isPrivate, mounts = [] } = status;
+  return {
+    ...{ type, status: status.status, version, id, address: "", files: 0, bytes: 0, digest: "" },
+    members: members.filter((member) => member.id === id).map(withoutAddress),
+    // The page warns before it deletes files in a bucket.
+    mounts: mounts.filter((folder) => key.mayRead(folder) || key.leadsFrom(folder)),
+    ...(readOnly && { readOnly }),
+    ...(undoBytes !== undefined && { undoBytes }),
+    ...(isPrivate && { isPrivate }),
+  };
+}
+
+function withoutAddress({ id, incarnation, status, position }: ListedMember): ListedMember {
+  return { id, incarnation, status, position, address: "" };
+}
+
+/** An event as a guest gets it; `undefined` for those about servers. */
+export function eventForGuest(event: RingEvent): RingEvent | undefined {
+  if (event.type !== "file") return undefined;
+  const { more: _, ...record } = event.record;
+  return { ...event, record };
+}
+
+/**
+ * Refuses a link if another server has a newer record of its key or its note. A server that returns serves the files of
+ * the others at once, but may not have received the end of the link yet.
+ */
+export function findMissedEnd(
+  backend: Backend,
+  { name, record }: Key,
+): Promise<Problem | undefined> | undefined {
+  if (backend.isCurrent) return undefined;
+  const isMissed = async (file: string) => {
+    const listed = await backend.list({ prefix: file, limit: 1, tombstones: true });
+    const there = listed?.find(({ name }) => name === file);
+    return there !== undefined && there.stamp > (backend.look(file)?.stamp ?? "");
+  };
+  return Promise.all([record.name, linkNoteOf(name)].map(isMissed)).then((missed) =>
+    missed.includes(true) ? { status: 503, detail: "This server is catching up" } : undefined
+  );
+}
+
+/** Replaces an error that may name a server or the store of a bucket. */
+export function replyForGuest(reply: Reply): Reply {
+  if (!("detail" in reply) || reply.status < 502 || reply.status > 504) return reply;
+  return { ...reply, detail: "This cannot be done just now; try again in a moment" };
+}
+
+/**
+ * The records of a file, the newest first, that a key may see. A guest sees those that were current during the time of
+ * the link, without the addresses and the commands of others.
+ */
+export function versionsFor(
+  key: Key,
+  { records, past }: { readonly records: readonly FileRecord[]; readonly past: History },
+): readonly FileRecord[] {
+  const from = key.pastFrom;
+  if (from === undefined) return records;
+  return records.filter((record, index) => {
+    if (record.stamp >= from || (index === 0 && !record.deleted)) return true;
+    // The record that has replaced it may be dropped, so the store is asked, too.
+    return !record.deleted && (records[index - 1]?.stamp ?? "") > from &&
+      (past.endOf(record) ?? 0) >= stampMillis(from);
+  }).map((record) => factOf(record, "by") === key.name ? record : withoutAuthor(record));
+}
+
+function withoutAuthor(record: FileRecord): FileRecord {
+  return { ...record, more: withFacts(record.more, { by: undefined, what: undefined }) };
+}

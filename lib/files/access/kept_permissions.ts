@@ -1,0 +1,197 @@
+/**
+ * Kept permissions: what is private stays private, until somebody asks to open it.
+ *
+ * A read needs two things: the rule of the file's place (`site_rules.ts`), and the permission in the file's record. Every
+ * write passes here once, and gets that permission:
+ *
+ * 1. The record stays as private as its name. Only a request to open it ends that (`permission.ts`).
+ * 2. Its content has readers if it comes from another file, a version, a preview or a backup (`readers.ts`).
+ * 3. The change gets the folder markers that its files need (`permitted_list.ts`).
+ * 4. The record becomes private if the destination would give the content more readers.
+ */
+import { listedFilesMax } from "../../protocol/change_list.ts";
+import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { factsOf } from "../../protocol/records/facts.ts";
+import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
+import { putByOf } from "../../protocol/records/origin.ts";
+import { changedNamesMax, emptySha256 } from "../../ring/file_record.ts";
+import type { ListedFile } from "../../ring/request.ts";
+import type { FileRequest } from "../../ring/step.ts";
+import type { Answered } from "../../storage/store.ts";
+import { Turns } from "../../turn.ts";
+import type { NameOptions, Source } from "../backend.ts";
+import type { FileChange, Refused } from "../change.ts";
+import { folderOf } from "../folder.ts";
+import type { Backend } from "../server_backend.ts";
+import { findNewest } from "./newest_records.ts";
+import {
+  hasPermission,
+  isDeclared,
+  isTooLong,
+  permissionOfFile,
+  withPermission,
+} from "./permission.ts";
+import { PermittedList } from "./permitted_list.ts";
+import { aclOf, deletedFoldersOf, withPrivate } from "./private_folders.ts";
+import { withPutBy } from "./put_by.ts";
+import { ReaderFinder } from "./readers.ts";
+
+/** The list of a change with its permissions. */
+export interface KeptChange {
+  readonly files: readonly ListedFile[];
+  /** The files and folders (with a slash at the end) that the ring keeps private. */
+  readonly madePrivate: readonly string[];
+  /** The existing files that the client makes private, for {@linkcode KeptPermissions.fetchRivals}. */
+  readonly closed: readonly string[];
+}
+
+/** Gives writes their permissions. */
+export class KeptPermissions {
+  readonly readers: ReaderFinder;
+  readonly #backend: Backend;
+  /** The last write of each name that waits for its permission. Later writes of the name must not overtake it. */
+  readonly #waiting = new Map<string, Promise<void>>();
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+    this.readers = new ReaderFinder(backend);
+  }
+
+  /** Gives a request its permission if it is a write, and passes it to `send`. Writes of one name keep their order. */
+  async request(
+    ask: FileRequest,
+    { send, ...options }: NameOptions & { readonly send: (ask: FileRequest) => Promise<Answered> },
+  ): Promise<Answered> {
+    const { type, item: name } = ask;
+    if (type === "GET" || type === "CHANGE") return await send(ask);
+    if (placeOf(name) === undefined && subjectOf(name).type !== "upload") return await send(ask);
+    const before = this.#waiting.get(name);
+    const { sources, readers } = options;
+    const isPlain = (before ?? sources ?? readers) === undefined && this.#isPlain(ask);
+    if (isPlain) return await send(ask);
+    const turn = Promise.withResolvers<void>();
+    this.#waiting.set(name, turn.promise);
+    try {
+      await before;
+      const kept = await this.ofChange([{ ...ask, name, ...(readers && { readers }) }], options);
+      if ("status" in kept) return { answer: { type, item: name, ...kept } };
+      const { files: [{ more } = {}], madePrivate, closed } = kept;
+      // Not awaited: the next write waits only until this one is under way.
+      return send(more === undefined ? ask : { ...ask, more }).then(async (answered) => {
+        await this.fetchRivals(closed);
+        return { ...answered, answer: withPrivate(answered.answer, madePrivate) };
+      });
+    } finally {
+      if (this.#waiting.get(name) === turn.promise) this.#waiting.delete(name);
+      turn.resolve();
+    }
+  }
+
+  /**
+   * Fetches the newest records of files that were just made private. An upload at another server may have missed the
+   * permission, and may still be on its way. The client checks the files after the answer, and closes them again.
+   */
+  async fetchRivals(closed: readonly string[]): Promise<void> {
+    for (const item of closed) {
+      const { body } = await this.#backend.request({ type: "GET", item, asksAll: true });
+      body?.close();
+    }
+  }
+
+  /** Whether a write needs no facts about its permission, as most do. */
+  #isPlain({ type, item, more }: Extract<FileRequest, { type: "PUT" | "DELETE" }>): boolean {
+    const backend = this.#backend;
+    if (placeOf(item) !== item || !backend.isCurrent || hasPermission(more)) return false;
+    const here = backend.look(item);
+    if (type === "PUT" && putByOf(here) !== undefined) return false;
+    return aclOf(here) === undefined &&
+      deletedFoldersOf(backend, item).length === 0 && this.readers.findEnd(here) === undefined;
+  }
+
+  /**
+   * The list of a change, with the permissions of its files and the markers that they need; or why it is refused.
+   * `single` are the options of a write that is no part of a change.
+   */
+  async ofChange(
+    files: readonly FileChange[],
+    single?: NameOptions,
+  ): Promise<KeptChange | Refused> {
+    const backend = this.#backend;
+    // A server that lacks files remembers the answers of the others for a moment. A write needs new ones.
+    const finder = backend.isCurrent ? this.readers : new ReaderFinder(backend);
+    const newest = await findNewest(backend, files);
+    const list = new PermittedList(backend, { newest, isSingle: single !== undefined });
+    const closed: string[] = [];
+    const turns = new Turns();
+    for (const [index, line] of files.entries()) {
+      if (turns.isOver) await turns.share();
+      const place = placeOf(line.name);
+      if (place?.endsWith("/")) await list.addMarker(line);
+      else if (place === undefined && single === undefined) list.add(line);
+      else {
+        const sources = single?.sources ?? sourcesOf(files, index);
+        const here = newest(line.name);
+        const write = { line, here, sources, ...finder.findRestored(line, here) };
+        const { isRequest, ...permission } = permissionOfFile(backend, write, single);
+        const isLimited = !isRequest && line.sha256 !== undefined;
+        const limits = isLimited ? await finder.findLimits(write) : { readers: [] };
+        const isSame = here !== undefined && here.sha256 === line.sha256;
+        if (isSame && isDeclared(permission) && !isDeclared(factsOf(here))) closed.push(line.name);
+        let was = finder.findEnd(here);
+        if (was?.password) was = await finder.findEndAfterReading(here);
+        list.addFile(withPermission(withPutBy(backend, write), { ...permission, was }), {
+          write,
+          ...limits,
+        });
+      }
+    }
+    const unsettled = await list.settle();
+    if (unsettled !== undefined) return unsettled;
+    const inBucket = list.lines.find((line) =>
+      list.madePrivate.has(line.name) && !folderOf(backend, line.name).hasRecords
+    );
+    if (inBucket !== undefined) return refuseInBucket(inBucket.name);
+    const tooLong = list.lines.find(isTooLong);
+    if (tooLong !== undefined) {
+      const error = `${quoteText(tooLong.name)} has too much metadata to keep its permission`;
+      return { status: 409, error };
+    }
+    const madePrivate = list.madePrivate.values().take(changedNamesMax).toArray();
+    const { lines, added } = list;
+    if (added.length === 0) return { files: lines, madePrivate, closed };
+    const hasRoom = single === undefined && lines.length + added.length <= listedFilesMax;
+    if (hasRoom) return { files: lines.concat(added), madePrivate, closed };
+    // The folders come first, so that no file is public for a moment.
+    const [refusal] = (await backend.changeFiles(added, { areKeys: true })).refused.values();
+    return refusal ?? { files: lines, madePrivate, closed };
+  }
+
+  /** Why copies may not go into a bucket: more people could read one of them than its source. Changes nothing. */
+  async refusalInBucket(files: readonly FileChange[]): Promise<Refused | undefined> {
+    const isInBucket = ({ name }: FileChange) => !folderOf(this.#backend, name).hasRecords;
+    if (!files.some(isInBucket)) return undefined;
+    // The content of a file in a bucket has no hash here.
+    const copies = files.filter((file) => file.source && (isInBucket(file) || isOwnFile(file.name)))
+      .map((file) => ({ sha256: emptySha256, ...file }));
+    const kept = await this.ofChange(copies);
+    return "status" in kept ? kept : undefined;
+  }
+}
+
+/** The file that a line of a change copies. Clients move a file with two lines, of which the second one deletes it. */
+function sourcesOf(files: readonly FileChange[], index: number): readonly Source[] {
+  const { name = "", sha256, source } = files[index] ?? {};
+  if (source !== undefined) return [source];
+  // The line that deletes the same name in another form of Unicode may come in between.
+  const next = files[index + (files[index + 1]?.name.normalize() === name ? 2 : 1)];
+  return sha256 !== undefined && next?.moved === true ? [{ name: next.name }] : [];
+}
+
+/** A file in a bucket has no record, and so no permission of its own. */
+function refuseInBucket(name: string): Refused {
+  const [bucket] = name.split("/", 1);
+  const error = `More people could read ${quoteText(name)} than may read its original. ` +
+    `A file in a bucket cannot be private by itself: first run \`ring private ${bucket}/\`, ` +
+    "and give that folder no password";
+  return { status: 409, error };
+}

@@ -1,0 +1,245 @@
+/**
+ * Key files: the backend for clients with a key. It has only the files that the key may use, and refuses writes to all
+ * others, whether over HTTP, WebDAV or S3.
+ *
+ * The ring's own files, such as locks and the markers of folders, have the permissions of the file or the folder that
+ * they belong to. Clients with the key always see its folders, even if these are empty.
+ */
+import { placeOf, type Subject, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
+import { changeName, emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+import type { FileRequest } from "../../ring/step.ts";
+import { compareName } from "../../storage/store_rules.ts";
+import { isBeside } from "../../storage/version_rules.ts";
+import { nextTurn } from "../../turn.ts";
+import type { Key } from "../../web/auth/keys.ts";
+import type { ClientFile } from "../backend.ts";
+import { changeAllowed } from "../change.ts";
+import type { History } from "../history.ts";
+import type { Backend, ListQuery } from "../server_backend.ts";
+import { statusForGuest, versionsFor } from "./guest_view.ts";
+import { withMembers } from "./visible_files.ts";
+
+/**
+ * The members of a backend that clients with a key use unchanged: they neither name files nor change them, or they need
+ * the hash of a body. {@linkcode keyFiles} replaces all others. The compiler reports a new member that is missing
+ * there.
+ */
+type OpenMember =
+  | (
+    | "web"
+    | "files"
+    | "page"
+    | "isStopping"
+    | "isCurrent"
+    | "filesVersion"
+    | "keepsMore"
+    | "hasChanged"
+  )
+  | ("activity" | "privacy" | "bytesLeft" | "openBody" | "folderOf" | "linkStateOf")
+  | ("putRefusal" | "refusalInBucket" | "receiveRefusal" | "receive");
+
+/** The files that a key may use. */
+export function keyFiles(backend: Backend, key: Key): Backend {
+  const refuse = (what: string) => ({ status: 403, error: key.refuse(what).detail });
+  const members: Omit<Backend, OpenMember> = {
+    isForGuest: key.isLink,
+    status: () => statusFor(key, backend.status()),
+    look: (name) => mayRead(key, name) ? backend.look(name) : undefined,
+    request: async (ask, options) => {
+      const { type, item } = ask;
+      if (mayRequest(key, ask)) return await backend.request(ask, options);
+      // Programs also request the name of a folder, to find out whether it is a file.
+      const isFolder = type !== "PUT" && key.leadsFrom(`${item}/`);
+      const refusal = isFolder
+        ? { status: 404, error: "There is no such file" }
+        : refuse(`${type === "GET" ? "read" : "write"} this`);
+      return { answer: { type, item, ...refusal } };
+    },
+    changeFiles: (files, options) =>
+      changeAllowed(backend, files, {
+        ...options,
+        refusalOf: (name) => mayWrite(key, name) ? undefined : refuse("write this"),
+      }),
+    list: (query) => listFiles(backend, key, query),
+    search: () => undefined,
+    past: pastOf(backend.past, key),
+    openPreview: () => Promise.resolve(refuse("open previews")),
+    listPreviews: () => Promise.resolve([]),
+    publish: () =>
+      Promise.resolve({ type: "CHANGE", item: changeName, ...refuse("publish previews") }),
+    forget: () => ({ type: "FORGET", ...refuse("forget servers") }),
+    leave: () => Promise.resolve({ type: "LEAVE", ...refuse("stop servers") }),
+  };
+  return withMembers(backend, members);
+}
+
+/** Only a key for all files gets the names of the servers: they can tell where a machine stands, or whose it is. */
+function statusFor(key: Key, status: StatusAnswer): StatusAnswer {
+  if (key.isLink) return statusForGuest(status, key);
+  if (key.mayWrite("")) return status;
+  return { ...status, members: status.members.map(({ name: _, ...member }) => member) };
+}
+
+/** Older versions are for clients that may write a file, because deleted files are among them. */
+function pastOf(past: History, key: Key): History {
+  const shown = (name: string, records: readonly FileRecord[]) =>
+    key.mayWrite(name) ? versionsFor(key, { records, past }) : [];
+  const versions = (name: string) => shown(name, past.versions(name));
+  return withMembers<History>(past, {
+    versions,
+    fileAt: (name, at) => {
+      const file = key.mayWrite(name) ? past.fileAt(name, at) : "missing";
+      if (typeof file === "string") return file;
+      return versions(name).find(({ stamp }) => stamp === file.stamp) ?? "missing";
+    },
+    filesAfter: (query) => {
+      const { files, ...page } = past.filesAfter(query);
+      const entries = [...files].map(([name, records]) => [name, shown(name, records)] as const);
+      return { ...page, files: new Map(entries.filter(([, records]) => records.length > 0)) };
+    },
+    listVersions: (ask) =>
+      key.mayWrite(ask.item) && !key.isLink
+        ? past.listVersions(ask)
+        : { type: "VERSIONS", status: 200, records: [] },
+    log: (ask) =>
+      key.mayWrite("") && !key.isLink
+        ? past.log(ask)
+        : Promise.resolve({ type: "LOG", status: 200, commands: [], keptFrom: past.keptFrom }),
+    planUndo: () => Promise.resolve(noPlan),
+    planRestore: () => Promise.resolve(noPlan),
+  });
+}
+
+const noPlan = {
+  type: "PLAN",
+  status: 404,
+  steps: [],
+  error: "This needs the ring's secret",
+} as const;
+
+/** Whether the key permits a request to the ring. */
+function mayRequest(key: Key, ask: FileRequest): boolean {
+  const { type, item } = ask;
+  if (type === "GET") return mayRead(key, item);
+  if (type === "CHANGE") return false;
+  if (mayWrite(key, item)) return true;
+  // A folder of the key may be inside another folder. Clients with the key may create the marker of that folder if it
+  // has none.
+  const place = placeOf(item) ?? "";
+  const isNewMarker = type === "PUT" && place.endsWith("/") && ask.replaces === "" &&
+    ask.more === undefined && ask.size === 0;
+  return isNewMarker && key.leadsFrom(place, "write");
+}
+
+function mayRead(key: Key, name: string): boolean {
+  const subject = subjectOf(name);
+  switch (subject.type) {
+    case "path":
+      // A lock on a folder also counts for the folders in it.
+      return key.mayRead(subject.name) || key.leadsFrom(`${subject.name}/`);
+    case "file":
+    case "object":
+      return key.mayRead(subject.name);
+    default:
+      return mayUpload(key, subject);
+  }
+}
+
+function mayWrite(key: Key, name: string): boolean {
+  const subject = subjectOf(name);
+  switch (subject.type) {
+    case "path":
+      return key.mayWrite(subject.name) || key.mayWrite(`${subject.name}/`);
+    case "file":
+    case "object":
+      return key.mayWrite(subject.name);
+    default:
+      // A file in the staging area has its hash as its name, so it replaces nothing.
+      return mayUpload(key, subject) || (isBeside(name) && key.isWriter);
+  }
+}
+
+/** Whether a file belongs to an upload to a bucket that the key may write to. S3 checks the key of the object. */
+function mayUpload(key: Key, { type, name }: Subject): boolean {
+  if (type === "bucket") return key.mayWrite(name) || key.leadsFrom(name, "write");
+  return type === "upload" && key.isWriter;
+}
+
+/** A part of a list: one file, or all whose names begin with this. */
+interface Range {
+  readonly name: string;
+  readonly isFile: boolean;
+}
+
+/** Lists only the folders of the key: others may have millions of files. */
+async function listFiles(
+  backend: Backend,
+  key: Key,
+  query: ListQuery,
+): Promise<readonly ClientFile[] | undefined> {
+  const { prefix = "", after = "", limit, areKeys = false, tombstones } = query;
+  const found: ClientFile[] = [];
+  for (const { name, isFile } of rangesIn(key, prefix)) {
+    if (found.length >= limit) break;
+    if (isFile && compareName(name, after) <= 0) continue;
+    const rest = isFile ? 1 : limit - found.length;
+    const page = await listRange(
+      backend,
+      { after, prefix: name, limit: rest, areKeys, tombstones },
+      (record) => mayRead(key, record.name) && (!isFile || record.name === name),
+    );
+    if (page === undefined) return undefined;
+    found.push(...page);
+    const hasFolder = key.folders.includes(placeOf(name) ?? "");
+    if (isFile && page.length === 0 && hasFolder) found.push({ ...key.record, ...empty, name });
+  }
+  return found;
+}
+
+/** The marker of a folder that has none. */
+const empty = { sha256: emptySha256, size: 0, contentType: "" };
+
+async function listRange(
+  backend: Backend,
+  query: ListQuery,
+  isShown: (record: ClientFile) => boolean,
+): Promise<readonly ClientFile[] | undefined> {
+  const found: ClientFile[] = [];
+  for (let { after = "" } = query;;) {
+    const page = await backend.list({ ...query, after });
+    if (page === undefined) return undefined;
+    found.push(...page.filter(isShown));
+    const last = page.at(-1);
+    if (last === undefined || page.length < query.limit) return found.slice(0, query.limit);
+    // A limit of 1 checks whether a file or a folder exists. Continues after a hidden `_headers`, as more files may follow.
+    const isAnswered = query.limit === 1 && !isHeadersFile(last.name);
+    if (isAnswered || found.length >= query.limit) return found.slice(0, query.limit);
+    after = last.name;
+    await nextTurn();
+  }
+}
+
+/** The parts of a list that a key may see, in the order of their names. */
+function rangesIn(key: Key, prefix: string): readonly Range[] {
+  const { type, name: path } = subjectOf(prefix);
+  if (type !== "file" && type !== "path") return [{ name: prefix, isFile: false }];
+  const own = prefix.slice(0, prefix.length - path.length);
+  const ranges = new Map<string, Range>();
+  for (const name of key.files) {
+    if (name.startsWith(prefix)) ranges.set(name, { name, isFile: true });
+  }
+  for (const folder of key.folders) {
+    const name = own + folder;
+    if (prefix.startsWith(name)) return [{ name: prefix, isFile: false }];
+    if (name.startsWith(prefix)) ranges.set(name, { name, isFile: false });
+    if (own === "") continue;
+    // The parent folders have locks and markers, too.
+    for (const above of foldersOf(folder)) {
+      const name = own + above;
+      if (name.startsWith(prefix)) ranges.set(name, { name, isFile: true });
+    }
+  }
+  return [...ranges.values()].sort((a, b) => compareName(a.name, b.name));
+}

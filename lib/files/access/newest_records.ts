@@ -1,0 +1,53 @@
+/** Finds the records that a change replaces, also at a server that may lack them. */
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
+import { type FileRecord, newerOf, pageRecordsMax } from "../../ring/file_record.ts";
+import { compareName } from "../../storage/store_rules.ts";
+import { isInRing } from "../backend.ts";
+import { folderOf } from "../folder.ts";
+import type { Backend } from "../server_backend.ts";
+
+/**
+ * Returns a function that looks up the newest record or tombstone of each of these files and markers. If no server that
+ * has every file can be reached, it has the records of this server.
+ */
+export async function findNewest(
+  backend: Backend,
+  files: readonly { readonly name: string }[],
+): Promise<Backend["look"]> {
+  if (backend.isCurrent) return (name) => backend.look(name);
+  const names = files.map(({ name }) => name.normalize())
+    .filter((name) => placeOf(name) !== undefined && folderOf(backend, name).hasRecords);
+  const found = new Map<string, FileRecord>();
+  // A list has either the ring's own files or the others.
+  for (const group of Map.groupBy(names, isOwnFile).values()) {
+    for await (const record of listAround(backend, group.sort(compareName))) {
+      found.set(record.name.normalize(), record);
+    }
+  }
+  return (name) => newerOf(backend.look(name), found.get(name.normalize()));
+}
+
+/** Lists the records of sorted names. Reads a page from each name that the last page has not reached. */
+async function* listAround(backend: Backend, names: readonly string[]): AsyncGenerator<FileRecord> {
+  const wanted = new Set(names);
+  const prefix = commonStart(names[0] ?? "", names.at(-1) ?? "");
+  const limit = names.length === 1 ? 1 : pageRecordsMax;
+  let reached = "";
+  for (const name of names) {
+    while (compareName(reached, name) < 0) {
+      const justBefore = [...name].slice(0, -1).join("");
+      const after = compareName(reached, justBefore) < 0 ? justBefore : reached;
+      const page = await backend.list({ prefix, after, limit, tombstones: true }) ?? [];
+      yield* page.filter(isInRing).filter((record) => wanted.has(record.name));
+      if (page.length < limit) return;
+      reached = page.at(-1)?.name ?? name;
+    }
+  }
+}
+
+function commonStart(one: string, other: string): string {
+  const letters = [...one];
+  const end = [...other].findIndex((letter, index) => letter !== letters[index]);
+  return end === -1 ? other : letters.slice(0, end).join("");
+}

@@ -1,0 +1,169 @@
+/**
+ * Decides which permission the new record of a file gets from the previous record. Each kind has its facts (`facts.ts`):
+ *
+ * | kind      | facts                    | made by                          | the next record of the name is      |
+ * | --------- | ------------------------ | -------------------------------- | ----------------------------------- |
+ * | declared  | `private`                | a request, as by `ring private`  | declared                            |
+ * | inherited | `private` with `aclFrom` | the ring, for a protected source | inherited, unless it is a version   |
+ * | exception | `public-read`            | a request, as by `ring public`   | plain; declared with `staysPrivate` |
+ * | plain     | none: the place decides  |                                  | plain                               |
+ *
+ * An exception belongs to one record of one name. No copy gets it, and it returns with an undo only if nobody has closed
+ * the file or a folder above it since.
+ */
+import { currentRequester } from "../../load/client_changes.ts";
+import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { factOf, type Facts, factsBytesMax, withFacts } from "../../protocol/records/facts.ts";
+import { foldersOf, isLongerThan, markerFolder } from "../../protocol/records/name.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile } from "../../ring/request.ts";
+import type { NameOptions, Source } from "../backend.ts";
+import type { Backend } from "../server_backend.ts";
+import { aclOf } from "./private_folders.ts";
+
+/** The facts that control read access to a file or a folder. */
+export type Permission = Pick<Facts, "acl" | "aclFrom" | "passwordFrom" | "staysPrivate" | "was">;
+
+/** A version of a file, and the record that has replaced or deleted it. */
+export interface Version {
+  readonly record: FileRecord;
+  readonly end: FileRecord;
+}
+
+/** The write of a file, and the records that decide its permission. */
+export interface Write {
+  readonly line: ListedFile;
+  /** The record or the tombstone that it replaces. */
+  readonly here: FileRecord | undefined;
+  /** The files whose content it copies. */
+  readonly sources: readonly Source[];
+  /** The version of the same file that it restores; `"lost"` if this server does not have it. */
+  readonly version?: Version | "lost";
+  /** The latest other version with the restored content: that may have got a password meanwhile. */
+  readonly latest?: Version;
+}
+
+/** The permission of a write. `isRequest` means that the client has set it explicitly, so the source cannot limit it. */
+export function permissionOfFile(
+  backend: Pick<Backend, "look" | "isCurrent">,
+  write: Write,
+  { setsAcl = false }: NameOptions = {},
+): Permission & { readonly isRequest?: true } {
+  const { line, here, sources, version, latest } = write;
+  const name = permissionOfName(here);
+  if (line.sha256 === undefined) return name;
+  const acl = aclOf(line);
+  const isRewrite = line.sha256 === here?.sha256 && factOf(line, "restores") === undefined &&
+    sources.every((source) => source.name.normalize() === line.name.normalize());
+  // An object that an older server has hidden keeps its permission when it becomes a file.
+  const isUnhidden = sources.some((source) => subjectOf(source.name).type === "object");
+  const isRequest = setsAcl || isUnhidden || (isRewrite && factOf(line, "aclFrom") === undefined);
+  if (acl !== undefined && isRequest) {
+    const staysPrivate = isRewrite ? factOf(line, "staysPrivate") : isDeclared(name) || undefined;
+    return { acl, ...(acl === "public-read" && { staysPrivate }), isRequest: true };
+  }
+  if (typeof version === "object") return permissionOfVersion(backend, { here, version });
+  if (name.acl !== undefined) return name;
+  if (sources.length > 0) {
+    const isByItself = sources.some(({ name }) => isPrivateByItself(name, backend.look(name)));
+    return isByItself ? { acl: "private", aclFrom: "" } : {};
+  }
+  // The line is from a backup, or from a download.
+  if (acl === "private") {
+    // A new file keeps the permission as it is: an undo deletes the file, and has no permission to restore.
+    return here === undefined ? { acl, aclFrom: factOf(line, "aclFrom") } : inheritedFrom(line);
+  }
+  if (acl === undefined) return {};
+  const isStillOpen = line.sha256 === here?.sha256
+    ? aclOf(here) === acl
+    : latest !== undefined && permissionOfVersion(backend, { here, version: latest }).acl === acl;
+  return isStillOpen || wasOpen(backend, line.name) ? { acl } : {};
+}
+
+/** The permission that a record passes on to the next record of its name. */
+function permissionOfName(record: FileRecord | undefined): Permission {
+  if (record === undefined) return {};
+  if (aclOf(record) === "private") return { acl: "private", aclFrom: factOf(record, "aclFrom") };
+  return factOf(record, "staysPrivate") ? { acl: "private" } : {};
+}
+
+/** Whether a user has made a file private. The ring also makes copies private automatically. */
+export function isDeclared({ acl, aclFrom }: Permission): boolean {
+  return acl === "private" && aclFrom === undefined;
+}
+
+/** The permission for the content of a private record under a name that nobody has declared private. */
+function inheritedFrom(record: Pick<FileRecord, "more">): Permission {
+  return { acl: "private", aclFrom: factOf(record, "aclFrom") ?? "" };
+}
+
+/** Whether a file is private independently of its folder. Its copies then get the permission `private`, too. */
+function isPrivateByItself(name: string, record: FileRecord | undefined): boolean {
+  return placeOf(name) === name && record?.deleted !== true && aclOf(record) === "private" &&
+    !factOf(record ?? {}, "aclFrom");
+}
+
+/** A version returns with the permission that it had, unless its name has been closed since. */
+function permissionOfVersion(
+  backend: Pick<Backend, "look">,
+  { here, version: { record, end } }: Pick<Write, "here"> & { readonly version: Version },
+): Permission {
+  const name = permissionOfName(here);
+  if (aclOf(record) === "public-read") {
+    const staysPrivate = factOf(record, "staysPrivate");
+    const isNameClosed = isDeclared(name) && !(staysPrivate && end.stamp === here?.stamp &&
+      end.sha256 !== record.sha256);
+    // Equal stamps mean one change. Making the folder private in that change ends the exception; deleting or keeping it
+    // does not.
+    const isFolderClosed = markersAbove(backend, record.name).some((marker) =>
+      marker.deleted || factOf(marker, "was") ? marker.stamp > end.stamp : marker.stamp >= end.stamp
+    );
+    if (!isNameClosed && !isFolderClosed) return { acl: "public-read", staysPrivate };
+  }
+  if (isDeclared(name)) return name;
+  return aclOf(record) === "private" ? inheritedFrom(record) : {};
+}
+
+/** Whether no folder above a file was private before the current command, as in a new ring that gets a backup. */
+function wasOpen(backend: Pick<Backend, "look" | "isCurrent">, name: string): boolean {
+  const command = currentRequester()?.command;
+  return backend.isCurrent && command !== undefined &&
+    markersAbove(backend, name).every((marker) =>
+      originOf(marker).command === command && factOf(marker, "was") === undefined
+    );
+}
+
+/** The markers of the private folders that a file is in, also of those that are deleted. */
+function markersAbove(backend: Pick<Backend, "look">, name: string): readonly FileRecord[] {
+  return foldersOf(name).flatMap((folder) => backend.look(markerFolder + folder) ?? [])
+    .filter((marker) => aclOf(marker) === "private");
+}
+
+/** Whether the field `more` may have facts of a permission, or `restores`. Does not parse it. */
+export function hasPermission(more = ""): boolean {
+  return /"(?:acl|aclFrom|passwordFrom|staysPrivate|was|restores)":/.test(more);
+}
+
+/** Replaces the permission in the field `more` of a write, and removes `restores`, which no record keeps. */
+export function withPermission<Line extends { readonly more?: string }>(
+  line: Line,
+  { acl, aclFrom, passwordFrom, staysPrivate, was }: Permission,
+): Line {
+  const isNone = (acl ?? was ?? passwordFrom) === undefined;
+  if (isNone && !hasPermission(line.more)) return line;
+  const facts = { acl, aclFrom, passwordFrom, staysPrivate, was, restores: undefined };
+  const more = withFacts(line.more, facts);
+  if (!isTooLong({ more })) return { ...line, more };
+  // Without the name of its source, the file stays private wherever it goes.
+  return { ...line, more: withFacts(more, { aclFrom: aclFrom && "", passwordFrom: undefined }) };
+}
+
+/** Whether a write has more facts than the other servers accept. */
+export function isTooLong({ more = "" }: { readonly more?: string }): boolean {
+  return isLongerThan(more, factsBytesMax) &&
+    isLongerThan(
+      withFacts(more, { by: undefined, command: undefined, what: undefined }),
+      factsBytesMax,
+    );
+}

@@ -1,0 +1,198 @@
+/**
+ * Private folders and files: only clients with the ring's secret may read them, or with a key for their folder.
+ *
+ * The permission is `acl` in the field `more` of a record, with a value of S3:
+ *
+ * - `private` in the marker of a folder counts for everything in it, at any depth. Buckets that S3 has made have it, as
+ *   its users expect (`lib/web/s3/buckets.ts`).
+ * - `private` in the record of a file counts for that file.
+ * - `public-read` in the record of a file opens it, in a private folder, too. In a marker it only says that the folder
+ *   itself is not private. It does not open a folder in a private one: servers of older versions have stored it there
+ *   without any effect when such a folder was moved.
+ *
+ * A folder stays private when it is deleted: the tombstone of its marker keeps the permission, and `ring gc` keeps the
+ * tombstone.
+ */
+import { isClosing, markerNameOf } from "../../protocol/own_files/marker.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { type Acl, factOf, withFacts } from "../../protocol/records/facts.ts";
+import { foldersOf, markerFolder, nameError } from "../../protocol/records/name.ts";
+import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import type { FileAnswer, ListedFile, Readers } from "../../ring/request.ts";
+import type { Problem } from "../../web/http/reply.ts";
+import { findRecord } from "../backend.ts";
+import { receiveFile, sourceOf } from "../file_request.ts";
+import { folderOf } from "../folder.ts";
+import type { Backend } from "../server_backend.ts";
+import { RecentAnswers } from "./recent_answers.ts";
+
+/** How many folders are remembered. */
+const knownMax = 8192;
+
+/**
+ * Writes the marker of a folder, which has a slash at its end. Without `access`, keeps a marker that already exists: the
+ * answer then has status 412.
+ */
+export async function markFolder(
+  backend: Backend,
+  folder: string,
+  access?: { readonly isPrivate: boolean },
+): Promise<FileAnswer> {
+  const name = markerNameOf(folder);
+  const put = await receiveFile(backend, { name, size: 0 }, sourceOf(new Uint8Array(0)));
+  const { answer } = await backend.request({
+    ...put,
+    ...(access === undefined
+      ? { replaces: "" }
+      : { more: withFacts(undefined, { acl: access.isPrivate ? "private" : "public-read" }) }),
+  });
+  return answer;
+}
+
+/**
+ * The folder whose permission a line in the list of a change sets, with a slash at its end; `undefined` for other lines.
+ * Clients may write no other files of the ring's own.
+ */
+export function permittedFolder(file: ListedFile): string | undefined {
+  const place = placeOf(file.name);
+  const isPermission = file.sha256 === emptySha256 && aclOf(file) !== undefined;
+  return isPermission && place?.endsWith("/") ? place : undefined;
+}
+
+/** The permission that a client has set for a file; or for a folder, by its marker. */
+export function aclOf(record: Pick<FileRecord, "more"> | undefined): Acl | undefined {
+  return record && factOf(record, "acl");
+}
+
+/** The folder that a file or a folder is in, with a slash at its end; empty for the top. */
+export function parentOf(place: string): string {
+  return place.slice(0, place.lastIndexOf("/", place.length - 2) + 1);
+}
+
+/** The marker of a folder on this server's disk, or its tombstone. */
+export function markerOf(backend: Pick<Backend, "look">, folder: string): FileRecord | undefined {
+  return backend.look(markerNameOf(folder));
+}
+
+/** Whether the command of a marker has closed its folder as a side effect, which an undo takes back. */
+export function isUndoable(marker: FileRecord): boolean {
+  return isClosing(marker) && factOf(marker, "aclFrom") !== undefined &&
+    factOf(marker, "was") === undefined;
+}
+
+/** The private folders that a file is in and that are deleted, each with a slash at its end. */
+export function deletedFoldersOf(backend: Pick<Backend, "look">, name: string): readonly string[] {
+  return foldersOf(name).map((folder) => `${folder}/`).filter((folder) => {
+    const marker = markerOf(backend, folder);
+    return marker?.deleted === true && aclOf(marker) === "private";
+  });
+}
+
+/** The readers from an earlier time, without the private folder if somebody has opened that since. */
+export function stillHolding(
+  backend: Pick<Backend, "look">,
+  readers: Readers,
+): Readers | undefined {
+  const { isPrivate, ...rest } = readers;
+  const isOpened = isPrivate && rest.place.endsWith("/") &&
+    aclOf(markerOf(backend, rest.place)) === "public-read";
+  if (!isOpened) return readers;
+  return rest.users?.length === 0 ? undefined : rest;
+}
+
+/** Adds the files and folders that were made private to the answer to a write. */
+export function withPrivate(answer: FileAnswer, madePrivate: readonly string[]): FileAnswer {
+  return madePrivate.length === 0 || answer.status >= 300 ? answer : { ...answer, madePrivate };
+}
+
+/** Finds the private folders and files for one web front. */
+export class PrivateFolders {
+  readonly #backend: Backend;
+  readonly #recordOf: Backend["look"];
+  /** The private folder that each folder is, or is in. It is valid while `activity.ownFiles` is `version`. */
+  readonly #folders = { version: -1, privateOf: new Map<string, string | undefined>() };
+  readonly #asked: RecentAnswers<Acl | undefined>;
+
+  /** `recordOf` returns the record or the tombstone of a file, from a cache if there is one. */
+  constructor(backend: Backend, recordOf: Backend["look"]) {
+    this.#backend = backend;
+    this.#asked = new RecentAnswers(backend);
+    this.#recordOf = recordOf;
+  }
+
+  /**
+   * Finds the place that makes a file or a folder private, as far as this server has the files: the file itself, or the
+   * nearest private folder, with a slash at its end. `undefined` if it is not private.
+   */
+  findHere(name: string): string | undefined {
+    const folder = this.#privateOf(name.slice(0, name.lastIndexOf("/") + 1));
+    if (name.endsWith("/") || name === "") return folder;
+    const acl = aclOf(this.#recordOf(name));
+    if (acl === undefined) return folder;
+    return acl === "private" ? name : undefined;
+  }
+
+  /** As {@linkcode findHere}, or the reason why the server cannot find out now. */
+  find(name: string): string | undefined | Promise<string | Problem | undefined> {
+    return this.#backend.isCurrent ? this.findHere(name) : this.#findElsewhere(name);
+  }
+
+  /** Whether a file has the permission `public-read`; `false` if the server cannot find out now. */
+  isException(name: string): boolean | Promise<boolean> {
+    if (this.#backend.isCurrent) return aclOf(this.#recordOf(name)) === "public-read";
+    return this.#asked.get(name, () => this.#ask(name)).then((acl) => acl === "public-read");
+  }
+
+  #privateOf(folder: string): string | undefined {
+    if (folder === "") return undefined;
+    const { ownFiles } = this.#backend.activity;
+    if (this.#folders.version !== ownFiles || this.#folders.privateOf.size >= knownMax) {
+      this.#folders.version = ownFiles;
+      this.#folders.privateOf.clear();
+    }
+    const { privateOf } = this.#folders;
+    const known = privateOf.get(folder);
+    if (known !== undefined || privateOf.has(folder)) return known;
+    const path = folder.slice(0, -1);
+    const marker = this.#backend.look(markerFolder + path);
+    const found = isClosing(marker)
+      ? folder
+      : this.#privateOf(path.slice(0, path.lastIndexOf("/") + 1));
+    privateOf.set(folder, found);
+    return found;
+  }
+
+  async #findElsewhere(name: string): Promise<string | Problem | undefined> {
+    const folders = foldersOf(name).map((folder) => ({
+      asked: markerFolder + folder,
+      place: `${folder}/`,
+    }));
+    const isKnownHere = name.endsWith("/") || !folderOf(this.#backend, name).hasRecords;
+    const own = isKnownHere ? [] : [{ asked: name, place: name }];
+    for (const { asked, place } of [...own, ...folders.reverse()]) {
+      if (nameError(asked) !== undefined) continue;
+      const acl = await this.#asked.get(asked, () => this.#ask(asked));
+      if (typeof acl === "object") return acl;
+      if (acl === "private") return place;
+      if (acl === "public-read" && place === name) return undefined;
+    }
+    return undefined;
+  }
+
+  /** Asks the other servers for the permission of a file or a marker. */
+  async #ask(name: string): Promise<Acl | undefined | Problem> {
+    const isFile = placeOf(name) === name;
+    const permissionIn = (record: Pick<FileRecord, "deleted" | "more"> | undefined) =>
+      isFile || isClosing(record) ? aclOf(record) : undefined;
+    const listed = await this.#backend.list({ prefix: name, limit: 1, tombstones: true });
+    if (listed !== undefined) return permissionIn(listed.find((record) => record.name === name));
+    const here = this.#backend.look(name);
+    // No server that has every file can be reached. The permission of the folder still counts.
+    if (isFile) return aclOf(here);
+    const found = await findRecord(this.#backend, name);
+    if (found.outcome === "unknown") return { status: found.status, detail: found.error };
+    if (found.outcome === "missing") return here?.deleted ? permissionIn(here) : undefined;
+    // An answer of the other servers does not have the field `more`. If nobody can tell, the folder counts as private.
+    return here?.stamp === found.record.stamp ? aclOf(here) : "private";
+  }
+}

@@ -1,0 +1,492 @@
+/**
+ * Site rules: the files `_headers` and `_redirects` in the folder of each site. They are read again when they change.
+ *
+ * Redirects and header fields apply only in the folder of a site, and only if this server has the two files. Passwords
+ * protect a file at every address: it can also be read at the address of the ring, or at a server without the site's
+ * `--domain`. So passwords apply in every folder, and a server that may lack the newest `_headers` asks the others for
+ * it.
+ */
+import { factOf, type PasswordFrom } from "../../protocol/records/facts.ts";
+import { isFromGuest } from "../../protocol/records/guest_files.ts";
+import {
+  foldersOf,
+  headersName,
+  isHeadersFile,
+  nameError,
+  quoteText,
+} from "../../protocol/records/name.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
+import type { Readers } from "../../ring/request.ts";
+import type { BodyReader } from "../../storage/store.ts";
+import { withSiteFields } from "../../web/files/conditional.ts";
+import {
+  ByteCache,
+  FileCache,
+  type FoundFile,
+  readWhole,
+  type StoredFile,
+} from "../../web/files/file_cache.ts";
+import { andThen, type Problem } from "../../web/http/reply.ts";
+import { isInRing, type Refusal } from "../backend.ts";
+import { folderOf } from "../folder.ts";
+import type { Backend } from "../server_backend.ts";
+import { decodeRules, ruleBytesMax } from "../site/path_table.ts";
+import { Redirects, redirectsName } from "../site/redirects.ts";
+import { headersProblem, SiteHeaders } from "../site/site_headers.ts";
+import type { Protection } from "./basic_auth.ts";
+import type { Version } from "./permission.ts";
+import { aclOf, deletedFoldersOf, parentOf, PrivateFolders } from "./private_folders.ts";
+import { RecentAnswers } from "./recent_answers.ts";
+
+/** How many bytes of rules are kept, and how many are kept parsed, in bytes of their files. */
+const parsedBytesMax = 4 * 1024 * 1024;
+
+/** How deeply the folder of a site can be nested. To check a path with thousands of folders would take too long. */
+const siteDepthMax = 16;
+
+/** The file with the passwords, and its compressed forms. */
+const headersFile = /^\/_headers(?:\.(?:br|gz))?$/;
+
+/** The protection of a `_headers` with passwords: only the ring's secret gives access. */
+export const secretOnly: Protection = { path: `/${headersName}`, users: [], setsCaching: false };
+
+/** The protection of a site whose `_headers` has passwords that protect nothing. */
+const siteClosed: Protection = { ...secretOnly, path: "/*" };
+
+/** The passwords of a file, or the reason why the server cannot find them now; `undefined` if everybody may read it. */
+export type FoundProtection = Protection | Problem | undefined;
+
+/** How many `_headers` are remembered with their older versions. */
+const pastHeadersMax = 1000;
+
+type FoundHeaders = SiteHeaders | Problem | undefined;
+
+/** The rules of one site, as far as this server has them. */
+export interface Rules {
+  readonly headers: SiteHeaders | undefined;
+  readonly redirects: Redirects | undefined;
+}
+
+/** The rules of all sites of one web front, by the folder of each: empty, or with a slash at the end. */
+export class SiteRules {
+  readonly #backend: Backend;
+  readonly #files: FileCache;
+  readonly folders: PrivateFolders;
+  readonly #parseHeaders = parser((text) => new SiteHeaders(text));
+  readonly #parseRedirects = parser((text) => new Redirects(text));
+  readonly #asked: RecentAnswers<SiteHeaders | undefined>;
+  /** The versions of each `_headers`, as a cache until any file changes: an undo asks for them for each of its files. */
+  readonly #past = new Map<string, readonly FileRecord[]>();
+  #pastVersion: number | undefined;
+
+  /** `recordOf` returns the record or the tombstone of a file, from a cache if there is one. */
+  constructor(backend: Backend, recordOf = (name: string) => backend.look(name)) {
+    this.#backend = backend;
+    this.#asked = new RecentAnswers(backend);
+    this.#files = new FileCache(backend, () => "no-cache", { bytesMax: parsedBytesMax });
+    this.folders = new PrivateFolders(backend, recordOf);
+  }
+
+  /** The rules of the site in a folder. Returns a promise only if a large file has to be read first. */
+  rulesOf(folder: string): Rules | Promise<Rules> {
+    const headers = this.#rulesIn(folder + headersName, this.#parseHeaders);
+    const redirects = this.#rulesIn(folder + redirectsName, this.#parseRedirects);
+    return headers instanceof Promise || redirects instanceof Promise
+      ? Promise.all([headers, redirects]).then(([headers, redirects]) => ({ headers, redirects }))
+      : { headers, redirects };
+  }
+
+  #rulesIn<Parsed>(
+    name: string,
+    parse: (file: Pick<StoredFile, "record" | "bytes">) => Parsed | undefined,
+  ): Parsed | undefined | Promise<Parsed | undefined> {
+    const file = this.#files.getRuleFromDisk(name);
+    if (file === undefined) return undefined;
+    const { record, record: { size, sha256 } } = file;
+    const known = parse(file);
+    if (known !== undefined || size <= inlineBytesMax || size > ruleBytesMax) return known;
+    return readWhole(size, () => this.#backend.openBody(sha256))
+      .then((bytes) => bytes && parse({ record, bytes }));
+  }
+
+  /** The entity tag of a file, with the header fields that the site in the folder `root` sets for it. */
+  withFields(
+    etag: string,
+    { name, root }: { readonly name: string; readonly root: string },
+  ): string | Promise<string> {
+    return andThen(this.rulesOf(root), ({ headers }) => {
+      const fields = headers?.find(`/${name.slice(root.length)}`);
+      return fields === undefined ? etag : withSiteFields(etag, fields);
+    });
+  }
+
+  /**
+   * Finds what protects a file or a folder, whose name ends with a slash: passwords, or the permission `private`
+   * (`private_folders.ts`).
+   *
+   * @param options.isPast Whether the older versions of a file are meant. They keep the protection that the file had.
+   */
+  protectionOf(name: string, { isPast = false } = {}): FoundProtection | Promise<FoundProtection> {
+    const guard = isPast ? this.#pastGuardOf(name) : this.guardOf(name);
+    return andThen(guard, (guard) => guard?.protection);
+  }
+
+  /**
+   * Finds what protects a file or a folder, and where. The `_headers` nearest to it decides about passwords. Of a
+   * password and a permission, the one for the smaller part of the ring decides; if both are for the same folder, the
+   * password. So a folder can be private within one that has passwords, and the owner of a private folder can let some
+   * people in. No password opens a private file.
+   *
+   * @param options.outside Ignores each `_headers` in this folder, whose name ends with a slash or is empty.
+   */
+  guardOf(name: string, options?: { readonly outside?: string }): FoundGuard {
+    // The ring does not use a `_headers` in a bucket. Its passwords may be those of another site.
+    if (this.#isUnread(name)) return { protection: secretOnly, place: name };
+    return andThen(
+      this.passwordOf(name, options),
+      (password) => andThen(this.folders.find(name), (place) => nearer(password, place)),
+    );
+  }
+
+  /** As {@linkcode guardOf}, but ignores the permission `private`. */
+  passwordOf(name: string, { outside }: { readonly outside?: string } = {}): FoundGuard {
+    return search(
+      name,
+      ({ folder, path }) =>
+        outside !== undefined && folder.startsWith(outside)
+          ? undefined
+          : andThen(this.#newestHeaders(folder), (headers) => protectionIn(headers, path)),
+    );
+  }
+
+  /** A reference to the passwords that a file has now. It stays valid when the file or the passwords change. */
+  async findPasswordFrom(name: string): Promise<PasswordFrom | undefined> {
+    const { site } = await this.passwordOf(name) ?? {};
+    const isKnown = site !== undefined && this.#backend.isCurrent;
+    const headers = isKnown ? this.#backend.look(site + headersName) : undefined;
+    return headers && { name, stamp: headers.stamp };
+  }
+
+  /** The passwords that such a reference names; `undefined` if this server no longer has their `_headers`. */
+  passwordFrom({ name, stamp }: PasswordFrom): FoundGuard {
+    return search(name, async ({ folder, path }) => {
+      const record = this.#versionsIn(folder).find((headers) => headers.stamp === stamp);
+      if (record === undefined || !hasRules(record)) return undefined;
+      return protectionIn(await this.#parse(record) ?? unreadable, path);
+    });
+  }
+
+  /** The older versions of a file have the strictest protection that one of them has had. */
+  #pastGuardOf(name: string): FoundGuard {
+    const closed = { protection: secretOnly, place: name };
+    const versions = this.#backend.past.versions(name);
+    const isPrivate = this.#isUnread(name) || deletedFoldersOf(this.#backend, name).length > 0 ||
+      this.folders.findHere(parentOf(name)) !== undefined ||
+      versions.some((record) =>
+        aclOf(record) === "private" || factOf(record, "was")?.private !== undefined
+      );
+    if (isPrivate) return closed;
+    // The passwords at the end of each version that had some; `undefined` if their `_headers` is gone.
+    const ends = versions.flatMap((end, index) =>
+      factOf(end, "was")?.password && index + 1 < versions.length
+        ? [this.#passwordAmong(name, ({ stamp }) => stamp < end.stamp)]
+        : []
+    );
+    const found = search(name, (place) => this.#findInPast(place)) ?? this.guardOf(name);
+    return andThen(found, (guard) => {
+      // A password that was added later must not open these versions.
+      const isKept = (before: Guard | undefined) =>
+        guard !== undefined && before !== undefined &&
+        usersOf(guard).every((user) => usersOf(before).includes(user));
+      return ends.every(isKept) ? guard : closed;
+    });
+  }
+
+  /**
+   * Finds the passwords that protected a version when it was replaced. Ignores passwords that the replacing command has
+   * set: an undo of that command removes them, too.
+   */
+  passwordBefore({ record: { name, stamp }, end }: Version): Guard | undefined {
+    const { command } = originOf(end);
+    const isOwn = (headers: FileRecord) =>
+      command !== undefined && headers.stamp > stamp && originOf(headers).command === command;
+    return this.#passwordAmong(name, (headers) => headers.stamp < end.stamp && !isOwn(headers));
+  }
+
+  /** Reads the large versions of `_headers` that {@linkcode passwordBefore} needs: it finds only those in memory. */
+  async readBefore({ record: { name, stamp }, end }: Version): Promise<void> {
+    const folders = foldersOf(name).slice(0, siteDepthMax).map((path) => `${path}/`);
+    for (const folder of ["", ...folders]) {
+      // Reads each `_headers` that was current during the life of the version.
+      for (const headers of this.#versionsIn(folder)) {
+        if (headers.stamp < end.stamp && headers.size > inlineBytesMax) await this.#parse(headers);
+        if (headers.stamp <= stamp) break;
+      }
+    }
+  }
+
+  /** Whether this server still has a `_headers` that protected a version at its end. */
+  hadPassword({ record: { name }, end }: Version): boolean {
+    return this.#passwordAmong(name, ({ stamp }) => stamp < end.stamp) !== undefined;
+  }
+
+  /** Finds the passwords of a file in the newest version of each `_headers` that passes a test. */
+  #passwordAmong(name: string, test: (headers: FileRecord) => boolean): Guard | undefined {
+    return search(name, ({ folder, path }) => {
+      const record = this.#versionsIn(folder).find(test);
+      if (record === undefined || !hasRules(record)) return undefined;
+      return protectionIn(this.#parseSmall(record) ?? unreadable, path);
+    });
+  }
+
+  #isUnread(name: string): boolean {
+    return headersFile.test(name.slice(name.lastIndexOf("/"))) &&
+      !folderOf(this.#backend, name).hasRecords;
+  }
+
+  /** Whether a file is protected, as far as this server has the files. */
+  isProtected(name: string): boolean {
+    return this.hasPasswordHere(name) || this.folders.findHere(name) !== undefined;
+  }
+
+  /** Whether a file needs a password, as far as this server has the files. */
+  hasPasswordHere(name: string): boolean {
+    const find = ({ folder, path }: Place) => {
+      const file = this.#files.getRuleFromDisk(folder + headersName);
+      // A large file is not in memory.
+      return protectionIn(file && (this.#parseHeaders(file) ?? unreadable), path);
+    };
+    return search(name, find) !== undefined;
+  }
+
+  /** Finds the passwords in the newest version of a `_headers` that protects a path. */
+  #findInPast({ folder, path }: Place): FoundProtection {
+    if (headersFile.test(path)) return secretOnly;
+    for (const record of this.#versionsIn(folder)) {
+      const headers = hasRules(record) ? this.#parseSmall(record) ?? unreadable : undefined;
+      const protection = protectionIn(headers, path);
+      if (protection !== undefined) return protection;
+    }
+    return undefined;
+  }
+
+  /** All versions of the `_headers` in a folder, the newest first. */
+  #versionsIn(folder: string): readonly FileRecord[] {
+    const { filesVersion, past } = this.#backend;
+    const isFull = this.#past.size >= pastHeadersMax;
+    if (filesVersion === undefined || filesVersion !== this.#pastVersion || isFull) {
+      this.#past.clear();
+    }
+    this.#pastVersion = filesVersion;
+    const versions = this.#past.get(folder) ?? past.versions(folder + headersName);
+    this.#past.set(folder, versions);
+    return versions;
+  }
+
+  /** Parses a version of a `_headers`; `undefined` if its body is large, or missing here. */
+  #parseSmall(record: FileRecord): SiteHeaders | undefined {
+    const known = this.#parseHeaders({ record });
+    if (known !== undefined) return known;
+    const body = this.#backend.openBody(record.sha256);
+    try {
+      return body?.bytes && this.#parseHeaders({ record, bytes: body.bytes });
+    } finally {
+      body?.close();
+    }
+  }
+
+  #newestHeaders(folder: string): FoundHeaders | Promise<FoundHeaders> {
+    const name = folder + headersName;
+    if (!this.#backend.isCurrent) {
+      if (nameError(name) !== undefined) return undefined;
+      return this.#asked.get(name, async () => this.#read(await this.#files.find(name)));
+    }
+    const file = this.#files.getRuleFromDisk(name);
+    return file && (this.#parseHeaders(file) ?? this.#read(file));
+  }
+
+  /** Reads a file that is not in memory: it is large, its body is lost here, or it comes from another server. */
+  async #read(found: FoundFile): Promise<FoundHeaders> {
+    if (found === "missing") return undefined;
+    if ("detail" in found) return found;
+    const { record, reader } = found;
+    // Passwords in a bucket or from a guest do not count: the servers that have every file do not read them.
+    if (!isInRing(record) || isFromGuest(record)) {
+      reader?.close();
+      return undefined;
+    }
+    const headers = await this.#parse(record, reader);
+    if (headers !== undefined) return headers;
+    // The body is lost here.
+    return reader === undefined
+      ? await this.#read(await this.#files.findElsewhere(record.name))
+      : unreadable;
+  }
+
+  /**
+   * Parses a version of a `_headers`, with its open body if that comes from another server; `undefined` without one.
+   */
+  async #parse(record: FileRecord, reader?: BodyReader): Promise<FoundHeaders> {
+    const { size, sha256 } = record;
+    const known = this.#parseHeaders({ record });
+    if (known !== undefined || size > ruleBytesMax) {
+      reader?.close();
+      return known ?? unreadable;
+    }
+    const bytes = await readWhole(size, () => reader ?? this.#backend.openBody(sha256));
+    return bytes && this.#parseHeaders({ record, bytes });
+  }
+}
+
+/** Why a write is refused: the file is a `_headers` with passwords that protect nothing. */
+export function refuseHeaders(
+  backend: Pick<Backend, "openBody">,
+  { name, sha256 = "", size = 0, body }: {
+    readonly name: string;
+    readonly sha256?: string;
+    readonly size?: number;
+    readonly body?: Uint8Array | undefined;
+  },
+): undefined | Promise<Refusal | undefined> {
+  if (!isHeadersFile(name) || size > ruleBytesMax) return undefined;
+  return (async () => {
+    const bytes = body ?? await readWhole(size, () => backend.openBody(sha256));
+    const problem = bytes && headersProblem(bytes);
+    if (problem === undefined) return undefined;
+    return { status: 409, error: `Cannot use ${quoteText(name)}. ${problem}` };
+  })();
+}
+
+/** Whether a version of a `_headers` had an effect. */
+function hasRules(record: FileRecord): boolean {
+  return record.deleted !== true && !isFromGuest(record);
+}
+
+/** Refuses requests for files that might need a password. */
+const unreadable: Problem = {
+  status: 503,
+  detail: `The passwords of this site, in ${headersName}, cannot be read now; try again`,
+};
+
+/** The place of a file in a site: the folder of the site, and the path in it, which begins with a slash. */
+interface Place {
+  readonly folder: string;
+  readonly path: string;
+}
+
+/** The passwords for a path in a `_headers`. */
+function protectionIn(headers: FoundHeaders, path: string): FoundProtection {
+  if (headers === undefined || "detail" in headers) return headers;
+  if (headers.flaw !== undefined) return siteClosed;
+  return headers.hasPasswords && headersFile.test(path) ? secretOnly : headers.protectionOf(path);
+}
+
+/** The protection of a file, and its place. */
+export interface Guard {
+  readonly protection: Protection | Problem;
+  /** The file itself, or the folder that is protected, with a slash at its end; empty for all files. */
+  readonly place: string;
+  /** The folder of the `_headers` that has the passwords. */
+  readonly site?: string;
+  /** The private file or folder, if there is one; also if passwords open it. */
+  readonly closed?: string;
+}
+
+/** The readers of the files behind a guard. */
+export function readersAt(guard: Guard): Readers {
+  const { place, closed } = guard;
+  const users = usersOf(guard);
+  // Passwords that cannot be read stay in force when the folder is opened.
+  return closed === undefined || "detail" in guard.protection
+    ? { users, place }
+    : { users, place: closed, isPrivate: true };
+}
+
+/** Finds what protects a file by rules that are not those of a ring. `closed` is its nearest private folder. */
+export function guardAmong(name: string, { headersIn, closed }: {
+  readonly headersIn: (folder: string) => SiteHeaders | "damaged" | undefined;
+  readonly closed: string | undefined;
+}): Guard | undefined {
+  const find = ({ folder, path }: Place) => {
+    const headers = headersIn(folder);
+    return protectionIn(headers === "damaged" ? unreadable : headers, path);
+  };
+  return nearer(search(name, find), closed);
+}
+
+/** The users who get past a guard with a password. */
+export function usersOf({ protection }: Guard): readonly string[] {
+  return "detail" in protection ? [] : protection.users;
+}
+
+type FoundGuard = Guard | undefined | Promise<Guard | undefined>;
+
+/** Whether a password opens a private place of the same file: only a folder that has the password's place in it. */
+export function opens(password: Guard, closed: string): boolean {
+  const isFolder = closed === "" || closed.endsWith("/");
+  return isFolder && password.place.length >= closed.length;
+}
+
+/** Decides between the passwords for a place, and the permission `private` of a place. */
+function nearer(
+  password: Guard | undefined,
+  place: string | Problem | undefined,
+): Guard | undefined {
+  if (typeof place === "object") return { protection: place, place: "" };
+  if (place === undefined) return password;
+  const decides = password !== undefined &&
+    (opens(password, place) || "detail" in password.protection);
+  return { ...(decides ? password : { protection: secretOnly, place }), closed: place };
+}
+
+/** The folder that a rule such as `/members/*` in a `_headers` protects. A rule for one path protects only the file. */
+function placeOf(rule: string, { name, folder }: { name: string; folder: string }): string {
+  const decoded = decodeURI(rule);
+  const [start = ""] = decoded.split(/\*|(?<=\/):/, 1);
+  return start === decoded ? name : name.slice(0, folder.length + start.lastIndexOf("/"));
+}
+
+/** Searches all sites that a file can be in, from the innermost folder upwards. */
+function search(name: string, find: (place: Place) => FoundProtection): Guard | undefined;
+function search(
+  name: string,
+  find: (place: Place) => FoundProtection | Promise<FoundProtection>,
+): FoundGuard;
+function search(
+  name: string,
+  find: (place: Place) => FoundProtection | Promise<FoundProtection>,
+): FoundGuard {
+  let end = -1;
+  for (let depth = 0; depth < siteDepthMax; depth++) {
+    const next = name.indexOf("/", end + 1);
+    if (next === -1) break;
+    end = next;
+  }
+  const searchFrom = (end: number): FoundGuard => {
+    const folder = name.slice(0, end + 1);
+    return andThen(find({ folder, path: `/${name.slice(end + 1)}` }), (protection) => {
+      if (protection !== undefined) {
+        const place = "detail" in protection ? folder : placeOf(protection.path, { name, folder });
+        return { protection, place, site: folder };
+      }
+      if (end === -1) return undefined;
+      return searchFrom(name.lastIndexOf("/", end - 1));
+    });
+  };
+  return searchFrom(end);
+}
+
+/** Returns a function that parses a file once; it returns `undefined` for one that is not in memory. */
+function parser<Rules>(
+  parse: (text: string) => Rules,
+): (file: Pick<StoredFile, "record" | "bytes">) => Rules | undefined {
+  const known = new ByteCache<Rules>(parsedBytesMax);
+  return ({ record: { sha256 }, bytes }) => {
+    const last = known.get(sha256);
+    if (last !== undefined || bytes === undefined) return last;
+    const rules = parse(decodeRules(bytes));
+    known.set(sha256, rules, bytes.length);
+    return rules;
+  };
+}

@@ -1,0 +1,160 @@
+/**
+ * Visible files: the backend for clients that may not read every file. It hides all other files, also in lists. So they
+ * are missing wherever lists are shown: in HTML pages, JSON, WebDAV, and the page of the ring.
+ */
+import { type Subject, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { foldersOf, quoteText } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { SearchOptions, SearchPage } from "../../storage/store.ts";
+import { Turns } from "../../turn.ts";
+import { endOf } from "../../web/files/listing.ts";
+import { andThen } from "../../web/http/reply.ts";
+import type { ClientFile } from "../backend.ts";
+import { changeAllowed } from "../change.ts";
+import type { History } from "../history.ts";
+import type { Backend, ListQuery } from "../server_backend.ts";
+
+/** Whether a client may read a file, or its older versions, or a folder, whose name ends with a slash. */
+type MayRead = (name: string, options?: { readonly isPast: boolean }) => boolean | Promise<boolean>;
+
+/**
+ * A backend that has only the files that `mayRead` accepts. Its lists leave out the folders that it does not accept.
+ */
+export function visibleFiles(backend: Backend, mayRead: MayRead): Backend {
+  const mayUse: MayRead = (name, options) => mayUseSubject(subjectOf(name), mayRead, options);
+  return withMembers(backend, {
+    // While this server may lack files, `request` finds them.
+    look: (name) => mayUse(name) === true ? backend.look(name) : undefined,
+    request: async (ask, options) => {
+      if (await mayUse(ask.item)) return await backend.request(ask, options);
+      const { type, item } = ask;
+      return { answer: { type, item, status: 403, error: "This file needs a password" } };
+    },
+    changeFiles: (files, options) =>
+      changeAllowed(backend, files, {
+        ...options,
+        refusalOf: async (name) =>
+          await mayUse(name)
+            ? undefined
+            : { status: 403, error: `${quoteText(name)} needs a password` },
+      }),
+    list: (query) => listVisible(backend, query, mayUse),
+    search: () => undefined,
+    past: visiblePast(backend.past, (name) => mayUse(name, { isPast: true }) === true),
+  });
+}
+
+/** Whether a client may use a file: if it may read what the file is about. */
+function mayUseSubject(
+  subject: Subject,
+  mayRead: MayRead,
+  options?: { readonly isPast: boolean },
+): boolean | Promise<boolean> {
+  switch (subject.type) {
+    case "file":
+      return mayRead(subject.name, options);
+    case "path":
+      // This can be a file or a folder.
+      return andThen(
+        mayRead(subject.name, options),
+        (may) => may && mayRead(`${subject.name}/`, options),
+      );
+    case "object":
+    case "bucket":
+      return mayRead(subject.name.normalize(), options);
+    case "upload":
+      return true;
+    case "ring":
+      return false;
+  }
+}
+
+/** Searches among the files that `mayRead` accepts, and that are in no folder that it does not accept. */
+export async function searchVisible(
+  backend: Backend,
+  options: SearchOptions,
+  mayRead: MayRead,
+): Promise<SearchPage | undefined> {
+  const page = backend.search(options);
+  if (page === undefined) return undefined;
+  const files: FileRecord[] = [];
+  const turns = new Turns();
+  for (const record of page.files) {
+    await turns.share();
+    // The folder that is searched may be a public folder inside a protected one.
+    const folders = foldersOf(record.name).map((folder) => `${folder}/`)
+      .filter((folder) => folder.length > options.prefix.length);
+    if (await areAll([...folders, record.name], mayRead)) files.push(record);
+  }
+  return { ...page, files };
+}
+
+async function areAll(names: readonly string[], mayRead: MayRead): Promise<boolean> {
+  for (const name of names) if (!await mayRead(name)) return false;
+  return true;
+}
+
+/** The older versions of the files that `mayRead` accepts. */
+function visiblePast(past: History, mayRead: (name: string) => boolean): History {
+  return withMembers(past, {
+    versions: (name) => mayRead(name) ? past.versions(name) : [],
+    filesAfter: (query) => {
+      const { files, ...page } = past.filesAfter(query);
+      return { ...page, files: new Map([...files].filter(([name]) => mayRead(name))) };
+    },
+  });
+}
+
+/** An object in which some members are replaced. */
+export function withMembers<Target extends object>(
+  target: Target,
+  members: Partial<Target>,
+): Target {
+  return new Proxy(target, {
+    get(_, key) {
+      const value: unknown = Reflect.get(key in members ? members : target, key);
+      return typeof value === "function" ? value.bind(target) : value;
+    },
+  });
+}
+
+async function listVisible(
+  backend: Backend,
+  query: ListQuery,
+  mayUse: MayRead,
+): Promise<readonly ClientFile[] | undefined> {
+  const { prefix = "", limit } = query;
+  const folders = new Set<string>();
+  /** The outermost folder that the client may not read, if the file is in one, or else the file itself. */
+  const findHidden = async (name: string): Promise<string | undefined> => {
+    // Locks, markers and properties have the names of the files and folders that they are about.
+    const { type, name: path } = subjectOf(name);
+    const own = name.slice(0, name.length - path.length);
+    for (const above of type === "file" || type === "path" ? foldersOf(path) : []) {
+      const folder = `${above}/`;
+      // The folder that is listed may be a public folder inside a protected one.
+      if (own.length + folder.length <= prefix.length || folders.has(folder)) continue;
+      if (!await mayUse(folder)) return own + folder;
+      folders.add(folder);
+    }
+    return await mayUse(name) ? undefined : name;
+  };
+  const visible: ClientFile[] = [];
+  const turns = new Turns();
+  for (let { after } = query;;) {
+    const page = await backend.list({ ...query, ...(after === undefined ? {} : { after }) });
+    if (page === undefined) return undefined;
+    let hidden: string | undefined;
+    for (const record of page) {
+      await turns.share();
+      if (hidden?.endsWith("/") && record.name.startsWith(hidden)) continue;
+      hidden = await findHidden(record.name);
+      if (hidden === undefined) visible.push(record);
+    }
+    const last = page.at(-1);
+    if (last === undefined || page.length < limit || visible.length >= limit) {
+      return visible.slice(0, limit);
+    }
+    after = endOf(hidden ?? last.name);
+  }
+}

@@ -1,0 +1,174 @@
+/** The backend: the server as its web front uses it. */
+import type { PartUploads } from "../bucket/part_uploads.ts";
+import type { Activity } from "../load/activity.ts";
+import type { FileRecord } from "../ring/file_record.ts";
+import type {
+  FileAnswer,
+  HistoryRequest,
+  ListedFile,
+  LogAnswer,
+  MemberAnswer,
+  PlanAnswer,
+  Readers,
+  StatusAnswer,
+} from "../ring/request.ts";
+import type { Stamp } from "../ring/stamp.ts";
+import type { BodyReader, ScanOptions, SearchOptions, SearchPage } from "../storage/store.ts";
+import type { RingPrivacy } from "./access/ring_privacy.ts";
+import type { ClientFile, FileBackend } from "./backend.ts";
+import type { ChangeOptions, ChangeResult, FileChange, Refused } from "./change.ts";
+import type { Folder } from "./folder.ts";
+import type { History } from "./history.ts";
+
+/** Which files to list: those whose names start with `prefix` and come after the name `after`. */
+export interface ListQuery extends Omit<ScanOptions, "tombstones"> {
+  /**
+   * Groups the names that are equal up to this text after the prefix, like S3. One record is enough for each group. A
+   * mounted folder returns one, whose name ends with the delimiter; the ring lists all files.
+   */
+  readonly delimiter?: string | undefined;
+  /**
+   * Whether the names in the query and in the answer end with the keys that the objects have in the bucket, if the
+   * folder is mounted. Keys can be invalid as names (`lib/protocol/s3/object_key.ts`).
+   */
+  readonly areKeys?: boolean;
+  /** Whether to list the tombstones of deleted files, too; a mounted folder has none. */
+  readonly tombstones?: boolean | undefined;
+}
+
+/** A folder for S3, which also passes on uploads in parts. */
+export interface WebFolder extends Folder {
+  /**
+   * Calls `act` with the multipart uploads to a file: a bucket has them itself.
+   *
+   * @throws {MountError} If the store fails.
+   */
+  withUploads?<Result>(
+    name: string,
+    act: (uploads: PartUploads) => Promise<Result>,
+  ): Promise<Result>;
+}
+
+/** A change of a site that is not published yet. */
+export interface Preview {
+  /** The records that it adds, and tombstones for the files that it deletes. Their stamps are above all others. */
+  readonly files: readonly FileRecord[];
+  /** The readers of its protected files when it was made, by their names. */
+  readonly readers?: ReadonlyMap<string, Readers>;
+  /** The time at which it ends, in milliseconds since 1970. */
+  readonly until: number;
+  /** Whether the change was published meanwhile. */
+  readonly isPublished: () => boolean;
+  /**
+   * Finds out whether others have deployed its folder, or have changed one of its files, after it was made and after the
+   * stamp `seen`. Returns the stamp of the last change, or `undefined`. Absent if that is not known.
+   */
+  readonly findLaterChange?: (seen?: Stamp) => Promise<Stamp | undefined>;
+}
+
+/** An entry in the list of previews that can be published. */
+export interface ListedPreview {
+  /** The hash of its list. It is also the key to the preview. */
+  readonly id: string;
+  /** The folder that it changes: empty for all files, else with a slash at its end. */
+  readonly folder: string;
+  /** How many files there will be in the folder, if known. */
+  readonly files?: number;
+  /** The IP address of the client that made it, if known. */
+  readonly by?: string;
+  /** When it was made, and until when it can be published, in milliseconds since 1970. */
+  readonly made: number;
+  readonly until: number;
+}
+
+/**
+ * Another server, which answers requests about older versions while this one is full and lacks files. It checks no
+ * permissions. Its methods throw a `StatusError` if it does not answer, or refuses the request.
+ */
+export interface StandIn {
+  log(ask: Parameters<History["log"]>[0]): Promise<LogAnswer>;
+  /** All versions of a file with the current one, tombstones too, the newest first. */
+  versions(name: string): Promise<readonly FileRecord[]>;
+  plan(ask: Extract<HistoryRequest, { type: "PLAN" }>): Promise<PlanAnswer>;
+  /** Opens the body of a version; `undefined` if the stand-in does not send it. */
+  openBody(record: FileRecord): Promise<BodyReader | undefined>;
+  /** Stores an older version of a file again. */
+  restore(ask: Extract<HistoryRequest, { type: "RESTORE" }>): Promise<FileAnswer>;
+  /** Changes files at one moment, and leaves out those that cannot be changed. */
+  changeFiles(files: readonly ListedFile[]): Promise<Pick<ChangeResult, "refused" | "gone">>;
+}
+
+/** The state of a link, which depends on its file or folder (`lib/server/access/link_ends.ts`). */
+export interface LinkState {
+  /** Whether that was deleted or renamed. */
+  readonly hasEnded: boolean;
+  /** The stamp of the last undo that has brought it back. */
+  readonly resumed?: Stamp | undefined;
+}
+
+/** The server behind a web front. */
+export interface Backend extends FileBackend {
+  /** The public address of `/_ring/`, as `http://host:port/`. */
+  readonly web: string;
+  /** The public address of the files: the same, unless `/_ring/` has a separate port. */
+  readonly files: string;
+  /** The public address of the page's own origin; `undefined` if the page shares its logins with the site. */
+  readonly page?: string | undefined;
+  /** Whether the server is stopping: it finishes open requests, and accepts no new ones. */
+  readonly isStopping: boolean;
+  /** Changes whenever a file may have changed; `undefined` while this server may lack newer files. */
+  readonly filesVersion: number | undefined;
+  /**
+   * Whether all servers keep the field `more` of a record, and can change many files at one moment. Older versions do
+   * not.
+   */
+  readonly keepsMore: boolean;
+  /** Whether the file of this name may have changed since this `filesVersion`. */
+  hasChanged(name: string, version: number): boolean;
+  readonly activity: Activity;
+  /** Whether the whole ring is private, and what is published in it. */
+  readonly privacy: RingPrivacy;
+  /** Older versions of the files on this server's disk. */
+  readonly past: History;
+  /** How many more bytes this server can store, if known. */
+  readonly bytesLeft: number | undefined;
+  /** Present if the client is a guest with a link (`lib/files/access/guest_view.ts`). */
+  readonly isForGuest?: boolean;
+  folderOf?(name: string): WebFolder;
+  /** The state of the link whose key has this record. Other keys never end in this way. */
+  linkStateOf(key: FileRecord): LinkState;
+  /**
+   * Opens a body on this server's disk; `undefined` if the disk does not have it, as for all files in buckets, which
+   * have no SHA-256.
+   */
+  openBody(sha256: string | undefined): BodyReader | undefined;
+  /**
+   * The files of the ring, sorted by the bytes of their names. They come from another server if this one may lack
+   * some. `undefined` if no server that has every file can be reached.
+   */
+  list(query: ListQuery): Promise<readonly ClientFile[] | undefined>;
+  /**
+   * Finds files by a text in their names, like `Store.search`. The result may have any file of this server, so it is
+   * only for clients that may see all files. `undefined` if the caller has to search with `list`.
+   */
+  search(options: SearchOptions): SearchPage | undefined;
+  /**
+   * Changes many files, at one moment if that is possible. The ring's own files can be among them. A file that another
+   * client has changed since the list was made stays as it is, and is named in the result.
+   */
+  changeFiles(files: readonly FileChange[], options?: ChangeOptions): Promise<ChangeResult>;
+  /** Why a copy may not go into a mounted folder: more people could read it than its source. */
+  refusalInBucket(copy: FileChange): Promise<Refused | undefined>;
+  /** Opens the preview whose list has this hash, or returns why it cannot be opened. */
+  openPreview(list: string): Promise<Preview | Refused>;
+  /** The previews on this server's disk that are not published, the newest first. */
+  listPreviews(): Promise<readonly ListedPreview[]>;
+  /** Publishes the preview whose list has this hash. */
+  publish(list: string): Promise<FileAnswer>;
+  /** The ring as this server sees it. */
+  status(): StatusAnswer;
+  /** Forgets a member that is gone for good; `text` is its address, or the first digits of its id. */
+  forget(text: string): MemberAnswer;
+  /** Asks the live member at this address to leave the ring, and to stop. */
+  leave(address: string): Promise<MemberAnswer>;
+}

@@ -1,0 +1,163 @@
+/**
+ * Path tables: rules by path, as the files `_headers` and `_redirects` of a site have them.
+ *
+ * - `/a/b` is one path. Every rule applies with and without a slash at the end of the path.
+ * - `:name` stands for one segment: `/blog/:year`.
+ * - `*` stands for any text: `/blog/*`, `/*.html`. It is called `:splat`.
+ *
+ * Rules for one path are found in a map, so their number does not matter. The others are tried one after the other.
+ */
+
+import { encodeReference } from "../../protocol/records/name.ts";
+
+/** How many rules a table has at most: those for one path, and those with `:name` or `*`. */
+const plainMax = 2000;
+const patternsMax = 100;
+
+/** The parts of a path that `:name` and `*` have matched. */
+export type Captures = Readonly<Record<string, string>>;
+
+/** Replaces `:name` and `:splat` in a text by what they have matched, percent-encoded. Other names stay. */
+export function fillIn(text: string, captures: Captures): string {
+  return text.replace(/:([A-Za-z]\w*)/g, (text, name: string) => {
+    const isKnown = Object.hasOwn(captures, name);
+    return isKnown ? encodeReference(captures[name] ?? "") : text;
+  });
+}
+
+interface Entry<Rule> {
+  readonly rule: Rule;
+  readonly order: number;
+  readonly pattern?: RegExp;
+}
+
+/** A rule, and what it has matched. */
+export interface Match<Rule> {
+  readonly rule: Rule;
+  readonly captures: Captures;
+}
+
+/** The rules of one file, in their order. */
+export class PathTable<Rule> {
+  readonly #plain = new Map<string, Entry<Rule>[]>();
+  readonly #patterns: Entry<Rule>[] = [];
+  #plainCount = 0;
+
+  /** Adds a rule. Returns a sentence that says why it cannot be used, or `undefined`. */
+  add(path: string, rule: Rule): string | undefined {
+    const parsed = parsePath(path);
+    const order = this.#plainCount + this.#patterns.length;
+    if (parsed instanceof RegExp) {
+      if (this.#patterns.length === patternsMax) {
+        return `there are more than ${patternsMax} rules with * or :name`;
+      }
+      this.#patterns.push({ rule, order, pattern: parsed });
+      return undefined;
+    }
+    if (typeof parsed === "object") return parsed.problem;
+    if (this.#plainCount === plainMax) return `there are more than ${plainMax} rules`;
+    this.#plainCount++;
+    const entries = this.#plain.get(parsed) ?? [];
+    this.#plain.set(parsed, [...entries, { rule, order }]);
+    return undefined;
+  }
+
+  /** The rules for a decoded path, in their order. */
+  match(asked: string): readonly Match<Rule>[] {
+    // Clients may use another form of Unicode than the file with the rules.
+    const path = asked.normalize();
+    const found: (Match<Rule> & { readonly order: number })[] = [];
+    for (const { rule, order } of this.#plain.get(withoutSlash(path)) ?? []) {
+      found.push({ rule, order, captures: {} });
+    }
+    for (const { rule, order, pattern } of this.#patterns) {
+      const groups = pattern?.exec(path)?.groups;
+      if (groups !== undefined) found.push({ rule, order, captures: groups });
+    }
+    return found.sort((one, other) => one.order - other.order);
+  }
+}
+
+/**
+ * Returns a pattern for a path with `:name` or `*`, and the decoded text of any other path. Returns a problem if the
+ * path cannot be used.
+ */
+function parsePath(path: string): RegExp | string | { readonly problem: string } {
+  const problem = problemOf(path);
+  if (problem !== undefined) return { problem };
+  let decoded: string;
+  try {
+    // An encoded `*` or `:` stands for the character itself.
+    decoded = decodeURIComponent(withoutSlash(path).replace(/%(?=2a|3a)/gi, "%25")).normalize();
+  } catch {
+    return { problem: "the path is not percent-encoded UTF-8" };
+  }
+  if (!/\*|\/:[A-Za-z]/.test(decoded)) return unescapeMarks(decoded);
+  const source = decoded.split(/(\/\*$|\*|(?<=\/):\w+)/).map((part) => {
+    if (part === "/*") return "(?:/(?<splat>.*))?";
+    if (part === "*") return "(?<splat>.*)";
+    return part.startsWith(":") ? `(?<${part.slice(1)}>[^/]+)` : RegExp.escape(unescapeMarks(part));
+  }).join("");
+  return new RegExp(`^${source}${decoded.includes("*") ? "" : "/?"}$`, "su");
+}
+
+/** Why a line cannot be used that has characters of another encoding. */
+export const notUtf8 = "the file is not in UTF-8";
+
+function problemOf(path: string): string | undefined {
+  if (path.includes("\ufffd")) return notUtf8;
+  if (/^https?:/i.test(path)) return "rules for one host name are not supported; begin with /";
+  if (!path.startsWith("/")) return "the path has to begin with /";
+  if (path.includes("?")) return "rules for a query are not supported";
+  if (/^\/_ring(?:\/|$)/.test(path)) return "/_ring/ belongs to the ring itself";
+  // A regular expression with several `*` could be slow.
+  if (/\*.*\*/.test(path)) return "there can only be one *";
+  if (/\*.*\/:[A-Za-z]/.test(path)) return ":name cannot come after *";
+  const names: readonly string[] = path.match(/:[A-Za-z]\w*/g) ?? [];
+  const parts = path.split("/");
+  if (names.some((name) => !parts.includes(name))) {
+    return ":name has to be a whole part between slashes";
+  }
+  const twice = names.find((name, index) => names.indexOf(name) !== index);
+  return twice && `${twice} appears twice`;
+}
+
+function unescapeMarks(text: string): string {
+  return text.replace(/%2a/gi, "*").replace(/%3a/gi, ":");
+}
+
+/** A path without the slash at its end. */
+export function withoutSlash(path: string): string {
+  return path.length > 1 && path.endsWith("/") ? path.slice(0, -1) : path;
+}
+
+/** A line of a file that cannot be used. */
+export interface LineProblem {
+  /** Counted from 1. */
+  readonly line: number;
+  /** Why, as the end of a sentence. */
+  readonly reason: string;
+}
+
+/** The largest `_headers` or `_redirects`, in bytes: enough for the most rules, with 500 bytes each. */
+export const ruleBytesMax = 1024 * 1024;
+
+/** Decodes a `_headers` or a `_redirects`: UTF-8, or UTF-16 with a byte-order mark, as PowerShell writes it. */
+export function decodeRules(bytes: Uint8Array): string {
+  return new TextDecoder(utf16Of(bytes)).decode(bytes);
+}
+
+/** The encoding of a text that begins with a byte-order mark of UTF-16; `undefined` for all others. */
+export function utf16Of([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
+  if (first === 0xff && second === 0xfe) return "utf-16le";
+  return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
+}
+
+/** The lines of a file that are neither empty nor comments, with their numbers. */
+export function readLines(
+  text: string,
+): readonly { readonly line: number; readonly text: string }[] {
+  return text.replace(/^\ufeff/, "").split(/\r\n|\n|\r/)
+    .map((text, index) => ({ line: index + 1, text: text.trim() }))
+    .filter(({ text }) => text !== "" && !text.startsWith("#"));
+}

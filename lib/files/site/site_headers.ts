@@ -1,0 +1,215 @@
+/**
+ * Site headers: the file `_headers` of a site, in the syntax that Netlify and Cloudflare Pages share.
+ *
+ *     /*
+ *       X-Frame-Options: DENY
+ *     /assets/*
+ *       Cache-Control: public, max-age=31536000
+ *       ! X-Frame-Options
+ *
+ * A file gets the fields of all rules for its path. If several rules set the same field, the longest path decides. `!`
+ * removes a field that a shorter path has set. `:name` and `:splat` in a value stand for what the path has matched.
+ *
+ * `Basic-Auth` is not sent as a header field. It has the names and passwords of the users who may read the files below
+ * a path, as on Netlify:
+ *
+ *     /members/*
+ *       Basic-Auth: ada:secret grace:hopper
+ *
+ * If a line with passwords belongs to no path, nobody can know which files are protected. Servers refuse such a file
+ * ({@linkcode headersProblem}). If the ring has one already, only the ring's secret gives access to its site.
+ */
+import type { ReplyFields } from "../../web/http/reply.ts";
+import { parseUsers, type Protection } from "../access/basic_auth.ts";
+import {
+  decodeRules,
+  fillIn,
+  type LineProblem,
+  notUtf8,
+  PathTable,
+  readLines,
+  utf16Of,
+} from "./path_table.ts";
+
+/** For how many paths the header fields are kept, and how many characters the values of one path may have. */
+const keptMax = 500;
+const keptLengthMax = 4096;
+
+/** The longest line, in characters. */
+const lineLengthMax = 2000;
+
+/** Fields that follow from the file and the connection. Another value would break them. */
+const reserved: ReadonlySet<string> = new Set([
+  ...["accept-ranges", "age", "allow", "alt-svc", "connection", "content-encoding"],
+  ...["content-length", "content-range", "date", "etag", "keep-alive", "last-modified"],
+  ...["proxy-authenticate", "repr-digest", "te", "trailer", "transfer-encoding", "upgrade", "vary"],
+  ...["www-authenticate"],
+]);
+
+/** Fields that this server does not support here, and why. */
+const unsupported: ReadonlyMap<string, string> = new Map([
+  ["location", "use _redirects"],
+  ["set-cookie", "all visitors would get the same cookie"],
+]);
+
+interface Rule {
+  readonly path: string;
+  /** Values by name; `undefined` for a field to remove. */
+  readonly fields: Map<string, string | undefined>;
+  /**
+   * The users in its `Basic-Auth`, as in {@linkcode Protection}; `undefined` if everybody may read (`! Basic-Auth`).
+   */
+  users?: readonly string[] | undefined;
+}
+
+/** The rules of a site. */
+export class SiteHeaders {
+  readonly #table = new PathTable<Rule>();
+  /** The rules with passwords. */
+  readonly #protected = new PathTable<Rule>();
+  /** The last results of `find`, by path. */
+  readonly #found = new Map<string, ReplyFields>();
+  /** The lines that cannot be used. */
+  readonly problems: readonly LineProblem[];
+  /** Whether the text may have passwords, also in comments and in lines that cannot be used. */
+  readonly hasPasswords: boolean;
+  /** The first line with passwords that protect nothing; `undefined` if there is none. */
+  readonly flaw: LineProblem | undefined;
+
+  /** `text` comes from {@linkcode decodeRules}. */
+  constructor(text: string) {
+    const problems: LineProblem[] = [];
+    const flaws: LineProblem[] = [];
+    // UTF-16 without a byte-order mark has zeros between the letters.
+    this.hasPasswords = /basic[\W_]?auth/i.test(text.replaceAll("\0", ""));
+    if (this.hasPasswords && text.includes("\0")) flaws.push({ line: 1, reason: notUtf8 });
+    let rule: Rule | undefined;
+    /** Why the next lines may be meant for a path that is not known. */
+    let lost: string | undefined = noPath;
+    for (const { line, text: content } of readLines(text)) {
+      let reason: string | undefined;
+      let isFlaw = false;
+      if (/^(?:\/|https?:\/\/)/i.test(content)) {
+        rule = { path: content, fields: new Map() };
+        reason = this.#table.add(content, rule);
+        lost = reason;
+        isFlaw = /\sbasic[\W_]?auth\s*:/i.test(content);
+        if (isFlaw) reason = "write the passwords into the next line";
+      } else if (/^(?:!\s*)?basic[-_ ]?auth\b/i.test(content)) {
+        isFlaw = lost !== undefined;
+        reason = lost ?? (rule && this.#addUsers(rule, content));
+      } else {
+        reason = rule === undefined ? noPath : addField(rule, content);
+        isFlaw = /^\W*basic[\W_]?auth/i.test(content);
+        // The line may be a path without its slash.
+        if (!/^(?:[\w-]+\s*:|!\s*[\w-]+$)/.test(content)) lost ??= `line ${line} is no path`;
+      }
+      if (reason === undefined) continue;
+      problems.push({ line, reason });
+      if (isFlaw) flaws.push({ line, reason });
+    }
+    this.problems = problems;
+    this.flaw = flaws[0];
+  }
+
+  /** The header fields for a decoded path: often the same object as before, which has a known entity tag. */
+  find(path: string): ReplyFields {
+    const known = this.#found.get(path);
+    if (known !== undefined) return known;
+    const fields = this.#find(path);
+    if (Object.values(fields).join("").length > keptLengthMax) return fields;
+    if (this.#found.size >= keptMax) this.#found.clear();
+    this.#found.set(path, fields);
+    return fields;
+  }
+
+  #find(path: string): ReplyFields {
+    const values: Record<string, string> = {};
+    const matches = [...this.#table.match(path)]
+      .sort((one, other) => one.rule.path.length - other.rule.path.length);
+    for (const { rule, captures } of matches) {
+      for (const [name, value] of rule.fields) {
+        if (value === undefined) delete values[name];
+        else values[name] = fillIn(value, captures);
+      }
+    }
+    return values;
+  }
+
+  /** The passwords for a decoded path; `undefined` if everybody may read it. The longest rule decides. */
+  protectionOf(path: string): Protection | undefined {
+    if (!this.hasPasswords) return undefined;
+    const paths = addressesOf(path);
+    const rule = paths.flatMap((path) => this.#protected.match(path)).map(({ rule }) => rule)
+      .reduce<Rule | undefined>(longer, undefined);
+    if (rule?.users === undefined) return undefined;
+    const setsCaching = this.#table.match(path).some(({ rule: other }) =>
+      other.path.length >= rule.path.length && other.fields.get("Cache-Control") !== undefined
+    );
+    return { path: rule.path, users: rule.users, setsCaching };
+  }
+
+  /** Adds a line with passwords. If it cannot be used, nobody can read the path without the ring's secret. */
+  #addUsers(rule: Rule, line: string): string | undefined {
+    if (!("users" in rule)) this.#protected.add(rule.path, rule);
+    if (line.startsWith("!")) return void (rule.users = undefined);
+    const [, value = ""] = /^basic-auth\s*:(.*)$/i.exec(line) ?? [];
+    const users = parseUsers(value);
+    rule.users = [...rule.users ?? [], ...users ?? []];
+    return users === undefined ? wrongPair : undefined;
+  }
+}
+
+const noPath = "there is no path above it";
+
+/**
+ * Explains in one sentence why a `_headers` is refused: it has passwords that protect nothing. `undefined` if it can be
+ * used. Servers of older versions do not read UTF-16.
+ */
+export function headersProblem(bytes: Uint8Array): string | undefined {
+  const { flaw, hasPasswords } = new SiteHeaders(decodeRules(bytes));
+  if (flaw?.reason === notUtf8 || (hasPasswords && utf16Of(bytes) !== undefined)) {
+    return "It has passwords, but is not in UTF-8, so they would protect nothing: save it as UTF-8";
+  }
+  return flaw && `The passwords in line ${flaw.line} would protect nothing: ${flaw.reason}. ` +
+      "Write them below a path that begins with a slash, such as /members/*";
+}
+
+const wrongPair = "write names with their passwords, in ASCII and without spaces: " +
+  "Basic-Auth: ada:secret grace:hopper. Until then, only clients with the ring's secret can read this path";
+
+function longer(one: Rule | undefined, other: Rule): Rule {
+  return one === undefined || other.path.length >= one.path.length ? other : one;
+}
+
+/**
+ * The paths at which a file can be read: `/a/index.html.gz` has the content of `/a/index.html`, `/a/index` and `/a/`.
+ */
+function addressesOf(path: string): readonly string[] {
+  const file = path.replace(/\.(?:br|gz)$/, "");
+  const page = file.replace(/\.html$/, "");
+  return [...new Set([path, file, page, page.replace(/(?<=\/)index$/, "")])];
+}
+
+/** Returns a sentence if the line cannot be used. */
+function addField({ fields }: Rule, line: string): string | undefined {
+  if (line.length > lineLengthMax) return `it is longer than ${lineLengthMax} characters`;
+  const [, removed] = /^!\s*([\w-]+)$/.exec(line) ?? [];
+  if (removed !== undefined) return void fields.set(canonicalName(removed), undefined);
+  const [, field, value = ""] = /^([\w-]+)\s*:\s*(.*)$/.exec(line) ?? [];
+  if (field === undefined) return "it is neither a path nor a header field (Name: value)";
+  const key = field.toLowerCase();
+  if (reserved.has(key)) return `the server itself sets ${field}`;
+  const reason = unsupported.get(key);
+  if (reason !== undefined) return `${field} is not possible: ${reason}`;
+  if (!/^[\t\x20-\x7e]+$/.test(value)) return "the value has to be visible ASCII characters";
+  const name = canonicalName(field);
+  const before = fields.get(name);
+  fields.set(name, before === undefined ? value : `${before}, ${value}`);
+  return undefined;
+}
+
+/** The spelling that replies use: `Cache-Control`. */
+function canonicalName(name: string): string {
+  return name.toLowerCase().replace(/(?<![^-])[a-z]/g, (letter) => letter.toUpperCase());
+}

@@ -1,0 +1,572 @@
+/**
+ * The entry point of the page: connects the events of the servers and the actions of the user with the parts of the
+ * page.
+ */
+import { firstList } from "./first_list.js"; // first, as it sends a request
+import { fileUrl, home, lacksFiles, ringUrl } from "./addresses.js";
+import { announce } from "./announcer.js";
+import { Circle, keyOf } from "./circle.js";
+import { noteClock, restoreAll, undoCommand } from "./command.js";
+import { deleteFiles } from "./deletion.js";
+import { Deploys } from "./deploys.js";
+import { startDropZone } from "./drop_zone.js";
+import { chooseFiles, placeFiles, withDates } from "./dropped.js";
+import { element, find, replaceContent, setAttributes, setText } from "./element.js";
+import { factsOf } from "./facts.js";
+import { isFolder } from "./file_kind.js";
+import { FileList } from "./file_list.js";
+import { FilePanel } from "./file_panel.js";
+import { History } from "./history.js";
+import { HistoryView, undoLabel } from "./history_view.js";
+import { Hops } from "./hops.js";
+import { hasInbox, openInbox } from "./inbox.js";
+import { showInvitation } from "./invitation.js";
+import { loadOnDemand } from "./load_on_demand.js";
+import { mayWrite } from "./log_in.js";
+import { LoginMenu } from "./login_menu.js";
+import { isIp, isLive, stateOf } from "./members.js";
+import { lastPart, overlap, parentOf } from "./names.js";
+import { NumbersPanel } from "./numbers.js";
+import { Panel } from "./panel.js";
+import { ask } from "./question.js";
+import { makeFolder, moveSelected, moveTo, rename } from "./renaming.js";
+import { isAdder, isGuest, leaveIfEnded, showRights } from "./rights.js";
+import { Ring } from "./ring.js";
+import { addRoute, fileRoute, parts, readRoute } from "./route.js";
+import { Selection } from "./selection.js";
+import { ServersView } from "./servers_view.js";
+import { describeState } from "./state.js";
+import { StateView } from "./state_view.js";
+import { notificationsKey, readStored } from "./stored.js";
+import { startTheme } from "./theme.js";
+import { TimeSlider } from "./time_slider.js";
+import { Toast } from "./toast.js";
+import { formatBriefly, formatCount, formatExactly } from "./units.js";
+import { Uploads } from "./uploads.js";
+import { bringBack } from "./versions.js";
+
+/** How often parts that depend on the time are refreshed, in milliseconds. */
+const refreshMs = 1000;
+
+/**
+ * How long the picture shows a message on its way from one server to the next, in milliseconds. A file takes `roundMs`
+ * for the whole circle.
+ */
+const checkMs = 800;
+const roundMs = 2600;
+const hopMs = { min: 260, max: 850 };
+
+/**
+ * Servers send CHECKs all the time, and drawing them costs battery power. So they are drawn only for `checksShownMs` in
+ * each period of `checksPauseMs`, in milliseconds.
+ */
+const checksShownMs = 900;
+const checksPauseMs = 12_000;
+
+/** How many entries of the history the right column shows. */
+const latelyMax = 5;
+
+let checksShownFrom = -Infinity;
+
+startTheme(find("theme", HTMLButtonElement));
+const toast = new Toast(announce);
+const selection = new Selection(announce);
+/** @type {import("./download.js").Download | undefined} absent before the first download */
+let downloads;
+const files = new FileList(selection, {
+  firstList,
+  onDelete: remove,
+  onBringBack: async (name, version) => showDone(await bringBack(name, version)),
+  onUndo: undo,
+  onMove: async (names, folder) => showMoved(await moveTo(folder, names)),
+  onShow: () => showRights(ring, files),
+});
+const timeSlider = new TimeSlider({
+  onLook: (at) => {
+    files.lookBack(at);
+    showRing();
+  },
+  onBringBack: async (at) => {
+    if (await restoreTo(at, files.folder)) timeSlider.close();
+  },
+});
+const uploads = new Uploads({
+  onDone: showDone,
+  countServers: () => ring.members.filter(isLive).length,
+  urlOf: (name) =>
+    isAdder(ring.status)
+      ? ringUrl(home, `add/${encodeURIComponent(lastPart(name))}`)
+      : fileUrl(name),
+});
+const ring = new Ring({
+  onMembers: handleMembers,
+  onNumbers: (id, numbers, previous) => {
+    if (id === ring.ownId && numbers.clock !== undefined) noteClock(numbers.clock);
+    numbersPanel.handle(numbers, previous);
+    // Shows the number of files as soon as a server reports it.
+    if (previous === undefined) showRing();
+  },
+  onHop: (hop) => {
+    if (!document.hidden && (hop.message !== "CHECK" || isCheckShown())) hops.handle(hop);
+  },
+  onFile: (id, change) => {
+    uploads.handleStored(id, change.record.name);
+    if (id !== ring.ownId) return;
+    files.apply(change.record);
+    history.refresh();
+    const { part, rest } = readRoute();
+    if (part === "files" && rest === change.record.name) filePanel.show(rest, files.entryOf(rest));
+  },
+  onLock: () => files.locks.load(),
+  onOwn: handleOwn,
+});
+const history = new History(ring, showHistory);
+const historyView = new HistoryView(history, { onUndo: undoFromHistory, onRestore: restoreTo });
+const deploys = new Deploys(ring, history, { onDone: showDone, onUndo: undoFromHistory });
+/** @type {import("./notifications.js").Notifications | undefined} absent while it is loading, or if it cannot be loaded */
+let notifications;
+const numbersPanel = new NumbersPanel();
+const panel = new Panel();
+const filePanel = new FilePanel(panel, ring, {
+  onRename: async (name) => {
+    const renamed = await rename(name);
+    if (renamed === undefined) return;
+    if ("error" in renamed) return toast.show(`Not renamed: ${renamed.error}`);
+    location.replace(fileRoute(renamed.name));
+    const { name: to, command } = renamed;
+    showDone({ text: `Renamed to ${to}`, command, names: [name, to] });
+  },
+  onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
+  onDelete: remove,
+  onBringBack: async (name, version) => showDone(await bringBack(name, version)),
+});
+const loginMenu = new LoginMenu(() => {
+  ring.handleLogin();
+  files.load();
+  history.load();
+});
+const state = new StateView(find("state", HTMLElement), { save: () => download() });
+const picture = new Circle(find("picture", HTMLElement), {
+  ...{ width: 348, radius: 104, radiusMany: 126, size: 15, labelsMax: 8, isTerse: true },
+});
+const serversView = new ServersView();
+/** @type {import("./server_panel.js").ServerPanel | undefined} absent until {@linkcode loadServerParts} is done */
+let serverPanel;
+const circles = [picture, state.circle, serversView.circle];
+const hops = new Hops((travel) => {
+  for (const circle of circles) circle.add(travel);
+}, (message) => {
+  const share = roundMs / Math.max(1, ring.circle.length);
+  return message === "CHECK" ? checkMs : Math.max(hopMs.min, Math.min(hopMs.max, share));
+});
+
+find("selection-download", HTMLButtonElement).addEventListener("click", () => {
+  download(selection.entries);
+});
+find("selection-delete", HTMLButtonElement).addEventListener(
+  "click",
+  () => remove(selection.names),
+);
+find("selection-move", HTMLButtonElement).addEventListener("click", async () => {
+  showMoved(
+    await moveSelected(selection.names, files.shown.filter(isFolder).map(({ name }) => name)),
+  );
+});
+find("new-folder", HTMLButtonElement).addEventListener("click", async () => {
+  const made = await makeFolder(files.folder);
+  if (made === undefined) return;
+  if ("error" in made) toast.show(`No folder was made: ${made.error}`);
+  else location.hash = fileRoute(made.name);
+});
+find("use-phone", HTMLButtonElement).addEventListener("click", async () => {
+  (await loadOnDemand()).showPhoneCode();
+});
+find("logins", HTMLButtonElement).addEventListener("click", async () => {
+  (await loadOnDemand()).showLogins();
+});
+find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
+find("download-all", HTMLButtonElement).addEventListener(
+  "click",
+  () => download(files.shown),
+);
+startDropZone((chosen) => addFiles(chosen, files));
+openInbox(ringUrl(home));
+showLegend();
+addEventListener("hashchange", showRoute);
+// The user may come back from a terminal, and have made the first preview there.
+addEventListener("focus", showDeploys);
+find("skip", HTMLElement).addEventListener("click", (event) => {
+  // Sets the focus here, because following the link would replace the route, and leave the folder.
+  event.preventDefault();
+  find("main", HTMLElement).focus();
+});
+addEventListener("keydown", (event) => {
+  const { key, ctrlKey, metaKey, shiftKey, target } = event;
+  const search = find("files-search", HTMLInputElement);
+  const field = target instanceof Element
+    ? target.closest("input:not([type=checkbox]), dialog")
+    : null;
+  if (key === "/" && field === null) {
+    event.preventDefault();
+    search.focus();
+  }
+  // Undo also works in an empty search field, which gets the focus after the last file of a folder was deleted.
+  const hasText = field !== null && (field !== search || search.value !== "");
+  if (key === "z" && (ctrlKey || metaKey) && !shiftKey && !hasText) toast.press("Undo");
+});
+setInterval(() => {
+  showRing();
+  notifications?.look(ring);
+  ring.staysAwake = notifications?.isOn ?? false;
+}, refreshMs);
+showRing();
+showRoute();
+ring.start();
+receiveShared();
+if (readStored(notificationsKey) !== undefined) loadServerParts();
+
+/** Loads the panel of a server and the notifications, which people who came for their files do not need. */
+async function loadServerParts() {
+  try {
+    const { Notifications, ServerPanel } = await loadOnDemand();
+    serverPanel ??= new ServerPanel(panel, (text) => toast.show(text));
+    if (canNotify()) notifications ??= new Notifications((text) => toast.show(text));
+    showRing();
+  } catch (error) {
+    // The server did not answer, which the top of the page says.
+    if (!(error instanceof TypeError)) throw error;
+  }
+}
+
+/** @param {readonly import("./folder.js").Entry[]} [entries] the files and folders to download; all if absent */
+async function download(entries) {
+  const parts = await loadOnDemand().catch(() => undefined);
+  if (parts === undefined) return toast.show("Not downloaded: the server did not answer.");
+  downloads ??= new parts.Download(toast);
+  await (entries === undefined ? downloads.startAll() : downloads.start(entries));
+}
+
+/**
+ * Opens the dialog that shares a folder or a file.
+ *
+ * @param {{ name: string, isPrivate?: boolean | undefined }} place
+ */
+async function share({ name, isPrivate = files.isPrivate }) {
+  const { openSharing } = await loadOnDemand();
+  await openSharing(name, { isPrivate, onAccess: () => files.load() });
+}
+
+/**
+ * @param {readonly import("./dropped.js").NamedFile[]} chosen
+ * @param {{ folder: string, isEmpty: boolean }} place
+ */
+async function addFiles(chosen, place) {
+  const { wanted, note } = chooseFiles(chosen);
+  // Returns to the present, because past files cannot be changed.
+  timeSlider.close();
+  if (wanted.length === 0 && note !== "") toast.show(note);
+  await uploads.add(await withDates(placeFiles(wanted, place)), note);
+}
+
+/** Adds the files that another app has sent with the share menu of the phone, if there are any. */
+async function receiveShared() {
+  if (!await hasInbox() || !await mayWrite()) return;
+  const [{ takeInbox }] = await Promise.all([loadOnDemand(), ring.loadStatus()]);
+  const taken = await takeInbox(ring);
+  if (taken === undefined) return;
+  const { folder } = taken;
+  location.hash = fileRoute(folder);
+  await addFiles(taken.files.map((file) => ({ name: file.name, file })), {
+    folder,
+    isEmpty: false,
+  });
+}
+
+/** Whether the browser allows notifications: only over HTTPS, and for pages from the same machine. */
+function canNotify() {
+  return isSecureContext && "Notification" in globalThis;
+}
+
+/** Whether CHECKs are drawn at the moment. */
+function isCheckShown() {
+  const now = performance.now();
+  if (now - checksShownFrom > checksPauseMs) checksShownFrom = now;
+  return now - checksShownFrom < checksShownMs;
+}
+
+/** Shows the part of the page, and the file or server, that the route points to. */
+function showRoute() {
+  const { part, rest } = readRoute();
+  for (const tab of find("tabs", HTMLElement).querySelectorAll("a")) {
+    setAttributes(tab, { "aria-current": tab.hash === `#/${part}` && "page" });
+  }
+  for (const id of parts) {
+    find(id, HTMLElement).hidden = part !== id;
+  }
+  find("add", HTMLElement).hidden = part !== "servers";
+  document.body.classList.toggle("servers-here", part === "servers");
+  if (part === "files") {
+    files.show(rest);
+    if (rest !== "" && !rest.endsWith("/")) return filePanel.show(rest, files.entryOf(rest));
+  }
+  if (part === "servers") loadServerParts();
+  showHistory();
+  if (rest === "" || part !== "servers") panel.close();
+  showRing();
+  // Scrolls to the command, which is below the servers on narrow screens.
+  if (location.hash === addRoute) find("add", HTMLElement).scrollIntoView({ block: "center" });
+}
+
+/** Shows the servers as they are now. */
+function showRing() {
+  if (ring.isAsleep) {
+    document.title = "ring";
+    return;
+  }
+  const past = readRoute().part === "files" ? files.past : undefined;
+  const facts = factsOf(ring, { uploads: uploads.left, ...(past === undefined ? {} : { past }) });
+  const { servers, files: count } = facts;
+  state.show(describeState(facts), servers);
+  document.body.classList.toggle("stopped", facts.silentSince !== undefined);
+  for (const id of ["view", "rail"]) find(id, HTMLElement).inert = facts.silentSince !== undefined;
+  setText(find("server-count", HTMLElement), formatCount(servers.length, "server"));
+  const { part, rest } = readRoute();
+  if (part === "servers") {
+    serversView.show(servers, rest);
+    showInvitation(ring);
+    const chosen = servers.find(({ address }) => address === rest);
+    if (chosen !== undefined) serverPanel?.show(chosen);
+    // Closes the panel if the server was forgotten, or is not in the list yet.
+    else if (servers.length > 0) panel.close();
+  }
+  const isEqual = servers.every(({ state, equality }) => state === "alive" && equality === "equal");
+  picture.show(servers, {
+    title: count === undefined ? "" : count.toLocaleString("en"),
+    text: count === undefined ? "" : isEqual && servers.length > 1 ? "files on each" : "files",
+  });
+}
+
+/**
+ * @param {readonly import("./members.js").Member[]} members
+ * @param {readonly import("./members.js").Member[]} previous
+ */
+function handleMembers(members, previous) {
+  const states = [members, previous].map((list) => JSON.stringify(list.map(stateOf)));
+  if (previous.length > 0 && states[0] !== states[1]) history.refresh();
+  showRing();
+  showElsewhere();
+  files.areReadable = !lacksFiles(ring.status);
+  files.isForAdding = isAdder(ring.status);
+  files.needsLogin = ring.status?.needsLogin === true;
+  showRights(ring, files);
+  loginMenu.show(ring);
+  showWhere();
+}
+
+/** Shows the first domain of the server in the header, or else its address, and when its certificate expires. */
+function showWhere() {
+  const { status, members, ownId } = ring;
+  const site = status?.sites?.find(({ url }) => !isIp(new URL(url).hostname));
+  const own = members.find(({ id }) => id === ownId);
+  const name = site === undefined ? own?.name ?? own?.address ?? "" : new URL(site.url).host;
+  const { certifiedUntil } = status ?? {};
+  const until = certifiedUntil === undefined
+    ? ""
+    : `Certificate valid to ${new Date(certifiedUntil).toISOString().slice(0, 10)}`;
+  const where = find("where", HTMLElement);
+  setText(where, name);
+  where.title = until;
+}
+
+/** @param {boolean} isHeard whether the stream of events from the server that the page came from is open */
+async function handleOwn(isHeard) {
+  // The files are read again when the server answers again, as the page has missed events meanwhile.
+  if (!isHeard) {
+    files.stopLoading();
+    return await leaveIfEnded(ring.status);
+  }
+  const loaded = files.load();
+  // Reads the history after the files, because the history of a large ring keeps the server busy for a while.
+  if (readRoute().part === "files") await loaded;
+  await history.load();
+}
+
+/** If the page cannot connect to all servers from its present address, shows a link to the address where it can. */
+function showElsewhere() {
+  const { properHref } = ring;
+  const link = find("elsewhere-link", HTMLAnchorElement);
+  find("elsewhere", HTMLElement).hidden = properHref === "";
+  setText(link, properHref);
+  link.href = properHref;
+}
+
+/** @param {readonly string[]} names of files and folders to delete */
+async function remove(names) {
+  const { undoBytes, mounts = [] } = ring.status ?? {};
+  const inBucket = overlap(names, mounts)
+    ? "The ring keeps no older versions of files in a bucket"
+    : "";
+  const done = await deleteFiles(names, {
+    loss: undoBytes === undefined ? "The servers keep no older versions" : inBucket,
+    onProgress: (text) => toast.show(text, { isLasting: true }),
+  });
+  if (done === undefined) return;
+  selection.clear();
+  const { part, rest } = readRoute();
+  if (part === "files" && names.includes(rest)) location.replace(fileRoute(parentOf(rest)));
+  showDone(done);
+  // Reloads the history now: an empty list needs it to show the time of the deletion, and Undo.
+  history.load();
+}
+
+/** @param {Awaited<ReturnType<typeof moveSelected>>} moved */
+function showMoved(moved) {
+  if (moved === undefined) return;
+  selection.clear();
+  showDone(moved);
+}
+
+/**
+ * @param {{ text: string, command?: string | undefined, names?: readonly string[] }} done what was done, the ID of the
+ *   command for Undo, and its files
+ */
+function showDone({ text, command, names = [] }) {
+  const { undoBytes, mounts = [] } = ring.status ?? {};
+  // The ring keeps no older versions of files in a bucket.
+  const canUndo = command !== undefined && undoBytes !== undefined && !overlap(names, mounts) &&
+    !isGuest(ring.status);
+  toast.show(text, canUndo ? { action: "Undo", act: () => undo(command) } : {});
+  // Updates the numbers of files in folders at once. The events of the servers only contain single files.
+  files.load();
+}
+
+/**
+ * Undoes a command of the history. Asks first if this deletes files.
+ *
+ * @param {string} command
+ */
+async function undoFromHistory(command) {
+  const plan = await undoCommand(command, { isDryRun: true });
+  if ("error" in plan) return showUndone(plan);
+  const { deleted } = plan.done;
+  const { names = [] } = history.deeds.find(({ undo }) => undo === command) ?? {};
+  const more = deleted > names.length ? " …" : "";
+  const answer = deleted === 0 ? "" : await ask({
+    title: `Undo this, and delete ${formatCount(deleted, "file")}?`,
+    text: `${names.join(", ")}${more}. You can bring ${deleted === 1 ? "it" : "them"} back.`,
+    confirm: "Undo",
+  });
+  if (answer !== undefined) await undo(command);
+}
+
+/** @param {string} command */
+async function undo(command) {
+  toast.show("Taking it back…", { isLasting: true });
+  showUndone(await undoCommand(command));
+}
+
+/**
+ * Restores all files, or a folder, as they were at a time. Returns whether this was done.
+ *
+ * @param {number} at in milliseconds since 1970
+ * @param {string} [folder]
+ */
+async function restoreTo(at, folder = "") {
+  const plan = await restoreAll(at, { folder, isDryRun: true });
+  if ("error" in plan || plan.done.restored + plan.done.deleted === 0) {
+    showUndone(plan);
+    return false;
+  }
+  const { restored, deleted } = plan.done;
+  const answer = await ask({
+    title: `Bring ${folder || "everything"} back to ${formatExactly(at)}?`,
+    text: `This ${
+      [
+        ...(restored === 0 ? [] : [`brings back ${formatCount(restored, "file")}`]),
+        ...(deleted === 0 ? [] : [
+          `deletes ${formatCount(deleted, "file")} that did not exist then`,
+        ]),
+      ].join(", and ")
+    }. You can undo it.`,
+    confirm: "Bring it back",
+  });
+  if (answer === undefined) return false;
+  const restoredAll = await restoreAll(at, { folder, isDryRun: false });
+  showUndone(restoredAll);
+  return !("error" in restoredAll);
+}
+
+/** @param {Awaited<ReturnType<typeof undoCommand>>} undone */
+function showUndone(undone) {
+  if ("error" in undone) return toast.show(`Not taken back: ${undone.error}`);
+  const { restored, deleted, kept, names } = undone.done;
+  const parts = [
+    ...(restored === 0 ? [] : [`${formatCount(restored, "file")} restored`]),
+    ...(deleted === 0 ? [] : [`${formatCount(deleted, "file")} deleted`]),
+    ...(kept === 0 ? [] : [
+      `${
+        kept === 1 ? `${names[0]} was` : `${formatCount(kept, "file")} were`
+      } kept: changed since then, or the old version is gone`,
+    ]),
+  ];
+  showDone({
+    text: parts.join(", ") || "Nothing has changed since",
+    ...(restored + deleted === 0 ? {} : { command: undone.id }),
+  });
+  history.refresh();
+}
+
+function showHistory() {
+  const canLookBack = ring.status?.undoBytes !== undefined && !history.isReader;
+  timeSlider.offer(canLookBack ? history.keptFrom : 0);
+  if (readRoute().part === "history") historyView.show();
+  showDeploys();
+  const deeds = history.deeds.slice(0, latelyMax);
+  files.noteLast(history.deeds.find(({ kind }) => kind === "files"));
+  const items = deeds.map((deed) => {
+    const { at, by, text, tone, isUndone, undo: id } = deed;
+    const words = element("p", {}, `${by === undefined ? "" : `${by} `}${text} `);
+    if (isUndone) words.append(element("span", { class: "soft" }, "(undone)"));
+    if (id !== undefined) {
+      const attributes = { type: "button", class: "link", "aria-label": undoLabel(deed) };
+      const button = element("button", attributes, "Undo");
+      button.addEventListener("click", () => undoFromHistory(id));
+      words.append(button);
+    }
+    const time = element("time", { datetime: new Date(at).toISOString() }, formatBriefly(at));
+    return element("li", { class: tone }, time, words);
+  });
+  const list = find("lately", HTMLElement);
+  replaceContent(list, ...items);
+  const isTold = items.length === 0 || readRoute().part === "history";
+  if (list.parentElement !== null) list.parentElement.hidden = isTold;
+}
+
+/** Shows the tab with deploys as soon as there is one. The server shows previews only to users who may write. */
+async function showDeploys() {
+  const tab = find("deploys-tab", HTMLElement);
+  const { status } = ring;
+  if (status === undefined || history.isReader) return tab.hidden = true;
+  const isShown = readRoute().part === "deploys";
+  if (isShown || !deploys.isUsed) await deploys.load();
+  tab.hidden = !isShown && !deploys.isUsed;
+}
+
+function showLegend() {
+  const rows = /** @type {const} */ ([
+    ["alive", "has the same files as the others"],
+    ["joining", "catches up"],
+    ["full", "is full"],
+    ["slow", "answers slowly"],
+    ["dead", "does not answer; its place is kept"],
+    ["left", "has left the ring on request"],
+  ]);
+  find("legend", HTMLElement).replaceChildren(...rows.map(([state, text]) =>
+    element(
+      "li",
+      {},
+      keyOf({ state, isOwn: false, equality: "equal", share: 0.6 }),
+      element("span", {}, text),
+    )
+  ));
+}

@@ -1,0 +1,350 @@
+/** The dialog in which a folder or a file is shared by links, and a folder is made private or public. */
+import { home, ringUrl } from "./addresses.js";
+import { send } from "./command.js";
+import { copyLine } from "./copy_line.js";
+import { element, setText } from "./element.js";
+import { lastPart } from "./names.js";
+import { reachWarning } from "./phone.js";
+import { ask, choose } from "./question.js";
+import { readJson } from "./read_json.js";
+import { formatMoment, formatSize } from "./units.js";
+
+/**
+ * A share, as `shares.json` has it.
+ *
+ * @typedef {object} Share
+ * @property {string} name
+ * @property {readonly string[]} read
+ * @property {readonly string[]} write
+ * @property {readonly string[]} [add]
+ * @property {readonly string[]} [files]
+ * @property {number} [bytes]
+ * @property {number} [until]
+ */
+
+/**
+ * The facts about a folder or a file, as `shares.json` has them (`lib/web/status/shared_place.ts`).
+ *
+ * @typedef {object} Facts
+ * @property {boolean} isPrivate whether it needs a link or a login
+ * @property {readonly string[]} [privateInside]
+ * @property {"whole" | "part"} [site] whether it is a public web site, or a part of one
+ */
+
+/** The kinds of shares, with what people can do then. */
+const kinds = /** @type {const} */ ([
+  ["read", "can look and download"],
+  ["write", "can also add and delete"],
+  ["add", "can only add files"],
+]);
+
+/** The fields of a share that have folders or files, with the verb for the list. */
+const verbs = /** @type {const} */ ([
+  ["read", "can look at"],
+  ["files", "can look at"],
+  ["write", "can change"],
+  ["add", "can add to"],
+]);
+
+/** How long a share lasts, in days; `""` until it is ended. */
+const times = /** @type {const} */ ([
+  ["30", "for 30 days"],
+  ["1", "for a day"],
+  ["365", "for a year"],
+  ["", "until you end it"],
+]);
+
+/** The most characters in the name of a share, and the most private folders that are named. */
+const nameLengthMax = 24;
+const namedMax = 3;
+
+/** The effect of making a public place private, by its part in a web site; and of leaving it public. */
+const closingEffects = {
+  none: "Then only people with a link or a login can read it.",
+  part:
+    "Then only people with a link or a login can read it. Visitors of your web site no longer can.",
+  whole: "This is a public web site. It goes offline for everybody who has no link.",
+};
+const publicEffect =
+  "It stays public: everybody can read it without the link, also what is added, and also after End.";
+
+/** How large a folder may become by additions, in bytes. */
+const sizes = [10e9, 1e9, 100e9, 1000e9].map((
+  bytes,
+) => /** @type {const} */ ([`${bytes}`, `until the folder has ${formatSize(bytes)}`]));
+
+/**
+ * Shows who can use a folder or a file, or a part of the folder, and shares it with more people.
+ *
+ * @param {string} place a file, a folder with a slash at its end, or empty for all files
+ * @param {{ isPrivate: boolean, onAccess: () => void }} access `onAccess` is called when the user has changed who can read
+ *   it
+ */
+export async function openSharing(place, { isPrivate, onAccess }) {
+  const title = `Share ${lastPart(place).replace(/\/$/, "") || "all files"}`;
+  const list = element("ul", { class: "shares", "aria-label": "Links" });
+  const result = element("div", { role: "status" });
+  const close = element("button", { type: "button", class: "quiet" }, "Close");
+  const placeQuery = { [isFile(place) ? "file" : "folder"]: place };
+  /** @type {Facts} */
+  let facts = { isPrivate };
+  const access = accessLine(place, () => {
+    onAccess();
+    return loading = load();
+  });
+  const { form, show } = shareForm(place, async (choices) => {
+    await loading;
+    const query = new URLSearchParams({ ...placeQuery, ...choices });
+    if (facts.isPrivate) query.delete("private");
+    if (query.has("private") && (facts.site === "whole" || place === "")) {
+      const answer = await askAboutSite(place);
+      if (answer === undefined) return;
+      if (answer.isOther) query.delete("private");
+    }
+    const answer = await send(ringUrl(home, `share?${query}`), { method: "POST" });
+    if ("error" in answer) return result.replaceChildren(`No link was made: ${answer.error}`);
+    const { name, link, isPrivate } = await answer.reply.json();
+    if (isPrivate !== facts.isPrivate) onAccess();
+    const line = copyLine(new URL(link, home).href);
+    const text =
+      `Send this link to ${name}. It is shown only now, and works for everybody who has it.`;
+    form.querySelector("input")?.setRangeText("", 0, nameLengthMax);
+    result.replaceChildren(element("p", {}, text), line, ...reachWarning());
+    line.querySelector("button")?.focus();
+    await (loading = load());
+  });
+  const dialog = element(
+    "dialog",
+    { "aria-labelledby": "sharing-title" },
+    element("h2", { id: "sharing-title" }, title),
+    ...[access.line, form, result, list],
+    element("div", { class: "buttons" }, close),
+  );
+  close.addEventListener("click", () => dialog.close());
+  dialog.addEventListener("close", () => dialog.remove());
+
+  async function load() {
+    /** @type {{ shares?: readonly Share[], ended?: readonly Share[], place?: Facts }} */
+    const { shares = [], ended = [], place: found = facts } =
+      await readJson(`shares.json?${new URLSearchParams(placeQuery)}`) ?? {};
+    facts = found;
+    access.show(facts);
+    show(facts);
+    list.replaceChildren(...[...shares, ...ended].flatMap((share) => {
+      const rights = describeRights(share, { place, hasEnded: ended.includes(share) });
+      return rights === undefined ? [] : [shareItem(share, rights, (text) => {
+        result.replaceChildren(text);
+        close.focus();
+        loading = load();
+      })];
+    }));
+  }
+
+  access.show(facts);
+  show(facts);
+  document.body.append(dialog);
+  dialog.showModal();
+  form.querySelector("input")?.focus();
+  let loading = load();
+  await loading;
+}
+
+/**
+ * Asks before a web site goes offline. The other answer keeps it public.
+ *
+ * @param {string} place
+ */
+function askAboutSite(place) {
+  return choose({
+    title: place === "" ? "Make all files private?" : "Take this web site offline?",
+    text: `If ${place || "the whole ring"} is private, visitors can no longer open its pages. ` +
+      "If it stays public, everybody can read it without the link, also the files that people add.",
+    ...{ confirm: "Make it private", other: "Keep it public" },
+  });
+}
+
+/** @param {string} place */
+function isFile(place) {
+  return place !== "" && !place.endsWith("/");
+}
+
+/**
+ * The choices for a new link. `show` says what these mean for a place with certain facts.
+ *
+ * @param {string} place
+ * @param {(choices: Record<string, string>) => Promise<void>} onSubmit gets parameters of the action `share`
+ */
+function shareForm(place, onSubmit) {
+  const name = element("input", {
+    ...{ id: "sharing-name", autocomplete: "off", maxlength: nameLengthMax },
+  });
+  const kind = choice("What they can do", kinds);
+  const days = choice("How long", times);
+  const bytes = choice("How much", sizes);
+  const closes = element("input", { type: "checkbox" });
+  const effect = element("small");
+  const closing = element(
+    "label",
+    { class: "notify" },
+    closes,
+    element("span", {}, "Make it private when the link is made", effect),
+  );
+  const inside = element("small", { class: "bad" });
+  const form = element(
+    "form",
+    { class: "sharing" },
+    element("label", { for: "sharing-name" }, "With whom?"),
+    ...[name, kind, days, bytes, closing, inside],
+    element("button", { class: "primary" }, "Make a link"),
+  );
+  /** @type {Facts} */
+  let shown = { isPrivate: false };
+  /** @param {Facts} facts */
+  const show = (facts) => {
+    const { isPrivate, privateInside = [], site } = shown = facts;
+    bytes.hidden = kind.value !== "add";
+    closing.hidden = isPrivate;
+    setText(effect, closes.checked ? closingEffects[site ?? "none"] : publicEffect);
+    effect.className = closes.checked && site !== "whole" ? "soft" : "bad";
+    inside.hidden = privateInside.length === 0 || kind.value === "add";
+    setText(inside, describeInside(privateInside));
+  };
+  kind.hidden = isFile(place);
+  closes.checked = true;
+  form.addEventListener("change", () => show(shown));
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    onSubmit({
+      ...{ name: name.value, kind: kind.value },
+      ...(days.value !== "" && { days: days.value }),
+      ...(kind.value === "add" && { bytes: bytes.value }),
+      ...(closes.checked && { private: "" }),
+    });
+  });
+  return { form, show };
+}
+
+/** @param {readonly string[]} folders the private ones in a shared folder */
+function describeInside(folders) {
+  const more = folders.length > namedMax ? " and more" : "";
+  const names = folders.slice(0, namedMax).join(", ");
+  return `The link also opens the private folder${folders.length > 1 ? "s" : ""} ${names}${more}.`;
+}
+
+/**
+ * For example `can look at trip/ until 24 Jan`; `undefined` if the share has nothing to do with the place. Shares of the
+ * folders around it, and of what is in it, count, too.
+ *
+ * @param {Share} share
+ * @param {{ place: string, hasEnded: boolean }} options
+ */
+function describeRights(share, { place, hasEnded }) {
+  /** @type {(outer: string, inner: string) => boolean} */
+  const contains = (outer, inner) => isFile(outer) ? outer === inner : inner.startsWith(outer);
+  const rights = verbs.flatMap(([field, verb]) =>
+    (share[field] ?? []).map((name) => ({ verb, name }))
+  );
+  if (!rights.some(({ name }) => contains(name, place) || contains(place, name))) return undefined;
+  if (hasEnded) return `no longer works, as ${rights[0]?.name} was renamed or deleted`;
+  const { bytes, until } = share;
+  return [
+    ...rights.map(({ verb, name }) => `${verb} ${name || "all files"}`),
+    ...(bytes === undefined ? [] : [`up to ${formatSize(bytes)}`]),
+    ...(until === undefined ? [] : [`until ${formatMoment(until)}`]),
+  ].join(", ");
+}
+
+/**
+ * @param {Share} share
+ * @param {string} rights
+ * @param {(text: string) => void} onEnd called with the result as a sentence
+ */
+function shareItem({ name }, rights, onEnd) {
+  const end = element(
+    "button",
+    { type: "button", "aria-label": `End the share with ${name}` },
+    "End",
+  );
+  end.addEventListener("click", async () => {
+    end.disabled = true;
+    const answer = await send(ringUrl(home, `unshare?name=${name}`), { method: "POST" });
+    onEnd(
+      "error" in answer
+        ? `The share was not ended: ${answer.error}`
+        : `The share with ${name} has ended.`,
+    );
+  });
+  return element("li", {}, element("span", {}, element("b", {}, name), ` ${rights}`), end);
+}
+
+/**
+ * Says who can read a place without a link. A folder has a switch for that.
+ *
+ * @param {string} place
+ * @param {() => Promise<void>} onChange
+ */
+function accessLine(place, onChange) {
+  const said = element("small", { class: "soft" });
+  const input = element("input", { type: "checkbox", role: "switch" });
+  const problem = element("small", { class: "bad", role: "alert" });
+  let isChanging = false;
+  /** @param {Facts} facts */
+  const show = ({ isPrivate }) => {
+    if (!isChanging) input.checked = isPrivate;
+    setText(
+      said,
+      isPrivate
+        ? "It is private: only people with a link or a login can read it."
+        : "It is public now: everybody who knows the address of a file can read it.",
+    );
+  };
+  if (isFile(place)) return { line: element("p", {}, said), show };
+  input.addEventListener("change", async () => {
+    const query = new URLSearchParams({ folder: place, acl: input.checked ? "private" : "public" });
+    isChanging = true;
+    const answer = place === "" && !await confirmForRing(input.checked)
+      ? { error: "" }
+      : await send(ringUrl(home, `access?${query}`), { method: "POST" });
+    isChanging = false;
+    if ("error" in answer) {
+      input.checked = !input.checked;
+      return setText(problem, answer.error);
+    }
+    const { withPrivateFlag: [server] = [], secrets = [] } = await answer.reply.json();
+    const warning =
+      `${server} was started with --private: its next start makes the ring private again.`;
+    const names = `${secrets.slice(0, 5).join(", ")}${secrets.length > 5 ? " and more" : ""}`;
+    const kept = `These may be secrets, and stay private: ${names}.`;
+    setText(problem, [server && warning, names && kept].filter(Boolean).join(" "));
+    await onChange();
+  });
+  const label = place === "" ? "Keep all files private" : "Keep this folder private";
+  const words = element("span", {}, label, said, problem);
+  return { line: element("label", { class: "notify" }, input, words), show };
+}
+
+/**
+ * Asks before the whole ring becomes private or public.
+ *
+ * @param {boolean} isPrivate
+ */
+async function confirmForRing(isPrivate) {
+  const access = isPrivate ? "private" : "public";
+  const text = isPrivate
+    ? "Visitors can then no longer open the pages of your web site."
+    : "Everybody can then read all files, except those in private folders.";
+  const question = { title: `Make all files ${access}?`, text, confirm: `Make them ${access}` };
+  return await ask(question) !== undefined;
+}
+
+/**
+ * @param {string} label
+ * @param {readonly (readonly [value: string, text: string])[]} options
+ */
+function choice(label, options) {
+  return element(
+    "select",
+    { "aria-label": label },
+    ...options.map(([value, text]) => element("option", { value }, text)),
+  );
+}

@@ -1,0 +1,156 @@
+/**
+ * Keys: each has a name and a password, and gives access to some folders over HTTP.
+ *
+ * A key is a small file of the ring's own, `_ring/keys/_ring/NAME`, so all servers know it, and a removal reaches them
+ * like any deletion. The file has no password: servers derive it from the ring's secret, the name, and a random number
+ * in the file. So a key that is made again has another password, and a new secret of the ring makes all keys invalid.
+ */
+import { randomBytes } from "node:crypto";
+import { isStamp, type Stamp } from "../../ring/stamp.ts";
+import { factOf } from "../records/facts.ts";
+import { accessFolder, nameError } from "../records/name.ts";
+import { Secret } from "../wire/secret.ts";
+
+/** A key, and the folders that it gives access to. */
+export interface AccessKey {
+  readonly name: string;
+  /** The folders that it may read and write: each with a slash at its end, or empty for all files. */
+  readonly write: readonly string[];
+  /** The folders that it may only read. */
+  readonly read: readonly string[];
+  /** The folders to which it may add files, without seeing what is in them. */
+  readonly add?: readonly string[];
+  /** The most bytes that the folder in `add` may have after an addition; absent for the default. */
+  readonly bytes?: number;
+  /** Single files that it may read. */
+  readonly files?: readonly string[];
+  /** When it stops working, in milliseconds since 1970; absent if it works until it is removed. */
+  readonly until?: number;
+  /**
+   * Whether it is the key of a link, which guests have: their files are only data (`lib/protocol/records/guest_files.ts`). Other keys are
+   * for the owner's own programs, such as a deploy.
+   */
+  readonly isLink?: true;
+  /**
+   * For a link: the stamp of a file that its folder had when it was made, or else a later one. Deletions after this
+   * stamp, or after that of the key, can end the link (`lib/server/access/link_ends.ts`).
+   */
+  readonly met?: Stamp;
+  /** Random digits, from which the password is derived. */
+  readonly nonce: string;
+}
+
+/** Names that mean something else: the access key of the ring itself in S3, and this machine. */
+const reservedNames: ReadonlySet<string> = new Set(["ring", "localhost"]);
+
+/** Explains in one sentence why a name is not valid for a key; `undefined` if it is valid. */
+export function keyNameError(name: string): string | undefined {
+  if (!/^[A-Za-z][\w-]{0,31}$/.test(name)) {
+    return "The name of a key begins with a letter, and has up to 32 letters, digits, - and _";
+  }
+  return reservedNames.has(name.toLowerCase()) ? `No key can have the name ${name}` : undefined;
+}
+
+/** Makes a key, and the content of its file. */
+export function createKey(
+  rights: Omit<AccessKey, "nonce">,
+): { readonly key: AccessKey; readonly body: Uint8Array<ArrayBuffer> } {
+  const key = { ...rights, nonce: randomBytes(32).toString("hex") };
+  return { key, body: new TextEncoder().encode(encodeKey(key)) };
+}
+
+/** The file of a key. */
+export function keyFileOf(name: string): string {
+  return accessFolder + name;
+}
+
+/**
+ * The content of the file. It has the lowest version that knows all its fields, as servers refuse later versions: 2 for
+ * `add` and `until`, 3 for `bytes` and `files`. Older servers may ignore `isLink` and `met`.
+ */
+export function encodeKey(key: Omit<AccessKey, "name">): string {
+  const { write, read, nonce, add, until, bytes, files, isLink = false, met } = key;
+  const version = (bytes ?? files) !== undefined ? 3 : (add ?? until) !== undefined ? 2 : 1;
+  const fields = { version, write, read, nonce, add, until, bytes, files, isLink, met };
+  return `${JSON.stringify(fields)}\n`;
+}
+
+/**
+ * Reads the file of a key; `undefined` if it is damaged, or from a later version, whose fields may mean other rights.
+ * `record` is the record of the file.
+ */
+export function decodeKey(
+  name: string,
+  text: string,
+  record: { readonly more?: string | undefined } = {},
+): AccessKey | undefined {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+  if (typeof value !== "object" || value === null || keyNameError(name) !== undefined) {
+    return undefined;
+  }
+  const fields: Partial<Record<string, unknown>> = { ...value };
+  const { version, write, read, nonce, add, until, bytes, files, met } = fields;
+  if (typeof nonce !== "string" || nonce.length < 32) return undefined;
+  if (!areFolders(write) || !areFolders(read)) return undefined;
+  // Older releases did not store `isLink`. They made links over HTTP, where each write names its program, and
+  // `ring key add` named none. Only links had the fields of the versions 2 and 3.
+  const isLink = fields.isLink ?? (version !== 1 || factOf(record, "what") !== undefined);
+  const key = {
+    ...{ name, write, read, nonce },
+    ...(isLink !== false && { isLink: true as const }),
+    ...(typeof met === "string" && isStamp(met) && { met }),
+  };
+  if (version === 1) return key;
+  const isValid = (version === 2 || version === 3) && (add === undefined || areFolders(add)) &&
+    (files === undefined || areFiles(files)) &&
+    [until, bytes].every((number) => number === undefined || Number.isSafeInteger(number));
+  return isValid
+    ? {
+      ...key,
+      ...(add !== undefined && { add }),
+      ...(typeof until === "number" && { until }),
+      ...(typeof bytes === "number" && { bytes }),
+      ...(files !== undefined && { files }),
+    }
+    : undefined;
+}
+
+function areFiles(value: unknown): value is readonly string[] {
+  return Array.isArray(value) &&
+    value.every((name) => typeof name === "string" && nameError(name) === undefined);
+}
+
+function areFolders(value: unknown): value is readonly string[] {
+  return Array.isArray(value) &&
+    value.every((folder) =>
+      typeof folder === "string" &&
+      (folder === "" || (folder.endsWith("/") && nameError(folder.slice(0, -1)) === undefined))
+    );
+}
+
+/** The password of a key. It contains the name, for login forms that have only one field. */
+export function passwordOf(secret: Secret, { name, nonce }: AccessKey): string {
+  const bytes = secret.derive("ring key", [name, nonce]);
+  return `key.${name}.${bytes.toBase64({ alphabet: "base64url", omitPadding: true })}`;
+}
+
+/**
+ * Parses the text with which a client proves its access: the secret of a ring, or the password of a key.
+ *
+ * @param others Other secrets that are accepted as well.
+ * @throws {SecretError} if the text is not valid as either of them.
+ */
+export function clientSecretIn(text: string, others: readonly Secret[] = []): Secret {
+  return new Secret(text, others, keyNameIn(text));
+}
+
+/** The name in the password of a key; `undefined` if the text does not look like one. */
+export function keyNameIn(text: string): string | undefined {
+  return /^key\.([A-Za-z][\w-]{0,31})\.[\w-]{43}$/.exec(text)?.[1];
+}

@@ -1,0 +1,28 @@
+/**
+ * Markers: the ring's own files that stand for folders. A marker lets a folder exist without files, and has its
+ * permission. All names of folders here have a slash at the end.
+ */
+import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile } from "../../ring/request.ts";
+import { type Acl, factOf, withFacts } from "../records/facts.ts";
+import { markerFolder } from "../records/name.ts";
+
+/** The name of the marker of a folder. */
+export function markerNameOf(folder: string): string {
+  return markerFolder + folder.slice(0, -1);
+}
+
+/** The line of a change that asks to make a folder private, or public. */
+export function markerLine(folder: string, acl: Acl): ListedFile {
+  const more = withFacts(undefined, { acl });
+  return { name: markerNameOf(folder), sha256: emptySha256, size: 0, contentType: "", more };
+}
+
+/**
+ * Whether a marker makes the files in its folder private. Its tombstone does, too, unless an older release has written
+ * it: in older releases, new files in a deleted private folder were public.
+ */
+export function isClosing(marker: Pick<FileRecord, "deleted" | "more"> | undefined): boolean {
+  return marker !== undefined && factOf(marker, "acl") === "private" &&
+    (marker.deleted !== true || factOf(marker, "was") !== undefined);
+}

@@ -1,0 +1,108 @@
+/**
+ * The privacy of a whole ring: in a private ring, visitors read only the folders and files that are published.
+ *
+ * Empty files of the ring's own store it, so every server has it, and no undo, move or restore of other files changes it:
+ *
+ * - `all` exists while the ring is private.
+ * - A publication, such as `folders/www`, exempts one place. It counts only if it is not older than `all`.
+ *
+ * This is a second lock, besides private folders and passwords (`lib/files/access/site_rules.ts`). A read needs both, and
+ * neither replaces the other: so a folder that was made private stays private when the ring becomes public.
+ */
+import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile, Privacy } from "../../ring/request.ts";
+import type { Acl } from "../records/facts.ts";
+import { noticeFolder } from "../records/name.ts";
+
+/** The folder of these files. Older servers pass them on, and never show them. */
+export const privacyFolder = `${noticeFolder}private/`;
+
+/** The file that makes the ring private. */
+export const privateRingName = `${privacyFolder}all`;
+
+const publishedFolders = `${privacyFolder}folders/`;
+const publishedFiles = `${privacyFolder}files/`;
+
+/** How many folders and files can be published one by one. */
+export const publishedMax = 200;
+
+/** The name of the publication of a file, or of a folder, whose name ends with a slash. */
+export function publicationOf(place: string): string {
+  const name = place.normalize();
+  return name.endsWith("/") ? publishedFolders + name.slice(0, -1) : publishedFiles + name;
+}
+
+/** The folder or the file of a publication; `undefined` for other names. */
+export function publishedPlaceOf(name: string): string | undefined {
+  if (name.startsWith(publishedFiles)) return name.slice(publishedFiles.length);
+  return name.startsWith(publishedFolders) ? `${name.slice(publishedFolders.length)}/` : undefined;
+}
+
+/** The privacy that these records state. Lines of a backup have no stamps, and all of them count. */
+export function privacyOf(
+  records: readonly (Pick<FileRecord, "name"> & Partial<Pick<FileRecord, "stamp" | "deleted">>)[],
+): Privacy {
+  const files = records.filter(({ deleted }) => !deleted);
+  const all = files.find(({ name }) => name === privateRingName);
+  if (all === undefined) return {};
+  const published = files.filter(({ stamp = "" }) => stamp >= (all.stamp ?? ""))
+    .flatMap(({ name }) => publishedPlaceOf(name) ?? []);
+  return { isPrivate: true, published: published.slice(0, publishedMax) };
+}
+
+/**
+ * Whether the ring's privacy lets visitors read a file or a folder: the ring is public, or the name is in a published
+ * folder. A private folder or a password can still protect it.
+ */
+export function isPublished({ isPrivate, published = [] }: Privacy, name: string): boolean {
+  if (!isPrivate) return true;
+  const normal = name.normalize();
+  return published.some((place) => place.endsWith("/") && normal.startsWith(place));
+}
+
+/**
+ * Whether a file is published by itself. That counts only while the file has the permission `public-read`, so it ends
+ * like an exception in a private folder.
+ */
+export function isPublishedAlone({ published = [] }: Privacy, name: string): boolean {
+  return published.includes(name.normalize());
+}
+
+/**
+ * The lines of a change that the ring's privacy needs when a place gets a permission. The empty place is the whole ring.
+ * The server itself ends the publications in a place that is closed.
+ */
+export function privacyLines(privacy: Privacy, place: string, acl: Acl): readonly ListedFile[] {
+  if (place === "") {
+    if (acl === "private") return [emptyFile(privateRingName)];
+    return privacy.isPrivate ? [{ name: privateRingName }] : [];
+  }
+  return acl === "private" || isPublished(privacy, place) ? [] : [emptyFile(publicationOf(place))];
+}
+
+/** The lines that end the publications of these places, and of all that is in them. */
+export function endingLines(
+  { published = [] }: Privacy,
+  closed: readonly string[],
+): readonly ListedFile[] {
+  const places = closed.map((place) => place.normalize());
+  const contains = (place: string, name: string) =>
+    place === "" || place.endsWith("/") ? name.startsWith(place) : name === place;
+  return published.filter((name) => places.some((place) => contains(place, name)))
+    .map((name) => ({ name: publicationOf(name) }));
+}
+
+/** The lines that give a public ring this privacy. */
+export function linesOfPrivacy({ isPrivate, published = [] }: Privacy): readonly ListedFile[] {
+  return isPrivate ? [privateRingName, ...published.map(publicationOf)].map(emptyFile) : [];
+}
+
+/** Whether a line of a change sets the ring's privacy. */
+export function isPrivacyLine({ name, sha256 = emptySha256 }: ListedFile): boolean {
+  return sha256 === emptySha256 &&
+    (name === privateRingName || publishedPlaceOf(name) !== undefined);
+}
+
+function emptyFile(name: string): ListedFile {
+  return { name, sha256: emptySha256, size: 0, contentType: "" };
+}

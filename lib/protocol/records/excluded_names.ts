@@ -1,0 +1,98 @@
+/**
+ * The names of files that do not belong on the web: secrets, version control, and files of the operating system or an
+ * editor. Programs and the page leave them out when a whole folder is uploaded.
+ */
+
+/** Why a file is left out. */
+export type ExclusionReason =
+  | "key"
+  | "password"
+  | "confidential"
+  | "versionControl"
+  | "system"
+  | "ring"
+  | "unfinished"
+  | "conflict"
+  | "packages"
+  | "hidden";
+
+/** The copy that a mirror makes of the loser of a conflict (`lib/sync/mirror/conflict_copies.ts`). */
+const conflictCopy = / \(conflict \S+ -?\d+-\d\d-\d\d \d\d\.\d\d( \d+)?\)/;
+
+/** Whether a file has the name of a mirror's copy of the loser of a conflict. */
+export function isConflictCopy(name: string): boolean {
+  return conflictCopy.test(name);
+}
+
+/** Files and folders that are left out because of their names. The first pattern counts. */
+const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
+  [
+    "confidential",
+    /^(\.env.*|\.dev\.vars.*|\.ssh|\.gnupg|\.password-store|\.vault-token|.*\.kdbx)$/i,
+  ],
+  ["confidential", /^(\.netrc|_netrc|\.pgpass|\.my\.cnf|\.mylogin\.cnf|\.ht(passwd|digest))$/i],
+  [
+    "confidential",
+    /^\.(git-credentials|npmrc|yarnrc(\.yml)?|pypirc|gem|cargo|m2|dockercfg|docker)$/i,
+  ],
+  // Editors: their settings can have the passwords of servers.
+  ["confidential", /^\.(vscode|idea|vs|fleet|zed)$/i],
+  // Clouds, and programs that upload a site.
+  [
+    "confidential",
+    /^(\.aws|\.azure|\.gcloud|\.kube|\.s3cfg|\.boto|\.?rclone\.conf|\.ftp(config|pass))$/i,
+  ],
+  ["confidential", /^(sftp-config.*\.json|\.remote-sync\.json|ftpsync\.settings|winscp\.ini)$/i],
+  // Terraform and WordPress; the histories of shells and databases.
+  ["confidential", /^(.*\.tfstate(\..*)?|.*\.tfvars(\.json)?|\.terraform(rc)?|wp-config\.php.*)$/i],
+  ["confidential", /^\.(.+_history|history|lesshst|viminfo)$/i],
+  ["versionControl", /^(\.git|\.hg|\.svn|\.jj|\.bzr|\.sl|\.pijul|_darcs|\.fslckout|_fossil_)$/i],
+  // macOS. The icon of a folder is the file "Icon" with a carriage return, which Samba replaces.
+  ["system", /^(\.ds_store|\._.*|icon[\r\uf00d]|\.appledouble|\.apdisk|__macosx|\.lsoverride)$/i],
+  ["system", /^\.(spotlight-v100|trashes|fseventsd|documentrevisions-v100|temporaryitems)$/i],
+  ["system", /^(\.volumeicon\.icns|\.appledb|\.appledesktop|network trash folder)$/i],
+  // Windows
+  [
+    "system",
+    /^(thumbs\.db|ehthumbs(_vista)?\.db|desktop\.ini|\$recycle\.bin|system volume information)$/i,
+  ],
+  // Linux
+  ["system", /^(\.trash-.*|\.directory|\.nfs[0-9a-f]{8,}|\.fuse_hidden.*|lost\+found)$/i],
+  // Vim; Emacs, and others that add a tilde; Word; LibreOffice; an interrupted `ring get`.
+  [
+    "system",
+    /^(\..*\.sw[g-p]|\.sw[g-p]|.*~|#.*#|\.#.*|~\$.*|\.~lock\..*#|lu\w+\.tmp|\.ring-[0-9a-f]+\.part)$/,
+  ],
+  // Downloads of Firefox and yt-dlp, Chrome, rclone, and WinSCP. The temporary files of rsync begin with a dot.
+  ["unfinished", /^.+\.(part|crdownload|partial|filepart)$/i],
+  ["conflict", conflictCopy],
+  ["packages", /^node_modules$/],
+  // RFC 8615: programs look for files in this folder.
+  ["hidden", /^\.(?!well-known$)/],
+];
+
+/** The reason why files and folders of this name are left out; `undefined` if they are not. */
+export function exclusionReason(name: string): ExclusionReason | undefined {
+  return patterns.find(([, pattern]) => pattern.test(name))?.[0];
+}
+
+/** Reasons that hold only for a web site. */
+const siteReasons: readonly ExclusionReason[] = ["confidential", "conflict", "packages", "hidden"];
+
+/** Lock files and temporary files that a site leaves out as hidden ones, and the state of another mirror. */
+const passingNames = /^(\.ring|[.~].*\.(tmp|lock|lck)|.*\.kdbx\.lock|\.goutputstream-.*)$/i;
+
+/** As {@linkcode exclusionReason}, for a private folder: it has all of a person's files. */
+export function privateExclusionReason(name: string): ExclusionReason | undefined {
+  if (passingNames.test(name)) return "system";
+  return patterns.find(([reason, pattern]) => !siteReasons.includes(reason) && pattern.test(name))
+    ?.[0];
+}
+
+/**
+ * Whether files are left out for this reason only if they are new. Those that the ring has already are part of a site,
+ * and go on being updated.
+ */
+export function isForNewFiles(reason: ExclusionReason): boolean {
+  return ["hidden", "packages", "unfinished", "conflict"].includes(reason);
+}

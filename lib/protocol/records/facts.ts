@@ -1,0 +1,243 @@
+/**
+ * Facts: what is known of a file besides the other fields of its record.
+ *
+ * The field `more` of a record contains them as JSON. Every server keeps it and passes it on whole, so later versions
+ * can add keys. This file is the only one that reads and writes this JSON: {@linkcode factsOf} leaves out what this
+ * version does not know, and {@linkcode withFacts} keeps it.
+ */
+import { assert } from "../../ring/assert.ts";
+import { moreBytesMax } from "../../ring/file_record.ts";
+import type { Series } from "../../ring/request.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+import {
+  emptyOr,
+  listOf,
+  objectOf,
+  oneOf,
+  readBoolean,
+  readCount,
+  type Reader,
+  readStamp,
+  readTrue,
+  textThat,
+  textUpTo,
+} from "../field.ts";
+import { isJsonObject } from "../wire/frame.ts";
+import { ProtocolError } from "../wire/protocol_error.ts";
+import { isCommandId } from "./command_id.ts";
+import { isLongerThan } from "./name.ts";
+
+/** The most bytes of facts in `more` besides the origin of the write (`origin.ts`), which needs the rest. */
+export const factsBytesMax = 3800;
+
+/** A permission, as S3 names it: only clients with the ring's secret may read the file, or everybody. */
+export type Acl = "private" | "public-read";
+
+/** The passwords that the version `stamp` of a `_headers` sets for the file `name`. */
+export interface PasswordFrom {
+  readonly name: string;
+  readonly stamp: Stamp;
+}
+
+/** The checksums of S3, as it names them. */
+export const algorithms = ["CRC32", "CRC32C", "CRC64NVME", "SHA1", "SHA256"] as const;
+
+/** One of {@linkcode algorithms}. */
+export type Algorithm = typeof algorithms[number];
+
+/** The header fields that S3 stores with an object, and sends with it again, by their names in lower case. */
+export const storedFieldNames: ReadonlyMap<string, string> = new Map(
+  ["Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Expires"].map(
+    (name) => [name.toLowerCase(), name],
+  ),
+);
+
+/** The facts about a file. Each may be absent: a file from `ring put` has only the first three. */
+export interface Facts {
+  /** The IP address of the client that has made the write. */
+  readonly by?: string | undefined;
+  /** The ID of the command that the write belongs to (`command_id.ts`): all its writes have the same. */
+  readonly command?: string | undefined;
+  /** The command as people write it, such as `sync site/`; or the program that made the write, such as `WebDAV`. */
+  readonly what?: string | undefined;
+  /** The name of the file in a bucket from which the write has copied the content. The bucket may not have it now. */
+  readonly from?: string | undefined;
+  /** The permission to read the file. In the marker of a folder (`name.ts`), it is for the whole folder. */
+  readonly acl?: Acl | undefined;
+  /**
+   * Present if the ring has made a file or a folder private automatically (`lib/files/access/permission.ts`). It names the
+   * source of the copy. If it is empty, all further copies are private, too.
+   */
+  readonly aclFrom?: string | undefined;
+  /** The password that opens a private copy again (`lib/files/access/readers.ts`). */
+  readonly passwordFrom?: PasswordFrom | undefined;
+  /** Whether the name of a file with `public-read` is private again for its next content. */
+  readonly staysPrivate?: true | undefined;
+  /**
+   * The protection of the record that this one has replaced (`lib/files/access/readers.ts`). `private` is the depth of the
+   * private folder: 1 for one at the top, 0 in the marker of that folder.
+   */
+  readonly was?: { readonly private?: number; readonly password?: true } | undefined;
+  /**
+   * Only in a write, and in no record: it brings back an earlier state of the file. `stamp` names the version, and
+   * `undoes` the command that it takes back. A line of a backup has neither.
+   */
+  readonly restores?: { readonly stamp?: Stamp; readonly undoes?: string } | undefined;
+  /** Whether a guest has written the content, with a link. It stays with the content, which is only data. */
+  readonly guest?: true | undefined;
+  /**
+   * Only in a deletion: the depth of the folder that the client has removed, 1 for one at the top; or 0 if it has removed
+   * only this file (`lib/files/place_end.ts`).
+   */
+  readonly removes?: number | undefined;
+  /** The entity tag for S3: the MD5 of the content, or the MD5 of the MD5s of N parts with `-N`. */
+  readonly etag?: string | undefined;
+  /** The header fields in {@linkcode storedFieldNames}, by their names in lower case. HTTP sends them, too. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  /**
+   * The key of the object for S3, if it has another form of Unicode than the name, in which names are stored
+   * (`lib/protocol/s3/object_key.ts`). A copy with another name can still have it: then it is ignored.
+   */
+  readonly key?: string | undefined;
+  /** The metadata for S3: `x-amz-meta-*`, without that prefix. */
+  readonly meta?: Readonly<Record<string, string>> | undefined;
+  /** The sizes of the parts of an upload: `[[3, 8388608], [1, 100]]` for three of 8 MiB and one of 100 bytes. */
+  readonly parts?: readonly (readonly [count: number, size: number])[] | undefined;
+  /** The checksum that a client of S3 has sent, in base64. A composite one is that of the checksums of the parts. */
+  readonly sum?: {
+    readonly algorithm: Algorithm;
+    readonly value: string;
+    readonly isComposite?: boolean;
+  } | undefined;
+  /**
+   * When an object was stored, in milliseconds since 1970, if an older server had hidden it until this record was written
+   * (`lib/server/buckets/hidden_objects.ts`).
+   */
+  readonly since?: number | undefined;
+  /** The content type as a client of S3 has sent it, if HTTP sends another, such as with `charset=utf-8`. */
+  readonly type?: string | undefined;
+  /** The kind of writer that the file belongs to (`lib/files/access/put_by.ts`). A deploy deletes only its own files. */
+  readonly putBy?: "sync" | "mirror" | "link" | undefined;
+  /** Whether the file has the executable bit in the folders of `ring mirror`. */
+  readonly executable?: true | undefined;
+  /** Only in a write or a deletion of a mirror (`lib/sync/mirror/plan.ts`). Older releases copy it into other writes. */
+  readonly series?: Series | undefined;
+  /** Whether the file is in a bucket. Only lists for clients have this; `etag` is then the tag from the bucket. */
+  readonly mounted?: true | undefined;
+}
+
+const readText = textThat(() => true, "text");
+const readCommand = textThat(isCommandId, "the ID of a command");
+const readSum = objectOf({ algorithm: oneOf(algorithms), value: readText }, {
+  isComposite: readBoolean,
+});
+
+/** Decodes the series of a mirror's write. */
+export const readSeries = objectOf({ after: emptyOr(readStamp), first: textUpTo(64) }, {});
+
+/** How each fact is read. */
+const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
+  {
+    by: readText,
+    command: readCommand,
+    what: readText,
+    from: readText,
+    // A permission that only later versions know is not for everybody.
+    acl: (value) => value === "public-read" ? value : "private",
+    aclFrom: readText,
+    passwordFrom: objectOf({ name: readText, stamp: readStamp }, {}),
+    staysPrivate: readTrue,
+    was: objectOf({}, { private: readCount, password: readTrue }),
+    restores: objectOf({}, { stamp: readStamp, undoes: readCommand }),
+    guest: readTrue,
+    removes: readCount,
+    etag: readText,
+    headers: (value) => textsIn(value, (name) => storedFieldNames.has(name)),
+    key: readText,
+    meta: (value) => textsIn(value),
+    parts: listOf(readRun, factsBytesMax),
+    sum: readSum,
+    since: readCount,
+    type: readText,
+    putBy: oneOf(["sync", "mirror", "link"] as const),
+    executable: readTrue,
+    series: readSeries,
+    mounted: readTrue,
+  } satisfies { readonly [Key in keyof Facts]-?: Reader<Facts[Key]> },
+));
+
+/** Decodes the facts about a file. Leaves out what this version cannot read: later versions may write other values. */
+export function factsOf({ more }: { readonly more?: string | undefined }): Facts {
+  const values = parseMore(more);
+  const facts: Record<string, unknown> = {};
+  for (const key of Object.keys(values)) {
+    try {
+      const read = readers.get(key);
+      if (read !== undefined) facts[key] = read(values[key], key);
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+    }
+  }
+  return facts;
+}
+
+/**
+ * One fact about a file. Faster than {@linkcode factsOf} for what most files do not have, as their records are not
+ * parsed: every request asks for some facts.
+ */
+export function factOf<Key extends keyof Facts>(
+  { more }: { readonly more?: string | undefined },
+  key: Key,
+): Facts[Key] {
+  return more?.includes(`"${key}":`) ? factsOf({ more })[key] : undefined;
+}
+
+/**
+ * Encodes the field `more` of a record: the facts in `more`, with those in `facts` in their place. A fact that is
+ * `undefined` is removed. All others are kept, those of later versions, too. The keys are in alphabetical order.
+ */
+export function withFacts(more: string | undefined, facts: Facts): string {
+  const fields: Readonly<Record<string, unknown>> = { ...parseMore(more), ...facts };
+  const keys = Object.keys(fields).sort();
+  return JSON.stringify(Object.fromEntries(keys.map((key) => [key, fields[key]])));
+}
+
+/**
+ * Encodes the field `more` of a record: the facts in `facts`, with the origin of a new write. If the result is too long,
+ * `what` is left out, and then `from`.
+ */
+export function encodeMore(
+  { by, command, what, from }: Pick<Facts, "by" | "command" | "what" | "from">,
+  facts?: string,
+): string {
+  let more = withFacts(facts, { by, command, what, from });
+  if (isLongerThan(more, moreBytesMax)) more = withFacts(more, { what: undefined });
+  if (isLongerThan(more, moreBytesMax)) more = withFacts(more, { from: undefined });
+  assert(!isLongerThan(more, moreBytesMax), `"more" has over ${moreBytesMax} bytes`);
+  return more;
+}
+
+/** The fields in `more`; an empty object if `more` is absent or damaged. */
+function parseMore(more: string | undefined): Readonly<Record<string, unknown>> {
+  if (more === undefined) return {};
+  try {
+    const value: unknown = JSON.parse(more);
+    return isJsonObject(value) ? value : {};
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
+  }
+}
+
+/** The texts in an object whose keys pass a test. */
+function textsIn(value: unknown, test = (_key: string) => true): Readonly<Record<string, string>> {
+  const texts = Object.entries(isJsonObject(value) ? value : {})
+    .filter((entry): entry is [string, string] => typeof entry[1] === "string" && test(entry[0]));
+  return Object.fromEntries(texts);
+}
+
+function readRun(value: unknown, at: string): readonly [number, number] {
+  const [count, size, ...rest] = listOf(readCount, 2)(value, at);
+  if (count !== undefined && size !== undefined && rest.length === 0) return [count, size];
+  throw new ProtocolError(400, `Cannot read ${at}: it has no size`);
+}

@@ -1,0 +1,142 @@
+/**
+ * Names of files: which are valid, and which belong to the ring itself.
+ *
+ * A name is a key, never a path on a server's disk. But clients turn names into paths and URLs. So names are refused if
+ * they could lead out of a folder (path traversal), or could not be seen in a terminal.
+ */
+import { nameBytesMax, ownFolder } from "../../ring/file_record.ts";
+
+/** Control characters (C0, DEL and C1), which a terminal may interpret as commands. */
+const control = /\p{Cc}/u;
+
+const encoder = new TextEncoder();
+
+/**
+ * Explains in one sentence why `name` is not valid for a file; `undefined` if it is valid.
+ *
+ * A name has 1 to {@linkcode nameBytesMax} bytes of UTF-8, in segments between `/`, none of which is
+ * empty, `.` or `..`; it has no control character and no backslash.
+ */
+export function nameError(name: string): string | undefined {
+  const reason = whyInvalid(name);
+  return reason === undefined ? undefined : `Cannot use the name ${quoteText(name)}: ${reason}`;
+}
+
+/** Whether `text` has more than `bytesMax` bytes as UTF-8. */
+export function isLongerThan(text: string, bytesMax: number): boolean {
+  // A UTF-16 code unit takes one to three bytes in UTF-8, so most texts need not be encoded to find out.
+  if (text.length > bytesMax) return true;
+  return text.length * 3 > bytesMax && encoder.encode(text).length > bytesMax;
+}
+
+function whyInvalid(name: string): string | undefined {
+  if (name === "") return `it is empty, and must have 1 to ${nameBytesMax} bytes`;
+  if (isLongerThan(name, nameBytesMax)) {
+    return `it is longer than ${nameBytesMax} bytes`;
+  }
+  if (!name.isWellFormed()) return "half of a surrogate pair is missing";
+  if (control.test(name)) return "it has a control character";
+  if (name.includes("\\")) return "it has a backslash";
+  if (name.startsWith("/")) return "it begins with a slash";
+  const segment = invalidSegment.exec(name)?.[1];
+  if (segment === undefined) return undefined;
+  return segment === ""
+    ? "a segment between slashes is empty"
+    : `"${segment}" may not be a segment`;
+}
+
+const invalidSegment = /(?:^|\/)(\.{0,2})(?:\/|$)/;
+
+/** The folders that a file is in: `a` and `a/b` for `a/b/c`. */
+export function foldersOf(name: string): string[] {
+  const folders: string[] = [];
+  for (let at = name.indexOf("/"); at !== -1; at = name.indexOf("/", at + 1)) {
+    folders.push(name.slice(0, at));
+  }
+  return folders;
+}
+
+/**
+ * Encodes a name as a relative reference (RFC 3986, section 4.2). It also works behind a proxy that serves the ring
+ * under a path of its own. Colons are encoded: the text before a colon in the first segment would be read as a scheme,
+ * like `http:`.
+ */
+export function encodeReference(name: string): string {
+  return name.split("/").map(encodeURIComponent).join("/");
+}
+
+/** The file with the header fields and passwords of a site. */
+export const headersName = "_headers";
+
+/** Whether a file has the header fields and passwords of a site. */
+export function isHeadersFile(name: string): boolean {
+  return name.slice(name.lastIndexOf("/") + 1) === headersName && !isOwnFile(name);
+}
+
+// The ring stores some files of its own, which every server needs. HTTP does not serve them, and lists leave them out:
+// otherwise a sync would delete them.
+
+/** Certificates of public sites (`lib/server/sites/site_certificate.ts`). */
+export const certificateFolder = "_ring/certificates/";
+
+/** Folders created by programs, which may be empty; each is an empty file (`lib/web/dav/`). */
+export const markerFolder = "_ring/folders/";
+
+/** Properties that programs store for files and folders (`lib/web/dav/`). */
+export const propertyFolder = "_ring/properties/";
+
+/** The locks of files and folders (`lib/web/dav/locks.ts`). */
+export const lockFolder = "_ring/locks/";
+
+/** Objects of S3 whose keys are not valid as names of files (`lib/web/s3/object_name.ts`). */
+export const keyFolder = "_ring/keys/";
+
+/** Keys of people and programs (`lib/protocol/own_files/access_key.ts`). No bucket has this name, so no object of S3 is here. */
+export const accessFolder = `${keyFolder}_ring/`;
+
+/** Incomplete uploads to S3, and their parts (`lib/web/s3/uploads.ts`). */
+export const uploadFolder = "_ring/uploads/";
+export const partFolder = "_ring/parts/";
+
+/** Records of notifications that were sent to the webhook of `--notify` (`lib/server/news/notifier.ts`). */
+export const noticeFolder = "_ring/notices/";
+
+/**
+ * The index of the objects of S3 whose keys are not the names of their files (`lib/protocol/s3/object_key.ts`). It can have many files,
+ * and so is in a folder that clients and servers of older versions hide, and never list.
+ */
+export const indexFolder = `${noticeFolder}names/`;
+
+/**
+ * Whether this is the name of one of the ring's own files, or a prefix that only their names have. `lib/protocol/own_files/own_files.ts` has
+ * the kinds of them.
+ */
+export function isOwnFile(name: string): boolean {
+  return name.startsWith(ownFolder);
+}
+
+/** The most characters of untrusted text in an error message. */
+const quotedLengthMax = 60;
+
+/**
+ * Characters that a terminal may interpret or cannot show: controls, lone surrogates, direction marks. Zero-width
+ * joiners are allowed: Persian, Hindi and emoji need them.
+ */
+const unprintable = /[[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]--[\u200c\u200d]]/gv;
+
+/**
+ * Quotes untrusted text for an error message or a log line: shortened to 60 characters, with escapes for everything
+ * that is not printable.
+ */
+export function quoteText(text: string): string {
+  const short = text.length > quotedLengthMax ? `${text.slice(0, quotedLengthMax)}…` : text;
+  return printable(JSON.stringify(short));
+}
+
+/** Makes untrusted text safe for a terminal: replaces everything unprintable by escapes. */
+export function printable(text: string): string {
+  return text.replace(
+    unprintable,
+    (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`,
+  );
+}

@@ -1,0 +1,88 @@
+/**
+ * The origin of a write: which client made it, and in which command.
+ *
+ * The origin is part of the facts in the file's record (`facts.ts`). The log of commands is derived from the origins,
+ * and `ring undo` uses them to find the writes of a command.
+ */
+import type { FileRecord } from "../../ring/file_record.ts";
+import { factOf, type Facts, factsOf, withFacts } from "./facts.ts";
+import { isFromGuest } from "./guest_files.ts";
+import { isLongerThan } from "./name.ts";
+
+// Older programs import these from here.
+export { commandId, commandTime, isCommandId, isCommandIdStart } from "./command_id.ts";
+export { encodeMore } from "./facts.ts";
+
+/** The origin of a write, as far as it is known. */
+export type Origin = Pick<Facts, "by" | "command" | "what">;
+
+/** The most bytes in {@linkcode Origin.what}: with it `more` is short enough, even if each character is escaped. */
+export const whatBytesMax = 512;
+
+/** Shortens a command for {@linkcode Origin.what}. */
+export function shortenWhat(text: string): string {
+  const clean = text.toWellFormed();
+  if (!isLongerThan(clean, whatBytesMax)) return clean;
+  let short = clean.slice(0, whatBytesMax);
+  while (isLongerThan(`${short}…`, whatBytesMax) || !short.isWellFormed()) {
+    short = short.slice(0, -1);
+  }
+  return `${short}…`;
+}
+
+/** The origins that were read last, by the field `more`: it is the same in most records of a command. */
+const knownOrigins = new Map<string | undefined, Origin>();
+const knownOriginsMax = 64;
+
+/** Reads the origin of a write from its record. */
+export function originOf({ more }: Pick<FileRecord, "more">): Origin {
+  const known = knownOrigins.get(more);
+  if (known !== undefined) return known;
+  const { by, command, what } = factsOf({ more });
+  const origin = {
+    ...(by !== undefined && { by }),
+    ...(command !== undefined && { command }),
+    ...(what !== undefined && { what }),
+  };
+  if (knownOrigins.size === knownOriginsMax) knownOrigins.clear();
+  knownOrigins.set(more, origin);
+  return origin;
+}
+
+/**
+ * The kind of writer that a file belongs to; `undefined` for a tombstone, and if it is none of them. Mirrors of older
+ * releases have left only the text of their command. That text can only spare a file.
+ */
+export function putByOf(record: Pick<FileRecord, "more" | "deleted"> | undefined): Facts["putBy"] {
+  if (record === undefined || record.deleted) return undefined;
+  const putBy = factOf(record, "putBy");
+  if (putBy !== undefined) return putBy;
+  if (isFromGuest(record)) return "link";
+  return isMirrorCommand(originOf(record)) ? "mirror" : undefined;
+}
+
+/** Whether a mirror has made a command. `putBy` cannot tell: it stays when others edit the file, and deletions lack it. */
+export function isMirrorCommand({ what }: Pick<Origin, "what">): boolean {
+  return what?.startsWith("mirror ") === true;
+}
+
+/** The facts in a record that stay with the file when it is written again; `undefined` if there are none. */
+export function factsBesideOrigin(record: Pick<FileRecord, "more">): string | undefined {
+  const none = {
+    ...{ by: undefined, command: undefined, what: undefined, from: undefined },
+    ...{ since: undefined, staysPrivate: undefined, was: undefined, restores: undefined },
+    ...{ passwordFrom: undefined, series: undefined },
+  };
+  // An older mirror has not written this fact, and its origin ends here.
+  const facts = withFacts(record.more, {
+    ...none,
+    ...(putByOf(record) === "mirror" && { putBy: "mirror" }),
+  });
+  return facts === "{}" ? undefined : facts;
+}
+
+/** The error for an undo without an ID, if the last command is this one of a mirror. */
+export function mirrorSaveText(id: string): string {
+  return "The last change from this machine is a mirror's, so the undo needs an ID. " +
+    `To take that change back in the ring and in every mirrored folder, type \`ring undo ${id}\``;
+}

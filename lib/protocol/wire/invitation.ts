@@ -1,0 +1,217 @@
+/**
+ * Invitations let machines join a ring for a limited time.
+ *
+ *     203.0.113.7/k3v8…   the address of a server, a slash, and 36 characters that contain:
+ *     END      32 bits    the end of the invitation, in seconds since 1970
+ *     KEY     128 bits    the beginning of the HMAC-SHA-256 of END with the ring's secret
+ *     CHECK    20 bits    of the SHA-256 of everything before it, address included: detects typing errors
+ *
+ * Nothing is stored: every server can check an invitation. The invited machine proves that it knows the key, as others
+ * prove that they know the secret (`handshake.ts`). Then it receives the secret, over TLS. The characters are those of
+ * Douglas Crockford's Base32, which cannot be confused with each other.
+ */
+import { createHash } from "node:crypto";
+import { type Address, formatAddress, parseAddress, portDefault } from "../../ring/address.ts";
+import { clientSecretIn, keyNameIn } from "../own_files/access_key.ts";
+import { FrameConnection } from "./connection.ts";
+import { encodeFrame } from "./frame.ts";
+import { HandshakeError } from "./handshake.ts";
+import { greetInTime, open } from "./opening.ts";
+import { Secret } from "./secret.ts";
+
+const keyBytes = 16;
+const checkBits = 20;
+const tokenLength = 36;
+
+const characters = "0123456789abcdefghjkmnpqrstvwxyz";
+
+/** A parsed invitation. */
+export interface Invitation {
+  readonly address: Address;
+  /** When the invitation ends, in seconds since 1970. */
+  readonly end: number;
+  readonly key: Secret;
+}
+
+/** A text is not a valid invitation. The message is a sentence that explains why. */
+export class InvitationError extends Error {
+  override readonly name = "InvitationError";
+}
+
+/**
+ * Creates an invitation to the ring with this secret. `address` is one of its servers. `end` is in seconds since 1970.
+ */
+export function formatInvitation(
+  secret: Secret,
+  { address, end }: { address: Address; end: number },
+): string {
+  const place = shortAddress(address);
+  const token = BigInt(end) << BigInt(8 * keyBytes) | BigInt(`0x${keyOf(secret, end)}`);
+  return `${place}/${encode(token << BigInt(checkBits) | checkOf(place, token))}`;
+}
+
+/**
+ * Parses an invitation that somebody has copied or typed.
+ *
+ * @throws {InvitationError} if the text is not an invitation, or has a typing error.
+ */
+export function parseInvitation(text: string): Invitation {
+  const [place = "", token, ...rest] = text.trim().split("/");
+  if (token === undefined || rest.length > 0) {
+    throw new InvitationError("An invitation is an address, a slash and 36 characters");
+  }
+  const address = longAddress(place);
+  if (address === undefined) {
+    throw new InvitationError(`The invitation has no valid address: ${JSON.stringify(place)}`);
+  }
+  const number = decode(token);
+  if (number === undefined && Secret.isGenerated(token)) {
+    throw new InvitationError(
+      "This has the ring's secret, which belongs into --secret-file; `ring invite` prints an invitation",
+    );
+  }
+  if (number === undefined) {
+    throw new InvitationError(
+      `An invitation has ${tokenLength} letters and digits after the slash, and this one ` +
+        (token.length === tokenLength ? "has other characters" : `has ${token.length}`),
+    );
+  }
+  const content = number >> BigInt(checkBits);
+  if ((number & (1n << BigInt(checkBits)) - 1n) !== checkOf(shortAddress(address), content)) {
+    throw new InvitationError("The invitation has a typing error, or a part of another one");
+  }
+  const key = (content & (1n << BigInt(8 * keyBytes)) - 1n).toString(16).padStart(
+    2 * keyBytes,
+    "0",
+  );
+  return { address, end: Number(content >> BigInt(8 * keyBytes)), key: new Secret(key) };
+}
+
+/** The address of a server, and the password of a key. Clients can join with it as with an invitation. */
+export interface KeyInvitation {
+  readonly address: Address;
+  readonly secret: Secret;
+}
+
+/** Reads an address, a slash and the password of a key; `undefined` if the text is something else. */
+export function parseKeyInvitation(text: string): KeyInvitation | undefined {
+  const [place = "", password = "", ...rest] = text.trim().split("/");
+  const address = longAddress(place);
+  const isKey = address !== undefined && keyNameIn(password) !== undefined && rest.length === 0;
+  return isKey ? { address, secret: clientSecretIn(password) } : undefined;
+}
+
+/**
+ * Explains why an invitation is not accepted; `undefined` if it is still valid.
+ *
+ * @param end When the invitation ends, in seconds since 1970.
+ * @param now The current time, in milliseconds since 1970.
+ */
+export function invitationFault(end: number, now: number): string | undefined {
+  if (end * 1000 > now) return undefined;
+  return `This invitation ended at ${textOf(end * 1000)} UTC, and the server's clock shows ` +
+    `${textOf(now)} UTC: create a new invitation with \`ring invite\``;
+}
+
+/** A time as `2027-01-15 08:00`. */
+function textOf(time: number): string {
+  return new Date(time).toISOString().slice(0, 16).replace("T", " ");
+}
+
+/** The key of all invitations that end at `end`. */
+export function invitationKey(secret: Secret, end: number): Secret {
+  const [first = "", ...others] = secret.all.map((one) => keyOf(one, end));
+  return new Secret(first, others.map((key) => new Secret(key)));
+}
+
+/** The key of an invitation that ends at `end`, in hexadecimal digits. */
+function keyOf(secret: Secret, end: number): string {
+  return secret.prove("ring invitation", [String(end)]).slice(0, 2 * keyBytes);
+}
+
+function checkOf(place: string, content: bigint): bigint {
+  const hash = createHash("sha256").update(`${place.toLowerCase()}/${content}`).digest("hex");
+  return BigInt(`0x${hash}`) >> BigInt(256 - checkBits);
+}
+
+function encode(number: bigint): string {
+  let text = "";
+  for (let rest = number; text.length < tokenLength; rest >>= 5n) {
+    text = `${characters[Number(rest & 31n)]}${text}`;
+  }
+  return text;
+}
+
+/**
+ * Decodes the characters after the slash. Accepts capital letters, and the letters O, I and L instead of the digits 0
+ * and 1. Returns `undefined` if the text has another length, or other characters.
+ */
+function decode(text: string): bigint | undefined {
+  if (text.length !== tokenLength) return undefined;
+  let number = 0n;
+  for (const character of text.toLowerCase().replaceAll("o", "0").replaceAll(/[il]/g, "1")) {
+    const digit = characters.indexOf(character);
+    if (digit === -1) return undefined;
+    number = number << 5n | BigInt(digit);
+  }
+  return number;
+}
+
+/** An address without its port, if that is the default one. */
+function shortAddress(address: Address): string {
+  const { host, port } = parseAddress(address) ?? { host: address, port: portDefault };
+  const withPort = formatAddress({ host, port });
+  return port === portDefault ? withPort.slice(0, withPort.lastIndexOf(":")) : withPort;
+}
+
+/** Adds the default port to an address without a port; `undefined` if the address is not valid. */
+function longAddress(place: string): Address | undefined {
+  const whole = parseAddress(place) === undefined ? `${place}:${portDefault}` : place;
+  return parseAddress(whole) === undefined ? undefined : whole;
+}
+
+/** The result of {@linkcode redeem}. */
+export interface Redeemed {
+  readonly secret: Secret;
+  /** The local IP address of the connection to the ring. */
+  readonly localHost: string;
+}
+
+/** Sends the secret to an invited machine. */
+export async function tellSecret(connection: FrameConnection, secret: Secret): Promise<void> {
+  await connection.send(encodeFrame({ type: "SECRET", secret: secret.reveal() }));
+}
+
+/**
+ * Asks a server for the ring's secret with an invitation.
+ *
+ * @throws {HandshakeError} if the server refuses the invitation, or does not belong to the ring.
+ * @throws {Error} if the server cannot be reached.
+ */
+export async function redeem(
+  { address, key, end }: Invitation,
+  { signal }: { signal: AbortSignal },
+): Promise<Redeemed> {
+  const target = parseAddress(address);
+  if (target === undefined) throw new TypeError(`${address} is no address`);
+  const party = { secret: key, id: "", invitation: end };
+  const opened = await open({ ...target, party, signal });
+  const connection = new FrameConnection(opened.stream);
+  const close = () => connection.close();
+  signal.addEventListener("abort", close);
+  try {
+    if (opened.party?.endPoint === undefined) {
+      throw new HandshakeError(
+        "The server does not accept invitations: it has no secret, or is too old",
+      );
+    }
+    await greetInTime(connection, opened.party, signal);
+    const received = await connection.receive();
+    const secret = received?.value.secret;
+    if (typeof secret !== "string") throw new HandshakeError("The server did not send the secret");
+    return { secret: new Secret(secret), localHost: opened.localHost };
+  } finally {
+    signal.removeEventListener("abort", close);
+    connection.close();
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * The shared secret of a ring. All its servers and clients know it.
+ *
+ * The secret itself is sent only to invited machines (`invitation.ts`). On other connections each side proves that it
+ * knows the secret, with an HMAC-SHA-256 (RFC 2104) of the values that the two sides have just sent.
+ *
+ * While a ring changes its secret there are two: both are accepted, and the first one is used for proofs.
+ */
+import { createHmac, hash, randomBytes, timingSafeEqual } from "node:crypto";
+
+/** The fewest and the most characters of a secret. */
+export const secretLengthMin = 16;
+export const secretLengthMax = 1024;
+
+/** How many random bytes a generated secret has. More would not make HMAC-SHA-256 stronger. */
+const generatedBytes = 32;
+
+/** The forms of a secret with at least 128 random bits: in base64 or hexadecimal digits. */
+const randomText = /^(?:ring\.)?[\w+/-]{43}=?$|^[\da-f]{32,}$/i;
+
+/** A text is not valid as a secret. The message continues a sentence that begins with "the secret". */
+export class SecretError extends Error {
+  override readonly name = "SecretError";
+}
+
+/** A secret. Its text is private, so that it cannot get into a log by mistake. */
+export class Secret {
+  readonly #text: string;
+  /** The SHA-256 of the text. */
+  readonly #hash: Uint8Array;
+  readonly #others: readonly Secret[];
+  /** The name of the key that this is the password of; absent for the secret of a ring. */
+  readonly user: string | undefined;
+
+  /**
+   * @param text Visible ASCII characters, as the secret is also sent in an HTTP header.
+   * @param others Other secrets that are accepted as well.
+   * @param user The name of the key that this is the password of (`lib/protocol/own_files/access_key.ts`).
+   * @throws {SecretError} if the text is too short or too long, or has other characters.
+   */
+  constructor(text: string, others: readonly Secret[] = [], user?: string) {
+    if (text.length < secretLengthMin) {
+      throw new SecretError(`has ${text.length} characters, and needs ${secretLengthMin}`);
+    }
+    if (text.length > secretLengthMax) {
+      throw new SecretError(`has more than ${secretLengthMax} characters`);
+    }
+    if (!/^[\x21-\x7e]+$/.test(text)) {
+      throw new SecretError("has spaces, line ends or characters that are not ASCII");
+    }
+    this.#text = text;
+    this.#hash = hashOf(text);
+    this.#others = others;
+    this.user = user;
+  }
+
+  /**
+   * Generates a secret: `ring.` and 43 letters, digits, `-` and `_`. The dot is there for rclone. Without the dot,
+   * rclone would take the secret for a password in its own base64 format, and decode it.
+   */
+  static generate(): string {
+    return `ring.${randomBytes(generatedBytes).toString("base64url")}`;
+  }
+
+  /** Whether a text looks like a secret that was generated, also by older versions, which left out `ring.`. */
+  static isGenerated(text: string): boolean {
+    return /^(?:ring\.)?[\w-]{43}$/.test(text);
+  }
+
+  /**
+   * Whether somebody could guess the secret, because a person may have made it up. Servers limit how often clients may
+   * try such a secret. `ring secret` and a new ring generate one that is random, and so do `openssl rand -hex 32` and
+   * `-base64 32`; the passwords of keys are as random as their rings' secrets.
+   */
+  get isGuessable(): boolean {
+    return this.user === undefined && this.all.some((secret) => !randomText.test(secret.#text));
+  }
+
+  /**
+   * Proves knowledge of the secret: returns an HMAC of the purpose and the facts, in hexadecimal digits.
+   *
+   * @param purpose Prevents reuse of a proof for another purpose.
+   */
+  prove(purpose: string, facts: readonly string[]): string {
+    return this.derive(purpose, facts).toHex();
+  }
+
+  /** Derives a key for one purpose: 32 bytes, from which the secret cannot be computed. */
+  derive(purpose: string, facts: readonly string[]): Uint8Array {
+    // JSON separates the facts. Otherwise `["ab", "c"]` and `["a", "bc"]` would have the same HMAC.
+    return createHmac("sha256", this.#text).update(JSON.stringify([purpose, ...facts])).digest();
+  }
+
+  /** Whether a proof is valid for these facts. The comparison takes constant time. */
+  verifies(proof: string, purpose: string, facts: readonly string[]): boolean {
+    return this.proverOf(proof, purpose, facts) !== undefined;
+  }
+
+  /** The accepted secret with which a proof of these facts was made; `undefined` if the proof is not valid. */
+  proverOf(proof: string, purpose: string, facts: readonly string[]): Secret | undefined {
+    return this.all.filter((secret) => isSame(proof, secret.prove(purpose, facts))).at(0);
+  }
+
+  /** Whether a text is one of the accepted secrets. The comparison takes constant time. */
+  is(text: string): boolean {
+    const given = hashOf(text);
+    return this.all.filter((secret) => timingSafeEqual(given, secret.#hash)).length > 0;
+  }
+
+  /** All accepted secrets, this one first. */
+  get all(): readonly Secret[] {
+    return [this, ...this.#others];
+  }
+
+  /** The text of the secret. Pass it on only to those who may know the secret. */
+  reveal(): string {
+    return this.#text;
+  }
+}
+
+/** Compares two texts in constant time. Compares their hashes, as `timingSafeEqual` needs inputs of the same length. */
+function isSame(one: string, other: string): boolean {
+  return timingSafeEqual(hashOf(one), hashOf(other));
+}
+
+function hashOf(text: string): Uint8Array {
+  // `hash` takes a third of the time if it returns a text.
+  return Uint8Array.fromHex(hash("sha256", text, "hex"));
+}

@@ -1,0 +1,20 @@
+/**
+ * Stand-ins: the servers that answer requests about older versions in place of a full one.
+ *
+ * A server that had no room for a file lacks it until there is room, and cannot tell what an undo has to change. The
+ * commands then connect to a stand-in (`lib/cli/client/client_context.ts`). For the page, the full server asks the
+ * stand-in (`lib/server/peers/stand_in.ts`).
+ */
+import type { Address } from "../../ring/address.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+
+/** The stand-ins of the server with this status, those with room first; none if that server can answer by itself. */
+export function standInsOf(
+  { id, members, readOnly }: Pick<StatusAnswer, "id" | "members" | "readOnly">,
+): readonly Address[] {
+  const self = members.find((member) => member.id === id);
+  if (!readOnly || self?.status !== "joining") return [];
+  return members.filter(({ status }) => status === "alive")
+    .sort((a, b) => Number(a.full ?? false) - Number(b.full ?? false))
+    .map(({ address }) => address);
+}

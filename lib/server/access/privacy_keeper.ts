@@ -1,0 +1,264 @@
+/**
+ * Keeps the privacy of the ring (`lib/protocol/own_files/privacy.ts`) for one server:
+ *
+ * 1. It stores `--private` in the ring, once for each start.
+ * 2. It tells the operator what the flags do not show: the ring is private, or a domain hides less than it seems to.
+ * 3. It finds the servers that will not follow the ring: older ones, and those that have the flag.
+ * 4. It refuses a change of the privacy that the ring could not enforce, and completes the others.
+ */
+import { isDeclared } from "../../files/access/permission.ts";
+import { aclOf } from "../../files/access/private_folders.ts";
+import type { Refused } from "../../files/change.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { logger } from "../../log.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import {
+  endingLines,
+  isPrivacyLine,
+  isPublished,
+  privateRingName,
+  publishedMax,
+  publishedPlaceOf,
+} from "../../protocol/own_files/privacy.ts";
+import { factsOf } from "../../protocol/records/facts.ts";
+import type { Address } from "../../ring/address.ts";
+import { emptySha256 } from "../../ring/file_record.ts";
+import type { MemberId } from "../../ring/membership/member.ts";
+import type { ListedFile, StatusAnswer } from "../../ring/request.ts";
+import { nextTurn } from "../../turn.ts";
+import type { ServerBackendOptions } from "../backend.ts";
+
+/** How long to wait for the answer of another server, in milliseconds. */
+const answerMsMax = 3000;
+
+/** The pause before work that has failed is tried again, in milliseconds. */
+const retryMs = 1000;
+
+const log = logger("server");
+
+/** The parts and settings of a server that {@linkcode PrivacyKeeper} uses. */
+type KeeperOptions = Pick<
+  ServerBackendOptions,
+  "address" | "driver" | "dialler" | "secret" | "hasPrivateFlag" | "domains"
+>;
+
+/** How another server decides about privacy. */
+interface Other {
+  readonly address: Address;
+  readonly incarnation: number;
+  readonly hasFlag: boolean;
+  /** Whether it knows only its flag. */
+  readonly isOlder: boolean;
+}
+
+/** Keeps the privacy of one server's ring. */
+export class PrivacyKeeper {
+  readonly #backend: Backend;
+  readonly #options: KeeperOptions;
+  readonly #others = new Map<MemberId, Other>();
+  #hasReported = false;
+  #hasWarned = false;
+  /** Whether the other servers were asked since the circle has changed. That happens only in a private ring. */
+  #hasAsked = false;
+  #isDue = false;
+  #working: Promise<void> | undefined;
+  #retry: ReturnType<typeof setTimeout> | undefined;
+  #isClosed = false;
+
+  constructor(backend: Backend, options: KeeperOptions) {
+    this.#backend = backend;
+    this.#options = options;
+    backend.privacy.isRequested = options.hasPrivateFlag;
+  }
+
+  /** The part of a STATUS about privacy. */
+  get status(): Pick<StatusAnswer, "isPrivate" | "published" | "withPrivateFlag" | "older"> {
+    const { address, driver, hasPrivateFlag } = this.#options;
+    const privacy = this.#backend.privacy.now;
+    const own = hasPrivateFlag ? [address] : [];
+    if (!privacy.isPrivate) return { withPrivateFlag: own };
+    // Another server may have made the ring private since the circle has changed.
+    if (!this.#hasAsked) this.refresh();
+    const known = driver.node.members.filter(({ status }) => status !== "forgotten")
+      .flatMap(({ id }) => this.#others.get(id) ?? []);
+    const addressesOf = (test: (other: Other) => boolean) =>
+      known.filter(test).map(({ address }) => address);
+    return {
+      ...privacy,
+      withPrivateFlag: [...own, ...addressesOf(({ hasFlag }) => hasFlag)],
+      older: addressesOf(({ isOlder }) => isOlder),
+    };
+  }
+
+  /** Does the work that is due. Call this whenever the circle changes. */
+  refresh(): void {
+    if (this.#isClosed || this.#options.secret === undefined) return;
+    this.#isDue = true;
+    this.#working ??= this.#work();
+  }
+
+  /** Stops; resolves when no request is under way. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    clearTimeout(this.#retry);
+    await this.#working;
+  }
+
+  /**
+   * Adds the lines that end the publications in the places that a change closes. Returns a refusal if the ring cannot
+   * get the privacy that the change sets.
+   */
+  async complete(lines: readonly ListedFile[]): Promise<readonly ListedFile[] | Refused> {
+    const unstored = this.#backend.privacy.isRequested && lines.some(isPrivacyLine) &&
+      await this.#awaitFlag();
+    if (unstored) return unstored;
+    const added = lines.filter((line) => line.sha256 !== undefined && isPrivacyLine(line));
+    const closed = lines.flatMap((line) => closedBy(line) ?? []);
+    if (added.length + closed.length === 0) return lines;
+    const { privacy } = this.#backend;
+    const problem = await privacy.learn();
+    if (added.length > 0) {
+      const refusal = problem === undefined
+        ? await this.#refusalOf(added)
+        : { status: problem.status, error: problem.detail };
+      if (refusal !== undefined) return refusal;
+    }
+    const ending = endingLines(privacy.now, closed)
+      .filter(({ name }) => !lines.some((line) => line.name === name));
+    return ending.length === 0 ? lines : [...lines, ...ending];
+  }
+
+  /** Waits until `--private` is stored, which would take back an earlier change. Returns a refusal if it is not. */
+  async #awaitFlag(): Promise<Refused | undefined> {
+    this.refresh();
+    await this.#working;
+    if (!this.#backend.privacy.isRequested) return undefined;
+    const error =
+      "This server has not stored its --private in the ring yet; try again, or ask another";
+    return { status: 503, error };
+  }
+
+  async #refusalOf(added: readonly ListedFile[]): Promise<Refused | undefined> {
+    if (this.#options.secret === undefined) {
+      return { status: 409, error: "This ring has no secret, so it cannot be private" };
+    }
+    const closesRing = added.some(({ name }) => name === privateRingName);
+    const { published = [] } = closesRing ? {} : this.#backend.privacy.now;
+    const places = added.flatMap(({ name }) => publishedPlaceOf(name) ?? []);
+    if (new Set([...published, ...places]).size > publishedMax) {
+      const error = `A private ring can have at most ${publishedMax} public folders and files: ` +
+        "put them into one public folder";
+      return { status: 409, error };
+    }
+    if (!closesRing) return undefined;
+    await this.#askOthers();
+    const open = this.#options.driver.node.circle.flatMap(({ id }) => this.#others.get(id) ?? [])
+      .find(isOpen);
+    return open && { status: 409, error: `Cannot make the ring private: ${openText(open)}` };
+  }
+
+  async #work(): Promise<void> {
+    // Lets the core finish the step in which the circle has changed.
+    await nextTurn();
+    while (this.#isDue && !this.#isClosed) {
+      this.#isDue = false;
+      const isDone = await this.#workOnce().catch((error) => {
+        log.debug(() => `Cannot keep the privacy of the ring: ${String(error)}`);
+        return false;
+      });
+      clearTimeout(this.#retry);
+      if (!isDone && !this.#isClosed) this.#retry = setTimeout(() => this.refresh(), retryMs);
+    }
+    this.#working = undefined;
+  }
+
+  /** Returns whether nothing is left to do. */
+  async #workOnce(): Promise<boolean> {
+    const { privacy, isCurrent } = this.#backend;
+    // A server that lacks files must not replace a record that it has not seen: that would end the publications.
+    if (!isCurrent) return false;
+    if (privacy.isRequested && !privacy.stored.isPrivate && !await this.#store()) return false;
+    privacy.isRequested = false;
+    if (!this.#hasReported) this.#report();
+    this.#hasReported = true;
+    this.#hasAsked = privacy.now.isPrivate === true;
+    return !this.#hasAsked || await this.#askOthers();
+  }
+
+  /** Stores `--private`. Returns whether it is stored. */
+  async #store(): Promise<boolean> {
+    const { answer: { status, error = String(status) } } = await this.#backend.request({
+      ...{ type: "PUT", item: privateRingName, replaces: "" },
+      ...{ sha256: emptySha256, size: 0, contentType: "", body: new Uint8Array(0) },
+    });
+    if (status < 300) {
+      log.info("--private has made the whole ring private: at all servers, also without the flag");
+    } else if (status === 507 && !this.#hasWarned) {
+      this.#hasWarned = true;
+      log.warn(`Only this server is private, as it cannot store --private in the ring: ${error}`);
+    }
+    return status < 300;
+  }
+
+  #report(): void {
+    const { hasPrivateFlag, domains } = this.#options;
+    const privacy = this.#backend.privacy.now;
+    const { isPrivate, published = [] } = privacy;
+    if (isPrivate && (!hasPrivateFlag || published.length > 0)) {
+      const also = hasPrivateFlag ? "" : ", also without --private";
+      const except = published.length === 0 ? "" : `; public is only ${published.join(" ")}`;
+      log.info(`The ring is still private${also}${except}. \`ring public /\` opens it`);
+    }
+    for (const { name, folder } of domains) {
+      if (isPublished(privacy, folder)) continue;
+      log.info(`${name} needs a login. To publish it: \`ring public ${folder || "/"}\``);
+    }
+    const folders = [...new Set(domains.map(({ folder }) => folder))];
+    if (isPrivate || folders.length === 0 || folders.includes("")) return;
+    log.warn(
+      `Everybody can also read the files outside ${folders.join(" and ")}, at the IP address of ` +
+        `this server. To close them: \`ring private /\`, then \`ring public ${folders.join(" ")}\``,
+    );
+  }
+
+  /** Asks each live server once in each of its incarnations. Returns whether all have answered. */
+  async #askOthers(): Promise<boolean> {
+    const { driver, dialler } = this.#options;
+    const ids = new Set(driver.node.members.map(({ id }) => id));
+    for (const id of this.#others.keys()) if (!ids.has(id)) this.#others.delete(id);
+    const [, ...live] = driver.node.circle;
+    const results = await Promise.allSettled(live.map(async ({ id, address, incarnation }) => {
+      if (this.#others.get(id)?.incarnation === incarnation) return;
+      const answer = await dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax });
+      if (answer?.type !== "STATUS") throw new Error("It has sent no status");
+      const { withPrivateFlag, isPrivate = false } = answer;
+      const hasFlag = withPrivateFlag?.includes(answer.address) ?? isPrivate;
+      const other = { address, incarnation, hasFlag, isOlder: withPrivateFlag === undefined };
+      this.#others.set(id, other);
+      if (isOpen(other) && this.#backend.privacy.now.isPrivate) {
+        log.warn(`The ring is private, but ${openText(other)}`);
+      }
+    }));
+    return results.every(({ status }) => status === "fulfilled");
+  }
+}
+
+/** The place whose publications a line ends: it makes the place private, or sets the privacy of the whole ring. */
+function closedBy(line: ListedFile): string | undefined {
+  if (line.name === privateRingName) return "";
+  if (line.sha256 === undefined || aclOf(line) !== "private" || !isDeclared(factsOf(line))) {
+    return undefined;
+  }
+  // Copies and backups name the marker that they replace.
+  const place = placeOf(line.name);
+  return place === line.name || line.replaces === undefined ? place : undefined;
+}
+
+function isOpen({ isOlder, hasFlag }: Other): boolean {
+  return isOlder && !hasFlag;
+}
+
+function openText({ address }: Other): string {
+  return `${address} runs an older version, which shows the files to everybody. ` +
+    "Update it, or start it with --private";
+}

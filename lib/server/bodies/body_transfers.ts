@@ -1,0 +1,532 @@
+/**
+ * Transfers of large bodies: from clients to this server, from here to the next server on the circle, and between any
+ * two servers.
+ *
+ * An upload goes round the ring ahead of its record: each server stores the body and sends it on while it arrives
+ * (BODY), so a large file takes the time of one transfer and not of one for each server. The record follows when the
+ * hash is known. A server that lacks the body of a record asks others for it (FETCH).
+ *
+ * If a transfer is interrupted, this server keeps the received part for a while (`partial_bodies.ts`), and asks another
+ * source for the rest. If the client has interrupted its upload, there will be no record: this server sends an empty
+ * body with the same upload name to the next server, which then discards its part.
+ */
+import { createHash } from "node:crypto";
+import type { ReceivedBody } from "../../files/backend.ts";
+import type { Refusals } from "../../load/activity.ts";
+import { logger } from "../../log.ts";
+import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
+import { decodeReply, encodeRequest } from "../../protocol/wire/messages.ts";
+import { stallMs } from "../../protocol/wire/stall.ts";
+import type { Address } from "../../ring/address.ts";
+import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import type { Member, MemberId } from "../../ring/membership/member.ts";
+import { rangeWithin } from "../../storage/body.ts";
+import {
+  BodyDamagedError,
+  type BodyRange,
+  type BodyReader,
+  type Store,
+  StoreFailedError,
+  StoreFullError,
+} from "../../storage/store.ts";
+import type { Dialler } from "../peers/dialler.ts";
+import { type BodyConnection, BodyConnections } from "./body_connections.ts";
+import { GrowingBody, type StoredBody } from "./growing_body.ts";
+import { PartialBodies } from "./partial_bodies.ts";
+
+/**
+ * How long a record waits for the upload of its body to begin, in milliseconds. Record and body arrive on two
+ * connections. That of the body may have to be opened first, at each server in turn, and a lost packet may delay
+ * either. If a server fetches a body that is already on its way, the link carries it twice.
+ */
+const beginMs = 4000;
+
+/**
+ * How long an upload may stall while its record waits for it, in milliseconds, for each server that has passed it on.
+ * So the first servers on the circle are the first to ask for the rest, and the next ones get it from them.
+ */
+const uploadStallMs = 4000;
+
+/** The same if the server that was sending the upload is no longer live. */
+const orphanStallMs = 1000;
+
+/**
+ * How long a source may stall while it sends a fetched body, in milliseconds: its disk may be slow, and TCP needs a
+ * while to resume after an interruption.
+ */
+const fetchStallMs = 8000;
+
+/** How long after the last received byte the sources are still asked again, in milliseconds. */
+const patienceMs = 10_000;
+
+/** The pause before the sources are asked again, in milliseconds. */
+const pauseMs = 500;
+
+/** How many finished uploads are remembered: a record does not wait for an upload that has ended. */
+const endedMax = 256;
+
+const log = logger("fetch");
+
+/** A large body on its way round the ring. */
+export interface Upload {
+  /** Identifies the upload in the whole ring. */
+  readonly name: string;
+  readonly size: number;
+  /** The servers that have the body or are receiving it; none, if it comes from a client. */
+  readonly visited: readonly MemberId[];
+  /** The connection on which another server sends it. */
+  readonly source?: FrameConnection;
+}
+
+/** Which body to fetch, and from where. */
+export interface FetchTask {
+  readonly record: FileRecord;
+  readonly sources: readonly Address[];
+  /** The upload in which a large body went ahead of its record. */
+  readonly upload?: string;
+}
+
+/** How a fetch ended: the body is in the store, or there is no room for it, or no source has it. */
+export type Outcome = "stored" | "full" | "missing";
+
+/**
+ * How an attempt at one source ended. `broken`: the connection has failed. `mixed`: the parts from two sources do not
+ * have the expected hash together; the error may be in the first part.
+ */
+type Attempted = Outcome | "broken" | "mixed";
+
+/** A fetch that is under way. */
+interface Fetch {
+  readonly record: FileRecord;
+  readonly onMoving: () => void;
+  /** The part that this server has received. */
+  body: GrowingBody;
+  /** Whether an attempt was `mixed`. Then the fetch is not repeated: a damaged source could send wrong parts again. */
+  isMixed: boolean;
+}
+
+/** An upload that arrives. */
+interface Arrival {
+  readonly upload: Upload;
+  readonly body: GrowingBody;
+  readonly received: Promise<StoredBody>;
+  /** Whether its record has arrived, and waits for the body. */
+  isAwaited: boolean;
+}
+
+/** Dependencies and settings of {@linkcode BodyTransfers}. */
+export interface BodyTransfersOptions {
+  readonly self: MemberId;
+  /** Identifies this run of the server's process. */
+  readonly boot: string;
+  readonly store: Store;
+  readonly dialler: Dialler;
+  readonly refusals: Refusals;
+  /** How long the received part of a body is kept after an interruption, in milliseconds; a minute if absent. */
+  readonly partialBodyMs?: number | undefined;
+  /** The live members other than this server, from its successor on. */
+  readonly others: () => readonly Member[];
+}
+
+/** Receives, sends and fetches the large bodies of one server. */
+export class BodyTransfers {
+  readonly #options: BodyTransfersOptions;
+  readonly #connections: BodyConnections;
+  readonly #partialBodies: PartialBodies;
+  readonly #arrivals = new Map<string, Arrival>();
+  readonly #ended = new Set<string>();
+  /** For records that have arrived before their uploads: each resolves when the upload begins. */
+  readonly #awaitedUploads = new Map<string, PromiseWithResolvers<void>>();
+  readonly #closing = Promise.withResolvers<void>();
+  #isClosed = false;
+  #count = 0;
+
+  constructor(options: BodyTransfersOptions) {
+    this.#options = options;
+    this.#connections = new BodyConnections(options.dialler, options.refusals);
+    this.#partialBodies = new PartialBodies(options.partialBodyMs);
+  }
+
+  /**
+   * Stores the body of a file that a client puts, and sends it to the next server: while it arrives if its size is
+   * known, otherwise afterwards. If the source or the store fails, removes the body and throws the error.
+   */
+  async receiveFile(chunks: AsyncIterable<Uint8Array>, size?: number): Promise<ReceivedBody> {
+    const { self, boot, store } = this.#options;
+    const upload = `${self}-${boot}-${++this.#count}`;
+    if (size !== undefined) {
+      return { ...await this.receive(chunks, { name: upload, size, visited: [] }), upload };
+    }
+    const body = new GrowingBody(store);
+    try {
+      await body.add(chunks);
+    } catch (error) {
+      await body.abort();
+      throw error;
+    }
+    const stored = await body.commit();
+    await this.#send(GrowingBody.stored(store, stored), {
+      name: upload,
+      size: stored.size,
+      visited: [],
+    });
+    return { ...stored, upload };
+  }
+
+  /** Stores the body of an upload, and sends it on while it arrives. Throws if the source or the store fails. */
+  receive(chunks: AsyncIterable<Uint8Array>, upload: Upload): Promise<StoredBody> {
+    const { name, size } = upload;
+    if (size === 0) {
+      this.#partialBodies.abandon(name);
+      this.#sendNothing(upload);
+      return Promise.resolve({ sha256: emptySha256, size });
+    }
+    const isRead = this.#receivers(upload).length > 0;
+    const body = new GrowingBody(this.#options.store, { isRead });
+    const received = this.#receive(chunks, body, upload);
+    const arrival = { upload, body, received, isAwaited: false };
+    this.#arrivals.set(name, arrival);
+    this.#awaitedUploads.get(name)?.resolve();
+    const end = () => {
+      if (this.#arrivals.get(name) === arrival) this.#arrivals.delete(name);
+      this.#ended.add(name);
+      const [oldest] = this.#ended;
+      if (oldest !== undefined && this.#ended.size > endedMax) this.#ended.delete(oldest);
+    };
+    received.then(end, end);
+    return received;
+  }
+
+  /**
+   * Gets the body of a record into the store: waits for its upload, then asks the sources for the part that is still
+   * missing. Asks them again while bytes arrive from time to time. Calls `onMoving` about once a second while bytes
+   * arrive.
+   * @throws {StoreFailedError}
+   */
+  async fetch(task: FetchTask, onMoving: () => void): Promise<Outcome> {
+    const { store } = this.#options;
+    const { record, sources, upload } = task;
+    if (upload !== undefined) await this.#untilArrived(upload, onMoving);
+    if (store.hasBody(record.sha256)) return "stored";
+    const fetch = { record, onMoving, body: this.#partOf(task), isMixed: false };
+    do {
+      for (const address of sources) {
+        const fetched = await this.#fetchFrom(address, fetch);
+        if (fetched === "stored" || fetched === "full") return fetched;
+      }
+    } while (await this.#mayTryAgain(fetch));
+    if (fetch.isMixed) this.#partialBodies.discard(fetch.body);
+    else this.#partialBodies.keep(record.sha256, fetch.body);
+    return "missing";
+  }
+
+  /** Opens a body at another server, to read it from there; `undefined` if that is not possible. */
+  async open(address: Address, record: FileRecord): Promise<BodyReader | undefined> {
+    const request = (offset: number) => this.#open(address, record, offset);
+    const first = await request(0);
+    return first && new RemoteBody(record, first, request);
+  }
+
+  /** Handles a new circle: waits less for uploads from servers that are no longer live, and drops their parts. */
+  handleCircle(live: readonly Member[]): void {
+    this.#partialBodies.handleCircle(live);
+    for (const arrival of this.#arrivals.values()) this.#limitStall(arrival);
+    this.#prepareNext();
+  }
+
+  /** Closes idle connections, and deletes old partial bodies. */
+  sweep(): void {
+    this.#connections.sweep();
+    this.#partialBodies.sweep();
+    this.#prepareNext();
+  }
+
+  /** Ends all transfers, and starts no more. */
+  close(): void {
+    this.#isClosed = true;
+    this.#closing.resolve();
+    for (const { resolve } of this.#awaitedUploads.values()) resolve();
+    this.#connections.close();
+    this.#partialBodies.close();
+  }
+
+  /** Opens a connection to the next server on the circle before there is a body for it. */
+  #prepareNext(): void {
+    const [next] = this.#options.others();
+    if (next !== undefined) void this.#connections.prepare(next.address);
+  }
+
+  async #receive(
+    chunks: AsyncIterable<Uint8Array>,
+    body: GrowingBody,
+    upload: Upload,
+  ): Promise<StoredBody> {
+    const { store, others } = this.#options;
+    const { name, visited, source } = upload;
+    const isFromClient = visited.length === 0;
+    const members = others().map(({ id }) => id);
+    const begun = this.#send(body, upload);
+    try {
+      await body.add(chunks);
+      const stored = await body.commit();
+      if (!isFromClient) return stored;
+      // The record must not overtake the body.
+      await begun;
+      // A server that has joined meanwhile has not received the upload, and would wait for it.
+      if (others().some(({ id }) => !members.includes(id))) {
+        await this.#send(GrowingBody.stored(store, stored), { ...upload, visited: members });
+      }
+      return stored;
+    } catch (error) {
+      if (error instanceof StoreFullError) this.#partialBodies.clear();
+      if (isFromClient) {
+        await body.abort();
+        this.#sendNothing(upload);
+      } else if (others().some(({ id }) => id === visited[0])) {
+        this.#partialBodies.keep(name, body, visited[0]);
+      } else {
+        // The server that would have sent the record is gone.
+        this.#partialBodies.discard(body);
+      }
+      throw error;
+    } finally {
+      if (source !== undefined) source.stallMs = stallMs;
+    }
+  }
+
+  /** The servers to which an upload may go next, in order. */
+  #receivers({ visited }: Upload): readonly Member[] {
+    return this.#options.others().filter(({ id }) => !visited.includes(id));
+  }
+
+  /**
+   * Sends a body to the first server that can be reached, even while the body arrives. Resolves when the head of the
+   * BODY message is queued, so that the record can follow. Also resolves if no server can be reached: then each server
+   * fetches the body when the record arrives.
+   */
+  async #send(body: GrowingBody, upload: Upload): Promise<void> {
+    const { self } = this.#options;
+    const connections = this.#connections;
+    const { name, size } = upload;
+    const visited = [...upload.visited, self];
+    for (const { id, address } of this.#receivers(upload)) {
+      if (body.isLost) return;
+      try {
+        const next = connections.take(address) ?? await connections.dial(address);
+        log.debug(() => `sent BODY of ${size} bytes to ${address}`);
+        const head = { type: "BODY", from: self, to: id, upload: name, visited, size } as const;
+        next.connection.send(encodeRequest(head)).catch(() => {});
+        next.connection.sendBody(size, body.chunks()).then(
+          () => connections.keep(next),
+          (error) => {
+            log.debug(() => `cannot send the rest of a BODY to ${address}: ${String(error)}`);
+            next[Symbol.dispose]();
+          },
+        );
+        return;
+      } catch (error) {
+        log.debug(() => `cannot send BODY to ${address}: ${String(error)}`);
+      }
+    }
+  }
+
+  /** Tells the next server to discard its part of an upload. */
+  #sendNothing(upload: Upload): void {
+    const nothing = GrowingBody.stored(this.#options.store, { sha256: emptySha256, size: 0 });
+    void this.#send(nothing, { ...upload, size: 0 });
+  }
+
+  /**
+   * Resolves when an upload has ended, or has not begun in time. From now on it may stall only briefly: its record has
+   * arrived, so other servers have the whole body.
+   */
+  async #untilArrived(name: string, onMoving: () => void): Promise<void> {
+    if (!this.#arrivals.has(name) && !this.#ended.has(name)) await this.#untilBegun(name);
+    const arrival = this.#arrivals.get(name);
+    if (arrival === undefined) return;
+    arrival.isAwaited = true;
+    arrival.body.onMoving = onMoving;
+    this.#limitStall(arrival);
+    await arrival.received.catch(() => {});
+  }
+
+  async #untilBegun(name: string): Promise<void> {
+    const beginning = this.#awaitedUploads.get(name) ?? Promise.withResolvers<void>();
+    this.#awaitedUploads.set(name, beginning);
+    const timer = setTimeout(() => beginning.resolve(), beginMs);
+    await beginning.promise;
+    clearTimeout(timer);
+    this.#awaitedUploads.delete(name);
+  }
+
+  #limitStall({ upload: { source, visited }, isAwaited }: Arrival): void {
+    if (source === undefined || !isAwaited) return;
+    const isLive = this.#options.others().some(({ id }) => id === visited.at(-1));
+    source.stallMs = isLive ? uploadStallMs * visited.length : orphanStallMs;
+  }
+
+  /** The part of a body that this server has received earlier, or an empty body. */
+  #partOf({ record: { sha256, size }, upload }: FetchTask): GrowingBody {
+    const { store } = this.#options;
+    const body = (upload && this.#partialBodies.take(upload)) || this.#partialBodies.take(sha256);
+    if (body !== undefined && body.size <= size) return body;
+    if (body !== undefined) this.#partialBodies.discard(body);
+    return new GrowingBody(store);
+  }
+
+  /** Returns whether to ask the sources once more, after a pause. */
+  async #mayTryAgain({ body, isMixed }: Fetch): Promise<boolean> {
+    if (body.size === 0 || body.stillForMs > patienceMs || isMixed || this.#isClosed) return false;
+    const pause = Promise.withResolvers<void>();
+    const timer = setTimeout(() => pause.resolve(), pauseMs);
+    await Promise.race([pause.promise, this.#closing.promise]);
+    clearTimeout(timer);
+    return !this.#isClosed;
+  }
+
+  async #fetchFrom(address: Address, fetch: Fetch): Promise<Attempted> {
+    const connections = this.#connections;
+    const kept = connections.take(address);
+    // The other side may be closing a connection that was kept: then a new one is tried.
+    let fetched = kept === undefined ? "broken" : await this.#attempt(Promise.resolve(kept), fetch);
+    if (fetched === "broken" && !this.#isClosed) {
+      fetched = await this.#attempt(connections.dial(address), fetch);
+    }
+    // If the parts did not match, asks the same source for the whole body.
+    return fetched === "mixed" ? await this.#fetchFrom(address, fetch) : fetched;
+  }
+
+  async #attempt(opened: Promise<BodyConnection>, fetch: Fetch): Promise<Attempted> {
+    const { record, body, onMoving } = fetch;
+    const start = body.size;
+    body.onMoving = onMoving;
+    try {
+      using source = await opened;
+      source.connection.stallMs = fetchStallMs;
+      const chunks = await request(source, record, start);
+      if (chunks === undefined) return "missing";
+      await body.add(chunks);
+      this.#connections.keep(source);
+      const { sha256 } = await body.commit();
+      if (sha256 === record.sha256) return "stored";
+      fetch.body = new GrowingBody(this.#options.store);
+      if (start === 0) return "missing";
+      fetch.isMixed = true;
+      return "mixed";
+    } catch (error) {
+      if (error instanceof StoreFailedError) throw error;
+      const name = JSON.stringify(record.name);
+      if (error instanceof StoreFullError) {
+        this.#partialBodies.clear();
+        log.warn(() => `Cannot fetch ${name}: ${error.message}`);
+        return "full";
+      }
+      // The other side has failed, so another source is asked.
+      log.debug(() =>
+        `cannot fetch ${name}, of which ${body.size} bytes are here: ${String(error)}`
+      );
+      return "broken";
+    }
+  }
+
+  /** Asks a server for a body, from byte `start` on, on a new connection; `undefined` if it does not send it. */
+  async #open(address: Address, record: FileRecord, start: number): Promise<Delivery | undefined> {
+    let source: BodyConnection | undefined;
+    try {
+      source = await this.#connections.dial(address);
+      const chunks = await request(source, record, start);
+      if (chunks !== undefined) return { source, chunks };
+    } catch (error) {
+      log.debug(() => `cannot read ${JSON.stringify(record.name)} at ${address}: ${String(error)}`);
+    }
+    source?.[Symbol.dispose]();
+    return undefined;
+  }
+}
+
+/**
+ * Asks for the body of a record from byte `start` on. Returns the chunks as they arrive, or `undefined` if the other
+ * side does not have the body.
+ */
+async function request(
+  source: BodyConnection,
+  { sha256, size }: FileRecord,
+  start: number,
+): Promise<AsyncIterable<Uint8Array> | undefined> {
+  const message = { type: "FETCH", sha256, ...(start === 0 ? {} : { offset: start }) } as const;
+  await source.connection.send(encodeRequest(message));
+  const received = await source.receive();
+  if (received === undefined) throw new ConnectionError("the source closed the connection");
+  const answer = decodeReply(received.value, received.size);
+  if (answer.type !== "FETCH" || answer.status !== 200) return undefined;
+  // A server of an older version sends all of the body.
+  const { offset = 0 } = answer;
+  if (offset > start || received.size !== size - offset) return undefined;
+  return skip(source.connection.body(), start - offset);
+}
+
+/** Removes the first bytes from a stream of chunks. Passes on chunks that are empty then, to show that data arrives. */
+async function* skip(
+  chunks: AsyncIterable<Uint8Array>,
+  bytes: number,
+): AsyncGenerator<Uint8Array> {
+  let left = bytes;
+  for await (const chunk of chunks) {
+    yield left === 0 ? chunk : chunk.subarray(left);
+    left = Math.max(0, left - chunk.length);
+  }
+}
+
+/** A body, or the rest of one, that arrives on a connection. */
+interface Delivery {
+  readonly source: BodyConnection;
+  readonly chunks: AsyncIterable<Uint8Array>;
+}
+
+/** A large body for which this server has no room: it is read from another server while it is sent to a client. */
+class RemoteBody implements BodyReader {
+  readonly size: number;
+  readonly #sha256: string;
+  /** The whole body, opened in advance: so the server knows before it answers that it can send the body. */
+  #first: Delivery | undefined;
+  readonly #request: (start: number) => Promise<Delivery | undefined>;
+
+  /** `request` opens the body again, from the given byte on. */
+  constructor(
+    { sha256, size }: FileRecord,
+    first: Delivery,
+    request: (start: number) => Promise<Delivery | undefined>,
+  ) {
+    this.size = size;
+    this.#sha256 = sha256;
+    this.#first = first;
+    this.#request = request;
+  }
+
+  /** @throws {ConnectionError} If the connection to the source fails, in addition to the errors of `BodyReader`. */
+  async *chunks(range?: BodyRange): AsyncGenerator<Uint8Array> {
+    const { start, end } = rangeWithin(this.size, range);
+    const hash = start === 0 && end === this.size ? createHash("sha256") : undefined;
+    if (start > 0) this.close();
+    const delivery = this.#first ?? await this.#request(start);
+    this.#first = undefined;
+    if (delivery === undefined) throw new BodyDamagedError("Cannot read a body: no server has it");
+    using _ = delivery.source;
+    let at = start;
+    for await (const chunk of delivery.chunks) {
+      hash?.update(chunk);
+      const wanted = chunk.subarray(0, end - at);
+      at += chunk.length;
+      if (at === this.size && hash !== undefined && hash.digest("hex") !== this.#sha256) {
+        throw new BodyDamagedError("Cannot read a body: its bytes have changed");
+      }
+      if (wanted.length > 0) yield wanted;
+      if (at >= end) return;
+    }
+  }
+
+  close(): void {
+    this.#first?.source[Symbol.dispose]();
+    this.#first = undefined;
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Partial bodies: parts of large bodies whose transfer was interrupted. They are kept for a while, so that only the
+ * rest has to be sent. They are found by the name of their upload, or by the expected hash of the whole body.
+ */
+import { logger } from "../../log.ts";
+import type { Member, MemberId } from "../../ring/membership/member.ts";
+import type { GrowingBody } from "./growing_body.ts";
+
+/** How many partial bodies are kept: each is an open file. */
+export const partialBodiesMax = 16;
+
+/** How long a partial body is kept by default, in milliseconds. */
+export const partialBodyMs = 60_000;
+
+/** How many abandoned uploads are remembered. */
+const abandonedMax = 256;
+
+const log = logger("fetch");
+
+interface Kept {
+  readonly body: GrowingBody;
+  /** The server that will send the record, if the body belongs to an upload. */
+  readonly creator: MemberId | undefined;
+}
+
+/** Keeps the partial bodies of one server. */
+export class PartialBodies {
+  /** In the order in which they were kept. */
+  readonly #kept = new Map<string, Kept>();
+  readonly #abandoned = new Set<string>();
+  readonly #keptMs: number;
+  #isClosed = false;
+
+  constructor(keptMs = partialBodyMs) {
+    this.#keptMs = keptMs;
+  }
+
+  /** Keeps a body whose transfer was interrupted, unless it is empty or its upload was abandoned. */
+  keep(name: string, body: GrowingBody, creator?: MemberId): void {
+    this.#drop(name);
+    if (this.#isClosed || this.#abandoned.has(name) || body.isOver || body.size === 0) {
+      return this.discard(body);
+    }
+    this.#kept.set(name, { body, creator });
+    const [oldest] = this.#kept.keys();
+    if (oldest !== undefined && this.#kept.size > partialBodiesMax) this.#drop(oldest);
+  }
+
+  /** Takes a partial body to add the rest; `undefined` if there is none. */
+  take(name: string): GrowingBody | undefined {
+    const kept = this.#kept.get(name);
+    this.#kept.delete(name);
+    return kept?.body;
+  }
+
+  /** Deletes a body that is no longer needed. */
+  discard(body: GrowingBody): void {
+    body.abort().catch((error) => log.warn(`Cannot remove a part of a body: ${String(error)}`));
+  }
+
+  /** Deletes the part of an upload that will not be completed, also if more of it is still arriving. */
+  abandon(name: string): void {
+    this.#drop(name);
+    this.#abandoned.add(name);
+    const [oldest] = this.#abandoned;
+    if (oldest !== undefined && this.#abandoned.size > abandonedMax) this.#abandoned.delete(oldest);
+  }
+
+  /** Deletes the partial bodies that have been kept for too long. */
+  sweep(): void {
+    for (const [name, { body }] of this.#kept) {
+      if (body.stillForMs > this.#keptMs) this.#drop(name);
+    }
+  }
+
+  /** Deletes the uploads of servers that are gone: their records will not come. */
+  handleCircle(live: readonly Member[]): void {
+    for (const [name, { creator }] of this.#kept) {
+      if (creator !== undefined && !live.some(({ id }) => id === creator)) this.#drop(name);
+    }
+  }
+
+  /** Deletes all, as there is no room, or the server stops. */
+  clear(): void {
+    for (const name of [...this.#kept.keys()]) this.#drop(name);
+  }
+
+  /** Deletes all, and keeps no more. */
+  close(): void {
+    this.#isClosed = true;
+    this.clear();
+  }
+
+  #drop(name: string): void {
+    const body = this.take(name);
+    if (body !== undefined) this.discard(body);
+  }
+}

@@ -1,0 +1,297 @@
+/**
+ * The scrub: reads and checks all files of a server, and passes damaged ones to `lost_bodies.ts`.
+ *
+ * Otherwise a file that is never read could decay unnoticed, until no server has a good copy left. A pass goes through
+ * all files in small steps, at a bounded rate. Later passes end at once unless another program has changed something
+ * on the disk: a server at rest would use most of its CPU time for them. Once a day a pass reads everything again.
+ *
+ * A VERIFY is a pass at full speed. The store can track only one pass at a time. So steps and VERIFYs run one after the
+ * other, and after a VERIFY the background pass starts from the beginning.
+ */
+import { logger } from "../../log.ts";
+import { nameError } from "../../protocol/records/name.ts";
+import { verifyNamesMax } from "../../protocol/wire/messages.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { VerifyAnswer } from "../../ring/request.ts";
+import { every } from "../../shared_timer.ts";
+import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
+import { type Store, StoreFullError } from "../../storage/store.ts";
+import { fileNameOf } from "../../storage/version_rules.ts";
+import { nextTurn } from "../../turn.ts";
+import type { Driver } from "../driver.ts";
+import { LostBodies, type LostBodiesOptions } from "./lost_bodies.ts";
+
+/** The default for the shortest time from the start of one pass to the next, in milliseconds. */
+export const scrubIntervalDefaultMs = 30_000;
+
+/** How long the results of a pass count for what no other program has touched since, in milliseconds. */
+const soundMs = 86_400_000;
+
+/** How many bytes the background pass reads in a second: 500 MB in 36 s. */
+const bytesPerSecond = 14_000_000;
+
+/** For the rate limit, checking a record counts as reading this many bytes. */
+const recordBytes = 8192;
+
+/** How many bytes one step reads at most, unless its first record has more. */
+const stepBytesMax = 1024 * 1024;
+
+/** How many records one step checks at most. */
+const stepRecordsMax = 64;
+
+/** The shortest pause between two steps, in milliseconds. */
+const pauseMsMin = 10;
+
+/** How often to check after a start whether this server has reached the others, in milliseconds. */
+const joinedLookMs = 250;
+
+const log = logger("scrub");
+
+/** Dependencies and settings of {@linkcode Scrub}. */
+export interface ScrubOptions extends LostBodiesOptions {
+  readonly store: LostBodiesOptions["store"] & Pick<Store, "place" | "scan" | "scrub" | "versions">;
+  readonly driver: LostBodiesOptions["driver"] & Pick<Driver, "fail" | "isCurrent">;
+  /** The shortest time from the start of one pass to the next, in milliseconds. */
+  readonly intervalMs?: number | undefined;
+}
+
+/** The result of one step. */
+interface Step {
+  readonly checked: number;
+  /** How many bytes the step counts as having read. */
+  readonly bytes: number;
+  readonly damaged: readonly string[];
+  readonly lost: readonly string[];
+  /** Whether the totals had counted records that are missing. */
+  readonly isShort: boolean;
+  /** Where the next step continues; absent at the end of the pass. */
+  readonly next?: string;
+}
+
+/** Checks the files of one server. */
+export class Scrub {
+  readonly lost: LostBodies;
+  readonly #options: ScrubOptions;
+  readonly #intervalMs: number;
+  /** Ends the wait for the search after the start. */
+  #stopWaiting = () => {};
+  /** Where the background pass continues. */
+  #after = "";
+  #passBegan = -Infinity;
+  /** The end of the time in which a pass need not read files that no other program has touched. */
+  #soundUntil = -Infinity;
+  /** Whether the pass has found damage. */
+  #hasDamage = false;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  /** Resolves when no step or VERIFY is using the store. */
+  #last: Promise<void> = Promise.resolve();
+  #waiting: Promise<VerifyAnswer> | undefined;
+  #closed = false;
+
+  constructor(options: ScrubOptions) {
+    this.lost = new LostBodies(options);
+    this.#options = options;
+    this.#intervalMs = options.intervalMs ?? scrubIntervalDefaultMs;
+  }
+
+  /** Searches for missing bodies as soon as this server is in its ring, and begins the first pass after one interval. */
+  start(): void {
+    this.#stopWaiting = every(joinedLookMs, () => {
+      if (!this.#options.driver.isCurrent) return;
+      this.#stopWaiting();
+      void this.#inTurn(() => this.#search());
+    });
+    this.#sleep(this.#intervalMs);
+  }
+
+  /**
+   * Checks everything at once, repairs it, and returns the findings. Callers that wait at the same time share one pass.
+   * A pass that is under way is not shared: it has already checked some files.
+   */
+  verify(): Promise<VerifyAnswer> {
+    this.#waiting ??= this.#inTurn(() => {
+      this.#waiting = undefined;
+      return this.#verify();
+    });
+    return this.#waiting;
+  }
+
+  /** Ends the background pass and all VERIFYs; resolves when the store is not used any more. */
+  close(): Promise<void> {
+    this.#closed = true;
+    this.lost.close();
+    this.#stopWaiting();
+    clearTimeout(this.#timer);
+    return this.#last;
+  }
+
+  /** Calls `work` after all earlier work has ended. `work` must not reject. */
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const done = this.#last.then(work);
+    this.#last = done.then(() => {});
+    return done;
+  }
+
+  #sleep(milliseconds: number): void {
+    if (this.#closed) return;
+    this.#timer = setTimeout(() => void this.#inTurn(() => this.#runStep()), milliseconds);
+  }
+
+  async #search(): Promise<void> {
+    try {
+      await this.lost.search();
+    } catch (error) {
+      const reason = this.#obstacle(error);
+      if (reason !== undefined) log.warn(`Cannot check what is stored, for now: ${reason}`);
+    }
+  }
+
+  /** Runs one step of the background pass, and schedules the next one. */
+  async #runStep(): Promise<void> {
+    if (this.#closed) return;
+    const began = performance.now();
+    const isFirst = this.#after === "";
+    const ifTouched = isFirst && began < this.#soundUntil;
+    if (isFirst) [this.#passBegan, this.#hasDamage] = [began, false];
+    let bytes = 0;
+    try {
+      const step = await this.#step(this.#after, { ifTouched });
+      this.#after = step.next ?? "";
+      bytes = step.bytes;
+      this.#hasDamage ||= step.damaged.length > 0;
+      const isWhole = step.next === undefined && !this.#hasDamage;
+      if (!isWhole) this.#soundUntil = -Infinity;
+      else if (!ifTouched) this.#soundUntil = this.#passBegan + soundMs;
+    } catch (error) {
+      this.#after = "";
+      this.#soundUntil = -Infinity;
+      const reason = this.#obstacle(error);
+      if (reason === undefined) return;
+      log.warn(`Cannot check what is stored, for now: ${reason}`);
+    }
+    const now = performance.now();
+    // Pauses at least as long as the step took: so a busy disk has half of the time for other requests.
+    const pauseMs = Math.max(pauseMsMin, now - began, began + 1000 * bytes / bytesPerSecond - now);
+    const untilPassMs = this.#after === "" ? this.#passBegan + this.#intervalMs - now : 0;
+    this.#sleep(Math.max(pauseMs, untilPassMs));
+  }
+
+  async #verify(): Promise<VerifyAnswer> {
+    this.#after = "";
+    const steps = new Findings();
+    try {
+      for (let after: string | undefined = ""; after !== undefined && !this.#closed;) {
+        const step = await this.#step(after);
+        steps.add(step);
+        after = step.next;
+        await nextTurn();
+      }
+    } catch (error) {
+      const reason = this.#obstacle(error);
+      if (reason !== undefined) return refusal(`Cannot check everything now: ${reason}`);
+    }
+    return this.#closed ? refusal("This server is stopping") : steps.answer();
+  }
+
+  async #step(
+    after: string,
+    options: { readonly ifTouched?: boolean } = {},
+  ): Promise<Step> {
+    const { store } = this.#options;
+    // Finishes the last change first, in small steps. Otherwise `versions` would do it in one long step.
+    while (store.place()) await nextTurn();
+    // Lists the records in the same turn of the event loop in which the store begins to check them, so that they are
+    // the same ones. A pass begins with the versions.
+    const limit = stepRecordsMax;
+    const versionsAfter = after === "" ? "" : fileNameOf(after);
+    const versions = versionsAfter === undefined
+      ? []
+      : store.versions({ after: versionsAfter, limit });
+    const records = store.scan({ after, limit, tombstones: true });
+    const { damaged, totalsRepaired, next } = await store.scrub(
+      after,
+      limitOf([...versions, ...records]),
+      options,
+    );
+    if (totalsRepaired) log.warn("The totals of this store were wrong, and were corrected");
+    const lastVersion = next === undefined ? undefined : fileNameOf(next);
+    const checked = lastVersion === undefined ? upTo(next, records) : [];
+    return {
+      checked: new Set([...checked.map(({ name }) => name), ...damaged]).size,
+      bytes: bytesOf([...upTo(lastVersion, versions), ...checked]),
+      damaged,
+      lost: damaged.length > 0 || totalsRepaired ? await this.lost.repair(damaged) : [],
+      // Damaged records explain why the totals were wrong.
+      isShort: totalsRepaired && damaged.length === 0,
+      ...(next === undefined ? {} : { next }),
+    };
+  }
+
+  /** Why a step cannot be done now. For other errors the server ends, and this returns `undefined`. */
+  #obstacle(error: unknown): string | undefined {
+    if (error instanceof StoreFullError) return "the disk is full";
+    if (isTooManyOpenFiles(error)) return "there are too many open files";
+    this.#closed = true;
+    this.#options.driver.fail(error);
+    return undefined;
+  }
+}
+
+/** The findings of a VERIFY. */
+class Findings {
+  readonly #damaged: string[] = [];
+  readonly #lost: string[] = [];
+  #checked = 0;
+  #damagedCount = 0;
+  #lostCount = 0;
+  #isShort = false;
+
+  add({ checked, damaged, lost, isShort }: Step): void {
+    this.#isShort ||= isShort;
+    this.#checked += checked;
+    this.#damagedCount += damaged.length;
+    this.#lostCount += lost.length;
+    addNames(this.#damaged, damaged);
+    addNames(this.#lost, lost);
+  }
+
+  answer(): VerifyAnswer {
+    return {
+      type: "VERIFY",
+      status: 200,
+      checked: this.#checked,
+      damaged: this.#damaged,
+      damagedCount: this.#damagedCount,
+      lost: this.#lost,
+      lostCount: this.#lostCount,
+      ...(this.#isShort ? { missing: true } : {}),
+    };
+  }
+}
+
+/** Adds names while the answer has room for them. */
+function addNames(list: string[], names: readonly string[]): void {
+  const valid = names.filter((name) => nameError(name) === undefined);
+  list.push(...valid.slice(0, verifyNamesMax - list.length));
+}
+
+function refusal(error: string): VerifyAnswer {
+  return { type: "VERIFY", status: 503, error };
+}
+
+/** The records up to the last one of a name, or all if that is not among them. */
+function upTo(name: string | undefined, records: readonly FileRecord[]): readonly FileRecord[] {
+  const last = records.findLastIndex((record) => record.name === name);
+  return last === -1 ? records : records.slice(0, last + 1);
+}
+
+/** How many of these records make a step. */
+function limitOf(records: readonly FileRecord[]): number {
+  let bytes = 0;
+  const count = records.findIndex((record) => (bytes += bytesOf([record])) > stepBytesMax);
+  return count === -1 ? stepRecordsMax : Math.max(1, count);
+}
+
+function bytesOf(records: readonly FileRecord[]): number {
+  return records.reduce((sum, { size }) => sum + size + recordBytes, 0);
+}

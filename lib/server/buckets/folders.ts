@@ -1,0 +1,430 @@
+/**
+ * Folders: finds the folder that a file is in, by its name. That is a mounted one, whose files are in a bucket
+ * (`mounted_folder.ts`), or else the ring itself.
+ *
+ * The mounts are files of the ring itself. A server reads them again when one of these files has changed.
+ */
+import { refuseHeaders } from "../../files/access/site_rules.ts";
+import type { NameOptions, ReceivedBody, Refusal } from "../../files/backend.ts";
+import {
+  folderConflict,
+  isAscii,
+  lookForms,
+  type NewFile,
+  requestForms,
+} from "../../files/file_request.ts";
+import type { Backend, ListQuery, WebFolder } from "../../files/server_backend.ts";
+import { logger } from "../../log.ts";
+import { decodeMount, mountedFolderOf, mountFolder } from "../../protocol/own_files/mount.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
+import type { FrameConnection } from "../../protocol/wire/connection.ts";
+import { mountsMax } from "../../protocol/wire/messages.ts";
+import { type FileRecord, inlineBytesMax, modifiedAt, ownFolder } from "../../ring/file_record.ts";
+import type { ClientAnswer } from "../../ring/request.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+import type { FileRequest } from "../../ring/step.ts";
+import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
+import {
+  type Answered,
+  type BodyReader,
+  FileTooLargeError,
+  type SearchOptions,
+  type SearchPage,
+  type Store,
+  StoreFailedError,
+  StoreFullError,
+} from "../../storage/store.ts";
+import { Turns } from "../../turn.ts";
+import { ByteCache } from "../../web/files/file_cache.ts";
+import { endOf } from "../../web/files/listing.ts";
+import type { ServerBackend, ServerBackendOptions } from "../backend.ts";
+import { askOn } from "../peers/dialler.ts";
+import { type KeptObject, MountedFolder } from "./mounted_folder.ts";
+import { UploadSlots } from "./upload_slots.ts";
+
+/** How many bytes of small objects are kept in memory, of all mounted folders. */
+const keptBytesMax = 24 * 1024 * 1024;
+
+/** How many records are read at a time while a list skips tombstones, if the store cannot search. */
+const scannedRecordsMax = 256;
+
+/** How often a page of a list is read at most while many files change. */
+const listTriesMax = 3;
+
+/** The shortest time between two requests to other servers for the mounts, in milliseconds. */
+const learntMsMax = 1000;
+
+/** How many members are asked for a list, one after the other. */
+const sourcesMax = 4;
+
+/** The wait for an answer before the next member is asked, in milliseconds. */
+const answerMsMax = 3000;
+
+const log = logger("fetch");
+
+/** A folder as a server uses it. */
+export interface ServedFolder
+  extends WebFolder, Pick<Backend, "look" | "list" | "putRefusal" | "request"> {
+  /** Stores a large body as it arrives, as `FileBackend.receive`. */
+  receive(chunks: AsyncIterable<Uint8Array>, file: NewFile): Promise<ReceivedBody>;
+  /** Searches the names on this server's disk, as `Store.search`. */
+  search?(options: SearchOptions): SearchPage | undefined;
+  /** Answers a client's LIST with the files that `files.list` returns, if the folder has a way of its own. */
+  listPage?(files: Pick<Backend, "list">, query: ListQuery): Promise<ClientAnswer>;
+  /** The answer to a request about older versions, if there are none. */
+  readonly withoutVersions?: ClientAnswer;
+}
+
+/** The parts of a server that its folders use. */
+type FolderParts = Pick<
+  ServerBackendOptions,
+  "driver" | "transfers" | "dialler" | "activity" | "secret"
+>;
+
+/** The folders of a ring. */
+export class Folders {
+  /** All files that are not in a mounted folder. */
+  readonly ring: RingFiles;
+  readonly #options: FolderParts;
+  readonly #kept = new ByteCache<KeptObject>(keptBytesMax);
+  readonly #slots = new UploadSlots();
+  /** The key is the stamp of the file that describes the mount. */
+  #folders: ReadonlyMap<Stamp, MountedFolder> = new Map();
+  /** `activity.ownFiles` when the folders were read; `undefined` if they are from another server. */
+  #version: number | undefined = -1;
+  #learning: { readonly at: number; readonly done: Promise<void> } | undefined;
+
+  constructor(backend: ServerBackend, options: FolderParts) {
+    this.ring = new RingFiles(backend, options);
+    this.#options = options;
+  }
+
+  /** The folder that a file is in; also for the name of a folder, which ends with a slash. */
+  of(name: string): ServedFolder {
+    return this.#findMounted(name) ?? this.ring;
+  }
+
+  /** The names of all mounted folders. */
+  get mounted(): readonly string[] {
+    return [...this.#current.values()].map(({ mount }) => mount.folder);
+  }
+
+  /** The mounted folder that a file is in, if there is one. */
+  #findMounted(name: string): MountedFolder | undefined {
+    const folders = this.#current;
+    // A fast path: most rings have no mounts, and this function is called for every file.
+    if (folders.size === 0) return undefined;
+    return folders.values().find(({ mount }) => name.startsWith(mount.folder));
+  }
+
+  /** Asks another server for the mounts, while this one may lack some. */
+  async learn(): Promise<void> {
+    if (this.#options.driver.isCurrent) return;
+    const { at = -Infinity } = this.#learning ?? {};
+    if (performance.now() - at > learntMsMax) {
+      this.#learning = { at: performance.now(), done: this.#learn() };
+    }
+    await this.#learning?.done;
+  }
+
+  /** Ends the uploads that are not completed, and the connections to the stores. */
+  close(): void {
+    for (const folder of this.#folders.values()) folder.close();
+  }
+
+  get #current(): ReadonlyMap<Stamp, MountedFolder> {
+    const { activity: { ownFiles }, driver } = this.#options;
+    if (ownFiles !== this.#version && (this.#version !== undefined || driver.isCurrent)) {
+      this.#version = ownFiles;
+      this.#replace(
+        driver.read((store) =>
+          store.scan({ prefix: mountFolder, limit: mountsMax, tombstones: false })
+        ),
+        (record) => this.#readText(record),
+      );
+    }
+    return this.#folders;
+  }
+
+  async #learn(): Promise<void> {
+    const { driver } = this.#options;
+    const records = await this.ring.listElsewhere({ prefix: mountFolder, limit: mountsMax });
+    if (records === undefined || driver.isCurrent) return;
+    const texts = new Map<Stamp, string>();
+    for (const { name, stamp } of records) {
+      if (this.#readable(stamp) !== undefined) continue;
+      const { body } = await driver.request({ type: "GET", item: name });
+      texts.set(stamp, new TextDecoder().decode(body?.bytes));
+      body?.close();
+    }
+    this.#version = undefined;
+    this.#replace(records, ({ stamp }) => texts.get(stamp) ?? "");
+  }
+
+  #replace(records: readonly FileRecord[], textOf: (record: FileRecord) => string): void {
+    if (records.length === 0 && this.#folders.size === 0) return;
+    const before = this.#folders;
+    this.#folders = new Map(
+      records.map((record) => [
+        record.stamp,
+        this.#readable(record.stamp) ?? this.#open(record, textOf(record)),
+      ]),
+    );
+    for (const [stamp, folder] of before) if (!this.#folders.has(stamp)) folder.close();
+  }
+
+  /**
+   * A mounted folder that is already open. Ignores one whose credentials could not be read, so that they are read
+   * again.
+   */
+  #readable(stamp: Stamp): MountedFolder | undefined {
+    const folder = this.#folders.get(stamp);
+    return folder?.mount.credentials === undefined ? undefined : folder;
+  }
+
+  #readText({ sha256 }: FileRecord): string {
+    const body = this.#openBody(sha256);
+    try {
+      return new TextDecoder().decode(body?.bytes);
+    } finally {
+      body?.close();
+    }
+  }
+
+  #openBody(sha256: string): BodyReader | undefined {
+    return this.#options.driver.read((store) => store.openBody(sha256));
+  }
+
+  #open(record: FileRecord, text: string): MountedFolder {
+    const folder = mountedFolderOf(record.name);
+    // If the mount cannot be read, the folder still counts as mounted, so that no files are stored in the ring by
+    // mistake.
+    const unknown = { folder, endpoint: "", bucket: "", prefix: "" };
+    return new MountedFolder({
+      mount: decodeMount(folder, text, this.#options.secret) ?? unknown,
+      openBody: (sha256) => this.#openBody(sha256),
+      onStored: (record, previous) => this.#options.activity.noteStored(record, previous),
+      ...{ kept: this.#kept, slots: this.#slots },
+      since: modifiedAt(record, Date.now()),
+    });
+  }
+}
+
+/** The files of the ring itself: each server has all of them on its disk, or asks the others. */
+export class RingFiles implements ServedFolder {
+  readonly hasRecords = true;
+  readonly #backend: ServerBackend;
+  readonly #options: FolderParts;
+  /** The PUTs that are not answered yet. */
+  readonly #puts = new Set<FileRequest>();
+
+  constructor(backend: ServerBackend, options: FolderParts) {
+    this.#backend = backend;
+    this.#options = options;
+  }
+
+  look(name: string): FileRecord | undefined {
+    return lookForms(name, (form) => this.#options.driver.look(form));
+  }
+
+  async request(asked: FileRequest, options?: NameOptions): Promise<Answered> {
+    const ask = this.#backend.withOrigin(asked, options);
+    const { type, item } = ask;
+    if (type === "GET" || type === "CHANGE") return await requestForms(this.#options.driver, ask);
+    const write = () => this.#write(ask, options);
+    // Most files have the key of their object as their name, and are not in the index.
+    if (isAscii(item) && placeOf(item) === item) return await write();
+    return await this.#backend.objects.update([{ ...ask, name: item }], write);
+  }
+
+  async #write(
+    ask: Extract<FileRequest, { type: "PUT" | "DELETE" }>,
+    options?: NameOptions,
+  ): Promise<Answered> {
+    const { type, item } = ask;
+    if (type === "DELETE") return await requestForms(this.#options.driver, ask);
+    const found = this.#conflict(item, options) ??
+      refuseHeaders(this.#backend, { name: item, ...ask });
+    // Most writes do not wait here, and so keep their order.
+    const refusal = found instanceof Promise ? await found : found;
+    if (refusal !== undefined) return { answer: { type, item, ...refusal } };
+    this.#puts.add(ask);
+    try {
+      return await requestForms(this.#options.driver, ask);
+    } finally {
+      this.#puts.delete(ask);
+    }
+  }
+
+  putRefusal(name: string, size = 0, options?: NameOptions): Refusal | undefined {
+    const { activity, driver } = this.#options;
+    // `request` refuses a small file early enough.
+    const conflict = size > inlineBytesMax ? this.#conflict(name, options) : undefined;
+    if (conflict !== undefined) return conflict;
+    const lack = driver.read((store) => store.lacksRoomFor(name, size));
+    if (lack !== undefined) {
+      activity.refusals.note("room");
+      return lack === "disk" ? diskFull : quotaReached;
+    }
+    const error = driver.node.putRefusal;
+    return error === undefined ? undefined : { status: 503, error };
+  }
+
+  async receive(chunks: AsyncIterable<Uint8Array>, { size }: NewFile): Promise<ReceivedBody> {
+    try {
+      return await this.#options.transfers.receiveFile(chunks, size);
+    } catch (error) {
+      if (error instanceof StoreFailedError) this.#options.driver.fail(error);
+      throw error;
+    }
+  }
+
+  search(options: SearchOptions): SearchPage | undefined {
+    const { driver } = this.#options;
+    const page = driver.isCurrent ? driver.read((store) => store.search(options)) : undefined;
+    return page && { ...page, files: shownIn(page.files, options) };
+  }
+
+  async list(query: ListQuery): Promise<readonly FileRecord[] | undefined> {
+    const here = await this.listHereInTurns(query);
+    if (here !== undefined) return here;
+    const files = await this.listElsewhere(query);
+    // A server finds files under the other forms of a prefix, too.
+    return files?.filter(({ name }) => name.startsWith(query.prefix ?? ""));
+  }
+
+  /** Files from this server's disk; `undefined` if that may lack some. */
+  listHere(query: ListQuery): readonly FileRecord[] | undefined {
+    if (!this.#options.driver.isCurrent) return undefined;
+    return this.#options.driver.read((store) => scanShown(store, query));
+  }
+
+  /** As `listHere`, but lets other requests run while it skips tombstones: there may be millions in a row. */
+  async listHereInTurns(query: ListQuery): Promise<readonly FileRecord[] | undefined> {
+    const { driver } = this.#options;
+    if (query.tombstones === true || !driver.isCurrent) return this.listHere(query);
+    for (let tries = 1;; tries++) {
+      const { filesVersion } = driver;
+      const files = await this.#skipTombstones(query);
+      // A change of many files counts for every name. The page must not show one half of it.
+      if (tries === listTriesMax || !driver.hasChanged("", filesVersion)) return files;
+    }
+  }
+
+  async #skipTombstones(query: ListQuery): Promise<readonly FileRecord[]> {
+    const { driver } = this.#options;
+    const { prefix = "", limit } = query;
+    const files: FileRecord[] = [];
+    const turns = new Turns();
+    let after: string | undefined = query.after ?? "";
+    for (let step = 0; after !== undefined && files.length < limit; step++) {
+      if (turns.isOver) await turns.share();
+      const rest: SearchOptions = { text: "", prefix, after, limit: limit - files.length };
+      const scanned = step === 0 ? limit : Math.min(4 ** step, scannedRecordsMax);
+      // A search skips tombstones without decoding them, but takes longer if there are none.
+      const page = driver.read((store) =>
+        (step === 0 ? undefined : store.search(rest)) ??
+          scanStep(store, { ...rest, limit: scanned })
+      );
+      files.push(...shownIn(page.files, query));
+      after = page.next;
+    }
+    return files.slice(0, limit);
+  }
+
+  /** Lists files at another server; `undefined` if no server that has every file can be reached. */
+  async listElsewhere(query: ListQuery): Promise<readonly FileRecord[] | undefined> {
+    const [, ...others] = this.#options.driver.node.circle;
+    const sources = others.filter(({ status }) => status === "alive").slice(0, sourcesMax);
+    for (const { address } of sources) {
+      let connection: FrameConnection | undefined;
+      try {
+        connection = await this.#options.dialler.dial(address, { stallMs: answerMsMax });
+        const files = await listAt(connection, query);
+        if (files !== undefined) return files;
+      } catch (error) {
+        log.debug(() => `cannot list the files of ${address}: ${String(error)}`);
+      } finally {
+        connection?.close();
+      }
+    }
+    return undefined;
+  }
+
+  #conflict(name: string, { areKeys = false }: NameOptions = {}): Refusal | undefined {
+    // A file may be replaced.
+    if (areKeys || this.#options.driver.isKnownFile(name)) return undefined;
+    const underWay = [...this.#puts].map(({ item }) => item);
+    const error = this.#options.driver.read((store) => folderConflict({ store, underWay }, name));
+    return error === undefined ? undefined : { status: 409, error };
+  }
+}
+
+/** Files without the ring's own, unless the prefix asks for those. */
+function shownIn(
+  files: readonly FileRecord[],
+  { prefix = "" }: Pick<ListQuery, "prefix">,
+): readonly FileRecord[] {
+  return files.filter(({ name }) => isOwnFile(name) === isOwnFile(prefix));
+}
+
+/** Lists files as {@linkcode shownIn}. */
+function scanShown(store: Store, query: ListQuery): readonly FileRecord[] {
+  const found = store.scan({ ...query, tombstones: query.tombstones === true });
+  const shown = shownIn(found, query);
+  const last = found.at(-1);
+  if (shown.length === found.length || found.length < query.limit || last === undefined) {
+    return shown;
+  }
+  const limit = query.limit - shown.length;
+  // The ring's own files follow each other, and there can be very many.
+  const after = shown.at(-1) === last ? last.name : endOf(ownFolder);
+  return [...shown, ...scanShown(store, { ...query, after, limit })];
+}
+
+/** Reads `limit` records, and returns those that are files. */
+function scanStep(store: Store, query: ListQuery): SearchPage {
+  const records = scanShown(store, { ...query, tombstones: true });
+  const next = records.length < query.limit ? undefined : records.at(-1)?.name;
+  return { files: records.filter(({ deleted }) => !deleted), ...(next !== undefined && { next }) };
+}
+
+/** Asks another server for pages until there are as many files as were asked for. */
+async function listAt(
+  connection: FrameConnection,
+  { prefix = "", after = "", limit, tombstones }: ListQuery,
+): Promise<readonly FileRecord[] | undefined> {
+  const options = { prefix, own: true, ...(tombstones && { tombstones }) } as const;
+  const files: FileRecord[] = [];
+  let next: string | undefined = after;
+  while (next !== undefined && files.length < limit) {
+    const page = await askOn(connection, { type: "LIST", after: next, ...options });
+    if (page?.type !== "LIST" || page.next === next) return undefined;
+    files.push(...page.files);
+    next = page.next;
+  }
+  return files.slice(0, limit);
+}
+
+/** The answer to a PUT when the disk is full. */
+const diskFull = {
+  status: 507,
+  error: "There is no room left on this server's disk",
+} as const;
+
+/** The answer to a PUT when the server has reached its quota. */
+const quotaReached = {
+  status: 507,
+  error: "This server has no room left: it has reached its limit (--max-bytes, --max-files)",
+} as const;
+
+/** The answer if the store cannot take a body now, but works; `undefined` for other errors. */
+export function storeRefusal(error: unknown): Refusal | undefined {
+  if (error instanceof FileTooLargeError) {
+    return { status: 507, error: "The file is larger than any that this server's disk can hold" };
+  }
+  if (error instanceof StoreFullError) return diskFull;
+  if (!isTooManyOpenFiles(error)) return undefined;
+  return { status: 503, error: "This server has too many open files; try again" };
+}

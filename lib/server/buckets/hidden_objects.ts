@@ -1,0 +1,151 @@
+/**
+ * Hidden objects: older servers store an object of S3 whose key no file can have in a file of the ring's own, which
+ * only S3 shows (`hiddenNameOf`). This moves such objects to ordinary files, so that lists, backups and versions have
+ * them, too.
+ *
+ * 1. It waits until all servers can find the objects there: an older server can still be in the ring.
+ * 2. It puts the file, unless there is a newer one, and deletes the hidden one at the same moment.
+ *
+ * Each server does this. The change is conditional, so no server undoes what a client has written meanwhile.
+ */
+import { logger } from "../../log.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { isLongerThan, keyFolder, markerFolder, quoteText } from "../../protocol/records/name.ts";
+import { indexNameOf, objectAbout, type ObjectName } from "../../protocol/s3/object_key.ts";
+import type { Address } from "../../ring/address.ts";
+import { type FileRecord, nameBytesMax } from "../../ring/file_record.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { every } from "../../shared_timer.ts";
+import { nextTurn } from "../../turn.ts";
+import { namesIn } from "../../web/s3/object_name.ts";
+import type { ServerBackend } from "../backend.ts";
+import type { Driver } from "../driver.ts";
+import type { Dialler } from "../peers/dialler.ts";
+
+/** How often it looks for hidden objects, in milliseconds: if files of the ring's own have changed, or at the latest. */
+const lookMs = 1000;
+const lookMsMax = 60_000;
+
+/** How many records are read at once. */
+const pageRecords = 100;
+
+/** The wait for an answer before a server counts as unknown, in milliseconds. */
+const answerMsMax = 3000;
+
+const log = logger("web");
+
+/** Dependencies of {@linkcode HiddenObjects}. */
+export interface HiddenObjectsOptions {
+  readonly backend: ServerBackend;
+  readonly driver: Pick<Driver, "isCurrent" | "node" | "read">;
+  readonly dialler: Pick<Dialler, "ask">;
+}
+
+/** Moves the hidden objects of one ring. */
+export class HiddenObjects {
+  readonly #options: HiddenObjectsOptions;
+  #stop: (() => void) | undefined;
+  #working: Promise<void> | undefined;
+  #isClosed = false;
+  #lookedAt = -Infinity;
+  /** `activity.ownFiles` when it has last looked. */
+  #version = -1;
+  /** Whether the index has the folders that programs have made with older servers. */
+  #hasFolders = false;
+
+  constructor(options: HiddenObjectsOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#stop = every(lookMs, () => this.#look());
+  }
+
+  /** Stops; resolves when the store is not used any more. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#stop?.();
+    await this.#working;
+  }
+
+  #look(): void {
+    const { backend, driver } = this.#options;
+    const { ownFiles } = backend.activity;
+    const isDue = ownFiles !== this.#version || performance.now() - this.#lookedAt > lookMsMax;
+    if (!isDue || this.#working !== undefined || !driver.isCurrent || backend.isStopping) return;
+    [this.#version, this.#lookedAt] = [ownFiles, performance.now()];
+    this.#working = this.#work()
+      .catch((error) => log.debug(() => `Cannot move the objects of S3: ${String(error)}`))
+      .finally(() => this.#working = undefined);
+  }
+
+  async #work(): Promise<void> {
+    const { backend } = this.#options;
+    if (!this.#hasFolders) {
+      for await (const record of this.#filesIn(markerFolder)) await backend.objects.note(record);
+      this.#hasFolders = true;
+    }
+    let isReady = false;
+    for await (const record of this.#filesIn(keyFolder)) {
+      const object = objectAbout(record.name);
+      if (object === undefined) continue;
+      isReady ||= await this.#areAllNew();
+      if (!isReady) return;
+      await this.#move(record, object);
+    }
+  }
+
+  async *#filesIn(prefix: string): AsyncGenerator<FileRecord> {
+    for (let after = ""; !this.#isClosed;) {
+      const page = this.#options.driver.read((store) =>
+        store.scan({ prefix, after, limit: pageRecords, tombstones: false })
+      );
+      yield* page;
+      const last = page.at(-1);
+      if (last === undefined || page.length < pageRecords) return;
+      after = last.name;
+      await nextTurn();
+    }
+  }
+
+  /** Whether all other servers find objects in ordinary files. */
+  async #areAllNew(): Promise<boolean> {
+    const { driver, dialler } = this.#options;
+    const isNew = async (address: Address) => {
+      const answer = await dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax });
+      return answer?.type === "STATUS" && answer.namesObjects === true;
+    };
+    const [, ...others] = driver.node.circle;
+    return (await Promise.all(others.map(({ address }) => isNew(address)))).every(Boolean);
+  }
+
+  async #move(hidden: FileRecord, object: ObjectName): Promise<void> {
+    const { backend } = this.#options;
+    const { size, sha256, contentType, modified, more } = hidden;
+    const { key, bucket } = object;
+    const [file = "", folder] = namesIn(backend, object);
+    const marker = size === 0 && factOf(hidden, "acl") === undefined ? folder : undefined;
+    const item = marker ?? file;
+    // Only S3 can have keys that are so long.
+    if ([item, indexNameOf(object)].some((name) => isLongerThan(name, nameBytesMax))) return;
+    const found = backend.look(item);
+    const current = found?.deleted ? undefined : found;
+    const spelling = marker === undefined ? key : key.slice(0, -1);
+    const put = {
+      ...{ name: item, replaces: current?.stamp ?? "", sha256, size, contentType },
+      ...(modified !== undefined && { modified }),
+      more: withFacts(more, {
+        key: spelling === spelling.normalize() ? undefined : spelling,
+        since: stampMillis(hidden.stamp),
+      }),
+    };
+    const isNewer = current === undefined || current.stamp < hidden.stamp;
+    const deletion = { name: hidden.name, replaces: hidden.stamp };
+    // If the hidden object is gone, another server has moved it, and a client may have deleted the file since.
+    const files = isNewer ? [put, { ...deletion, moved: true as const }] : [deletion];
+    const { refused } = await backend.changeFiles(files, { isWhole: true, areKeys: true });
+    for (const [name, { status, error = String(status) }] of refused) {
+      log.debug(() => `Cannot move the object ${quoteText(key)} in ${bucket} to ${name}: ${error}`);
+    }
+  }
+}

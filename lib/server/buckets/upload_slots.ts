@@ -1,0 +1,66 @@
+/**
+ * Upload slots: limits the memory of uploads to buckets. Each upload has two parts in memory, so only a limited number
+ * run at a time, and the others wait.
+ */
+import { MountError } from "../../files/backend.ts";
+import { partBytesOf } from "../../protocol/own_files/mount.ts";
+
+/** How many bytes of large uploads to buckets a server has in memory. */
+export const uploadBytesMax = 128 * 1024 ** 2;
+
+/** The room that a small upload takes, in bytes: each needs a connection, too. */
+export const smallUploadBytes = uploadBytesMax / 16;
+
+/** How long an upload waits for its turn, in milliseconds: less than a client may take to send the next bytes. */
+const turnMsMax = 20_000;
+
+/** An upload that waits for its turn. */
+interface Waiting {
+  readonly bytes: number;
+  readonly start: () => void;
+}
+
+/** The room for the uploads of one server. */
+export class UploadSlots {
+  #free = uploadBytesMax;
+  readonly #waiting = new Set<Waiting>();
+
+  /**
+   * Waits until there is room for an upload of `size` bytes. Returns a function to call at its end.
+   *
+   * @throws {MountError} If that takes too long.
+   */
+  async take(size = Infinity, { waitMs = turnMsMax } = {}): Promise<() => void> {
+    const parts = 2 * partBytesOf(Number.isFinite(size) ? size : 0);
+    const bytes = Math.min(Math.max(smallUploadBytes, Math.min(size, parts)), uploadBytesMax);
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const upload = { bytes, start: resolve };
+    this.#waiting.add(upload);
+    const timer = setTimeout(() => {
+      this.#waiting.delete(upload);
+      reject(new MountError("Too many files are being uploaded to buckets; try again"));
+      // A smaller one may have waited behind it.
+      this.#startNext();
+    }, waitMs);
+    this.#startNext();
+    try {
+      await promise;
+    } finally {
+      clearTimeout(timer);
+    }
+    return () => {
+      this.#free += bytes;
+      this.#startNext();
+    };
+  }
+
+  /** Starts the uploads that have waited for the longest time. */
+  #startNext(): void {
+    for (const upload of this.#waiting) {
+      if (upload.bytes > this.#free) return;
+      this.#free -= upload.bytes;
+      this.#waiting.delete(upload);
+      upload.start();
+    }
+  }
+}

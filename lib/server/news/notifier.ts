@@ -1,0 +1,316 @@
+/**
+ * The notifier: sends news of the ring to a webhook (`--notify`), once for the whole ring.
+ *
+ * All servers watch the members. The first live server on the circle that has the flag sends the messages. It notes
+ * them in a file that every server has, so no message is repeated after a restart, or by the next server. The file also
+ * lists the servers that have the flag.
+ *
+ * Each server sends a test message to a new webhook when it starts. So a wrong URL is noticed at once, and not when
+ * something breaks.
+ */
+import { createHash } from "node:crypto";
+import type { Backend } from "../../files/server_backend.ts";
+import { logger } from "../../log.ts";
+import {
+  describeEnding,
+  describeNews,
+  describeTest,
+  isEnding,
+  NewsWatch,
+  type Told,
+} from "../../page/news.js";
+import type { State } from "../../page/state.js";
+import { noticeFolder } from "../../protocol/records/name.ts";
+import type { Credentials } from "../../protocol/wire/credentials.ts";
+import { isJsonObject } from "../../protocol/wire/frame.ts";
+import { comparePlace, isLive, type MemberId } from "../../ring/membership/member.ts";
+import type { ListedMember } from "../../ring/request.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+import { every } from "../../shared_timer.ts";
+import { Resources } from "../../web/dav/resources.ts";
+import { postMessage } from "./webhook.ts";
+
+/** The webhook, and when to send news to it. */
+export interface NotifyOptions {
+  readonly url: string;
+  /** How often to look, in milliseconds; a second if absent. */
+  readonly lookMs?: number;
+  /** How long a change must last to be news, in milliseconds; 30 s if absent. */
+  readonly settleMs?: number;
+  /** The pauses between the attempts to send a message, in milliseconds. */
+  readonly pausesMs?: readonly number[];
+  /** The clock for these times, in milliseconds; `performance.now()` if absent. */
+  readonly now?: () => number;
+}
+
+const lookMsDefault = 1000;
+
+const pausesMsDefault: readonly number[] = [5_000, 20_000, 60_000];
+
+/** How long to wait before the file is written again if the ring could not store it, in milliseconds. */
+const saveAgainMs = 60_000;
+
+/**
+ * The delay between two servers that report that their certificates expire, in milliseconds. Usually all have the same
+ * certificate, and one message is enough.
+ */
+const certificateMs = 60_000;
+
+/** How many certificates are remembered. */
+const certificatesMax = 100;
+
+const fileName = `${noticeFolder}told.json`;
+
+const log = logger("server");
+
+/** The content of the file. */
+interface Notices {
+  /** The servers that have the flag. */
+  readonly senders: readonly MemberId[];
+  /** The news of servers that were sent. */
+  readonly told: Told;
+  /** Certificates whose expiry was reported. */
+  readonly certificates: readonly string[];
+  /** The webhooks that have accepted a test message of a server ({@linkcode markOf}), by the id of that server. */
+  readonly tested: Readonly<Record<MemberId, string>>;
+}
+
+/** Dependencies of {@linkcode Notifier}. */
+export interface NotifierOptions {
+  readonly self: MemberId;
+  readonly address: string;
+  /** The URL of the ring's page. */
+  readonly page: string | undefined;
+  readonly backend: Backend;
+  readonly members: () => readonly ListedMember[];
+  /** The certificate of HTTPS, if an authority has issued it. */
+  readonly credentials: () => Credentials | undefined;
+  /** Absent if this server sends nothing. */
+  readonly notify: NotifyOptions | undefined;
+}
+
+/** Sends the news of one ring. */
+export class Notifier {
+  readonly #options: NotifierOptions;
+  readonly #resources: Resources;
+  readonly #watch: NewsWatch;
+  readonly #abort = new AbortController();
+  readonly #begunAt: number;
+  #stop: (() => void) | undefined;
+  #working: Promise<void> | undefined;
+  #read: { readonly stamp: Stamp | undefined; readonly notices: Notices } | undefined;
+  /** News that this server has sent, and that the ring has not stored yet. */
+  #unsaved: Partial<Notices> | undefined;
+  #saveAt = -Infinity;
+  /** How often the message could not be sent, and when to try again. */
+  #failures = 0;
+  #sendAt = -Infinity;
+  /** Whether the webhook has accepted the test message, or the last attempt has failed. */
+  #isTested = false;
+
+  constructor(options: NotifierOptions) {
+    this.#options = options;
+    this.#resources = new Resources(options.backend);
+    this.#watch = new NewsWatch(options.notify);
+    this.#begunAt = this.#now();
+  }
+
+  #now(): number {
+    return this.#options.notify?.now?.() ?? performance.now();
+  }
+
+  start(): void {
+    const { lookMs = lookMsDefault } = this.#options.notify ?? {};
+    this.#stop = every(lookMs, () => this.#look());
+  }
+
+  /** Stops looking, and ends a message that is being sent. */
+  async close(): Promise<void> {
+    this.#stop?.();
+    this.#abort.abort();
+    await this.#working;
+  }
+
+  #look(): void {
+    const { members, backend } = this.#options;
+    this.#watch.observe(
+      members().map(({ id, status, full, address, name }) => ({
+        ...{ id, status, name: name === undefined ? address : `${name} (${address})` },
+        ...(full === undefined ? {} : { full }),
+      })),
+      this.#now(),
+    );
+    if (this.#working !== undefined || !backend.isCurrent || backend.isStopping) return;
+    this.#working = this.#work()
+      .catch((error) => {
+        if (!this.#abort.signal.aborted) log.debug(() => `Cannot look for news: ${String(error)}`);
+      })
+      .finally(() => this.#working = undefined);
+  }
+
+  async #work(): Promise<void> {
+    const { self, notify } = this.#options;
+    const stored = await this.#readNotices();
+    const isListed = stored.senders.includes(self);
+    const isDue = this.#now() >= this.#saveAt;
+    if (isListed !== (notify !== undefined) && isDue) return await this.#save(this.#unsaved ?? {});
+    if (notify === undefined) {
+      if (!isListed) this.#stop?.();
+      return;
+    }
+    if (this.#unsaved !== undefined && isDue) return await this.#save(this.#unsaved);
+
+    this.#isTested ||= stored.tested[self] === markOf(notify);
+    if (!this.#isTested) return await this.#test(notify);
+
+    const notices = { ...stored, ...this.#unsaved };
+    const now = this.#now();
+    const rank = this.#rankAmong(stored.senders);
+    const { news, told } = rank === 0
+      ? this.#watch.look(notices.told, { now, date: Date.now() })
+      : { told: notices.told };
+    const isTurn = now - this.#begunAt >= rank * certificateMs;
+    const ending = isTurn ? this.#endingCertificate(notices) : undefined;
+    const states = [
+      ...(news === undefined ? [] : describeNews(news, Date.now())),
+      ...(ending === undefined ? [] : [ending.state]),
+    ];
+    if (states.length === 0) this.#failures = 0;
+    else if (await this.#send(notify, states) === "later") return;
+    if (told === notices.told && ending === undefined) return;
+    const certificates = [...notices.certificates, ...(ending === undefined ? [] : [ending.key])];
+    await this.#save({
+      ...this.#unsaved,
+      ...(told === notices.told ? {} : { told }),
+      ...(ending === undefined ? {} : { certificates: certificates.slice(-certificatesMax) }),
+    });
+  }
+
+  /** Sends a test message. If the webhook does not accept it, the next start of this server tries again. */
+  async #test(notify: NotifyOptions): Promise<void> {
+    const outcome = await this.#send(notify, [describeTest()]);
+    if (outcome === "later") return;
+    this.#isTested = true;
+    if (outcome === "sent") await this.#save({ tested: { [this.#options.self]: markOf(notify) } });
+  }
+
+  /** How many live servers that have the flag come before this one on the circle. */
+  #rankAmong(senders: readonly MemberId[]): number {
+    const { self, members } = this.#options;
+    return members().filter((member) =>
+      member.id === self || (isLive(member) && senders.includes(member.id))
+    ).toSorted(comparePlace).findIndex(({ id }) => id === self);
+  }
+
+  /** The certificate of this server, if it expires soon and no server has reported this yet. */
+  #endingCertificate({ certificates }: Notices): { key: string; state: State } | undefined {
+    const { validFrom, validTo, hosts = "" } = this.#options.credentials() ?? {};
+    if (validFrom === undefined || validTo === undefined) return undefined;
+    const [from, until, now] = [validFrom.getTime(), validTo.getTime(), Date.now()];
+    const names = hosts.replaceAll(/(DNS|IP Address):/g, "");
+    const key = `${validTo.toISOString()} ${names}`;
+    if (!isEnding({ from, until }, now) || certificates.includes(key)) return undefined;
+    return { key, state: describeEnding({ hosts: names, until }, now) };
+  }
+
+  /** Sends a message, unless it is too early for the next attempt. After `later`, call this again. */
+  async #send(
+    { url: text, pausesMs = pausesMsDefault }: NotifyOptions,
+    states: readonly State[],
+  ): Promise<"sent" | "later" | "failed"> {
+    if (this.#now() < this.#sendAt) return "later";
+    const { address, page } = this.#options;
+    const url = new URL(text);
+    const what = states.map(({ title }) => title).join("; ");
+    const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" });
+    const signature = `Sent by ${address} on ${date.format(Date.now())}`;
+    try {
+      await postMessage(url, { states, page, signature }, this.#abort.signal);
+      log.info(`Sent to ${url.host}: ${what}`);
+      this.#failures = 0;
+      return "sent";
+    } catch (error) {
+      if (this.#abort.signal.aborted) return "later";
+      const pauseMs = pausesMs[this.#failures++];
+      const reason = error instanceof Error ? error.message.replaceAll(text, url.host) : "";
+      if (pauseMs !== undefined) {
+        const text = `Cannot send to ${url.host} (--notify): ${reason}. Trying again`;
+        // A user who has just started the server may still look at its log.
+        if (!this.#isTested && this.#failures === 1) log.warn(text);
+        else log.debug(text);
+        this.#sendAt = this.#now() + pauseMs;
+        return "later";
+      }
+      log.warn(`Cannot send to ${url.host} (--notify): ${reason}. The message was: ${what}`);
+      this.#failures = 0;
+      return "failed";
+    }
+  }
+
+  async #readNotices(): Promise<Notices> {
+    const stamp = this.#options.backend.look(fileName)?.stamp;
+    if (this.#read === undefined || this.#read.stamp !== stamp) {
+      const text = stamp === undefined ? undefined : await this.#resources.text(fileName);
+      this.#read = { stamp, notices: decodeNotices(text) };
+    }
+    return this.#read.notices;
+  }
+
+  /**
+   * Stores which news were sent, and whether this server has the flag. Tries again later if the ring cannot store it.
+   */
+  async #save(change: Partial<Notices>): Promise<void> {
+    const { self, notify, members } = this.#options;
+    const known = new Set(members().map(({ id }) => id));
+    try {
+      await this.#resources.change(fileName, (text) => {
+        const before = decodeNotices(text);
+        const others = before.senders.filter((id) => id !== self && known.has(id));
+        const senders = notify === undefined ? others : [...others, self];
+        const tested = Object.fromEntries(
+          Object.entries({ ...before.tested, ...change.tested }).filter(([id]) => known.has(id)),
+        );
+        return JSON.stringify({ ...before, ...change, senders, tested });
+      });
+      this.#unsaved = undefined;
+    } catch (error) {
+      log.debug(() => `Cannot store which news were sent: ${String(error)}`);
+      this.#unsaved = change;
+      this.#saveAt = this.#now() + saveAgainMs;
+    }
+  }
+}
+
+/** Reads the file. Ignores unknown entries from other versions of this program. */
+function decodeNotices(text: string | undefined): Notices {
+  let value: unknown;
+  try {
+    value = JSON.parse(text ?? "{}");
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  const { senders, told, certificates, tested } = isJsonObject(value) ? value : {};
+  return {
+    senders: textsIn(senders),
+    told: Object.fromEntries(
+      Object.entries(isJsonObject(told) ? told : {}).flatMap(([id, state]) =>
+        state === "gone" || state === "full" ? [[id, state] as const] : []
+      ),
+    ),
+    certificates: textsIn(certificates),
+    tested: Object.fromEntries(
+      Object.entries(isJsonObject(tested) ? tested : {}).flatMap(([id, mark]) =>
+        typeof mark === "string" ? [[id, mark] as const] : []
+      ),
+    ),
+  };
+}
+
+/** Tells webhooks apart. It is so short that nobody can check a guess of the URL, which may be secret. */
+function markOf({ url }: NotifyOptions): string {
+  return createHash("sha256").update(url).digest("hex").slice(0, 4);
+}
+
+function textsIn(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.filter((item) => typeof item === "string") : [];
+}

@@ -1,0 +1,390 @@
+/**
+ * Missed versions: gets older versions of files that this server lacks.
+ *
+ * The core gets the current files for a server that is new or was away, but not the versions that were replaced
+ * meanwhile. As soon as this server has every file, it fetches them in the background:
+ *
+ * 1. It asks every other server for the versions that have ended since it last had all of them: a new server for all.
+ *    It also asks for all if the history of the other server begins earlier than its own.
+ * 2. It fetches missing bodies by their hashes. If there is no room for all versions, it leaves out those that ended
+ *    first.
+ * 3. Until all servers have answered, the store reports that older versions may be missing (`Store.versionsFrom`), and
+ *    this server does not plan what to restore. A server that has older versions does not leave the ring before another
+ *    one has them, too, unless the user insists.
+ *
+ * After an interruption, it continues where it was. After a restart it begins again, but fetches only the bodies that
+ * are still missing.
+ */
+import { logger } from "../../log.ts";
+import type { FrameConnection } from "../../protocol/wire/connection.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import type { Address } from "../../ring/address.ts";
+import { type FileRecord, hasLargeBody, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
+import type { Member, MemberId } from "../../ring/membership/member.ts";
+import type { Node } from "../../ring/node.ts";
+import type { EndedAnswer, EndedVersion, ErrorAnswer } from "../../ring/request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { utcText } from "../../ring/utc_text.ts";
+import { every } from "../../shared_timer.ts";
+import type { Store } from "../../storage/store.ts";
+import { keptBody } from "../../storage/store_rules.ts";
+import { bytesOfVersion, keepMsDefault } from "../../storage/version_rules.ts";
+import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
+import type { Driver } from "../driver.ts";
+import { askOn, type Dialler } from "./dialler.ts";
+
+/** How often to check whether versions may be missing, in milliseconds: normally, and until all are here. */
+const lookMs = 1000;
+const lookMsMin = 100;
+
+/** How long another server may take for an answer, in milliseconds. */
+const answerMsMax = 5000;
+
+/** How long a server that is asked to leave waits until another one has its versions, in milliseconds. */
+const patienceMs = 2000;
+
+/** How often in a row a server is asked without success, before this server does without its versions. */
+const failuresMax = 30;
+
+/** How far clocks may differ, and the highest stamp be ahead of the last write, in milliseconds. */
+const skewMs = 120_000;
+
+/** How many small bodies are fetched at the same time. Large ones are fetched one by one. */
+const fetchesMax = 16;
+
+/** The longest pause between two fetches, in milliseconds. */
+const pauseMsMax = 200;
+
+const log = logger("fetch");
+
+/** Dependencies and settings of {@linkcode MissedVersions}. */
+export interface MissedVersionsOptions {
+  readonly store: Store;
+  readonly driver: Pick<Driver, "isCurrent" | "read"> & {
+    readonly node: Pick<Node, "circle" | "keepsMore">;
+  };
+  readonly dialler: Pick<Dialler, "dial">;
+  readonly fetcher: Pick<Fetcher, "fetch">;
+  /** How long versions are kept here, in milliseconds. */
+  readonly keepMs?: number | undefined;
+}
+
+/** Progress with the versions of another server. All times are in milliseconds since 1970. */
+interface Source {
+  /** It has those that ended before this time. */
+  until: number;
+  /** Whether it has all others, too. */
+  isDone: boolean;
+  failures: number;
+  /** Present while versions are being fetched. */
+  progress?: Progress;
+}
+
+/** The versions that are being fetched from one server. */
+interface Progress {
+  /** Where the next page begins. */
+  after: string;
+  /** When the fetch is finished, this server has every version since this time. */
+  from: number;
+  /** How many bytes of versions there is no room for here. */
+  surplus: number;
+}
+
+/** The time in which this server was away, or did not exist: it may have missed versions. */
+interface Gap {
+  /** The time from which this server had every version before the gap; infinite for a new server. */
+  readonly from: number;
+  /** The time from which it has every version now. */
+  best: number;
+}
+
+/** Keeps the history of one server complete. */
+export class MissedVersions {
+  readonly #options: MissedVersionsOptions;
+  readonly #keepMs: number;
+  /** This server had every version that ended before this time when it was started, in milliseconds since 1970. */
+  readonly #start: number;
+  readonly #sources = new Map<MemberId, Source>();
+  /** Whether this server has lacked files, and has not begun to fetch the versions of that time. */
+  #isAway = true;
+  #gap: Gap | undefined;
+  /** Cancels the next check. */
+  #cancel: (() => void) | undefined;
+  #isClosed = false;
+  #last: Promise<void> = Promise.resolve();
+
+  constructor(options: MissedVersionsOptions) {
+    this.#options = options;
+    this.#keepMs = options.keepMs ?? keepMsDefault;
+    this.#start = Math.max(0, stampMillis(options.store.load().highestStamp) - skewMs);
+  }
+
+  /** Begins to check regularly, unless this server keeps no versions. */
+  start(): void {
+    if (this.#keepMs > 0) this.#sleep();
+  }
+
+  /** Stops; resolves when the store is not used any more. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancel?.();
+    return this.#last;
+  }
+
+  /** Whether this server has the older versions that the others have, as far as it has room for them. */
+  get isComplete(): boolean {
+    if (this.#keepMs === 0 || !this.#options.driver.node.keepsMore) return true;
+    if (this.#gap !== undefined) return false;
+    // While all other servers are joining, none of them can send versions.
+    return !this.#isAway || (this.#options.driver.isCurrent && this.#others.length === 0);
+  }
+
+  /** Why this server cannot say yet which older versions there are. */
+  get lack(): string {
+    const [other] = this.#others;
+    const instead = other === undefined ? "" : `ask ${other.address} with --ip, or `;
+    return `This server is still getting the older versions of files from the others: ${instead}try again later`;
+  }
+
+  /** Handles a change of the circle. A server that comes back may get all files between two regular checks. */
+  handleCircle(): void {
+    const [self, ...others] = this.#options.driver.node.circle;
+    if (self?.status === "joining") this.#isAway = true;
+    else if (self?.status === "alive" && others.length === 0) this.#isAway = false;
+  }
+
+  /** Answers an ENDED. */
+  list(after: string): EndedAnswer {
+    const answer = this.#use((store) => listEnded(store, after));
+    if (this.isComplete) return answer;
+    // The other server may have been away at the same time, and need only what this one had before.
+    const keptFrom = Math.min(answer.keptFrom, Math.floor(this.#gap?.from ?? Infinity));
+    return { ...answer, keptFrom, partial: true };
+  }
+
+  /**
+   * Why this server should not leave the ring yet: it has versions that no other server has. If one of them is about to
+   * get these, waits for a while, and then returns a `busy` error.
+   */
+  async findLoss(): Promise<ErrorAnswer | undefined> {
+    const end = performance.now() + patienceMs;
+    for (;;) {
+      const loss = await this.#findLoss();
+      if (loss?.busy !== true || performance.now() >= end || this.#isClosed) return loss;
+      await new Promise((resolve) => setTimeout(resolve, lookMsMin));
+    }
+  }
+
+  async #findLoss(): Promise<ErrorAnswer | undefined> {
+    const others = this.#others;
+    const [first] = this.#use((store) => store.endedAfter({ after: "0", limit: 1 }).versions);
+    if (others.length === 0 || first === undefined) return undefined;
+    const answers = await Promise.all(others.map(({ address }) => this.#askForEnd(address)));
+    // Versions that are almost too old do not count, as the clocks may differ.
+    const from = Math.max(first.ended, Date.now() - this.#keepMs + skewMs);
+    const hasAll = (answer: EndedAnswer | undefined) =>
+      answer !== undefined && !answer.partial && answer.keptFrom <= from;
+    if (answers.some(hasAll)) return undefined;
+    const next = others.find((_, index) => answers[index]?.partial);
+    if (next !== undefined) {
+      const error = `${next.address} is still getting the older versions of files`;
+      return { type: "ERROR", status: 503, error, busy: true };
+    }
+    const since = Math.min(...answers.map((answer) => answer?.keptFrom ?? Infinity));
+    const time = since === Infinity ? "" : ` from before ${utcText(since)}`;
+    const error = `Only this server has older versions of files${time}: ` +
+      "the others have no room for them, or keep them for a shorter time. " +
+      "To leave nevertheless, use ring leave --yes: the data folder still has them";
+    return { type: "ERROR", status: 409, error };
+  }
+
+  /** The other servers that can be asked. */
+  get #others(): readonly Member[] {
+    return this.#options.driver.node.circle.slice(1).filter(({ status }) => status === "alive");
+  }
+
+  #sleep(): void {
+    if (this.#isClosed) return;
+    const cancel = every(this.isComplete ? lookMs : lookMsMin, () => {
+      cancel();
+      this.#last = this.#look().finally(() => this.#sleep());
+    });
+    this.#cancel = cancel;
+  }
+
+  async #look(): Promise<void> {
+    const { driver } = this.#options;
+    if (!driver.isCurrent) {
+      this.#isAway = true;
+      return;
+    }
+    // Servers of older releases keep no versions of files, and would log an ENDED as an error.
+    if (!driver.node.keepsMore) return;
+    const others = this.#others;
+    // A server that comes back may be alive before the others are. It fetches their versions as soon as one of them is.
+    const areJoining = others.length === 0 && driver.node.circle.length > 1;
+    if (this.#isAway && !areJoining) this.#return(others);
+    const alive = new Set(others.map(({ id }) => id));
+    // A server that was separated from this one may have versions of its own.
+    for (const [id, source] of this.#sources) if (!alive.has(id)) source.isDone = false;
+    for (const { id, address } of others) {
+      const source = this.#sourceOf(id);
+      if (!source.isDone && await this.#fetchFrom(address, source)) source.isDone = true;
+      if (source.isDone) source.until = Date.now() - skewMs;
+    }
+    if (others.every(({ id }) => this.#sourceOf(id).isDone)) this.#gap = undefined;
+  }
+
+  /** Notes that this server has every file again, but may have missed versions if there are other servers. */
+  #return(others: readonly Member[]): void {
+    this.#isAway = false;
+    for (const source of this.#sources.values()) source.isDone = false;
+    if (others.length === 0) return;
+    const isNew = this.#start === 0 && this.#sources.size === 0;
+    const from = isNew ? Infinity : this.#gap?.from ?? this.#use((store) => store.versionsFrom);
+    this.#gap = { from, best: Infinity };
+    this.#use((store) => store.keepVersions([], Date.now()));
+  }
+
+  #sourceOf(id: MemberId): Source {
+    const source = this.#sources.get(id) ?? { until: this.#start, isDone: false, failures: 0 };
+    this.#sources.set(id, source);
+    return source;
+  }
+
+  /** Fetches the missing versions of a server. Returns whether all are here, or it has failed too often. */
+  async #fetchFrom(address: Address, source: Source): Promise<boolean> {
+    let connection: FrameConnection | undefined;
+    try {
+      connection = await this.#options.dialler.dial(address, { stallMs: answerMsMax });
+      await this.#fetch(connection, address, source);
+      source.failures = 0;
+      return true;
+    } catch (error) {
+      log.debug(() => `cannot get the versions of ${address}: ${String(error)}`);
+      return ++source.failures >= failuresMax;
+    } finally {
+      connection?.close();
+    }
+  }
+
+  async #fetch(connection: FrameConnection, address: Address, source: Source): Promise<void> {
+    let page = await askFor(connection, source.progress?.after ?? this.#firstAfter(source));
+    if (source.progress === undefined && this.#hasMore(page, source)) {
+      source.until = 0;
+      page = await askFor(connection, this.#firstAfter(source));
+    }
+    const progress = source.progress ??= this.#begin(page, source);
+    for (;;) {
+      await this.#keep(page.versions, { address, progress });
+      if (page.next === undefined) break;
+      progress.after = page.next;
+      page = await askFor(connection, page.next);
+    }
+    delete source.progress;
+    const gap = this.#gap;
+    if (gap === undefined || progress.from >= gap.best) return;
+    gap.best = progress.from;
+    this.#use((store) => store.keepVersions([], gap.best));
+  }
+
+  /** Versions are requested from this time on: older ones are here, or too old to be kept. */
+  #firstAfter({ until }: Pick<Source, "until">): string {
+    return `${Math.max(until, Date.now() - this.#keepMs)}`;
+  }
+
+  /** Whether the history of another server begins earlier than that of this one. */
+  #hasMore({ keptFrom }: EndedAnswer, { until }: Source): boolean {
+    const known = this.#gap?.from ?? 0;
+    return until > 0 && keptFrom < known - skewMs && known > Date.now() - this.#keepMs + skewMs;
+  }
+
+  #begin({ keptFrom, bytes = 0 }: EndedAnswer, { until }: Source): Progress {
+    const isWhole = until === 0;
+    const from = !isWhole && keptFrom <= until + skewMs ? this.#gap?.from ?? keptFrom : keptFrom;
+    const room = this.#use((store) => store.versionBytesMax);
+    return { after: this.#firstAfter({ until }), from, surplus: isWhole ? bytes - room : 0 };
+  }
+
+  /** Stores versions of another server, with their bodies. */
+  async #keep(
+    versions: readonly EndedVersion[],
+    { address, progress }: { readonly address: Address; readonly progress: Progress },
+  ): Promise<void> {
+    let wanted: readonly EndedVersion[] = versions.filter(({ record, ended }) => {
+      if (progress.surplus <= 0) return true;
+      progress.surplus -= bytesOfVersion(record);
+      progress.from = Math.max(progress.from, ended);
+      return false;
+    });
+    while (wanted.length > 0) {
+      if (!this.#options.driver.isCurrent) throw new Error("This server lacks files again");
+      const began = performance.now();
+      const next = batchOf(wanted);
+      wanted = wanted.slice(next.length);
+      const fetched = await Promise.all(next.map(({ record }) => this.#fetchBody(record, address)));
+      // A version without its body cannot be restored, so the history is complete only from its end on.
+      const lost = next.filter((_, index) => !fetched[index]?.ok).map(({ ended }) => ended);
+      progress.from = Math.max(progress.from, ...lost);
+      const whole = next.map((version, index) => {
+        const { body } = fetched[index] ?? {};
+        return { ...version, ...(body && { body }) };
+      });
+      this.#use((store) => store.keepVersions(whole));
+      // Leaves half of the time to the clients of both servers.
+      const pauseMs = Math.min(pauseMsMax, performance.now() - began);
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    }
+  }
+
+  /** Fetches the body of a version, unless it is here. A large one is in the store afterwards. */
+  async #fetchBody(record: FileRecord, address: Address): Promise<Fetched> {
+    const sha256 = keptBody(record);
+    const isHere = sha256 === undefined || this.#use((store) => store.hasBody(sha256));
+    return isHere
+      ? { ok: true }
+      : await this.#options.fetcher.fetch({ record, sources: [address] });
+  }
+
+  /** Asks a server only since when it has every version. */
+  async #askForEnd(address: Address): Promise<EndedAnswer | undefined> {
+    let connection: FrameConnection | undefined;
+    try {
+      connection = await this.#options.dialler.dial(address, { stallMs: answerMsMax });
+      return await askFor(connection, `${Date.now() + this.#keepMs}`);
+    } catch (error) {
+      log.debug(() => `cannot ask ${address} for its versions: ${String(error)}`);
+      return undefined;
+    } finally {
+      connection?.close();
+    }
+  }
+
+  /** Uses the store, unless this server has stopped meanwhile. */
+  #use<Value>(use: (store: Store) => Value): Value {
+    if (this.#isClosed) throw new Error("This server is stopping");
+    return this.#options.driver.read(use);
+  }
+}
+
+/** The versions whose bodies are fetched next. */
+function batchOf(versions: readonly EndedVersion[]): readonly EndedVersion[] {
+  const large = versions.findIndex(({ record }) => hasLargeBody(record));
+  const count = large === -1 ? fetchesMax : Math.min(Math.max(1, large), fetchesMax);
+  return versions.slice(0, count);
+}
+
+function listEnded(store: Store, after: string): EndedAnswer {
+  const found = store.endedAfter({ after, limit: pageRecordsMax });
+  const { length } = pageOf(found.versions);
+  const page = length < found.versions.length ? store.endedAfter({ after, limit: length }) : found;
+  const keptFrom = Math.floor(store.versionsFrom);
+  return { type: "ENDED", status: 200, keptFrom, bytes: store.versionBytes, ...page };
+}
+
+/** Asks a server for versions that have ended. Throws if it sends another answer, as servers of older releases do. */
+async function askFor(connection: FrameConnection, after: string): Promise<EndedAnswer> {
+  const answer = await askOn(connection, { type: "ENDED", after });
+  if (answer?.type === "ENDED") return answer;
+  throw new ProtocolError(400, `Received ${answer?.type} in place of the answer to an ENDED`);
+}

@@ -1,0 +1,137 @@
+/**
+ * The change feed: tells clients which files have changed on this server, as soon as they are on its disk (WATCH).
+ *
+ * A client sends the cursor of the last answer with each request. While nothing has changed, the answer waits. The feed
+ * keeps the names of the latest changes in memory. It does not know a cursor from before a restart, from another server, or
+ * from too many changes ago. Then it answers `missed`, and the client compares all files.
+ */
+import { searchedForms } from "../../files/file_request.ts";
+import type { Activity, RingEvent } from "../../load/activity.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { type ClientRequest, type WatchAnswer, watchMsMax } from "../../ring/request.ts";
+import { randomId } from "../../storage/store.ts";
+
+/** How many names of changed files are remembered for clients that wait for changes. */
+const watchedNamesMax = 32_768;
+
+/** How many names one answer covers: their records fit into a frame, however long they are. */
+const answeredNamesMax = 64;
+
+/** The feed forgets its names after so many milliseconds without a WATCH. */
+const idleMsMax = 60_000;
+
+/** How long changes are collected before they are sent, in milliseconds: many files often change together. */
+const collectMs = 5;
+
+/** The latest changes of one server. */
+export class ChangeFeed {
+  readonly #activity: Activity;
+  readonly #readDigest: () => string;
+  /** Cursors begin with this, so that those of other servers and earlier runs are recognized. */
+  readonly #id = randomId().slice(0, 16);
+  #names: string[] = [];
+  /** How many names came before the first in `#names`. */
+  #dropped = 0;
+  /** The digest of all files after the last batch of changes, and whether a batch is being reported. */
+  #digest: string | undefined;
+  #isInBatch = false;
+  #askedAt = 0;
+  #unsubscribe: (() => void) | undefined;
+  #changed = Promise.withResolvers<void>();
+  #isClosed = false;
+
+  /** `readDigest` returns the digest of all files on this server. */
+  constructor(activity: Activity, readDigest: () => string) {
+    this.#activity = activity;
+    this.#readDigest = readDigest;
+  }
+
+  /** Answers a WATCH with the newest records of the files that have changed. `files` has those that the client may see. */
+  async watch(
+    { prefix, after }: Extract<ClientRequest, { type: "WATCH" }>,
+    files: { look(name: string): FileRecord | undefined },
+  ): Promise<WatchAnswer> {
+    this.#unsubscribe ??= this.#activity.subscribe((event) => this.#handleEvent(event));
+    this.#askedAt = performance.now();
+    const [id, text] = after.split("-");
+    const place = Number(text);
+    if (id !== this.#id || !(place >= this.#dropped && place <= this.#end)) return this.#missed();
+    if (place === this.#end) {
+      await this.#waitForChange();
+      this.#askedAt = performance.now();
+      if (place < this.#dropped) return this.#missed();
+    }
+    const start = place - this.#dropped;
+    const names = this.#names.slice(start, start + answeredNamesMax);
+    const prefixes = searchedForms(prefix);
+    const found = [...new Set(names)]
+      .filter((name) => prefixes.some((form) => name.startsWith(form)))
+      .flatMap((name) => files.look(name) ?? []);
+    return this.#answer(found, place + names.length);
+  }
+
+  /** Ends all waits, as the server stops. */
+  close(): void {
+    this.#isClosed = true;
+    this.#changed.resolve();
+  }
+
+  /** The place after the last name. */
+  get #end(): number {
+    return this.#dropped + this.#names.length;
+  }
+
+  #missed(): WatchAnswer {
+    return { ...this.#answer([], this.#end), missed: true };
+  }
+
+  #answer(files: readonly FileRecord[], place: number): WatchAnswer {
+    const answer = { type: "WATCH", status: 200, files, next: `${this.#id}-${place}` } as const;
+    const digest = place === this.#end && !this.#isInBatch ? this.#digest : undefined;
+    return digest === undefined ? answer : { ...answer, digest };
+  }
+
+  async #waitForChange(): Promise<void> {
+    if (this.#isClosed) return;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const timeout = new Promise<boolean>((resolve) => {
+      timer = setTimeout(() => resolve(false), watchMsMax);
+    });
+    const hasChanged = await Promise.race([this.#changed.promise.then(() => true), timeout]);
+    clearTimeout(timer);
+    if (hasChanged && !this.#isClosed) {
+      await new Promise((resolve) => setTimeout(resolve, collectMs));
+    }
+  }
+
+  #handleEvent(event: RingEvent): void {
+    if (event.type !== "file") return;
+    if (performance.now() - this.#askedAt > idleMsMax) return this.#forget();
+    // A store reports all files of a batch at once, and writes the next batch later: so the digest is that of these files.
+    if (!this.#isInBatch) queueMicrotask(() => this.#endBatch());
+    this.#isInBatch = true;
+    if (isOwnFile(event.record.name)) return;
+    this.#names.push(event.record.name);
+    if (this.#names.length <= watchedNamesMax) return;
+    this.#dropped += watchedNamesMax / 2;
+    this.#names = this.#names.slice(watchedNamesMax / 2);
+  }
+
+  #endBatch(): void {
+    this.#isInBatch = false;
+    this.#digest = this.#readDigest();
+    this.#changed.resolve();
+    this.#changed = Promise.withResolvers();
+  }
+
+  /** Nobody waits for changes any more. */
+  #forget(): void {
+    this.#unsubscribe?.();
+    this.#unsubscribe = undefined;
+    // Older cursors become invalid.
+    this.#dropped = this.#end + 1;
+    this.#names = [];
+    this.#digest = undefined;
+  }
+}

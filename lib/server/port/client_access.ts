@@ -1,0 +1,94 @@
+/**
+ * Client access: what a client at the ring's port may use. That is found out once, when the client has proved who it is.
+ * With the ring's secret, it may use everything. With a key, the rules for files are those of HTTP
+ * (`lib/files/access/key_files.ts`).
+ */
+import { keyFiles } from "../../files/access/key_files.ts";
+import type { Refused } from "../../files/change.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { Incoming } from "../../protocol/wire/messages.ts";
+import { purgedFolder } from "../../ring/file_record.ts";
+import type { ClientAnswer } from "../../ring/request.ts";
+import { isBeside } from "../../storage/version_rules.ts";
+import type { Key } from "../../web/auth/keys.ts";
+
+/** Returns why a client may not change a file; `undefined` if it may. */
+export type RefusalToWrite = (name: string) => Refused | undefined;
+
+/** The access of one client. */
+export interface ClientAccess {
+  /** The files as the client sees them. */
+  readonly files: Backend;
+  /** Its key; absent if it has the ring's secret, as are the next two. */
+  readonly key?: Key;
+  /**
+   * Returns the answer to a message that the client may not send; `undefined` if it may. The files in the list of a
+   * change are known only when the list was read: {@linkcode refusalToWrite} checks them then.
+   */
+  readonly refusalOf?: (message: Incoming) => ClientAnswer | undefined;
+  readonly refusalToWrite?: RefusalToWrite;
+}
+
+/** The access of clients with a key. */
+export function accessWith(key: Key, backend: Backend): ClientAccess {
+  return {
+    files: keyFiles(backend, key),
+    key,
+    refusalOf: (message) => refuseMessage(key, message),
+    refusalToWrite: (name) =>
+      key.mayWrite(name) ? undefined : { status: 403, error: refusalToWrite(key, name) },
+  };
+}
+
+function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
+  if (!key.isCurrent) return refused(`The key ${key.name} was removed or replaced`);
+  switch (message.type) {
+    // These name no file, or a list of files, which is checked later.
+    case "STATUS":
+    case "LIST":
+    case "WATCH":
+    case "CHANGE":
+    case "PUBLISH":
+      return undefined;
+    case "GET":
+      if (isBeside(message.item)) return undefined;
+      return refuseFile(key, message.item, message.stamp === undefined ? "read" : "write");
+    case "PACK":
+      return message.files.map(({ item }) => refuseFile(key, item, "write"))
+        .find((refusal) => refusal !== undefined);
+    case "PUT":
+    case "DELETE":
+    case "KEEP":
+      return refuseFile(key, message.item, "write");
+    case "VERSIONS": {
+      // A mirror asks for the mark of a purge, so that it does not send the file again.
+      const { item } = message;
+      return refuseFile(
+        key,
+        item.startsWith(purgedFolder) ? item.slice(purgedFolder.length) : item,
+        "write",
+      );
+    }
+    case "LOG":
+      if (key.mayWrite("")) return undefined;
+  }
+  return refused(key.refuse("do this: it needs the ring's secret").detail);
+}
+
+function refuseFile(key: Key, name: string, intent: "read" | "write"): ClientAnswer | undefined {
+  const problem = key.refusalOf(name, intent);
+  if (problem === undefined) return undefined;
+  return refused(intent === "read" ? problem.detail : refusalToWrite(key, name));
+}
+
+/** People often forget to name the folder of their key: `ring sync site/ --to docs/`. */
+function refusalToWrite(key: Key, name: string): string {
+  const { detail } = key.refuse(`write ${quoteText(`/${name}`)}`);
+  const folders = key.written.map((folder) => `/${folder}`);
+  return folders.length === 0 ? detail : `${detail}, only ${folders.join(" and ")}`;
+}
+
+function refused(error: string): ClientAnswer {
+  return { type: "ERROR", status: 403, error };
+}

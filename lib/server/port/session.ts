@@ -1,0 +1,507 @@
+/**
+ * A session: one connection that a client or another server has opened to this server.
+ *
+ * Requests may be pipelined: they are worked on at the same time, and answered in order (`answer_queue.ts`). Messages
+ * from other servers go to the core immediately, and so do its replies to them.
+ *
+ * A client with a key may only use the folders of the key (`client_access.ts`).
+ */
+import { MountError, type Refusal } from "../../files/backend.ts";
+import { bucketRefusal } from "../../files/change.ts";
+import { besideRequest } from "../../files/change.ts";
+import { FileRefusedError, receiveFile } from "../../files/file_request.ts";
+import { openVersion } from "../../files/history.ts";
+import type { Bound, Refusals } from "../../load/activity.ts";
+import { handleFor } from "../../load/client_changes.ts";
+import { logger } from "../../log.ts";
+import { listBytesMax } from "../../protocol/change_list.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+import {
+  ConnectionError,
+  type FrameConnection,
+  type Received,
+  SendQueueFullError,
+} from "../../protocol/wire/connection.ts";
+import {
+  type Admitted,
+  HandshakeError,
+  handshakeMs,
+  unexpectedHello,
+  unprovenStatus,
+  welcome,
+} from "../../protocol/wire/handshake.ts";
+import { tellSecret } from "../../protocol/wire/invitation.ts";
+import {
+  decodeIncoming,
+  encodeAnswer,
+  type Incoming,
+  withBody,
+} from "../../protocol/wire/messages.ts";
+import { IncompleteError, ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
+import { parseAddress } from "../../ring/address.ts";
+import { inlineBytesMax, isPack, unpackBodies } from "../../ring/file_record.ts";
+import type { MemberId } from "../../ring/membership/member.ts";
+import type { BodyMessage, FetchMessage, Forward, MemberMessage } from "../../ring/message.ts";
+import { decodePack, packBytesMax } from "../../ring/pack.ts";
+import type { ClientAnswer, ClientRequest, InCommand } from "../../ring/request.ts";
+import type { Link } from "../../ring/step.ts";
+import { sha256Of } from "../../storage/body.ts";
+import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
+import {
+  type Answered,
+  BodyDamagedError,
+  type BodyReader,
+  type Store,
+} from "../../storage/store.ts";
+import { isBeside } from "../../storage/version_rules.ts";
+import type { Key, Keys } from "../../web/auth/keys.ts";
+import { type ServerBackend, stoppingAnswer } from "../backend.ts";
+import type { BodyTransfers } from "../bodies/body_transfers.ts";
+import { PageBodies } from "../bodies/page_bodies.ts";
+import type { Scrub } from "../bodies/scrub.ts";
+import { storeRefusal } from "../buckets/folders.ts";
+import type { Driver } from "../driver.ts";
+import { describeMessage, post } from "../peers/peers.ts";
+import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
+import { accessWith, type ClientAccess } from "./client_access.ts";
+import type { RefusedHostLog } from "./ring_port.ts";
+import type { TlsAcceptor } from "./tls_acceptor.ts";
+
+/** How long a connection may be silent, in milliseconds. */
+const sessionIdleMs = 300_000;
+
+/**
+ * After an error, the server still reads up to this many bytes from the client, for this many milliseconds. Closing at
+ * once could reset the connection before the client has read the error.
+ */
+const lingerBytesMax = 1024 * 1024;
+const lingerMs = 1000;
+
+const log = logger("message");
+const serverLog = logger("server");
+
+/** Dependencies and settings of {@linkcode Session}. */
+export interface SessionOptions {
+  readonly connection: FrameConnection;
+  /** The address of the other side, for the log. */
+  readonly remote: string;
+  /** The other side must prove that it knows this secret. If absent, anybody may connect. */
+  readonly secret: Secret | undefined;
+  /** The keys that clients can have instead of the secret. */
+  readonly keys: Keys | undefined;
+  /** The stream below the connection, if it can be encrypted. */
+  readonly tlsAcceptor: TlsAcceptor | undefined;
+  readonly refusedHosts: RefusedHostLog;
+  readonly refusals: Refusals;
+  readonly driver: Driver;
+  readonly store: Store;
+  readonly transfers: BodyTransfers;
+  readonly backend: ServerBackend;
+  readonly scrub: Scrub;
+  /** Called when a client asks the server to leave the ring. */
+  readonly leave: () => void;
+}
+
+/** One connection that was opened to this server. */
+export class Session {
+  readonly #options: SessionOptions;
+  readonly #link: Link;
+  readonly #answers: AnswerQueue;
+  readonly #pageBodies: PageBodies;
+  /** The rights of the other side. */
+  #access: ClientAccess;
+  #receivingBody = false;
+  #isMute = true;
+  /** The deadline of the handshake, in milliseconds of `performance.now()`; 0 if no handshake is under way. */
+  #provenBy = 0;
+
+  constructor(options: SessionOptions) {
+    this.#options = options;
+    const { connection, driver } = options;
+    this.#access = { files: options.backend };
+    this.#pageBodies = new PageBodies(options.store);
+    this.#answers = new AnswerQueue(connection, (error) => this.#handleError(error));
+    this.#link = driver.openLink((message) => {
+      const to = "to" in message ? message.to : undefined;
+      log.debug(() => `sent ${describeMessage(message)} to ${this.#addressOf(to)}`);
+      post(connection, message.type === "PAGE" ? this.#pageBodies.add(message) : message);
+    });
+  }
+
+  /** Serves the connection until it ends. Never rejects. */
+  async run(): Promise<void> {
+    const { connection, driver, remote, refusals } = this.#options;
+    try {
+      if (await this.#prove() === "guest") await this.#tellSecret();
+      else await this.#serve();
+      await this.#answers.flush();
+      await connection.flush();
+    } catch (error) {
+      if (error instanceof SendQueueFullError) refusals.note("send_queue");
+      if (error instanceof ProtocolError) await this.#refuse(error);
+      else if (error instanceof HandshakeError) this.#noteRefused("stranger", error);
+      else this.#handleError(error);
+      log.debug(() => `lost the connection from ${remote}: ${String(error)}`);
+    } finally {
+      driver.closeLink(this.#link);
+      connection.close();
+    }
+  }
+
+  /** Whether the handshake has taken too long, or the connection has been idle for too long. */
+  get isSilent(): boolean {
+    if (this.#provenBy > 0) return performance.now() > this.#provenBy;
+    return !this.isBusy && this.#options.connection.idleMs > sessionIdleMs;
+  }
+
+  /** Whether no valid message has come yet. */
+  get isMute(): boolean {
+    return this.#isMute;
+  }
+
+  /** Whether a request is being worked on. */
+  get isBusy(): boolean {
+    return !this.#answers.isEmpty || this.#receivingBody;
+  }
+
+  get isClosed(): boolean {
+    return this.#options.connection.closed;
+  }
+
+  close(): void {
+    this.#options.connection.close();
+  }
+
+  /**
+   * Stops the server after an unexpected error. Ignores errors of the other side, damaged bodies and errors of buckets.
+   */
+  #handleError(error: unknown): void {
+    const isElsewhere = [ConnectionError, BodyDamagedError, MountError]
+      .some((expected) => error instanceof expected);
+    if (isElsewhere) return;
+    this.#options.driver.fail(error);
+  }
+
+  /** Lets the other side prove that it belongs to the ring, was invited, or has a key. */
+  async #prove(): Promise<Admitted> {
+    const { connection, remote, tlsAcceptor, secret, keys, store, backend, refusedHosts } =
+      this.#options;
+    if (tlsAcceptor === undefined && secret === undefined) return "member";
+    this.#provenBy = performance.now() + handshakeMs;
+    await tlsAcceptor?.enter();
+    if (secret === undefined) {
+      this.#provenBy = 0;
+      return "member";
+    }
+    const endPoint = tlsAcceptor?.endPoint;
+    const encryption = endPoint === undefined ? { canEncrypt: true } : { endPoint };
+    let key: Key | undefined;
+    const passwordOf = (name: string) => {
+      key = keys?.get(name);
+      return key?.secret;
+    };
+    const party = { secret, id: store.id, passwordOf, ...encryption };
+    const admitted = await welcome(connection, party);
+    if (key !== undefined) this.#access = accessWith(key, backend);
+    this.#provenBy = 0;
+    refusedHosts.noteAccepted(remote);
+    return admitted;
+  }
+
+  /** Sends the ring's secret to a client that was invited. */
+  async #tellSecret(): Promise<void> {
+    const { connection, secret, remote } = this.#options;
+    if (secret === undefined) return;
+    await tellSecret(connection, secret);
+    serverLog.info(`${remote} was invited, and has the ring's secret now`);
+  }
+
+  async #serve(): Promise<void> {
+    const { connection } = this.#options;
+    for (
+      let received = await connection.receive();
+      received !== undefined;
+      received = await connection.receive()
+    ) {
+      if (received.value.type === "HELLO") throw unexpectedHello();
+      const message = decodeIncoming(received.value, received.size);
+      this.#isMute = false;
+      const from = "from" in message ? message.from : undefined;
+      log.debug(() => `received ${describeMessage(message)} from ${this.#addressOf(from)}`);
+      await this.#handleMessage(message, received);
+    }
+  }
+
+  /** The IP address of the other side. */
+  get #client(): string {
+    const { remote } = this.#options;
+    return parseAddress(remote)?.host ?? remote;
+  }
+
+  /** The address of the other side. For a member, it is the address in the list. */
+  #addressOf(member: MemberId | undefined): string {
+    const { driver, remote } = this.#options;
+    return driver.node.members.find(({ id }) => id === member)?.address ?? remote;
+  }
+
+  /** Handles a message, and reads its body if it has one. Does not wait for the answer. */
+  async #handleMessage(message: Incoming, received: Received): Promise<void> {
+    const { connection, backend, driver, scrub, leave, remote } = this.#options;
+    const { files, refusalOf, refusalToWrite } = this.#access;
+    const refusal = (backend.isStopping ? stoppingAnswer(message) : undefined) ??
+      refusalOf?.(message);
+    if (refusal !== undefined) return await this.#answerUnread(refusal);
+    switch (message.type) {
+      case "GET":
+        return await this.#answers.add(this.#get(message));
+      case "DELETE":
+        return await this.#answers.add(
+          this.#handle(message, async () => await files.request(message)),
+        );
+      case "PUT":
+        return await this.#put(message);
+      case "PACK": {
+        const bodies = await this.#receiving(() => connection.readBody(message.size));
+        return await this.#answers.add(
+          answerOf(this.#handle(message, () => backend.siteChanges.keepPack(message, bodies))),
+        );
+      }
+      case "CHANGE":
+        return await this.#change(message);
+      case "KEEP":
+        return await this.#answers.add(answerOf(backend.siteChanges.keep(message)));
+      case "PUBLISH":
+        return await this.#answers.add(
+          answerOf(
+            this.#handle(message, () => backend.siteChanges.publish(message.list, refusalToWrite)),
+          ),
+        );
+      case "LIST":
+        return await this.#answers.add(
+          answerOf(backend.listPage(message, files).then((page) => scrub.lost.addTo(page))),
+        );
+      case "WATCH":
+        return await this.#answers.add(answerOf(backend.feed.watch(message, files)));
+      case "STATUS":
+        return await this.#answers.add({ answer: files.status() });
+      case "FORGET":
+        return await this.#answers.add({ answer: backend.forget(message.member) });
+      case "GC":
+        return await this.#answers.add(answerOf(driver.collect()));
+      case "VERIFY":
+        return await this.#answers.add(answerOf(scrub.verify()));
+      case "LEAVE": {
+        const loss = message.safely ? await backend.findLoss() : undefined;
+        if (loss !== undefined) return await this.#answers.add({ answer: loss });
+        await this.#answers.add({ answer: { type: "LEAVE", status: 200 } });
+        serverLog.info(`${remote} has asked this server to leave the ring`);
+        return leave();
+      }
+      case "LOG":
+      case "VERSIONS":
+      case "PLAN":
+      case "RESTORE":
+      case "PURGE":
+      case "ENDED":
+        return await this.#answers.add(
+          answerOf(this.#handle(message, () => backend.history(message, this.#client))),
+        );
+      case "BODY":
+        return await this.#receiveBody(message);
+      case "FETCH":
+        return await this.#answers.add(this.#open(message));
+      case "FORWARD": {
+        if (received.size === undefined) return this.#passToCore(message);
+        const body = await this.#receiving(() => connection.readBody(packBytesMax));
+        return this.#passToCore(verified(withBody(message, body)));
+      }
+      case "COMPARE":
+        this.#pageBodies.noteCompare(message);
+        return this.#passToCore(message);
+      default:
+        return this.#passToCore(message);
+    }
+  }
+
+  #passToCore(message: MemberMessage): void {
+    this.#options.driver.handle({ type: "message", link: this.#link, message });
+  }
+
+  /** Handles a request so that its writes name the client, and its command if there is one. */
+  #handle<Result>({ command, what }: InCommand & Incoming, handle: () => Result): Result {
+    const inCommand = { ...(command && { command }), ...(what && { what }) };
+    return handleFor({ by: this.#client, ...this.#access.key?.requester, ...inCommand }, handle);
+  }
+
+  async #get(get: Extract<ClientRequest, { type: "GET" }>): Promise<Answered> {
+    const { backend } = this.#options;
+    const { item, stamp } = get;
+    if (stamp !== undefined) return await openVersion(this.#access.files, { item, stamp });
+    return isBeside(item)
+      ? await backend.siteChanges.openList(item, this.#access.refusalToWrite)
+      : await this.#access.files.request(get);
+  }
+
+  async #put(put: Extract<ClientRequest, { type: "PUT" }>): Promise<void> {
+    const { item, replaces, beside, before, source: copied, readers, mirrored, series, ...rest } =
+      put;
+    const { connection, backend } = this.#options;
+    const refuse = (refusal: Refusal) => this.#answerUnread({ type: "PUT", item, ...refusal });
+    const inBucket = (beside || before) && bucketRefusal(backend, item);
+    const refusal = inBucket
+      ? { ...inBucket, status: 409 as const }
+      // The change that uses a staged file checks its name against the folders.
+      : backend.putRefusal(item, rest.size, { areKeys: beside === true });
+    if (refusal !== undefined) return await refuse(refusal);
+    const source = {
+      whole: () => connection.readBody(inlineBytesMax),
+      chunks: () => connection.body(),
+    };
+    try {
+      const file = { name: item, ...rest };
+      const receive = () => this.#handle(put, () => receiveFile(backend, file, source));
+      const ask = await this.#receiving(receive);
+      const condition = {
+        ...(replaces === undefined ? {} : { replaces }),
+        ...(before === undefined ? {} : { before }),
+      };
+      const facts = mirrored && { more: withFacts(ask.more, { putBy: "mirror", series }) };
+      return await this.#answers.add(
+        this.#handle(put, async () => {
+          const limits = {
+            ...(copied !== undefined && { sources: [{ name: copied }] }),
+            ...(readers && { readers }),
+          };
+          if (!beside) {
+            return await this.#access.files.request({ ...ask, ...facts, ...condition }, limits);
+          }
+          const { answer } = await this.#access.files.request(besideRequest(ask));
+          return { answer: { ...answer, item, isNew: backend.siteChanges.isNew(item) } };
+        }),
+      );
+    } catch (error) {
+      if (!(error instanceof FileRefusedError)) throw error;
+      await refuse(error.refusal);
+    }
+  }
+
+  async #change(change: Extract<ClientRequest, { type: "CHANGE" }>): Promise<void> {
+    const { connection, backend } = this.#options;
+    const list = await this.#receiving(() => connection.readBody(listBytesMax));
+    const { preview: isPreview = false, deploy } = change;
+    const options = { isPreview, deploy, refusalToWrite: this.#access.refusalToWrite };
+    await this.#answers.add(
+      answerOf(this.#handle(change, () => backend.siteChanges.change(list, options))),
+    );
+  }
+
+  /** Answers a request without using its body, and lets the client finish sending that. */
+  async #answerUnread(answer: ClientAnswer): Promise<void> {
+    await this.#answers.add({ answer });
+    await this.#options.connection.skipBody();
+  }
+
+  /** Stores another server's large body, and sends it on. */
+  async #receiveBody({ upload, visited, size, from, to }: BodyMessage): Promise<void> {
+    const { connection, store, driver, transfers } = this.#options;
+    const isMember = driver.node.members.some(({ id }) => id === from);
+    if (to !== store.id || !isMember) {
+      throw new ConnectionError(
+        "Cannot accept a body: the sender is no member, or it is for another server",
+      );
+    }
+    try {
+      const arrival = { name: upload, size, visited: [...visited, from], source: connection };
+      await this.#receiving(() => transfers.receive(connection.body(), arrival));
+    } catch (error) {
+      const refusal = storeRefusal(error);
+      if (refusal === undefined) throw error;
+      log.warn(() => `Cannot store a body of ${size} bytes: ${refusal.error}`);
+      // The rest of the body is fetched when its record comes.
+      throw new ConnectionError(`Cannot accept a body: ${refusal.error}`, { cause: error });
+    }
+  }
+
+  /** Calls `receive`. The session is busy until it ends. */
+  async #receiving<Result>(receive: () => Promise<Result>): Promise<Result> {
+    this.#receivingBody = true;
+    try {
+      return await receive();
+    } finally {
+      this.#receivingBody = false;
+    }
+  }
+
+  #open({ sha256, offset }: FetchMessage): QueuedAnswer {
+    try {
+      const body = this.#options.store.openBody(sha256);
+      if (body !== undefined) return fetchedReply(body, { sha256, offset });
+    } catch (error) {
+      if (!isTooManyOpenFiles(error)) throw error;
+    }
+    const error = "This server has no body with this hash";
+    return { answer: { type: "FETCH", status: 404, sha256, error } };
+  }
+
+  /** Counts and logs why the connection is closed. */
+  #noteRefused(bound: Bound, error: Error): void {
+    const { remote, refusedHosts, refusals } = this.#options;
+    refusals.note(bound);
+    if (!(error instanceof IncompleteError)) refusedHosts.note(remote, error.message);
+  }
+
+  /**
+   * Sends an error for an invalid message, after the answers to earlier requests, and gives the other side time to read
+   * it.
+   */
+  async #refuse(error: ProtocolError): Promise<void> {
+    const { connection } = this.#options;
+    this.#noteRefused(error.status === unprovenStatus ? "stranger" : "frame", error);
+    let linger: ReturnType<typeof setTimeout> | undefined;
+    try {
+      await this.#answers.flush();
+      const answer = { type: "ERROR", status: error.status, error: error.message } as const;
+      linger = setTimeout(() => connection.close(), lingerMs);
+      await connection.send(encodeAnswer(answer));
+      await connection.closeWrite();
+      await connection.drain(lingerBytesMax);
+    } catch (failure) {
+      if (!(failure instanceof ConnectionError)) throw failure;
+    } finally {
+      clearTimeout(linger);
+    }
+  }
+}
+
+/** A body, or the rest of it for a server that has the beginning. */
+function fetchedReply(
+  body: BodyReader,
+  { sha256, offset }: { sha256: string; offset: number | undefined },
+): QueuedAnswer {
+  const answer = { type: "FETCH", status: 200, sha256 } as const;
+  if (offset === undefined || offset > body.size) {
+    return { answer: { ...answer, size: body.size }, body };
+  }
+  return { answer: { ...answer, size: body.size - offset, offset }, body, start: offset };
+}
+
+/**
+ * Checks the hashes of the bodies in a FORWARD, and whether packs have files: a wrong body would be stored under the hash
+ * that its record names.
+ */
+function verified(message: Forward): Forward {
+  const { errand } = message;
+  const writes = errand.type === "WRITE" ? unpackBodies(errand.records, message.body) : [];
+  if (writes.some(({ record, body }) => body !== undefined && sha256Of(body) !== record.sha256)) {
+    throw new ProtocolError(400, "The body of a FORWARD does not have the hash in its record");
+  }
+  if (writes.some(({ record, body }) => body && isPack(record) && !decodePack(body))) {
+    throw new ProtocolError(400, "The pack in a FORWARD is damaged");
+  }
+  return message;
+}
+
+async function answerOf(answer: Promise<ClientAnswer>): Promise<QueuedAnswer> {
+  return { answer: await answer };
+}

@@ -1,0 +1,114 @@
+/** The TLS acceptor: the server's side of a connection that may be encrypted. */
+import { ByteDuplex, type ByteStream, ConnectionError } from "../../protocol/wire/byte_stream.ts";
+import type { Credentials } from "../../protocol/wire/credentials.ts";
+import { unprovenStatus } from "../../protocol/wire/handshake.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { acceptTls, beginsTls, needsAuthority } from "../../protocol/wire/tls_stream.ts";
+
+/** How many bytes are read to see whether the client speaks TLS. */
+const firstBytesMax = 1024;
+
+/** How connections to a server are encrypted. */
+export interface TlsOptions {
+  readonly credentials: Credentials;
+  /** Whether clients may connect without TLS, as older versions do where there is no authority. */
+  readonly isOptional: boolean;
+  /** Offers a connection that begins with HTTP to the web front. Returns whether that has taken it over. */
+  readonly offerHttp?: (begun: Uint8Array) => boolean;
+}
+
+/** A stream that is encrypted once `enter` has been called. Before that it can only carry an error. */
+export class TlsAcceptor implements ByteStream {
+  readonly #options: TlsOptions;
+  #stream: ByteStream;
+  /** The first bytes of a connection that is not encrypted, until they are read. */
+  #begun: Uint8Array | undefined;
+  #isEncrypted = false;
+  /** Closes the socket, through the stream that owns it now: it may be closed only once. */
+  #close: () => void;
+
+  constructor(stream: ByteStream, options: TlsOptions) {
+    this.#stream = stream;
+    this.#close = () => stream.close();
+    this.#options = options;
+  }
+
+  /** The SHA-256 of this server's certificate; `undefined` if the connection is not encrypted. */
+  get endPoint(): string | undefined {
+    return this.#isEncrypted ? this.#options.credentials.endPoint : undefined;
+  }
+
+  /**
+   * Begins to encrypt.
+   *
+   * @throws {ProtocolError} 401, which the caller sends to the other side, if that does not use TLS, or has no
+   * certificate of the authority.
+   * @throws {HandshakeError} if TLS fails.
+   * @throws {ConnectionError} when the connection ends, or the web front takes it over.
+   */
+  async enter(): Promise<void> {
+    const begun = await this.#begin();
+    const { credentials, isOptional, offerHttp } = this.#options;
+    if (beginsHttp(begun) && offerHttp?.(begun)) {
+      this.#close = () => {};
+      throw new ConnectionError("the connection is for the ring's page");
+    }
+    if (!beginsTls(begun)) {
+      if (!isOptional) throw new ProtocolError(unprovenStatus, needsAuthority);
+      this.#begun = begun;
+      return;
+    }
+    const below = new ByteDuplex(this.#stream, begun);
+    this.#close = () => below.destroy();
+    const accepted = await acceptTls(below, credentials);
+    this.#stream = accepted.stream;
+    this.#close = () => accepted.stream.close();
+    this.#isEncrypted = true;
+    if (credentials.authority === undefined || accepted.isCertified) return;
+    throw new ProtocolError(
+      unprovenStatus,
+      accepted.hasCertificate
+        ? "This ring does not accept this certificate: it must be issued by the ring's authority, " +
+          "not be expired, and allow client authentication if it has the field extendedKeyUsage"
+        : "This ring requires a certificate from its authority: give one with --tls-cert and --tls-key",
+    );
+  }
+
+  read(buffer: Uint8Array): Promise<number | null> {
+    const begun = this.#begun;
+    if (begun === undefined) return this.#stream.read(buffer);
+    const count = Math.min(begun.length, buffer.length);
+    buffer.set(begun.subarray(0, count));
+    this.#begun = count < begun.length ? begun.subarray(count) : undefined;
+    return Promise.resolve(count);
+  }
+
+  write(bytes: Uint8Array): Promise<number> {
+    return this.#stream.write(bytes);
+  }
+
+  closeWrite(): Promise<void> {
+    return this.#stream.closeWrite?.() ?? Promise.resolve();
+  }
+
+  close(): void {
+    this.#close();
+  }
+
+  async #begin(): Promise<Uint8Array> {
+    const buffer = new Uint8Array(firstBytesMax);
+    let count: number | null;
+    try {
+      count = await this.#stream.read(buffer);
+    } catch (cause) {
+      throw new ConnectionError("the connection has failed before its first byte", { cause });
+    }
+    if (count === null) throw new ConnectionError("the other side closed the connection");
+    return buffer.subarray(0, count);
+  }
+}
+
+/** Whether these are the first bytes of a request: its method has capital letters, and a frame begins with a zero. */
+function beginsHttp([first = 0]: Uint8Array): boolean {
+  return /[A-Z]/.test(String.fromCharCode(first));
+}

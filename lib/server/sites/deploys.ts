@@ -1,0 +1,79 @@
+/**
+ * Deploys: a record of which folders were last made equal to a local one, so that two deploys at the same moment never
+ * mix.
+ *
+ * A deploy sends only the files that differ from those that it has seen. If another one changes the rest meanwhile, the
+ * site would be equal to neither. So each deploy also replaces a small file that all servers have, in the same change
+ * as its own files. The second deploy is refused, and compares again.
+ *
+ * 1. Before it compares, a client reads the stamp of this file (`deployed` in a STATUS).
+ * 2. With the change it sends that stamp, and its folder.
+ * 3. The server refuses the change if the folder, one in it, or one above it was deployed after that stamp.
+ */
+import type { Refused } from "../../files/change.ts";
+import { readStamp } from "../../protocol/field.ts";
+import { emptyOr, listOf, objectOf, oneOf, textUpTo } from "../../protocol/field.ts";
+import { noticeFolder, quoteText } from "../../protocol/records/name.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { nameBytesMax } from "../../ring/file_record.ts";
+import type { Deploy, Replaceable } from "../../ring/request.ts";
+
+/** The file with the last deploys. */
+export const deploysName = `${noticeFolder}deploys.json`;
+
+/** How many folders the file has at most. */
+export const foldersMax = 200;
+
+/** Reads the file. In each entry, `since` is the stamp of the file that the deploy has replaced. */
+const readDeploys = objectOf({
+  version: oneOf([1]),
+  deploys: listOf(
+    objectOf({ folder: textUpTo(nameBytesMax), since: emptyOr(readStamp) }),
+    foldersMax,
+  ),
+});
+
+/** The deploys in the text of the file, the last one first. A damaged file, or one of a later version, has none. */
+export function decodeDeploys(text: string): readonly Required<Deploy>[] {
+  try {
+    return readDeploys(JSON.parse(text), "the last deploys").deploys;
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof ProtocolError) return [];
+    throw error;
+  }
+}
+
+/** Finds a deploy of a folder, of one in it, or of one above it, that was made after the stamp `since`. */
+export function deployAfter(
+  deploys: readonly Required<Deploy>[],
+  { folder, since }: { readonly folder: string; readonly since: Replaceable | undefined },
+): Required<Deploy> | undefined {
+  return deploys.find((other) =>
+    since !== undefined && other.since >= since &&
+    (other.folder.startsWith(folder) || folder.startsWith(other.folder))
+  );
+}
+
+/**
+ * Adds a deploy to the others. `replaces` is the stamp of the file that has these. Returns the new text of the file, or
+ * why the deploy is refused.
+ */
+export function addDeploy(
+  others: readonly Required<Deploy>[],
+  { folder, since }: Deploy,
+  replaces: Replaceable,
+): string | Refused {
+  const between = deployAfter(others, { folder, since });
+  if (between !== undefined) {
+    const what = between.folder === "" ? "the whole site" : quoteText(between.folder);
+    return { status: 412, error: `Somebody else has deployed ${what} in the meantime` };
+  }
+  const deploys = [
+    { folder, since: replaces },
+    ...others.filter((other) => other.folder !== folder),
+  ];
+  // The oldest deploy counts as one of all folders from now on.
+  const dropped = deploys.splice(foldersMax - 1).map(({ since }) => since).sort();
+  if (dropped.length > 0) deploys.push({ folder: "", since: dropped.at(-1) ?? "" });
+  return `${JSON.stringify({ version: 1, deploys })}\n`;
+}

@@ -1,0 +1,161 @@
+/**
+ * The list of a backup: the text file `.ringbackup` in its folder. It has what a folder cannot hold, in one line of JSON
+ * for each file:
+ *
+ * ```
+ * {"ringbackup":1,"made":"2026-12-21T01:00:04.117Z","about":"…"}
+ * {"name":"index.html","size":812,"sha256":"9f86…","type":"text/html; charset=utf-8","modified":"2026-12-19T…"}
+ * {"name":"hr/may.txt",…,"facts":{"acl":"private","meta":{"author":"Ada"}}}
+ * {"name":"about","path":"about.file",…}
+ * {"name":"_ring/folders/photos/new","size":0,…,"text":""}
+ * ```
+ *
+ * `path` is there if the file has another path in the folder than its name in the ring (`lib/sync/folder/disk_paths.ts`). `text` is the
+ * content of one of the ring's own files, which has no file in the folder: this one is the marker of an empty folder.
+ * `pending` marks a file that had not arrived when the list was written: its path may have another content.
+ */
+import { join } from "node:path";
+import { LocalError, localFailure } from "../../cli/errors.ts";
+import { optional } from "../../cli/flags/parse_flags.ts";
+import {
+  objectOf,
+  readContentType,
+  readCount,
+  readDigest,
+  readName,
+  readTrue,
+  textThat,
+} from "../../protocol/field.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { isJsonObject } from "../../protocol/wire/frame.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { readLines } from "../folder/read_file.ts";
+import { saveFile } from "../folder/write_file.ts";
+
+/** The name of the file. */
+export const backupListName = ".ringbackup";
+
+/** A later version that changes the meaning of a line has another number. */
+const formatVersion = 1;
+
+const about = "What the folder cannot hold of the files of a ring. To bring them back: " +
+  "ring restore / --from FOLDER";
+
+/** How many lines are written at a time. */
+const linesAtOnce = 1000;
+
+/** A file in a backup. */
+export interface BackedFile {
+  /** Its name in the ring. */
+  readonly name: string;
+  /** Its path in the folder, with slashes. */
+  readonly path: string;
+  /** In bytes. */
+  readonly size: number;
+  readonly sha256: string;
+  readonly contentType: string;
+  /** In milliseconds since 1970. */
+  readonly modified: number;
+  /** The facts in the field `more` of its record, without who has written it. */
+  readonly more?: string;
+  /** The content of one of the ring's own files, which are only in the list. */
+  readonly text?: string;
+  /** Present, and true, if the file had not arrived when the list was written. */
+  readonly isPending?: true;
+}
+
+const readDateText = textThat((text) => !Number.isNaN(Date.parse(text)), "a date");
+
+const readLine = objectOf({
+  name: readName,
+  size: readCount,
+  sha256: readDigest,
+  type: readContentType,
+  modified: readDateText,
+}, {
+  // Like a name, a path cannot lead out of the folder.
+  path: readName,
+  facts: readFacts,
+  text: textThat(() => true, "text"),
+  pending: readTrue,
+});
+
+function readFacts(value: unknown, at: string): string {
+  if (isJsonObject(value)) return withFacts(JSON.stringify(value), {});
+  throw new ProtocolError(400, `Cannot read ${at}: it is not an object`);
+}
+
+/** Writes the list of a backup into its folder. */
+export async function writeBackupList(folder: string, files: Iterable<BackedFile>): Promise<void> {
+  await saveFile(join(folder, backupListName), linesOf(files));
+}
+
+async function* linesOf(files: Iterable<BackedFile>): AsyncGenerator<Uint8Array> {
+  const encoder = new TextEncoder();
+  const first = { ringbackup: formatVersion, made: new Date(), about };
+  let lines = [JSON.stringify(first)];
+  for (const file of files) {
+    if (lines.length === linesAtOnce) {
+      yield encoder.encode(`${lines.join("\n")}\n`);
+      lines = [];
+    }
+    lines.push(lineOf(file));
+  }
+  yield encoder.encode(`${lines.join("\n")}\n`);
+}
+
+function lineOf(
+  { name, path, size, sha256, contentType, modified, more, text, isPending }: BackedFile,
+): string {
+  return JSON.stringify({
+    name,
+    ...(path !== name && { path }),
+    ...{ size, sha256, type: contentType, modified: new Date(modified) },
+    ...(more !== undefined && { facts: JSON.parse(more) }),
+    ...(text !== undefined && !isPending && { text }),
+    ...(isPending && { pending: true }),
+  });
+}
+
+/**
+ * Reads the list in the folder of a backup; `undefined` if there is none.
+ *
+ * @throws {LocalError} If it cannot be read.
+ */
+export async function readBackupList(folder: string): Promise<readonly BackedFile[] | undefined> {
+  const path = join(folder, backupListName);
+  const what = `read the list of the backup in ${quoteText(path)}`;
+  const files: BackedFile[] = [];
+  let number = 0;
+  try {
+    for await (const line of readLines(path)) {
+      number++;
+      if (line.trim() === "") continue;
+      const value: unknown = JSON.parse(line);
+      if (isJsonObject(value) && "ringbackup" in value) {
+        if (value["ringbackup"] === formatVersion) continue;
+        throw new LocalError(`Cannot ${what}: a newer version of ring has written it`);
+      }
+      const { type: contentType, modified, facts, pending, ...file } = readLine(value, "it");
+      files.push({
+        ...{ path: file.name, ...file, contentType, modified: Math.max(0, Date.parse(modified)) },
+        ...optional("more", facts),
+        ...optional("isPending", pending),
+      });
+    }
+    return files;
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return undefined;
+    if (error instanceof TypeError) {
+      throw new LocalError(`Cannot ${what}: it is not UTF-8, as if an editor had changed it`);
+    }
+    if (error instanceof SyntaxError || error instanceof ProtocolError) {
+      const reason = error instanceof SyntaxError ? "it is not JSON" : error.message;
+      throw new LocalError(`Cannot ${what}: line ${number} is damaged (${reason})`, {
+        cause: error,
+      });
+    }
+    throw localFailure(error, what);
+  }
+}

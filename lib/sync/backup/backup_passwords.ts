@@ -1,0 +1,60 @@
+/** Keeps a restore from opening newer files: the `_headers` of a backup may lack the passwords that protect them. */
+import { Buffer } from "node:buffer";
+import type { ClientContext } from "../../cli/client/client_context.ts";
+import type { RingClient } from "../../client/client.ts";
+import { collectFiles } from "../../client/files_limit.ts";
+import { decodeRules } from "../../files/site/path_table.ts";
+import { SiteHeaders } from "../../files/site/site_headers.ts";
+import { lineOfRecord } from "../../protocol/change_list.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+import { headersName, isHeadersFile } from "../../protocol/records/name.ts";
+import type { ListedFile, Replaceable } from "../../ring/request.ts";
+import { isWithin } from "../folder/private_list.ts";
+import { sendLists } from "../send/change.ts";
+import type { BackedFile } from "./backup_list.ts";
+import type { ReadersOf } from "./backup_readers.ts";
+
+/** A backup, and the files of it that are about to be restored. */
+interface Restore {
+  readonly backed: readonly BackedFile[];
+  readonly restored: readonly { readonly name: string; readonly replaces: Replaceable }[];
+  readonly readersOf: ReadersOf;
+}
+
+/** Makes those files private that are not in the backup, and would lose their password. */
+export async function keepProtected(context: ClientContext, restore: Restore): Promise<void> {
+  for (const { name, replaces } of restore.restored) {
+    if (!isHeadersFile(name) || replaces === "") continue;
+    await context.ask(async (client) => {
+      const lines = await findOpened(client, name, restore);
+      if (lines.length === 0) return;
+      await sendLists(client, lines, { deploy: undefined, noteStep: () => {} });
+      for (const { name } of lines) context.notePrivate(name);
+    });
+  }
+}
+
+/** Finds the files that would become public when this `_headers` is replaced. Returns lines that make them private. */
+async function findOpened(
+  client: RingClient,
+  name: string,
+  { backed, readersOf }: Restore,
+): Promise<readonly ListedFile[]> {
+  const { body } = await client.get(name);
+  const chunks = await Array.fromAsync(body, (chunk) => Buffer.from(chunk));
+  const headers = new SiteHeaders(decodeRules(Buffer.concat(chunks)));
+  if (!headers.hasPasswords) return [];
+  const folder = name.slice(0, -headersName.length);
+  const places = new Set<string>();
+  const records = await collectFiles(client.list(folder, { places }));
+  const known = new Set(backed.map(({ name }) => name));
+  const closed = [...places];
+  return records.filter(({ name }) =>
+    !known.has(name) && headers.protectionOf(`/${name.slice(folder.length)}`) !== undefined &&
+    readersOf({ name }) === undefined && !closed.some((place) => isWithin(name, place))
+  ).map((record) => {
+    const line = lineOfRecord(record);
+    const more = withFacts(line.more, { acl: "private", aclFrom: record.name });
+    return { ...line, replaces: record.stamp, more };
+  });
+}

@@ -1,0 +1,85 @@
+/**
+ * The privacy of a whole ring (`protocol/own_files/privacy.ts`) in a backup, and on the way back:
+ *
+ * - A public ring that gets the whole backup becomes private, with the same published places.
+ * - A private ring keeps its own privacy: a restore publishes nothing.
+ * - A file that was not published becomes private by itself wherever the ring would show it.
+ */
+import {
+  isPublished,
+  isPublishedAlone,
+  linesOfPrivacy,
+  privacyOf,
+} from "../../protocol/own_files/privacy.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { foldersOf } from "../../protocol/records/name.ts";
+import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import type { ListedFile, Privacy, Readers, StatusAnswer } from "../../ring/request.ts";
+import { stampZero } from "../../ring/stamp.ts";
+import type { BackedFile } from "./backup_list.ts";
+
+/** The records that stand for a privacy in a backup. An older server with `--private` has none of its own. */
+export function recordsOfPrivacy(privacy: Privacy): readonly FileRecord[] {
+  return linesOfPrivacy(privacy).map(({ name }) => (
+    { name, stamp: stampZero, sha256: emptySha256, size: 0, contentType: "" }
+  ));
+}
+
+/** The outermost folders and files that have these files, and nothing that is published. Empty for all files. */
+export function unpublishedPlaces(
+  privacy: Privacy,
+  files: readonly Pick<FileRecord, "name" | "more">[],
+): ReadonlySet<string> {
+  const { published = [] } = privacy;
+  const isClosed = (folder: string) =>
+    !published.some((place) => place.startsWith(folder.normalize()));
+  return new Set(
+    files.filter((file) => isHidden(privacy, file))
+      .map(({ name }) => ["", ...foldersOf(name).map((path) => `${path}/`)].find(isClosed) ?? name),
+  );
+}
+
+/** How a restore keeps the privacy of the ring that was backed up. */
+export interface RestoredPrivacy {
+  /** The lines that make the ring private before the files arrive. */
+  readonly lines: readonly ListedFile[];
+  /** The readers of a file that the ring would publish although the backup does not. */
+  readonly readersOf: (file: BackedFile) => Readers | undefined;
+  /** A sentence for the user. */
+  readonly remark: string | undefined;
+}
+
+/** Plans the privacy for a restore. `mayClose` says whether it is one of all files, by a client with the ring's secret. */
+export function planRestoredPrivacy(
+  backed: readonly BackedFile[],
+  { status, mayClose }: { readonly status: StatusAnswer; readonly mayClose: boolean },
+): RestoredPrivacy {
+  const before = privacyOf(backed);
+  const { published = [] } = before;
+  const closes = mayClose && before.isPrivate === true && !status.isPrivate &&
+    status.withPrivateFlag !== undefined;
+  const after = closes ? before : status;
+  const lost = published.filter((place) =>
+    !isPublished(after, place) && !isPublishedAlone(after, place)
+  );
+  const except = published.length === 0 ? "" : `; public is only ${published.join(" ")}`;
+  const remark = closes
+    ? `The ring is private now, as it was in the backup${except}. \`ring public /\` opens it`
+    : mayClose && lost.length > 0
+    ? `A restore opens nothing. To publish what the backup did: ring public ${lost.join(" ")}`
+    : undefined;
+  return {
+    lines: closes ? linesOfPrivacy(before) : [],
+    readersOf: (file) =>
+      isHidden(before, file) && !isHidden(after, file)
+        ? { users: [], place: "", isPrivate: true }
+        : undefined,
+    remark,
+  };
+}
+
+/** Whether a privacy keeps visitors from a file. */
+function isHidden(privacy: Privacy, file: Pick<FileRecord, "name" | "more">): boolean {
+  return !isPublished(privacy, file.name) &&
+    !(isPublishedAlone(privacy, file.name) && factOf(file, "acl") === "public-read");
+}

@@ -1,0 +1,107 @@
+/** The records of a ring that belong into a backup, and its lines for them. `ring backup` and the way back use them. */
+import { countHidden } from "../../cli/client/get.ts";
+import { optional } from "../../cli/flags/parse_flags.ts";
+import { countText } from "../../cli/output.ts";
+import type { RingClient } from "../../client/client.ts";
+import { collectFiles } from "../../client/files_limit.ts";
+import { markerLine } from "../../protocol/own_files/marker.ts";
+import { copiedFolders, placeOf } from "../../protocol/own_files/own_files.ts";
+import { accessFolder, foldersOf, isOwnFile } from "../../protocol/records/name.ts";
+import { factsBesideOrigin } from "../../protocol/records/origin.ts";
+import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
+import { type DiskRules, separatePaths } from "../folder/disk_paths.ts";
+import { privateListName } from "../folder/private_list.ts";
+import { type BackedFile, backupListName } from "./backup_list.ts";
+import { recordsOfPrivacy, unpublishedPlaces } from "./backup_privacy.ts";
+
+/** The files of the ring that belong into a backup. */
+export interface RingFiles {
+  readonly records: readonly FileRecord[];
+  /** The private files and folders, as in a LIST. */
+  readonly places: readonly string[];
+  /** A sentence for each thing that is not in the backup. */
+  readonly missing: readonly string[];
+}
+
+/** Lists the files whose names begin with `prefix`, and those of the ring's own files that belong to them. */
+export async function listRecords(
+  client: RingClient,
+  prefix: string,
+  found: { readonly places?: Set<string>; readonly lost?: Set<string> } = {},
+): Promise<readonly FileRecord[]> {
+  const records = await collectFiles(client.list(prefix, found));
+  for (const folder of copiedFolders) {
+    for await (const record of client.list(folder + prefix, optional("lost", found.lost))) {
+      records.push(record);
+    }
+  }
+  return records;
+}
+
+/** Lists everything that belongs into a backup. */
+export async function listRing(client: RingClient): Promise<RingFiles> {
+  const places = new Set<string>();
+  const records = await listRecords(client, "", { places });
+  const status = await client.status();
+  const { mounts = [] } = status;
+  const keys = await Array.fromAsync(client.list(accessFolder));
+  const hidden = await countHidden(client, ["/"]);
+  const missing = [
+    ...mounts.map((folder) => `${folder} is not in the backup, as its files are in a bucket`),
+    ...(keys.length === 0 ? [] : [
+      "Keys and mounts are not in the backup: after a restore into a new ring, use `ring key` and " +
+      "`ring mount` again",
+    ]),
+    ...(hidden === 0 ? [] : [
+      `${countText(hidden, ["object of S3 is", "objects of S3 are"])} not in the backup: update ` +
+      "all servers of the ring first",
+    ]),
+  ];
+  const files = records.filter(({ name }) => !isOwnFile(name));
+  return {
+    records: [...records, ...missingMarkers(records, places), ...recordsOfPrivacy(status)],
+    places: [...places.union(unpublishedPlaces(status, files))],
+    missing,
+  };
+}
+
+/**
+ * Creates markers for private folders that have files although their marker is deleted. That happens if a file is
+ * uploaded while its folder is deleted or moved.
+ */
+function missingMarkers(records: readonly FileRecord[], places: ReadonlySet<string>): FileRecord[] {
+  const unmarked = new Set(places.values().filter((place) => place.endsWith("/")));
+  for (const { name } of records) unmarked.delete(placeOf(name) ?? "");
+  const markers: FileRecord[] = [];
+  for (const { name, stamp } of unmarked.size === 0 ? [] : records) {
+    for (const folder of foldersOf(name).map((path) => `${path}/`)) {
+      if (!unmarked.delete(folder)) continue;
+      const { name, more = "" } = markerLine(folder, "private");
+      markers.push({ name, stamp, sha256: emptySha256, size: 0, contentType: "", more });
+    }
+  }
+  return markers;
+}
+
+/** The lines of the list for these files, with their paths. */
+export function placeFiles(records: readonly FileRecord[], disk: DiskRules): readonly BackedFile[] {
+  const { own = [], site = [] } = Object.groupBy(
+    records.map(backedFile),
+    ({ name }) => isOwnFile(name) ? "own" : "site",
+  );
+  return [
+    ...separatePaths(site, { disk, taken: [backupListName, privateListName] }),
+    // They are only in the list.
+    ...own.map((file) => ({ ...file, text: "" })),
+  ];
+}
+
+/** The line of a file in the list of a backup. */
+export function backedFile(record: FileRecord): BackedFile {
+  const { name, size, sha256, contentType } = record;
+  return {
+    ...{ name, path: name, size, sha256, contentType },
+    modified: modifiedAt(record, Date.now()),
+    ...optional("more", factsBesideOrigin(record)),
+  };
+}

@@ -1,0 +1,117 @@
+/**
+ * Kept backups (`ring backup --keep`): each has a folder of its own, which is named after its time:
+ *
+ * ```
+ * nas/2026-12-20_02-00-03/
+ * nas/2026-12-21_02-00-04/
+ * nas/incomplete/             while a backup is running, or after it was interrupted
+ * ```
+ *
+ * Each folder has all files. Those that have not changed are hard links to the same file, and take no more room, as with
+ * `rsync --link-dest`. So a file in a backup is never changed, only replaced.
+ */
+import { dirname, join } from "node:path";
+import { LocalError, localFailure } from "../../cli/errors.ts";
+import { logger } from "../../log.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { backupListName, readBackupList } from "./backup_list.ts";
+
+const log = logger("client");
+
+const incompleteName = "incomplete";
+
+const backupNames = /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/;
+
+/** The kept backups in a folder, the oldest first. */
+export function listBackups(folder: string): readonly string[] {
+  try {
+    return [...Deno.readDirSync(folder)]
+      .filter(({ name, isDirectory }) => isDirectory && backupNames.test(name))
+      .map(({ name }) => join(folder, name))
+      .sort();
+  } catch (error) {
+    throw localFailure(error, `read the folder ${quoteText(folder)}`);
+  }
+}
+
+/**
+ * Returns the folder for the next backup, with the files of the last one. If a backup was interrupted, it goes on there.
+ *
+ * @throws {LocalError} If the disk has no hard links, or the folder itself is a backup.
+ */
+export async function beginBackup(folder: string): Promise<string> {
+  if (await readBackupList(folder) !== undefined) {
+    throw new LocalError(
+      `Cannot keep earlier backups in ${quoteText(folder)}: it is a backup without --keep; use ` +
+        "another folder",
+    );
+  }
+  const incomplete = join(folder, incompleteName);
+  const last = listBackups(folder).at(-1);
+  // The list comes last, so without it some files are missing.
+  const isBegun = last === undefined || await readBackupList(incomplete) !== undefined;
+  if (!isBegun) removeFolder(incomplete);
+  Deno.mkdirSync(incomplete, { recursive: true });
+  closeFolder(incomplete);
+  if (isBegun) return incomplete;
+  const files = await readBackupList(last) ?? [];
+  const paths = files.filter(({ text }) => text === undefined).map(({ path }) => path);
+  const folders = new Set<string>();
+  for (const path of [...paths, backupListName]) {
+    const parent = dirname(path);
+    if (!folders.has(parent)) Deno.mkdirSync(join(incomplete, parent), { recursive: true });
+    folders.add(parent);
+    try {
+      Deno.linkSync(join(last, path), join(incomplete, path));
+    } catch (error) {
+      // Somebody has deleted it from the last backup.
+      if (error instanceof Deno.errors.NotFound) continue;
+      throw localFailure(error, `keep earlier backups, which needs a disk with hard links`);
+    }
+  }
+  return incomplete;
+}
+
+/** Lets only its owner open the folder of a backup, which also has the private files. Call it before the first file. */
+export function closeFolder(path: string): void {
+  try {
+    Deno.chmodSync(path, 0o700);
+  } catch (error) {
+    // FAT and many network drives keep no permissions.
+    log.debug(() => `cannot set the permissions of ${path}: ${error}`);
+  }
+}
+
+/** Gives a complete backup its name, and deletes the oldest ones. Returns its folder. */
+export function finishBackup(
+  folder: string,
+  { keep, now }: { readonly keep: number; readonly now: number },
+): string {
+  const names = new Set(listBackups(folder));
+  let time = now;
+  while (names.has(join(folder, nameAt(time)))) time += 1000;
+  const finished = join(folder, nameAt(time));
+  Deno.renameSync(join(folder, incompleteName), finished);
+  for (const old of listBackups(folder).slice(0, -keep)) removeFolder(old);
+  return finished;
+}
+
+/** The name of a backup: its local time. */
+function nameAt(time: number): string {
+  const date = new Date(time);
+  const parts = [date.getMonth() + 1, date.getDate()];
+  const clock = [date.getHours(), date.getMinutes(), date.getSeconds()];
+  const text = (numbers: readonly number[]) =>
+    numbers.map((number) => `${number}`.padStart(2, "0")).join("-");
+  return `${date.getFullYear()}-${text(parts)}_${text(clock)}`;
+}
+
+function removeFolder(path: string): void {
+  try {
+    Deno.removeSync(path, { recursive: true });
+  } catch (error) {
+    if (!(error instanceof Deno.errors.NotFound)) {
+      throw localFailure(error, `delete ${quoteText(path)}`);
+    }
+  }
+}

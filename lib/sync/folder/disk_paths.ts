@@ -1,0 +1,121 @@
+/**
+ * Paths on a local disk for the files of a ring. Most have their names as paths. A disk cannot hold all names, so some
+ * files get another path:
+ *
+ * | in the ring                                     | on the disk                                   |
+ * | ----------------------------------------------- | --------------------------------------------- |
+ * | a file `about`, and a folder `about/`           | `about.file`, and `about/`                    |
+ * | `Readme.md` and `README.md`, if they are equal  | `README.md` and `Readme~5f0c9a41.md`          |
+ * | a part of a name that is longer than 255 bytes  | its beginning, with such digits               |
+ * | `12:30.txt` on Windows, or on a disk for it     | `12_30~5f0c9a41.txt`                          |
+ *
+ * The digits are the beginning of the SHA-256 of the name, so a file has the same path each time.
+ */
+import { hash } from "node:crypto";
+import { join } from "node:path";
+import { localFailure } from "../../cli/errors.ts";
+import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
+
+/** How a disk treats names. */
+export interface DiskRules {
+  /** Whether names that differ only in case are the same, as on macOS and Windows. */
+  readonly foldsCase: boolean;
+  /** Whether the disk refuses some characters, as on Windows. */
+  readonly isStrict: boolean;
+}
+
+/** The rules of Linux. */
+const openRules: DiskRules = { foldsCase: false, isStrict: false };
+
+/** The most bytes in one part of a path. */
+const partBytesMax = 255;
+
+const digitsLength = 8;
+
+/** Finds out how the disk with this folder treats names. */
+export async function findDiskRules(folder: string): Promise<DiskRules> {
+  const [odd = "", plain = ""] = [".ring-Aa?.part", ".ring-Aa.part"];
+  const isStrict = !await canWrite(join(folder, odd));
+  const name = isStrict ? plain : odd;
+  try {
+    await Deno.writeTextFile(join(folder, name), "");
+    try {
+      return { isStrict, foldsCase: exists(join(folder, name.toLowerCase())) };
+    } finally {
+      await Deno.remove(join(folder, name));
+    }
+  } catch (error) {
+    throw localFailure(error, `write in ${JSON.stringify(folder)}`);
+  }
+}
+
+async function canWrite(path: string): Promise<boolean> {
+  try {
+    await Deno.writeTextFile(path, "");
+    return true;
+  } catch {
+    // If the reason is another one, writing the next file reports it.
+    return false;
+  }
+}
+
+function exists(path: string): boolean {
+  try {
+    Deno.lstatSync(path);
+    return true;
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return false;
+    throw error;
+  }
+}
+
+/** Gives each file a path that the disk can hold. `taken` are paths that no file may have. */
+export function separatePaths<File extends { readonly name: string; readonly path: string }>(
+  files: readonly File[],
+  { disk = openRules, taken = [] }: {
+    readonly disk?: DiskRules;
+    readonly taken?: readonly string[];
+  } = {},
+): File[] {
+  const keyOf = (path: string) => disk.foldsCase ? path.normalize().toLowerCase() : path;
+  const usable = files.map((file) => ({ ...file, path: pathOn(disk, file.path) }));
+  const folders = new Set(usable.flatMap(({ path }) => foldersOf(keyOf(path))));
+  const wanted = new Set(usable.map(({ path }) => keyOf(path)));
+  const names = new Map(taken.map((path) => [keyOf(path), ""]));
+  return usable.map((file) => {
+    const { name } = file;
+    let { path } = file;
+    if (folders.has(keyOf(path))) {
+      while (folders.has(keyOf(path)) || wanted.has(keyOf(path))) path += ".file";
+      wanted.add(keyOf(path));
+    }
+    if ((names.get(keyOf(path)) ?? name) !== name) path = withDigits(path, name);
+    names.set(keyOf(path), name);
+    return { ...file, path };
+  });
+}
+
+/** The path of a file or a folder, if no other one has it. */
+export function pathOn(disk: DiskRules, name: string): string {
+  if (!disk.isStrict && !isLongerThan(name, partBytesMax)) return name;
+  return name.split("/").map((part) => {
+    const clean = disk.isStrict ? withoutReserved(part) : part;
+    return clean === part && !isLongerThan(part, partBytesMax) ? part : withDigits(clean, part);
+  }).join("/");
+}
+
+/** Replaces what Windows refuses (learn.microsoft.com, "Naming Files, Paths, and Namespaces"). */
+function withoutReserved(part: string): string {
+  return part.replace(/[<>:"|?*]|[ .]$/g, "_")
+    .replace(/^(con|prn|aux|nul|com\d|lpt\d)(?=\.|$)/i, "$1_");
+}
+
+/** Adds digits that only `name` has to the last part of a path, before its ending. */
+function withDigits(path: string, name: string): string {
+  const start = path.slice(0, path.lastIndexOf("/") + 1);
+  const [ending = ""] = /\.\w{1,16}$/.exec(path) ?? [];
+  let stem = path.slice(start.length, path.length - ending.length);
+  const bytesMax = partBytesMax - digitsLength - 1 - ending.length;
+  while (isLongerThan(stem, bytesMax) || !stem.isWellFormed()) stem = stem.slice(0, -1);
+  return `${start}${stem}~${hash("sha256", name, "hex").slice(0, digitsLength)}${ending}`;
+}

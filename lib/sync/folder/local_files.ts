@@ -1,0 +1,384 @@
+/** Finds the local files that `--put` and `--sync` upload, and gives them their names in the ring. */
+import { hash } from "node:crypto";
+import { basename, resolve, sep } from "node:path";
+import { LocalError, localFailure, notUtf8Reason, UsageError } from "../../cli/errors.ts";
+import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
+import {
+  type ExclusionReason,
+  exclusionReason,
+  isForNewFiles,
+} from "../../protocol/records/excluded_names.ts";
+import { foldersOf, nameError, quoteText } from "../../protocol/records/name.ts";
+import { compareText } from "../../ring/membership/member.ts";
+import { type ExcludedFile, readConfidential } from "./excluded_files.ts";
+import type { KnownHashes } from "./known_hashes.ts";
+import { ListedPlaces, privateListName } from "./private_list.ts";
+import { type SmallContent, smallContentOf, textBytesMax } from "./read_file.ts";
+import { SecretFiles, Selection } from "./selection.ts";
+
+/** How to upload a file that is refused. */
+export const allHint = "add --all if everybody may read it";
+
+/** How many bytes of small files a search keeps in memory, so that the upload need not read them again. */
+const keptBytesMax = 16 * 1024 * 1024;
+
+/** A file to upload. */
+export interface LocalFile {
+  readonly path: string;
+  /** Its name in the ring. */
+  readonly name: string;
+  /** Its size when it was found, in bytes. */
+  readonly size: number;
+  /** Its SHA-256 when it was found, if it is small and the search was to remember it. */
+  readonly sha256?: string;
+  /** Its content when it was found, if the search has read and kept it. */
+  readonly content?: SmallContent;
+}
+
+/** The result of a search. */
+export interface LocalFiles {
+  readonly files: readonly LocalFile[];
+  /** Paths from the command line that cannot be uploaded. */
+  readonly wrong: readonly LocalFailure[];
+  /** Files in folders that cannot be uploaded. */
+  readonly failures: readonly LocalFailure[];
+  /** A sentence for each thing in a folder that is not a file, such as a broken link. */
+  readonly skipped: readonly string[];
+  /** Files in folders that do not belong on the web. */
+  readonly excluded: readonly ExcludedFile[];
+  /** The names in the ring of private files and folders (`private_list.ts`); empty if all files are private. */
+  readonly places: readonly string[];
+  /** Those of the `places` that were downloaded from another place of the ring. No password may open them. */
+  readonly moved?: readonly string[];
+}
+
+/** A path that cannot be uploaded, and why. */
+export interface LocalFailure {
+  readonly path: string;
+  readonly error: unknown;
+}
+
+/** How to search. */
+export interface FindOptions {
+  /** The name for a single file; if absent, files are named after their paths. */
+  readonly name?: string | undefined;
+  /** The beginning of the names of all files in folders. */
+  readonly prefix?: string | undefined;
+  /** Whether files in a folder are named with the name of the folder, unless its path ends in a slash. */
+  readonly keepsFolderNames?: boolean | undefined;
+  /** Files that give access to the ring, and are never uploaded. */
+  readonly secrets?: readonly string[];
+  /** Whether to include files that do not belong on the web. */
+  readonly all?: boolean | undefined;
+  /** The files whose content is known: a sync need not read them again. */
+  readonly known?: KnownHashes;
+  /** Finds out which files the ring has already, in folders or under these names. By default, it has none. */
+  readonly findPublished?: (files: readonly ExcludedFile[]) => Promise<readonly string[]>;
+  /** The most files in the folders; {@linkcode commandFilesMax} by default. */
+  readonly filesMax?: number;
+}
+
+/** A search in progress. */
+interface Search {
+  readonly secrets: readonly string[];
+  readonly all: boolean;
+  readonly known: KnownHashes | undefined;
+  readonly filesMax: number;
+  readonly files: LocalFile[];
+  readonly wrong: LocalFailure[];
+  readonly failures: LocalFailure[];
+  readonly skipped: string[];
+  readonly excluded: ExcludedFile[];
+  /** Files and folders that are left out unless the ring has them already. */
+  readonly undecided: UndecidedEntry[];
+  readonly listed: ListedPlaces;
+  /** The bytes of all contents in `files`. */
+  keptBytes: number;
+}
+
+/** A file or a folder within a folder. */
+interface FoundEntry {
+  readonly path: string;
+  /** The name in the ring. The name of a folder ends in a slash. */
+  readonly name: string;
+  readonly entry: Deno.DirEntry;
+  readonly selection: Selection;
+  /** Present in a folder that would be left out if it were new. */
+  readonly published?: Published | undefined;
+}
+
+/** An entry that is left out unless the ring has it already. */
+interface UndecidedEntry extends FoundEntry {
+  readonly reason: ExclusionReason;
+}
+
+/** The files and folders that the ring has already, and the reason to leave out all others. */
+interface Published {
+  readonly names: ReadonlySet<string>;
+  readonly reason: ExclusionReason;
+}
+
+/**
+ * Finds the files at `paths`. A file is named after the last part of its path; files in a folder are named after their
+ * paths within that folder, and come in alphabetical order, except those that are only uploaded because the ring has
+ * them already.
+ *
+ * Files in folders that do not belong on the web are left out. A file that is itself among `paths` is included, unless
+ * it is confidential: that needs `all`.
+ *
+ * @throws {UsageError} if two files would get the same name, if `name` is given for a folder, or if there are too many.
+ */
+export async function findLocalFiles(
+  paths: readonly string[],
+  options: FindOptions = {},
+): Promise<LocalFiles> {
+  const { name, prefix = "", keepsFolderNames = false, secrets = [], all = false } = options;
+  const { known, findPublished, filesMax = commandFilesMax } = options;
+  const search: Search = {
+    secrets,
+    all,
+    known,
+    filesMax,
+    files: [],
+    wrong: [],
+    failures: [],
+    skipped: [],
+    excluded: [],
+    undecided: [],
+    listed: new ListedPlaces(),
+    keptBytes: 0,
+  };
+  for (const path of paths) {
+    try {
+      const folder = keepsFolderNames ? folderNameOf(path) : "";
+      await addPath({ path, name, prefix: prefix + folder }, search);
+    } catch (cause) {
+      if (cause instanceof UsageError) throw cause;
+      search.wrong.push({ path, error: localFailure(cause, `put ${quoteText(path)}`) });
+    }
+  }
+  await addPublished(search, findPublished);
+  known?.save();
+  const { places, moved } = search.listed;
+  return { ...search, ...withoutDoubles(search), places: [...places], moved: [...moved] };
+}
+
+/** Adds the undecided files that the ring has already, and leaves out the others. */
+async function addPublished(
+  search: Search,
+  findPublished: FindOptions["findPublished"] = () => Promise.resolve([]),
+): Promise<void> {
+  const { undecided } = search;
+  if (undecided.length === 0) return;
+  const files = (await findPublished(undecided)).map((name) => name.normalize());
+  const folders = files.flatMap(foldersOf).map((folder) => `${folder}/`);
+  const names = new Set([...files, ...folders]);
+  // Folders with packages add more entries meanwhile.
+  for (const { reason, ...found } of undecided) {
+    await addEntry({ ...found, published: { names, reason } }, search);
+  }
+}
+
+/**
+ * Checks that a file which the user names does not usually have passwords: neither itself nor its folder has such a name.
+ *
+ * @throws {LocalError} if one of the names is that of such files.
+ */
+export function assertNoPasswords(path: string, names: readonly string[]): void {
+  if (!names.some((name) => exclusionReason(name) === "confidential")) return;
+  throw cannotPut(path, `such files can have passwords; ${allHint}`);
+}
+
+/** The name that `cp -r` and rsync keep of a folder: `photos/` for `photos`, none for `photos/` and `.`. */
+function folderNameOf(path: string): string {
+  return /(^|\/)\.{0,2}$/.test(path) ? "" : `${basename(path)}/`;
+}
+
+/** Adds a path from the command line. */
+async function addPath(
+  { path, name: given, prefix }: { path: string; name: string | undefined; prefix: string },
+  search: Search,
+): Promise<void> {
+  const info = Deno.statSync(path);
+  const folders = resolve(path).split(sep).slice(info.isDirectory ? -1 : -2);
+  if (!search.all) assertNoPasswords(path, [...folders, basename(given ?? "")]);
+  if (info.isDirectory) {
+    if (given !== undefined) {
+      const text = `--as names one file, and ${quoteText(path)} is a folder: use ` +
+        "ring sync FOLDER --to NAME/ --keep";
+      throw new UsageError(text, "ring client");
+    }
+    const folder = path.replace(/(.)\/+$/, "$1");
+    const scope = search.all ? "all" : "site";
+    const selection = await Selection.read(folder, { prefix, scope, secrets: search.secrets });
+    await search.listed.add(folder, prefix);
+    return await addFolder({ folder, prefix, selection }, search);
+  }
+  if (!info.isFile) throw cannotPut(path, "it is neither a file nor a folder");
+  if (new SecretFiles(search.secrets).has(info)) {
+    throw cannotPut(path, "it gives access to the ring");
+  }
+  const name = given ?? basename(path);
+  const invalid = nameError(name);
+  if (invalid !== undefined) {
+    // The user may have typed `*`, which the shell expands to all names. So such a file is left out without an error.
+    const reason = exclusionReason(name);
+    if (reason === undefined) throw new LocalError(invalid);
+    return void search.excluded.push({ name, reason });
+  }
+  const { confidential } = readConfidential(path, info.size);
+  if (confidential !== undefined && !search.all) {
+    throw cannotPut(path, `it contains ${confidential}; ${allHint}`);
+  }
+  await search.listed.add(path, name);
+  search.files.push({ path, name, size: info.size });
+}
+
+/** Adds the files in a folder and its subfolders. */
+async function addFolder(
+  { folder, prefix, selection, published }: Pick<FoundEntry, "selection" | "published"> & {
+    readonly folder: string;
+    readonly prefix: string;
+  },
+  search: Search,
+): Promise<void> {
+  const entries = [...Deno.readDirSync(folder)];
+  const names = entries.map(({ name }) => name);
+  const reason = selection.reasonForFolder(prefix, names);
+  if (reason !== undefined) {
+    return void search.excluded.push({ name: prefix || `${basename(folder)}/`, reason });
+  }
+  if (names.includes(privateListName)) await search.listed.add(folder, prefix);
+  entries.sort((a, b) => compareText(a.name, b.name));
+  for (const entry of entries) {
+    const path = folder === "/" ? `/${entry.name}` : `${folder}/${entry.name}`;
+    const name = `${prefix}${entry.name}${entry.isDirectory ? "/" : ""}`;
+    await addEntry({ path, name, entry, selection, published }, search);
+    const { files, filesMax } = search;
+    if (files.length > filesMax) throw new UsageError(tooManyFilesText(filesMax), "ring client");
+  }
+}
+
+/** Adds something in a folder, unless its name is a reason to leave it out. */
+async function addEntry(found: FoundEntry, search: Search): Promise<void> {
+  const { path, name, entry, selection, published } = found;
+  const reason = selection.reasonForName(name) ??
+    (published && !selection.isWanted(name) ? published.reason : undefined);
+  if (reason === "ignored") return;
+  const isForNew = reason !== undefined && isForNewFiles(reason);
+  if (isForNew && published === undefined) {
+    search.undecided.push({ ...found, reason });
+    return;
+  }
+  if (reason !== undefined && !(isForNew && published?.names.has(name.normalize()))) {
+    search.excluded.push({ name, reason });
+    return;
+  }
+  try {
+    if (!entry.isDirectory) return addFile(found, search);
+    // A site that has packages needs all of their files, also after an update.
+    const inside = reason === "packages" ? undefined : published;
+    await addFolder({ folder: path, prefix: name, selection, published: inside }, search);
+  } catch (cause) {
+    if (cause instanceof UsageError) throw cause;
+    search.failures.push({ path, error: localFailure(cause, `put ${quoteText(path)}`) });
+  }
+}
+
+/** Adds something in a folder that is not a folder itself. */
+function addFile(
+  { path, name, entry: { isSymlink }, selection }: FoundEntry,
+  search: Search,
+): void {
+  const info = statIfExists(path);
+  if (info?.isFile) {
+    const { reason, sha256, bytes } = examine({ path, name, selection }, { info, search });
+    if (reason !== undefined) return void search.excluded.push({ name, reason });
+    const invalid = nameError(name);
+    if (invalid !== undefined) throw new LocalError(invalid);
+    const content = bytes && search.keptBytes < keptBytesMax
+      ? smallContentOf(bytes, info)
+      : undefined;
+    search.keptBytes += content?.body.length ?? 0;
+    search.files.push({
+      path,
+      name,
+      size: info.size,
+      ...(sha256 && { sha256 }),
+      ...(content && { content }),
+    });
+    return;
+  }
+  if (info === undefined && !isSymlink && name.includes("\ufffd")) {
+    throw cannotPut(path, notUtf8Reason);
+  }
+  const what = isSymlink
+    ? (info === undefined ? "the link is broken" : "the link does not lead to a file")
+    : (info === undefined ? "it was removed" : "it is not a file");
+  search.skipped.push(`Skipped ${quoteText(path)}: ${what}`);
+}
+
+/** The reason to leave out a file because of its content, or else the hash of a small file, and the bytes that were read. */
+function examine(
+  { path, name, selection }: Pick<FoundEntry, "path" | "name" | "selection">,
+  { info, search: { known } }: { info: Deno.FileInfo; search: Search },
+): {
+  readonly reason?: ExclusionReason;
+  readonly sha256?: string;
+  readonly bytes?: Uint8Array | undefined;
+} {
+  const ofFile = selection.reasonForFile(info);
+  if (ofFile !== undefined) return { reason: ofFile };
+  const isSmall = known !== undefined && info.size <= textBytesMax;
+  const remembered = isSmall ? known.hashOf(info) : undefined;
+  if (remembered !== undefined) return { sha256: remembered };
+  const content = readConfidential(path, info.size);
+  const reason = selection.reasonForContent(name, content);
+  if (reason !== undefined) return { reason };
+  const { confidential, bytes } = content;
+  if (!isSmall || bytes === undefined) return { bytes };
+  const sha256 = hash("sha256", bytes, "hex");
+  if (confidential === undefined && bytes.length === info.size) known.noteHash(info, sha256);
+  return { sha256, bytes };
+}
+
+function cannotPut(path: string, reason: string): LocalError {
+  return new LocalError(`Cannot put ${quoteText(path)}: ${reason}`);
+}
+
+/** Follows links. Returns `undefined` if nothing exists at `path`. */
+function statIfExists(path: string): Deno.FileInfo | undefined {
+  try {
+    // For thousands of files the synchronous call takes half the time.
+    return Deno.statSync(path);
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Removes files with the same name as another one. To the ring, two names are the same if they differ only in how their
+ * accents are encoded (Unicode normalization).
+ *
+ * @throws {UsageError} if two files would get exactly the same name.
+ */
+function withoutDoubles(
+  { files, failures }: Pick<Search, "files" | "failures">,
+): Pick<LocalFiles, "files" | "failures"> {
+  const others = new Map<string, LocalFile>();
+  const doubles: LocalFailure[] = [];
+  for (const file of files) {
+    const name = file.name.normalize();
+    const other = others.get(name);
+    if (other === undefined) others.set(name, file);
+    else if (other.name === file.name) {
+      const both = `${quoteText(other.path)} and ${quoteText(file.path)}`;
+      throw new UsageError(`${both} would both be stored as ${quoteText(name)}`, "ring client");
+    } else {
+      const reason = "the name of another file differs only in how the accents are encoded";
+      doubles.push({ path: file.path, error: cannotPut(file.path, reason) });
+    }
+  }
+  return { files: [...others.values()], failures: [...failures, ...doubles] };
+}

@@ -1,0 +1,289 @@
+/** Reads local files: files to upload, and small text files such as secrets and certificates. */
+import { Buffer } from "node:buffer";
+import { createHash, hash } from "node:crypto";
+import { LocalError, localFailure } from "../../cli/errors.ts";
+import { partBytesOf } from "../../protocol/own_files/mount.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { inlineBytesMax } from "../../ring/file_record.ts";
+
+/** How much of stdin is kept in memory, in bytes. More goes to a temporary file. */
+const stdinMemoryMax = 1024 * 1024;
+
+const chunkBytes = 256 * 1024;
+
+/** How much of a file is read at a time to hash it, in bytes. */
+const hashedBytes = 1024 * 1024;
+
+/** The largest text file, in bytes: enough for a few hundred certificates. */
+export const textBytesMax = 1024 * 1024;
+
+/** The bytes of an upload. Dispose of it after the upload. */
+export interface UploadSource extends Disposable {
+  /** In bytes. */
+  readonly size: number;
+  readonly body: Uint8Array | AsyncIterable<Uint8Array>;
+  /** The modification date, in milliseconds since 1970; absent for a stream. */
+  readonly modified?: number;
+}
+
+/** Opens a file to upload it. Reads a small file into memory at once. */
+export async function openFile(path: string): Promise<UploadSource> {
+  const file = await Deno.open(path);
+  try {
+    const info = await file.stat();
+    const { size, mtime } = info;
+    // The ring has no dates before 1970.
+    const date = mtime === null ? {} : { modified: Math.max(0, mtime.getTime()) };
+    if (size > inlineBytesMax) return { ...fileSource(file, { path, info }), ...date };
+    const body = await readUpTo(file, size);
+    file.close();
+    return { size: body.length, body, ...date, [Symbol.dispose]() {} };
+  } catch (error) {
+    file.close();
+    throw error;
+  }
+}
+
+/** A small file in memory. */
+export interface SmallContent extends Pick<UploadSource, "modified"> {
+  readonly body: Uint8Array;
+}
+
+/**
+ * Reads a small file, in a fraction of the time of {@linkcode openFile}. Returns `undefined` if that fails, or if the file
+ * is too large: then `openFile` knows why.
+ */
+export function readSmallFile(path: string): SmallContent | undefined {
+  try {
+    const info = Deno.statSync(path);
+    if (!info.isFile || info.size > inlineBytesMax) return undefined;
+    return smallContentOf(Deno.readFileSync(path), info);
+  } catch (error) {
+    if (error instanceof Error) return undefined;
+    throw error;
+  }
+}
+
+/** Adds its date to the bytes of a file; `undefined` if the file is too large for a pack. */
+export function smallContentOf(
+  body: Uint8Array,
+  { mtime }: Deno.FileInfo,
+): SmallContent | undefined {
+  if (body.length > inlineBytesMax) return undefined;
+  return { body, ...(mtime !== null && { modified: Math.max(0, mtime.getTime()) }) };
+}
+
+/**
+ * Reads stdin to its end, as an upload begins with its size. More than 1 MiB goes to a temporary file. That file is
+ * deleted while it is still open, so nothing is left behind if the program is killed.
+ */
+export async function openStdin(): Promise<UploadSource> {
+  const start = await readUpTo(Deno.stdin, stdinMemoryMax + 1);
+  if (start.length <= stdinMemoryMax) {
+    return { size: start.length, body: start, [Symbol.dispose]() {} };
+  }
+  const path = await Deno.makeTempFile({ prefix: "ring-stdin-" });
+  const file = await Deno.open(path, { read: true, write: true });
+  try {
+    await Deno.remove(path);
+    await writeAll(file, start);
+    const buffer = new Uint8Array(chunkBytes);
+    for (;;) {
+      const count = await Deno.stdin.read(buffer);
+      if (count === null) break;
+      await writeAll(file, buffer.subarray(0, count));
+    }
+    await file.seek(0, Deno.SeekMode.Start);
+    return fileSource(file, { path, info: await file.stat() });
+  } catch (error) {
+    file.close();
+    throw error;
+  }
+}
+
+/** Writes all bytes: a single `write()` may write only some. */
+export async function writeAll(
+  file: { write(bytes: Uint8Array): Promise<number> },
+  bytes: Uint8Array,
+): Promise<void> {
+  for (let written = 0; written < bytes.length;) {
+    written += await file.write(bytes.subarray(written));
+  }
+}
+
+/**
+ * Hashes a file that may be larger than the memory: SHA-256, in hexadecimal digits. Uploads of other files go on
+ * meanwhile. Give the `size` if there may be thousands of small files: they are read much faster.
+ */
+export async function hashFile(path: string, size = Infinity): Promise<string> {
+  if (size <= hashedBytes) return hash("sha256", Deno.readFileSync(path), "hex");
+  using file = await Deno.open(path);
+  const sha256 = createHash("sha256");
+  const buffer = new Uint8Array(hashedBytes);
+  for (let count = await file.read(buffer); count !== null; count = await file.read(buffer)) {
+    sha256.update(buffer.subarray(0, count));
+  }
+  return sha256.digest("hex");
+}
+
+/**
+ * Computes the entity tag that most buckets give a file of the ring (`lib/protocol/own_files/mount.ts`): its MD5, or if it has several parts,
+ * the MD5 of the MD5s of all parts, and their number.
+ */
+export class BucketHash {
+  readonly #partBytes: number;
+  readonly #parts: Buffer[] = [];
+  #md5 = createHash("md5");
+  #used = 0;
+
+  /** `size` is that of the file, in bytes. */
+  constructor(size: number) {
+    this.#partBytes = partBytesOf(size);
+  }
+
+  update(bytes: Uint8Array): void {
+    for (let rest = bytes; rest.length > 0;) {
+      if (this.#used === this.#partBytes) this.#endPart();
+      const piece = rest.subarray(0, this.#partBytes - this.#used);
+      this.#md5.update(piece);
+      this.#used += piece.length;
+      rest = rest.subarray(piece.length);
+    }
+  }
+
+  digest(): string {
+    this.#endPart();
+    const [whole, second] = this.#parts;
+    if (whole !== undefined && second === undefined) return whole.toString("hex");
+    return `${hash("md5", Buffer.concat(this.#parts), "hex")}-${this.#parts.length}`;
+  }
+
+  #endPart(): void {
+    this.#parts.push(this.#md5.digest());
+    this.#md5 = createHash("md5");
+    this.#used = 0;
+  }
+}
+
+/** Computes the {@linkcode BucketHash} of a file that may be larger than the memory. */
+export async function hashForBucket(path: string, size: number): Promise<string> {
+  using file = await Deno.open(path);
+  const md5 = new BucketHash(size);
+  const buffer = new Uint8Array(hashedBytes);
+  for (let count = await file.read(buffer); count !== null; count = await file.read(buffer)) {
+    md5.update(buffer.subarray(0, count));
+  }
+  return md5.digest();
+}
+
+/**
+ * Reads a text file.
+ *
+ * @param what What the file contains, for error messages: `secret`.
+ * @throws {LocalError} if the file cannot be read, or is too large.
+ */
+export async function readTextFile(path: string, what: string): Promise<string> {
+  const action = `read the ${what} in ${JSON.stringify(path)}`;
+  try {
+    using file = await Deno.open(path);
+    const bytes = await readUpTo(file, textBytesMax + 1);
+    if (bytes.length <= textBytesMax) return decodeText(bytes);
+  } catch (cause) {
+    throw localFailure(cause, action);
+  }
+  throw new LocalError(`Cannot ${action}: it is too large`);
+}
+
+/**
+ * Reads the lines of a text file of any size, in the encodings of {@linkcode decodeText}. Errors of the operating system are
+ * passed on.
+ *
+ * @throws {TypeError} if it has another encoding.
+ */
+export async function* readLines(path: string): AsyncGenerator<string, void, void> {
+  using file = await Deno.open(path);
+  const buffer = new Uint8Array(chunkBytes);
+  let decoder: TextDecoder | undefined;
+  let rest = "";
+  for (let count = await file.read(buffer); count !== null; count = await file.read(buffer)) {
+    const bytes = buffer.subarray(0, count);
+    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
+    const lines = (rest + decoder.decode(bytes, { stream: true })).split(/\r\n?|\n/);
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+  if (rest !== "") yield rest;
+}
+
+/** Decodes text in UTF-8, or in UTF-16, which PowerShell writes. Removes the byte order mark. */
+export function decodeText(bytes: Uint8Array): string {
+  return new TextDecoder(encodingOf(bytes)).decode(bytes);
+}
+
+/** Whether the beginning of a file has a null character, as no text has. */
+export function isBinary(head: Uint8Array): boolean {
+  return encodingOf(head) === "utf-8" ? head.includes(0) : decodeText(head).includes("\0");
+}
+
+function encodingOf([first, second]: Uint8Array): string {
+  // Without a byte order mark, UTF-16 shows in the zero bytes of ASCII characters. UTF-8 has none.
+  if ((first === 0xff && second === 0xfe) || second === 0) return "utf-16le";
+  if ((first === 0xfe && second === 0xff) || first === 0) return "utf-16be";
+  return "utf-8";
+}
+
+function fileSource(file: Deno.FsFile, opened: OpenedFile): UploadSource {
+  const { size } = opened.info;
+  return { size, body: readChunks(file, opened), [Symbol.dispose]: () => file.close() };
+}
+
+/** A file when it was opened. */
+interface OpenedFile {
+  readonly path: string;
+  readonly info: Deno.FileInfo;
+}
+
+/**
+ * Reads as many bytes of a file as it had when it was opened. Bytes that are appended later, as to a log, are left out.
+ * All chunks use the same buffer.
+ *
+ * @throws {LocalError} instead of the last chunk if the file was overwritten in the meantime, so that the ring never
+ * stores a mixture of two versions.
+ */
+async function* readChunks(
+  file: Deno.FsFile,
+  { path, info }: OpenedFile,
+): AsyncGenerator<Uint8Array, void, void> {
+  const buffer = new Uint8Array(chunkBytes);
+  for (let left = info.size; left > 0;) {
+    const count = await file.read(buffer.subarray(0, Math.min(left, chunkBytes)));
+    left -= count ?? 0;
+    if (count === null || (left === 0 && await isOverwritten(file, info))) {
+      throw new LocalError(
+        `Cannot put ${quoteText(path)}: it has changed in the meantime; try again`,
+      );
+    }
+    yield buffer.subarray(0, count);
+  }
+}
+
+/** Whether a file has another date than before, and has not just grown. */
+async function isOverwritten(file: Deno.FsFile, before: Deno.FileInfo): Promise<boolean> {
+  const { size, mtime } = await file.stat();
+  return size <= before.size && mtime?.getTime() !== before.mtime?.getTime();
+}
+
+/** Reads a stream to its end, or until there are `bytesMax` bytes. */
+async function readUpTo(
+  stream: { read(buffer: Uint8Array): Promise<number | null> },
+  bytesMax: number,
+): Promise<Uint8Array> {
+  const buffer = new Uint8Array(bytesMax);
+  let filled = 0;
+  while (filled < bytesMax) {
+    const count = await stream.read(buffer.subarray(filled));
+    if (count === null) break;
+    filled += count;
+  }
+  return buffer.subarray(0, filled);
+}

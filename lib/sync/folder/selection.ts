@@ -1,0 +1,201 @@
+/**
+ * The selection: decides which files of a local folder take part in `ring put`, `ring sync` and `ring mirror`.
+ *
+ * The commands find files in different ways: `local_files.ts` walks a folder once, and a mirror follows events. Both ask
+ * here about each name, the entries of each folder, each file and its content. All names are those in the ring. The name
+ * of a folder ends in a slash.
+ */
+import { Buffer } from "node:buffer";
+import { basename } from "node:path";
+import ignore, { type Ignore } from "ignore";
+import { LocalError } from "../../cli/errors.ts";
+import { decodeRules } from "../../files/site/path_table.ts";
+import { SiteHeaders } from "../../files/site/site_headers.ts";
+import {
+  type ExclusionReason,
+  exclusionReason,
+  isConflictCopy,
+  isForNewFiles,
+  privateExclusionReason,
+} from "../../protocol/records/excluded_names.ts";
+import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
+import { ifFound, isDataDirectory } from "../../storage/data_directory.ts";
+import { backupListName } from "../backup/backup_list.ts";
+import { ignoreFileName } from "./excluded_files.ts";
+import { privateListName } from "./private_list.ts";
+import { readTextFile } from "./read_file.ts";
+
+/** Why a name is left out. `ignored` is for names in the user's list, and for the lists of ring itself. */
+export type Reason = ExclusionReason | "ignored";
+
+/**
+ * The files that take part, apart from those that give access to the ring:
+ *
+ * - `site`: those that belong on a web site.
+ * - `private`: all of a person's files, also hidden ones and passwords, but no temporary files and no version control.
+ * - `all`: every file, for `--all`.
+ */
+export type Scope = "site" | "private" | "all";
+
+/** The settings of a {@linkcode Selection}. */
+export interface SelectionOptions {
+  /** The folder of the ring that the files go to: empty, or with a slash at its end. */
+  readonly prefix: string;
+  readonly scope: Scope;
+  /** The paths of the files that give access to the ring. */
+  readonly secrets: readonly string[];
+  /** The secret in use. The scope `private` takes the keys of everything else, so it searches files for this one. */
+  readonly secret?: Secret | undefined;
+}
+
+/** The rules for the files of one folder. */
+export class Selection {
+  readonly #prefix: string;
+  readonly #scope: Scope;
+  readonly #secrets: SecretFiles;
+  readonly #secret: Secret | undefined;
+  /** The user's list, by the rules of `.gitignore`. Most folders have none, and to ask it takes as long as to find a file. */
+  readonly #list: { readonly ignored: Ignore; readonly wanted: Ignore } | undefined;
+  /** Whether the user's list asks for a copy from a conflict by its name. */
+  readonly #namesConflictCopy: boolean;
+
+  private constructor(
+    lines: readonly string[],
+    { prefix, scope, secrets, secret }: SelectionOptions,
+  ) {
+    this.#secret = secret;
+    this.#prefix = prefix.normalize();
+    this.#scope = scope;
+    this.#secrets = new SecretFiles(secrets);
+    // `!*` and `!*/` name no file: they only take back a line such as `*`.
+    const wanted = lines.filter((line) => /^!.*[\p{L}\p{N}]/u.test(line));
+    this.#namesConflictCopy = wanted.some(isConflictCopy);
+    this.#list = lines.length === 0 ? undefined : {
+      // Upper and lower case differ, as for git on Linux, on all systems.
+      ignored: ignore({ ignorecase: false }).add(lines),
+      wanted: ignore({ ignorecase: false }).add(wanted.map((line) => line.slice(1))),
+    };
+  }
+
+  /**
+   * Reads the `.ringignore` of a folder.
+   *
+   * @throws {LocalError} if it cannot be read.
+   */
+  static async read(folder: string, options: SelectionOptions): Promise<Selection> {
+    return new Selection(options.scope === "all" ? [] : await readIgnoreFile(folder), options);
+  }
+
+  /** Why a file or a folder is left out because of its name. The caller checks the folders above it. */
+  reasonForName(name: string): Reason | undefined {
+    return this.isIgnored(name) ? "ignored" : this.#reasonForLastPart(name);
+  }
+
+  /** Why a folder with these entries is left out. One entry can be enough for a reason. */
+  reasonForFolder(name: string, entries: readonly string[]): ExclusionReason | undefined {
+    if (isDataDirectory(entries)) return "ring";
+    // Other folders may be called CVS too.
+    const isCvs = entries.includes("Entries") && basename(name) === "CVS";
+    return isCvs && this.#scope !== "all" ? "versionControl" : undefined;
+  }
+
+  /** Why a file is left out under any name. */
+  reasonForFile(info: Deno.FileInfo): ExclusionReason | undefined {
+    return this.#secrets.has(info) ? "ring" : undefined;
+  }
+
+  /** Why a file is left out because of its content, which is the result of `readConfidential`. */
+  reasonForContent(
+    name: string,
+    { confidential, bytes = new Uint8Array() }: {
+      readonly confidential?: string | undefined;
+      readonly bytes?: Uint8Array;
+    },
+  ): ExclusionReason | undefined {
+    if (this.#scope === "private") {
+      const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      if (this.#secret?.all.some((one) => content.includes(one.reveal()))) return "ring";
+      // The sources of a web site among a person's files: everybody with its password could read them.
+      const isRule = isHeadersFile(name) && !this.isWanted(name);
+      return isRule && new SiteHeaders(decodeRules(bytes)).hasPasswords ? "password" : undefined;
+    }
+    return confidential === undefined || this.isWanted(name) ? undefined : "key";
+  }
+
+  /** Looks for the secret files again: an editor may have replaced them. */
+  refreshSecrets(): void {
+    this.#secrets.refresh();
+  }
+
+  /** Whether the user's list names a file or folder to upload, whatever it is: `!.htaccess`. */
+  isWanted(name: string): boolean {
+    if (this.#scope === "all") return true;
+    if (this.#list === undefined) return false;
+    const path = this.#pathOf(name);
+    return this.#list.ignored.test(path).unignored && this.#list.wanted.ignores(path);
+  }
+
+  /** Whether a file of the ring stays although the folder lacks it: such files are never uploaded from this folder. */
+  isKept(name: string): boolean {
+    const parts = foldersOf(this.#pathOf(name)).map((folder) => `${this.#prefix}${folder}/`);
+    return this.isIgnored(name) || [name, ...parts].some((part) => {
+      const reason = this.#reasonForLastPart(part);
+      return reason !== undefined && !isForNewFiles(reason);
+    });
+  }
+
+  /** Whether a file is neither uploaded nor deleted: the user's list names it, or it is a list of ring itself. */
+  isIgnored(name: string): boolean {
+    const last = basename(name);
+    if (last === privateListName || last === backupListName) return true;
+    if (this.#scope === "all") return false;
+    if (last === ignoreFileName && this.#pathOf(name) === last) return true;
+    return this.#list?.ignored.ignores(this.#pathOf(name)) === true;
+  }
+
+  #reasonForLastPart(name: string): ExclusionReason | undefined {
+    const reasonOf = this.#scope === "private" ? privateExclusionReason : exclusionReason;
+    const reason = reasonOf(basename(name));
+    if (reason === undefined || !this.isWanted(name)) return reason;
+    // A line such as `!*.html` is not meant for the losers of conflicts.
+    const isLoser = this.#scope === "site" && isConflictCopy(basename(name));
+    return isLoser && !this.#namesConflictCopy ? "conflict" : undefined;
+  }
+
+  /** The path in the folder, with composed accents like the rules: a Mac decomposes them. */
+  #pathOf(name: string): string {
+    return name.normalize().slice(this.#prefix.length);
+  }
+}
+
+/** The files that give access to the ring. Their device and inode identify them under all names and links. */
+export class SecretFiles {
+  readonly #paths: readonly string[];
+  #files: readonly Deno.FileInfo[] = [];
+
+  constructor(paths: readonly string[]) {
+    this.#paths = paths;
+    this.refresh();
+  }
+
+  refresh(): void {
+    this.#files = this.#paths.flatMap((path) => ifFound(() => Deno.statSync(path)) ?? []);
+  }
+
+  has({ dev, ino }: Deno.FileInfo): boolean {
+    return this.#files.some((file) => file.dev === dev && file.ino === ino);
+  }
+}
+
+/** The lines of a `.ringignore`. */
+async function readIgnoreFile(folder: string): Promise<readonly string[]> {
+  const path = `${folder.replace(/\/+$/, "")}/${ignoreFileName}`;
+  if (ifFound(() => Deno.lstatSync(path)) === undefined) return [];
+  const text = await readTextFile(path, "rules");
+  // With a damaged rule, files that should be ignored would be uploaded.
+  if (text.includes("\ufffd")) {
+    throw new LocalError(`Cannot read the rules in ${JSON.stringify(path)}: save them as UTF-8`);
+  }
+  return text.normalize().split(/\r\n?|\n/);
+}

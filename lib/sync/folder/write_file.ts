@@ -1,0 +1,135 @@
+/** Writes local files. A file is written under a temporary name and then renamed, so it is never incomplete. */
+import { randomBytes } from "node:crypto";
+import { basename, dirname, join } from "node:path";
+import { exitCode, LocalError, localFailure } from "../../cli/errors.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { writeAll } from "./read_file.ts";
+
+/** The modes of a private file, and of the folder that is created for it: only the owner has access. */
+const privateFileMode = 0o600;
+const privateFolderMode = 0o700;
+
+/**
+ * The path at which to save the file `name` if the user gave `path`: in that folder, if it is one, or ends in a slash.
+ * Creates a folder that ends in a slash.
+ *
+ * @throws {LocalError} if the folder cannot be created.
+ */
+export async function findOutput(path: string, name: string): Promise<string> {
+  const within = join(path, basename(name));
+  if (path.endsWith("/")) {
+    try {
+      await Deno.mkdir(path, { recursive: true });
+    } catch (error) {
+      throw localFailure(error, `write ${quoteText(within)}`);
+    }
+    return within;
+  }
+  return await isFolder(path) ? within : path;
+}
+
+async function isFolder(path: string): Promise<boolean> {
+  try {
+    return (await Deno.stat(path)).isDirectory;
+  } catch {
+    // Writing the file reports the error.
+    return false;
+  }
+}
+
+/**
+ * Saves `body` at `path`. If that fails, an existing file stays as it was. Devices and pipes are written to directly.
+ *
+ * @throws {LocalError} if the file cannot be written. Errors of `body` are passed on.
+ */
+export async function saveFile(path: string, body: AsyncIterable<Uint8Array>): Promise<void> {
+  const target = await findTarget(path);
+  if (target.replace) await replaceFile(target.path, body);
+  else await writeFile({ path: target.path, options: { write: true } }, body);
+}
+
+async function findTarget(path: string): Promise<{ path: string; replace: boolean }> {
+  try {
+    const info = await Deno.stat(path);
+    if (info.isDirectory) throw new LocalError(`Cannot write ${quoteText(path)}: it is a folder`);
+    if (!info.isFile) return { path, replace: false };
+    // Replaces the file that a link leads to, not the link.
+    return { path: await Deno.realPath(path), replace: true };
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return { path, replace: true };
+    throw localFailure(error, `write ${quoteText(path)}`);
+  }
+}
+
+async function replaceFile(path: string, body: AsyncIterable<Uint8Array>): Promise<void> {
+  const temporary = join(dirname(path), `.ring-${randomBytes(8).toString("hex")}.part`);
+  const interrupt = () => {
+    removeIfExists(temporary);
+    Deno.exit(exitCode.interrupted);
+  };
+  const signals = ["SIGINT", "SIGTERM"] as const;
+  for (const signal of signals) Deno.addSignalListener(signal, interrupt);
+  try {
+    await writeFile({ path: temporary, options: { write: true, createNew: true } }, body);
+    await Deno.rename(temporary, path);
+  } catch (error) {
+    removeIfExists(temporary);
+    throw localFailure(error, `write ${quoteText(path)}`);
+  } finally {
+    for (const signal of signals) Deno.removeSignalListener(signal, interrupt);
+  }
+}
+
+async function writeFile(
+  { path, options }: { path: string; options: Deno.OpenOptions },
+  body: AsyncIterable<Uint8Array>,
+): Promise<void> {
+  using file = await Deno.open(path, options);
+  for await (const chunk of body) await writeAll(file, chunk);
+}
+
+function removeIfExists(path: string): void {
+  try {
+    Deno.removeSync(path);
+  } catch (error) {
+    if (!(error instanceof Deno.errors.NotFound)) throw error;
+  }
+}
+
+/**
+ * Writes a small file that only its owner can read, and creates its folder if needed. Returns when the file is on disk.
+ *
+ * @throws {LocalError} if it cannot be written.
+ */
+export function writePrivateFile(path: string, text: string): void {
+  const temporary = `${path}.${randomBytes(8).toString("hex")}`;
+  try {
+    Deno.mkdirSync(dirname(path), { recursive: true, mode: privateFolderMode });
+    using file = Deno.openSync(temporary, { write: true, createNew: true, mode: privateFileMode });
+    const bytes = new TextEncoder().encode(text);
+    for (let written = 0; written < bytes.length;) {
+      written += file.writeSync(bytes.subarray(written));
+    }
+    file.syncSync();
+    Deno.renameSync(temporary, path);
+  } catch (error) {
+    throw localFailure(error, `write ${quoteText(path)}`);
+  }
+}
+
+/** Errors that mean that the file does not exist. If the folder is unusable, a later access reports that. */
+const missingErrors = [Deno.errors.NotFound, Deno.errors.NotADirectory, Deno.errors.NotCapable];
+
+/**
+ * Reads a file that {@linkcode writePrivateFile} has written; `undefined` if there is none.
+ *
+ * @throws {LocalError} if it cannot be read.
+ */
+export function readPrivateFile(path: string): string | undefined {
+  try {
+    return Deno.readTextFileSync(path);
+  } catch (error) {
+    if (missingErrors.some((missing) => error instanceof missing)) return undefined;
+    throw localFailure(error, `read ${quoteText(path)}`);
+  }
+}

@@ -1,0 +1,140 @@
+/** The bookkeeping of a mirror: which names are equal on both sides, and which wait after a failure. */
+import type { ClientContext } from "../../cli/client/client_context.ts";
+import { localFailure } from "../../cli/errors.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+import type { Alarm } from "./alarm.ts";
+import type { FolderWriter } from "./folder_writer.ts";
+import type { LocalBodies } from "./local_bodies.ts";
+import { type LocalTree, type Obstacle, obstacles, parentOf } from "./local_tree.ts";
+import type { MirroredFolder } from "./mirrored_folder.ts";
+import type { MirroredNames } from "./mirrored_names.ts";
+import type { MirroredPlace } from "./mirrored_place.ts";
+import type { MirroredRing } from "./mirrored_ring.ts";
+import type { Notes } from "./notes.ts";
+import type { MirrorState, SyncedFile } from "./state.ts";
+
+/**
+ * How long a file waits that could not be transferred, for example because a disk is full, in milliseconds: the first time,
+ * and at most.
+ */
+const postponedMsMin = 5000;
+const postponedMsMax = 80_000;
+
+/** The parts of a mirror. */
+export interface MirrorParts {
+  readonly context: ClientContext;
+  /** The folder as the user has named it. */
+  readonly path: string;
+  readonly place: MirroredPlace;
+  /** Whether files are deleted in the ring even if that cannot be undone. */
+  readonly yes: boolean;
+  readonly tree: LocalTree;
+  readonly selection: MirroredNames;
+  readonly folder: MirroredFolder;
+  readonly writer: FolderWriter;
+  readonly bodies: LocalBodies;
+  readonly ring: MirroredRing;
+  readonly state: MirrorState;
+  readonly notes: Notes;
+  /** Rings when the folder or the ring has changed. */
+  readonly alarm: Alarm;
+}
+
+/** The content of a file in the folder. */
+export type Content = Pick<SyncedFile, "sha256" | "facts" | "isExecutable">;
+
+/** The contents of the files that change, by their names. */
+export type Contents = ReadonlyMap<string, Content>;
+
+/** Notes about the names of one mirror. */
+export class Bookkeeping {
+  /** The hashes of files that are not equal with the ring yet: while a file waits, it is not read again. */
+  readonly hashes = new Map<string, Pick<Content, "sha256" | "facts">>();
+  readonly #parts: MirrorParts;
+  /** Files that could not be transferred: since when they wait, and how long. */
+  readonly #postponed = new Map<string, { readonly at: number; readonly ms: number }>();
+  /** The folders of the files that the state has not saved yet. */
+  readonly #unsavedFolders = new Set<string>();
+
+  constructor(parts: MirrorParts) {
+    this.#parts = parts;
+  }
+
+  /** Notes that nothing is to do for a name; with `stamp`, unless the ring has reported a newer record meanwhile. */
+  settle(name: string, stamp?: Stamp): void {
+    const { folder, ring } = this.#parts;
+    folder.changed.delete(name);
+    this.hashes.delete(name);
+    this.#postponed.delete(name);
+    const isNewer = stamp !== undefined && (ring.changed.get(name)?.stamp ?? "") > stamp;
+    if (!isNewer) ring.changed.delete(name);
+  }
+
+  /** Notes that both sides are equal: they have this file, or without one, the record is a tombstone. */
+  noteEqual(
+    name: string,
+    { stamp }: Pick<FileRecord, "stamp">,
+    file?: Content & Pick<SyncedFile, "isOwn" | "series">,
+  ): void {
+    const { state } = this.#parts;
+    if (file === undefined) state.noteDeleted(name, stamp);
+    else state.noteFile(name, { ...file, stamp });
+    this.#unsavedFolders.add(parentOf(name));
+    this.settle(name, stamp);
+  }
+
+  /** Lets a server on the same disk share the blocks of a file that the ring has got. Does not wait for that. */
+  shareBlocks(name: string, { sha256, facts: { size } }: Content): void {
+    const { bodies, tree, notes } = this.#parts;
+    if (!bodies.sharesBlocks) return;
+    bodies.shareFile(tree.pathOf(name), { sha256, size }).catch((error) => {
+      notes.noteFailure(name, localFailure(error, `share the blocks of ${name} with the server`));
+    });
+  }
+
+  /**
+   * Saves the state, after the folders that it describes. Otherwise it could name a file that a power failure has taken,
+   * and the mirror would delete that file everywhere.
+   */
+  async save(): Promise<void> {
+    const { writer, state } = this.#parts;
+    if (state.hasUnsaved) this.#parts.folder.renewSeal();
+    for (const folder of this.#unsavedFolders) {
+      this.#unsavedFolders.delete(folder);
+      await writer.syncFolder(folder);
+    }
+    state.save();
+  }
+
+  /** Plans a name again, as its file has changed. */
+  planAgain(name: string): void {
+    this.hashes.delete(name);
+    this.#parts.folder.changed.set(name, performance.now());
+  }
+
+  /** Lets a file wait that could not be transferred, so that others go on. */
+  postpone(name: string, error: unknown): void {
+    this.#wait(name);
+    this.#parts.notes.noteFailure(name, error);
+  }
+
+  /** Lets a file wait that cannot be saved in the folder. */
+  noteObstacle(name: string, obstacle: Obstacle): void {
+    this.#wait(name);
+    this.#parts.notes.note(`${name} stays only in the ring: ${obstacles[obstacle]}`);
+  }
+
+  #wait(name: string): void {
+    const before = this.#postponed.get(name)?.ms;
+    const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
+    this.#postponed.set(name, { at: performance.now(), ms });
+  }
+
+  /** Whether a file has to wait at this time. A change in the folder ends the wait. */
+  isPostponed(name: string, now: number): boolean {
+    const wait = this.#postponed.get(name);
+    return wait !== undefined && now < wait.at + wait.ms &&
+      (this.#parts.folder.changed.get(name) ?? -Infinity) <= wait.at;
+  }
+}

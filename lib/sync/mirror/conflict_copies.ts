@@ -1,0 +1,144 @@
+/**
+ * Keeps the loser of a conflict as a file beside the winner, such as `plan (conflict laptop 2026-12-19 14.30).txt`. A
+ * version is not enough: it ends after some time, after many saves, or without room.
+ *
+ * The mirror that finds the conflict writes the copy, before the loser is replaced. A private mirror then sends it like
+ * any new file. Other mirrors leave it out (`excluded_names.ts`), so that no site shows it.
+ */
+import { basename, extname } from "node:path";
+import { dateText } from "../../cli/client/list.ts";
+import { LocalError } from "../../cli/errors.ts";
+import { hostName } from "../../cli/server/host_name.ts";
+import type { RingClient } from "../../client/client.ts";
+import { isFromGuest } from "../../protocol/records/guest_files.ts";
+import { isLongerThan } from "../../protocol/records/name.ts";
+import { originOf } from "../../protocol/records/origin.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { hashFile, openFile } from "../folder/read_file.ts";
+import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
+import { copyChecked } from "./local_bodies.ts";
+import { exists, parentOf } from "./local_tree.ts";
+import { download, FileChangedError } from "./transfers.ts";
+
+/** The longest name of a file on most disks, and the longest ending that a copy keeps, in bytes. */
+const nameBytesMax = 255;
+const endingBytesMax = 32;
+
+/** How many copies of one file can have the same machine and date. */
+const numberMax = 1000;
+
+/** The content that has lost a conflict, with the machine that has saved it. `modified` is the date of the file. */
+interface Loser {
+  readonly sha256: string;
+  readonly machine: string;
+  readonly modified: number;
+}
+
+/** The name for the copy of a file. `number` tells several copies of one minute apart. */
+export function conflictName(
+  name: string,
+  { machine, modified, number }: Omit<Loser, "sha256"> & { readonly number: number },
+): string {
+  const last = basename(name);
+  const ending = isLongerThan(extname(last), endingBytesMax) ? "" : extname(last);
+  // Windows and exFAT allow no colons.
+  const date = dateText(new Date(modified)).replace(":", ".");
+  const writer = machine.replace(/[^\p{L}\p{N}.]+/gu, "-");
+  const end = ` (conflict ${writer} ${date}${number === 1 ? "" : ` ${number}`})${ending}`;
+  const start = [...last.slice(0, last.length - ending.length)];
+  while (start.length > 0 && isLongerThan(start.join("") + end, nameBytesMax)) start.pop();
+  return name.slice(0, -last.length) + start.join("") + end;
+}
+
+/** Writes the copies of one mirror. Each method returns the name of the copy, and throws if there is none. */
+export class ConflictCopies {
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+
+  constructor(parts: MirrorParts, books: Bookkeeping) {
+    this.#parts = parts;
+    this.#books = books;
+  }
+
+  /** Keeps the content at `source`, which was saved on this machine, and loses against the record `winner`. */
+  keepLocal(
+    name: string,
+    { source, winner, sha256, modified }: Omit<Loser, "machine"> & {
+      readonly source: string;
+      readonly winner: FileRecord;
+    },
+  ): Promise<string> {
+    return this.#keep(name, {
+      loser: { sha256, modified, machine: hostName() ?? "localhost" },
+      record: winner,
+      write: (path) => copyChecked(source, { path, sha256, mode: null }),
+    });
+  }
+
+  /** Keeps the current file of the ring, which loses against the file of the folder. */
+  keepRemote(
+    client: RingClient,
+    { name, record }: { readonly name: string; readonly record: FileRecord },
+  ): Promise<string> {
+    const { tree, ring, place } = this.#parts;
+    const { sha256, modified = stampMillis(record.stamp) } = record;
+    const write = async (path: string, copy: string) => {
+      if (!await download(client, record, path)) return false;
+      if (tree.traits.keepsModes) {
+        // A file that only its owner can read gets no copy that others can.
+        Deno.chmodSync(path, (Deno.statSync(tree.pathOf(name)).mode ?? 0o600) & 0o777);
+      }
+      using file = await Deno.open(path);
+      await file.sync();
+      if (!place.isPrivate || !isFromGuest(record)) return true;
+      // Sent as a new file, a guest's page would run as one of the owner's.
+      using source = await openFile(path);
+      await client.put(ring.nameInRing(copy), {
+        ...{ size: source.size, body: source.body, modified },
+        ...{ source: record.name, replaces: "", mirrored: true },
+      });
+      return true;
+    };
+    const loser = { sha256, modified, machine: originOf(record).by ?? "unknown" };
+    return this.#keep(name, { loser, record, write });
+  }
+
+  /** `write` returns whether it has written the loser to a temporary path. `record` gives the executable bit. */
+  async #keep(
+    name: string,
+    { loser, record, write }: {
+      readonly loser: Loser;
+      readonly record: FileRecord;
+      readonly write: (path: string, copy: string) => Promise<boolean>;
+    },
+  ): Promise<string> {
+    const { writer } = this.#parts;
+    const { copy, isThere } = await this.#chooseName(name, loser);
+    if (isThere) return copy;
+    const path = writer.newTemporaryPath();
+    try {
+      const dated = { ...record, modified: loser.modified };
+      const isPlaced = await write(path, copy) && writer.makeFolders(copy) === undefined &&
+        writer.place(dated, { name: copy, path, replaces: undefined }) !== undefined;
+      if (!isPlaced) throw new FileChangedError(name);
+    } finally {
+      if (exists(path)) Deno.removeSync(path);
+    }
+    await writer.syncFolder(parentOf(copy));
+    this.#books.planAgain(copy);
+    return copy;
+  }
+
+  /** Finds a free name, or the copy that an earlier try has made. */
+  async #chooseName(name: string, loser: Loser): Promise<{ copy: string; isThere: boolean }> {
+    const { tree } = this.#parts;
+    for (let number = 1; number <= numberMax; number++) {
+      const copy = conflictName(name, { ...loser, number });
+      const { type } = tree.look(copy);
+      const isThere = type === "file" && await hashFile(tree.pathOf(copy)) === loser.sha256;
+      if (isThere || type === "absent") return { copy, isThere };
+    }
+    throw new LocalError(`Cannot keep both changes of ${name}: there is no free name beside it`);
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * Finds the files that may be missing or cut off although nobody has deleted or changed them:
+ *
+ * - The folder is a copy, with its state. The copy may have ended early.
+ * - `.ringignore` has changed. Files may have been removed while they were ignored, to make room.
+ *
+ * The state remembers these circumstances, and notes new ones only when the doubted files were dealt with.
+ */
+import { LocalError } from "../../cli/errors.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { ifFound } from "../../storage/data_directory.ts";
+import { ignoreFileName } from "../folder/excluded_files.ts";
+import type { Contents, MirrorParts } from "./bookkeeping.ts";
+import { MirroredFolder } from "./mirrored_folder.ts";
+import type { Entry } from "./plan.ts";
+
+/** The circumstances in which a missing file was deleted by a person. */
+interface Circumstances {
+  /** Identifies the file of the state. A copy has another inode, or another time of creation. */
+  readonly stateFile: string;
+  /** The version of `.ringignore`. */
+  readonly rules: string;
+  readonly hasIgnoreFile: boolean;
+}
+
+/** The doubted files of one mirror. */
+export class DoubtedFiles {
+  /** The missing files that must not be deleted in the ring. */
+  readonly missing = new Set<string>();
+  /** The files of a copy that are shorter than in the state. */
+  readonly #short = new Set<string>();
+  readonly #parts: MirrorParts;
+  readonly #stateFile: string;
+  /** The circumstances at the last call of {@linkcode collect}. */
+  #seen: Circumstances;
+
+  constructor(parts: MirrorParts) {
+    const { tree, state } = this.#parts = parts;
+    // A dry run may have no state on the disk.
+    const { ino, birthtime } = ifFound(() => Deno.statSync(MirroredFolder.statePath(tree.root))) ??
+      {};
+    // FAT has other inodes after each mount.
+    this.#stateFile = `${tree.traits.keepsModes ? ino : ""} ${birthtime?.getTime()}`;
+    const trusted = state.fact("trusted");
+    this.#seen = trusted !== "" ? JSON.parse(trusted) : {
+      stateFile: this.#stateFile,
+      rules: state.fact("rules"),
+      hasIgnoreFile: false,
+    };
+  }
+
+  /**
+   * Collects the doubted files after the folder has found its changes.
+   *
+   * @throws {LocalError} if a copy lacks its `.ringignore`: it would send the files that were listed there.
+   */
+  collect(): void {
+    const { path, tree, folder, state, selection: { version: rules } } = this.#parts;
+    const hasIgnoreFile = tree.look(ignoreFileName).type !== "absent";
+    const isCopy = this.#seen.stateFile !== this.#stateFile;
+    if (isCopy && this.#seen.hasIgnoreFile && !hasIgnoreFile) {
+      throw new LocalError(
+        `Nothing is mirrored, as ${quoteText(path)} is a copy that lacks its ${ignoreFileName}: ` +
+          "copy that file, too, or create an empty one",
+      );
+    }
+    for (const name of isCopy || rules !== this.#seen.rules ? folder.changed.keys() : []) {
+      const synced = state.findFile(name);
+      if (synced === undefined) continue;
+      const size = this.#sizeOf(name);
+      if (size === undefined) this.missing.add(name);
+      else if (isCopy && size < synced.facts.size) this.#short.add(name);
+    }
+    this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
+  }
+
+  /** The size of a file; `undefined` if it is missing, or cannot be read. */
+  #sizeOf(name: string): number | undefined {
+    try {
+      const found = this.#parts.tree.look(name);
+      return found.type === "file" ? found.facts.size : undefined;
+    } catch (error) {
+      if (!(error instanceof LocalError)) throw error;
+      return undefined;
+    }
+  }
+
+  /** The entries for the planner. A file that may be cut off is a conflict, so the whole one is kept. */
+  correct(entries: readonly Entry[], contents: Contents): readonly Entry[] {
+    if (this.#short.size === 0) return entries;
+    // Only the state shows that a file was renamed, and has to stay private.
+    const present = new Set(contents.values().map(({ sha256 }) => sha256));
+    return entries.map((entry) =>
+      this.#short.has(entry.name) && !present.has(entry.synced?.sha256 ?? "")
+        ? { ...entry, synced: undefined }
+        : entry
+    );
+  }
+
+  /** Drops the files that were dealt with. Call this after the state was saved. */
+  settle(): void {
+    const { folder, state } = this.#parts;
+    for (const names of [this.missing, this.#short]) {
+      for (const name of names) if (!folder.changed.has(name)) names.delete(name);
+    }
+    if (this.missing.size + this.#short.size > 0) return;
+    state.noteFact("trusted", JSON.stringify(this.#seen));
+  }
+}

@@ -1,0 +1,305 @@
+/**
+ * Finds the names that are due: those that have changed on one side, and have come to rest. For each of them, reads what the
+ * planner needs to know.
+ */
+import { foldersOf, nameError } from "../../protocol/records/name.ts";
+import { Turns } from "../../turn.ts";
+import { exclusionLines, exclusionSentence } from "../folder/excluded_files.ts";
+import { hashFile } from "../folder/read_file.ts";
+import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
+import { withDatabaseLogs } from "./database_logs.ts";
+import { type FoundFile, isMissing } from "./local_tree.ts";
+import { type Entry, heldMin } from "./plan.ts";
+import { type FileFacts, isSameFile, type SyncedFile } from "./state.ts";
+import { TaskQueue } from "./task_queue.ts";
+
+/** How long a file must be unchanged before it is sent, in milliseconds: a known one, and a new one. */
+const restMs = { known: 50, added: 200 };
+
+/** How long a file must be gone before it is deleted in the ring, in milliseconds; and if most files are gone. */
+const goneMs = { some: 2000, most: 10_000 };
+
+/** How long a changed file waits for its event, if the ring has reported its name first, in milliseconds. */
+const eventMsMax = 5000;
+
+/** From this number on, files are changed together. */
+export const togetherMin = 8;
+
+/** Larger files are hashed and transferred on their own, so that others do not wait for them, in bytes. */
+export const apartBytesMin = 4 * 1024 * 1024;
+
+/** The names that are due, and the contents of their files. */
+export interface Due {
+  readonly entries: readonly Entry[];
+  readonly contents: Contents;
+  /** The changed names that are not due yet. Files that are due may have had these names. */
+  readonly waiting: readonly string[];
+  /** For the planner: 0 if all files of the folder are gone. */
+  readonly leftCount: number;
+  /** The time until more names are due, in milliseconds. */
+  readonly nextMs: number;
+}
+
+/** The result of a look at one name. */
+type Examined =
+  | { readonly type: "due"; readonly entry: Entry; readonly content?: Content }
+  /** The file was deleted in the folder. */
+  | { readonly type: "gone"; readonly entry: Entry }
+  /** The file is not complete or not hashed yet; `ms` is the time until it may be. */
+  | { readonly type: "waits"; readonly ms: number; readonly facts?: FileFacts }
+  /** `missed` is the file or the folder of the ring that is left out, if the user may miss it. */
+  | { readonly type: "skipped"; readonly missed?: string | undefined };
+
+const skipped = { type: "skipped" } as const;
+
+/** The changed names of one mirror. */
+export class DueNames {
+  /** Large files that are being transferred on their own. */
+  readonly apart = new Set<string>();
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+  /** Large files that are being hashed. */
+  readonly #hashing = new Set<string>();
+  readonly #hashQueue = new TaskQueue(1);
+
+  constructor(parts: MirrorParts, books: Bookkeeping) {
+    this.#parts = parts;
+    this.#books = books;
+  }
+
+  /** Collects the names that have come to rest at the time `now`. With `Infinity`, waits for nothing, and collects all. */
+  async collect(now: number): Promise<Due> {
+    const { folder, ring, state } = this.#parts;
+    const examinedAs: Record<"due" | "gone", Entry[]> = { due: [], gone: [] };
+    const waiting: string[] = [];
+    const missed: string[] = [];
+    /** The sizes and dates of the files that wait. */
+    const awaited = new Set<string>();
+    const contents = new Map<string, Content>();
+    let nextMs = Infinity;
+    /** Whether a file that is not due yet may be a moved one. */
+    let expectsMove = false;
+    const turns = new Turns();
+    for (const name of new Set([...folder.changed.keys(), ...ring.changed.keys()])) {
+      await turns.share();
+      if (this.apart.has(name) || this.#books.isPostponed(name, now)) {
+        waiting.push(name);
+        continue;
+      }
+      try {
+        const examined = await this.#examine(name, now);
+        if (examined.type === "skipped" && examined.missed) missed.push(examined.missed);
+        if (examined.type === "gone") examinedAs.gone.push(examined.entry);
+        if (examined.type === "waits") {
+          nextMs = Math.min(nextMs, examined.ms);
+          waiting.push(name);
+          if (examined.facts !== undefined) awaited.add(sizeAndDate(examined.facts));
+        }
+        expectsMove ||= this.#hashing.has(name) && state.findFile(name) === undefined;
+        if (examined.type !== "due") continue;
+        examinedAs.due.push(examined.entry);
+        if (examined.content !== undefined) contents.set(name, examined.content);
+      } catch (error) {
+        if (isMissing(error)) this.#books.planAgain(name);
+        else this.#books.postpone(name, error);
+      }
+    }
+    this.#parts.notes.noteNotFetched(missed);
+    const { due, gone } = withDatabaseLogs(examinedAs, waiting);
+    // After `mv log log.1`, a new `log` waits for `log.1`: only the state of `log` shows that `log.1` was renamed.
+    const entries = awaited.size === 0 ? due : due.filter(({ name }) => {
+      const facts = state.findFile(name)?.facts;
+      return facts === undefined || !awaited.has(sizeAndDate(facts));
+    });
+    const found = { contents, waiting };
+    // All deletions wait for the last one, so that they are one change.
+    const goneAt = gone.reduce((at, { name }) => Math.max(at, folder.changed.get(name) ?? 0), 0);
+    const isMost = gone.length > 1 && gone.length * 2 > state.fileCount;
+    const leftMs = goneAt + (isMost ? goneMs.most : goneMs.some) - now;
+    if (gone.length === 0 || (leftMs <= 0 && !expectsMove && !folder.hasEvents)) {
+      return { ...found, entries: [...entries, ...gone], nextMs, leftCount: this.#countLeft(gone) };
+    }
+    if (leftMs > 0) nextMs = Math.min(nextMs, leftMs);
+    return { ...found, entries: withoutDeletions(entries, gone), nextMs, leftCount: Infinity };
+  }
+
+  async #examine(name: string, now: number): Promise<Examined> {
+    const { tree, selection, folder, ring, state, notes } = this.#parts;
+    if (ring.isInBucket(name) || selection.reasonForFile(name) !== undefined) {
+      const missed = ring.hasNew(name) ? selection.findMissed(name) : undefined;
+      this.#books.settle(name);
+      return { ...skipped, missed };
+    }
+    const last = state.find(name);
+    const synced = last?.sha256 === undefined ? undefined : last;
+    const remote = ring.find(name);
+    if (remote?.deleted && last === undefined && !folder.changed.has(name)) {
+      // The folder has never had this file.
+      this.#books.settle(name);
+      return skipped;
+    }
+    const found = tree.look(name);
+    const isChanged = synced !== undefined &&
+      (found.type !== "file" || !isSameFile(found.facts, synced.facts));
+    // The event of this change has not arrived yet, and may show a rename. The event replaces this later time.
+    if (isChanged && !folder.changed.has(name)) {
+      folder.changed.set(name, performance.now() + eventMsMax);
+    }
+    if (found.type === "file") {
+      const invalid = synced === undefined ? nameError(ring.nameInRing(name)) : undefined;
+      if (invalid !== undefined) {
+        notes.note(invalid);
+        this.#books.settle(name);
+        return skipped;
+      }
+      const content = await this.#read(name, { found, synced, now });
+      if ("ms" in content) return { ...content, facts: found.facts };
+      const { sha256, facts, isExecutable } = content;
+      if (sha256 !== synced?.sha256 && sha256 !== remote?.sha256 && this.#isSecret(name)) {
+        folder.changed.delete(name);
+        return skipped;
+      }
+      const local = { sha256, modified: facts.modified, isExecutable };
+      // A power failure comes before a start, so only a scan can find its damage.
+      const isLost = synced !== undefined && folder.changed.get(name) === -Infinity &&
+        isDamaged(facts, { before: synced.facts, wasInterrupted: state.wasInterrupted });
+      return {
+        type: "due",
+        content,
+        entry: { name, local, remote, synced: isLost ? undefined : last },
+      };
+    }
+    const entry = { name, synced: last, remote };
+    // A folder has taken the place of the file, or only the case of its name has changed.
+    const isReplaced = found.type === "folder" || found.type === "spelling";
+    if (synced !== undefined && (found.type === "absent" || (isReplaced && !ring.hasNew(name)))) {
+      return { type: "gone", entry };
+    }
+    if (found.type === "absent") return { type: "due", entry };
+    folder.changed.delete(name);
+    if (remote === undefined || remote.deleted) this.#books.settle(name);
+    // The files in the folder may be about to be deleted.
+    else if (found.type === "folder" && state.names(name).some((file) => ring.changed.has(file))) {
+      return { type: "waits", ms: restMs.added };
+    } else this.#books.noteObstacle(name, found.type);
+    return skipped;
+  }
+
+  /** Finds out the content of a file, unless a program is still writing it. */
+  async #read(
+    name: string,
+    { found, synced, now }: { found: FoundFile; synced: SyncedFile | undefined; now: number },
+  ): Promise<Content | Extract<Examined, { type: "waits" }>> {
+    const { folder } = this.#parts;
+    const { facts, isExecutable = synced?.isExecutable ?? false } = found;
+    const isHashed = (known: { facts: FileFacts }) =>
+      isSameFile(facts, known.facts) && !folder.doubted.has(name);
+    const hashed = this.#books.hashes.get(name);
+    if (hashed === undefined && synced !== undefined && isHashed(synced)) {
+      return { sha256: synced.sha256, facts, isExecutable };
+    }
+    if (folder.isWriting(name) || this.#hashing.has(name)) return { type: "waits", ms: Infinity };
+    const known = hashed !== undefined && isHashed(hashed) ? hashed.sha256 : undefined;
+    if (known === undefined && facts.size > apartBytesMin && now < Infinity) {
+      void this.#hashApart(name, facts);
+      return { type: "waits", ms: Infinity };
+    }
+    // A file in a new folder may have no events. Then only its date shows that it was just written.
+    const ageMs = Math.abs(Date.now() - facts.modified);
+    const restedMs = Math.min(now - (folder.changed.get(name) ?? -Infinity), ageMs);
+    const ms = now === Infinity ? 0 : (synced ? restMs.known : restMs.added) - restedMs;
+    if (ms > 0) return { type: "waits", ms };
+    return { sha256: known ?? await this.#hash(name, facts), facts, isExecutable };
+  }
+
+  /** Hashes a file. If it changes meanwhile, it has other facts, and no step is carried out with this hash. */
+  async #hash(name: string, facts: FileFacts): Promise<string> {
+    const { tree, folder } = this.#parts;
+    folder.doubted.delete(name);
+    const sha256 = await hashFile(tree.pathOf(name), facts.size);
+    this.#books.hashes.set(name, { sha256, facts });
+    return sha256;
+  }
+
+  async #hashApart(name: string, facts: FileFacts): Promise<void> {
+    this.#hashing.add(name);
+    try {
+      await this.#hashQueue.run(() => this.#hash(name, facts));
+    } catch (error) {
+      if (!isMissing(error)) this.#books.postpone(name, error);
+    } finally {
+      this.#hashing.delete(name);
+      this.#parts.alarm.ring();
+    }
+  }
+
+  /** Whether a file must not be sent, because it contains a private key or the like. */
+  #isSecret(name: string): boolean {
+    const { selection, notes } = this.#parts;
+    const reason = selection.reasonForContent(name);
+    if (reason === undefined) return false;
+    const file = { name, reason };
+    const lines = reason === "key" ? exclusionLines([file]) : [exclusionSentence(file)];
+    for (const line of lines) notes.note(line);
+    return true;
+  }
+
+  /**
+   * 0 if no file is left beside those that are gone. Files that have come after the first one was gone do not count, nor do
+   * hidden ones, which `rm -rf *` leaves.
+   */
+  #countLeft(entries: readonly Entry[]): number {
+    const { folder, state } = this.#parts;
+    if (entries.length < heldMin) return state.fileCount - entries.length;
+    const gone = new Set(entries.map(({ name }) => name));
+    const now = performance.now();
+    const goneAt = entries.reduce(
+      (at, { name }) => Math.min(at, folder.changed.get(name) ?? at),
+      now,
+    );
+    // The change time of a file is in whole seconds.
+    const goneSecond = Math.floor((Date.now() - now + Math.max(goneAt, 0)) / 1000) * 1000;
+    const isLeft = (name: string) =>
+      !gone.has(name) && !name.startsWith(".") &&
+      (state.findFile(name)?.facts.changed ?? Infinity) < goneSecond;
+    return state.names().some(isLeft) ? state.fileCount - gone.size : 0;
+  }
+}
+
+/**
+ * Whether a power failure has damaged a file, so that nobody has saved it as it is. `before` are its facts in the state. A
+ * program can shorten a file and keep its date, too, but then the change time is a later one.
+ */
+export function isDamaged(
+  { size, modified, changed }: FileFacts,
+  { before, wasInterrupted }: { readonly before: FileFacts; readonly wasInterrupted: boolean },
+): boolean {
+  if (size >= before.size) return false;
+  // Dates in whole seconds can be the same for two saves.
+  const hasOldDate = modified === before.modified && (wasInterrupted || modified % 1000 !== 0);
+  return size === 0 ? wasInterrupted || hasOldDate : hasOldDate && changed <= before.changed;
+}
+
+/** The facts that a file keeps when it is renamed. */
+function sizeAndDate({ size, modified }: FileFacts): string {
+  return `${size} ${modified}`;
+}
+
+/** The entries that need not wait for the deletions in `gone`. Moved files do not wait. */
+function withoutDeletions(entries: readonly Entry[], gone: readonly Entry[]): readonly Entry[] {
+  const added = new Set(
+    entries.flatMap(({ local, synced }) => local?.sha256 === synced?.sha256 ? [] : local?.sha256),
+  );
+  const { moved = [], deleted = [] } = Object.groupBy(
+    gone,
+    ({ synced }) => added.has(synced?.sha256 ?? "") ? "moved" : "deleted",
+  );
+  // Programs such as `git checkout` delete and create files together.
+  if (deleted.length > 0 && entries.length >= togetherMin) return [];
+  // The ring cannot have a file and a folder of the same name.
+  const files = new Set(deleted.map(({ name }) => name));
+  const folders = new Set(deleted.flatMap(({ name }) => foldersOf(name)));
+  const isBlocked = ({ name }: Entry) =>
+    folders.has(name) || foldersOf(name).some((folder) => files.has(folder));
+  return entries.some(isBlocked) ? [] : [...entries, ...moved];
+}

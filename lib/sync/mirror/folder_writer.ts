@@ -1,0 +1,221 @@
+/**
+ * Writes into the folder of a mirror, so that no program sees a part of a file, and nothing that a program saves is lost.
+ *
+ * 1. A new file is written in `.ring/tmp`, and then renamed, if its place is still as the plan expects.
+ * 2. A replaced or deleted file stays in `.ring/tmp` for a while, as a program may still have it open.
+ */
+import { localFailure } from "../../cli/errors.ts";
+import { foldersOf } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import {
+  type DiskTraits,
+  exists,
+  factsOf,
+  isMissing,
+  type LocalTree,
+  type Obstacle,
+  ownFolder,
+} from "./local_tree.ts";
+import { isExecutable } from "./plan.ts";
+import type { FileFacts } from "./state.ts";
+
+const temporaryFolder = `${ownFolder}/tmp`;
+
+/** How long a replaced file is kept, in milliseconds. */
+const replacedMs = 10_000;
+
+/** A file that was replaced or deleted by the mirror. */
+interface Replaced {
+  readonly facts: FileFacts;
+  /** The record that has replaced it. */
+  readonly record: FileRecord;
+  readonly until: number;
+}
+
+/** Creates the folder for the state and for temporary files. Git leaves it alone, also in `git stash -u`. */
+export function makeOwnFolder(root: string): void {
+  Deno.mkdirSync(`${root}/${temporaryFolder}`, { recursive: true, mode: 0o700 });
+  try {
+    const path = `${root}/${ownFolder}/.gitignore`;
+    if (!exists(path) || Deno.statSync(path).size === 0) Deno.writeTextFileSync(path, "*\n");
+  } catch (error) {
+    // A mirror starts on a full disk, too. The next start tries again.
+    const isFull = error instanceof Error && /\(os error (28|69|122)\)/.test(error.message);
+    if (!isFull) throw error;
+  }
+}
+
+/** Removes the temporary files of an earlier run, and tries out what the disk can do. */
+export function prepareDisk(root: string): DiskTraits {
+  const folder = `${root}/${temporaryFolder}`;
+  for (const { name } of Deno.readDirSync(folder)) Deno.removeSync(`${folder}/${name}`);
+  const probe = `${folder}/a`;
+  Deno.writeTextFileSync(probe, "");
+  const keepsModes = [0o700, 0o600].every((mode) => {
+    try {
+      Deno.chmodSync(probe, mode);
+    } catch {
+      return false; // some disks refuse it, others ignore it
+    }
+    return ((Deno.statSync(probe).mode ?? 0) & 0o100) === (mode & 0o100);
+  });
+  const ignoresCase = exists(`${folder}/A`);
+  Deno.removeSync(probe);
+  return { ignoresCase, keepsModes };
+}
+
+/** Changes the files of one folder. */
+export class FolderWriter {
+  readonly #tree: LocalTree;
+  /** By their temporary paths, the oldest first. */
+  readonly #replaced = new Map<string, Replaced>();
+  #temporaryCount = 0;
+
+  constructor(tree: LocalTree) {
+    this.#tree = tree;
+  }
+
+  /** The path for a new temporary file. */
+  newTemporaryPath(): string {
+    return `${this.#tree.root}/${temporaryFolder}/${++this.#temporaryCount}`;
+  }
+
+  /** Creates the folders that a file is in. Returns what is in the way, if that is not possible. */
+  makeFolders(name: string): Obstacle | undefined {
+    for (const folder of foldersOf(name)) {
+      const { type } = this.#tree.look(folder);
+      if (type === "file" || type === "link") return "belowLink";
+      if (type === "folder") continue;
+      if (type !== "absent") return type;
+      const path = this.#tree.pathOf(folder);
+      try {
+        Deno.mkdirSync(path);
+      } catch (error) {
+        throw localFailure(error, `create ${path}`);
+      }
+    }
+    return undefined;
+  }
+
+  /** Moves a file away to `path`, if it still has these facts. Returns whether it has. */
+  take(name: string, { facts, path }: { facts: FileFacts; path: string }): boolean {
+    if (!this.#tree.isUnchanged(name, facts)) return false;
+    Deno.renameSync(this.#tree.pathOf(name), path);
+    return true;
+  }
+
+  /**
+   * Puts the complete file at `path` in the place of the one with the facts `replaces`, or of none. Returns its facts there;
+   * `undefined` if somebody has changed the name meanwhile.
+   */
+  place(
+    record: FileRecord,
+    { name, path, replaces }: { name: string; path: string; replaces: FileFacts | undefined },
+  ): FileFacts | undefined {
+    const { modified } = record;
+    if (modified !== undefined) Deno.utimeSync(path, new Date(), new Date(modified));
+    if (!this.#tree.isUnchanged(name, replaces)) return undefined;
+    const target = this.#tree.pathOf(name);
+    // A file that only its owner could read stays so.
+    this.#setMode(path, { record, like: replaces === undefined ? path : target });
+    const facts = factsOf(Deno.lstatSync(path));
+    if (replaces !== undefined) {
+      const old = this.newTemporaryPath();
+      try {
+        Deno.linkSync(target, old);
+      } catch {
+        // FAT has no links: for a moment there is no file.
+        Deno.renameSync(target, old);
+      }
+      this.#keepReplaced(old, { record, facts: replaces });
+    }
+    Deno.renameSync(path, target);
+    try {
+      // Only the change time is read now: a program may have written into the file already.
+      return { ...facts, changed: factsOf(Deno.lstatSync(target)).changed };
+    } catch (error) {
+      // A program has moved or deleted the file already. The file counts as placed, so that it does not come back.
+      if (isMissing(error)) return facts;
+      throw error;
+    }
+  }
+
+  /** Gives a file the executable bit of a record, if it still has these facts. Returns its new facts. */
+  changeMode(
+    record: FileRecord,
+    { name, facts }: { name: string; facts: FileFacts },
+  ): FileFacts | undefined {
+    if (!this.#tree.isUnchanged(name, facts)) return undefined;
+    const path = this.#tree.pathOf(name);
+    this.#setMode(path, { record, like: path });
+    return { ...facts, changed: factsOf(Deno.lstatSync(path)).changed };
+  }
+
+  /** Sets the permissions of the file at `like`. Everybody who may read an executable file may run it, as with git. */
+  #setMode(path: string, { record, like }: { record: FileRecord; like: string }): void {
+    if (!this.#tree.traits.keepsModes) return;
+    const before = (Deno.lstatSync(like).mode ?? 0) & 0o777;
+    const isAsWanted = ((before & 0o100) !== 0) === isExecutable(record);
+    if (isAsWanted && like === path) return;
+    const changed = isExecutable(record) ? before | (before & 0o444) >> 2 : before & 0o666;
+    Deno.chmodSync(path, isAsWanted ? before : changed);
+  }
+
+  /** Deletes a file, if it still has these facts. Returns whether it has. */
+  erase(record: FileRecord, { name, facts }: { name: string; facts: FileFacts }): boolean {
+    const old = this.newTemporaryPath();
+    if (!this.take(name, { facts, path: old })) return false;
+    this.#keepReplaced(old, { record, facts });
+    return true;
+  }
+
+  /** Removes the folders that a file was in, if they are empty. */
+  removeEmptyFolders(name: string): void {
+    for (const folder of foldersOf(name).reverse()) {
+      if (this.#tree.look(folder).type !== "folder") continue;
+      try {
+        Deno.removeSync(this.#tree.pathOf(folder));
+      } catch {
+        return; // it is not empty
+      }
+    }
+  }
+
+  /** Makes the entries of a folder durable, if it is still there. */
+  async syncFolder(folder: string): Promise<void> {
+    try {
+      using directory = await Deno.open(this.#tree.pathOf(folder));
+      await directory.sync();
+    } catch (error) {
+      // Some network file systems cannot sync a folder.
+      const isUnsupported = error instanceof Error && /\(os error (22|38|95)\)/.test(error.message);
+      if (!isMissing(error) && !isUnsupported) throw error;
+    }
+  }
+
+  #keepReplaced(path: string, replaced: Omit<Replaced, "until">): void {
+    this.#replaced.set(path, { ...replaced, until: performance.now() + replacedMs });
+  }
+
+  /** Whether replaced files are still kept. */
+  get hasReplaced(): boolean {
+    return this.#replaced.size > 0;
+  }
+
+  /** Removes replaced files after some time. `keep` gets those that a program has written to since. */
+  async dropReplaced(keep: (path: string, record: FileRecord) => Promise<void>): Promise<void> {
+    const now = performance.now();
+    for (const [path, { record, facts, until }] of this.#replaced) {
+      if (until > now) return;
+      // If `keep` fails, the file is tried again later.
+      this.#replaced.delete(path);
+      this.#keepReplaced(path, { record, facts });
+      if (exists(path)) {
+        const { size, modified } = factsOf(Deno.statSync(path));
+        if (size !== facts.size || modified !== facts.modified) await keep(path, record);
+        Deno.removeSync(path);
+      }
+      this.#replaced.delete(path);
+    }
+  }
+}

@@ -1,0 +1,55 @@
+/**
+ * Holds back the deletions that `ring undo` could not take back, as the servers lack the room for their versions. Nobody
+ * watches a mirror, so it cannot ask: the files stay in the ring until a person deletes them there.
+ */
+import { canUndo, commonName } from "../../cli/client/place.ts";
+import { LocalError } from "../../cli/errors.ts";
+import { countText, shellWord, sizeText } from "../../cli/output.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
+import type { Entry, RingStep } from "./plan.ts";
+
+/** The deletions of one mirror. */
+export class LastingDeletions {
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+  /** The files that were held back, and why. They stay so: a few at a time would fit, and push each other out. */
+  readonly #held = new Map<string, LocalError>();
+
+  constructor(parts: MirrorParts, books: Bookkeeping) {
+    this.#parts = parts;
+    this.#books = books;
+  }
+
+  /** Returns the steps that may be carried out, and postpones the others. */
+  async holdBack(
+    steps: readonly RingStep[],
+    entries: readonly Entry[],
+  ): Promise<readonly RingStep[]> {
+    const { context, folder, yes } = this.#parts;
+    if (yes) return steps;
+    for (const name of this.#held.keys()) if (!folder.changed.has(name)) this.#held.delete(name);
+    const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
+    const deleted = new Set(steps.flatMap(({ type, name }) => type === "remove" ? name : []))
+      .difference(moved);
+    const fresh = deleted.difference(this.#held);
+    const records = entries.flatMap(({ name, remote }) => fresh.has(name) ? remote ?? [] : []);
+    if (records.length > 0 && !canUndo(await context.ask((client) => client.status()), records)) {
+      const error = new LocalError(heldText(records));
+      for (const name of fresh) this.#held.set(name, error);
+    }
+    const held = deleted.intersection(this.#held);
+    for (const name of held) this.#books.postpone(name, this.#held.get(name));
+    return steps.filter(({ name }) => !held.has(name));
+  }
+}
+
+function heldText(records: readonly FileRecord[]): string {
+  const bytes = records.reduce((sum, { size }) => sum + size, 0);
+  const place = shellWord(commonName(records.map(({ name }) => name)) || "/");
+  return `Left ${countText(records.length, ["deleted file", "deleted files"])} of ${
+    sizeText(bytes)
+  } ` +
+    `in the ring, at ${place}: the servers have no room to take that back. ` +
+    "To delete anyway, use ring delete, or start the mirror with --yes; to get a file back, use ring get";
+}

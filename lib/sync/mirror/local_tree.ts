@@ -1,0 +1,176 @@
+/**
+ * The tree of files in the folder of a mirror: tells what is under a name, without leaving the folder or its disk.
+ *
+ * All names are those of the ring. The folder may encode their accents in another way, as on a Mac.
+ */
+import { localFailure } from "../../cli/errors.ts";
+import { type FileFacts, isSameFile } from "./state.ts";
+
+/** The folder for the state, and for files that are being downloaded or were just replaced. */
+export const ownFolder = ".ring";
+
+/** A file in the folder. */
+export interface FoundFile {
+  readonly type: "file";
+  readonly facts: FileFacts;
+  /** `undefined` if the disk keeps no permissions. */
+  readonly isExecutable: boolean | undefined;
+}
+
+/** The thing under a name in the folder. */
+export type Found = FoundFile | { readonly type: "absent" | Obstacle };
+
+/** Why a file of the ring cannot be saved in the folder. */
+export const obstacles = {
+  folder: "the folder has a folder of this name",
+  link: "the folder has a link of this name",
+  belowLink: "a part of its path is a link or a file here",
+  otherDisk: "another disk is mounted at its place",
+  spelling: "the disk takes its name for that of another file",
+} as const;
+
+export type Obstacle = keyof typeof obstacles;
+
+/** The properties in which file systems differ. FAT and exFAT ignore case, and keep no permissions. */
+export interface DiskTraits {
+  readonly ignoresCase: boolean;
+  readonly keepsModes: boolean;
+}
+
+/** The files below one folder. */
+export class LocalTree {
+  readonly #device: number;
+  /** The last parts of the names that are encoded in another way here. */
+  readonly #spelled = new Map<string, string>();
+  /** The folders that were found since {@linkcode refresh}. */
+  readonly #folders = new Set<string>();
+  /** The exact names in some folders of a disk that ignores case. */
+  readonly #listings = new Map<string, ReadonlySet<string>>();
+
+  /** `root` is a path without links. */
+  constructor(readonly root: string, readonly traits: DiskTraits) {
+    this.#device = Deno.statSync(root).dev;
+  }
+
+  /** Forgets what is known about folders, as they may have changed. */
+  refresh(): void {
+    this.#folders.clear();
+    this.#listings.clear();
+  }
+
+  /**
+   * Looks what is under a name.
+   *
+   * @throws {LocalError} if that cannot be read.
+   */
+  look(name: string): Found {
+    const parent = parentOf(name);
+    if (parent !== "" && !this.#folders.has(parent)) {
+      const { type } = this.look(parent);
+      if (type !== "folder") {
+        return { type: type === "file" ? "absent" : type === "link" ? "belowLink" : type };
+      }
+    }
+    const path = this.pathOf(name);
+    try {
+      const info = Deno.lstatSync(path);
+      if (this.traits.ignoresCase && !this.#hasSpelling(name)) return { type: "spelling" };
+      if (info.isFile) {
+        const isExecutable = this.traits.keepsModes ? ((info.mode ?? 0) & 0o100) !== 0 : undefined;
+        return { type: "file", facts: factsOf(info), isExecutable };
+      }
+      if (!info.isDirectory) return { type: "link" };
+      // The files of another disk would count as deleted whenever it is not mounted.
+      if (info.dev !== this.#device) return { type: "otherDisk" };
+      this.#folders.add(name);
+      return { type: "folder" };
+    } catch (error) {
+      // A name that is not UTF-8 is listed with replacement characters, and cannot be opened.
+      const isUnreadable = name.includes("\ufffd") && this.#hasSpelling(name);
+      if (isMissing(error) && !isUnreadable) return { type: "absent" };
+      throw localFailure(error, `read ${path}`);
+    }
+  }
+
+  /** Whether a name is still as it was: a file with these facts, or nothing. */
+  isUnchanged(name: string, facts: FileFacts | undefined): boolean {
+    const found = this.look(name);
+    if (found.type === "file") return facts !== undefined && isSameFile(found.facts, facts);
+    return found.type === "absent" && facts === undefined;
+  }
+
+  /**
+   * Lists the entries of a folder, with their whole names; none if it is gone.
+   *
+   * @throws {LocalError} if it cannot be read.
+   */
+  list(folder: string): readonly { readonly name: string; readonly isDirectory: boolean }[] {
+    const prefix = folder && `${folder}/`;
+    try {
+      return Array.from(
+        Deno.readDirSync(this.pathOf(folder)),
+        ({ name, isDirectory }) => ({ name: this.#nameIn(prefix, name), isDirectory }),
+      );
+    } catch (error) {
+      if (isMissing(error)) return [];
+      throw localFailure(error, `read ${this.pathOf(folder)}`);
+    }
+  }
+
+  /** Whether the folder of a name lists exactly this name. */
+  #hasSpelling(name: string): boolean {
+    const parent = parentOf(name);
+    if (this.#listings.get(parent)?.has(name)) return true;
+    const names = new Set(this.list(parent).map((entry) => entry.name));
+    this.#listings.set(parent, names);
+    return names.has(name);
+  }
+
+  /** The path of a file, as the folder encodes it. */
+  pathOf(name: string): string {
+    if (name === "") return this.root;
+    if (this.#spelled.size === 0) return `${this.root}/${name}`;
+    const parent = parentOf(name);
+    const last = this.#spelled.get(name) ?? name.slice(parent === "" ? 0 : parent.length + 1);
+    return `${this.pathOf(parent)}/${last}`;
+  }
+
+  /** The name for a path in the folder; empty for the folder itself. */
+  nameOf(path: string): string {
+    return path.slice(this.root.length + 1).split("/")
+      .reduce((folder, part) => this.#nameIn(folder && `${folder}/`, part), "");
+  }
+
+  #nameIn(prefix: string, part: string): string {
+    const composed = part.normalize();
+    const name = prefix + composed;
+    if (composed !== part) this.#spelled.set(name, part);
+    else if (this.#spelled.has(name) && !exists(this.pathOf(name))) this.#spelled.delete(name);
+    return name;
+  }
+}
+
+/** The folder that has a file or a folder; empty at the top. */
+export function parentOf(name: string): string {
+  return name.slice(0, Math.max(0, name.lastIndexOf("/")));
+}
+
+export function factsOf({ size, mtime, ctime }: Deno.FileInfo): FileFacts {
+  return { size, modified: mtime?.getTime() ?? 0, changed: ctime?.getTime() ?? 0 };
+}
+
+/** Whether an error of the system says that there is nothing at a path. */
+export function isMissing(error: unknown): boolean {
+  return error instanceof Deno.errors.NotFound || error instanceof Deno.errors.NotADirectory;
+}
+
+/** Whether there is anything at a path. */
+export function exists(path: string): boolean {
+  try {
+    Deno.lstatSync(path);
+    return true;
+  } catch (error) {
+    if (isMissing(error)) return false;
+    throw error;
+  }
+}

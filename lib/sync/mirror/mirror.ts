@@ -1,0 +1,275 @@
+/**
+ * A mirror: keeps a folder equal with the ring, both ways.
+ *
+ * 1. `mirrored_folder.ts` and `mirrored_ring.ts` collect the names that may have changed.
+ * 2. `due_names.ts` waits until they have come to rest. Files that change together are one change of the ring.
+ * 3. `plan.ts` decides what to do.
+ * 4. `ring_changes.ts` and `folder_changes.ts` carry out each step, if both sides are still as the plan expects. Otherwise
+ *    the name is planned again.
+ * 5. `state.ts` remembers what both sides have in common then.
+ */
+import { countText, namesText } from "../../cli/output.ts";
+import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
+import { DoubtedFiles } from "./doubted_files.ts";
+import { apartBytesMin, type Due, DueNames, togetherMin } from "./due_names.ts";
+import { FolderChanges } from "./folder_changes.ts";
+import { LastingDeletions } from "./lasting_deletions.ts";
+import { withOlderVersions } from "./lost_state.ts";
+import { type FolderStep, type Plan, planMirror, type RingStep } from "./plan.ts";
+import { RingChanges } from "./ring_changes.ts";
+import { isSameFile } from "./state.ts";
+import { TaskQueue } from "./task_queue.ts";
+
+/** Many files are changed together when nothing has changed for `togetherRestMs`, or after `togetherMsMax`. */
+const togetherRestMs = 300;
+const togetherMsMax = 10_000;
+
+/**
+ * A file that has got an older date may come from a backup, whose `.ring` follows. The mirror waits until nothing has
+ * changed for `olderRestMs`, or for `olderMsMax`.
+ */
+const olderRestMs = 1000;
+const olderMsMax = 60_000;
+
+/** How many large files are transferred at the same time. */
+const apartAtOnceMax = 4;
+
+/** How often the mirror looks at the folder without an event, in milliseconds: while files wait, and at rest. */
+const lookMs = { busy: 1000, atRest: 30_000 };
+
+/** The pause after a failure, in milliseconds. */
+const retryMs = 1000;
+
+/** A folder and a ring that are being kept equal. */
+export class Mirror {
+  readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
+  readonly #names: DueNames;
+  readonly #doubted: DoubtedFiles;
+  readonly #lasting: LastingDeletions;
+  readonly #ringChanges: RingChanges;
+  readonly #folderChanges: FolderChanges;
+  readonly #apartQueue = new TaskQueue(apartAtOnceMax);
+  /** The time at which many files began to change, by the monotonic clock. */
+  #togetherSince = 0;
+  /** The time at which files began to get older dates. */
+  #olderSince = Infinity;
+  /** Whether the user was told that both sides are equal, since the start or the last failure. */
+  #isEqualTold = false;
+
+  constructor(parts: MirrorParts) {
+    this.#parts = parts;
+    this.#books = new Bookkeeping(parts);
+    this.#names = new DueNames(parts, this.#books);
+    this.#doubted = new DoubtedFiles(parts);
+    this.#lasting = new LastingDeletions(parts, this.#books);
+    this.#ringChanges = new RingChanges(parts, this.#books);
+    this.#folderChanges = new FolderChanges(parts, this.#books);
+  }
+
+  /** Keeps both sides equal until the folder is gone, or `signal` aborts. The process may end at any moment. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { path, folder, ring, notes, alarm } = this.#parts;
+    const fail = (error: unknown) => {
+      // The command has closed the state meanwhile.
+      if (signal.aborted) return;
+      notes.noteFailure(path, error);
+      this.#isEqualTold = false;
+    };
+    folder.watch();
+    const end = new AbortController();
+    signal.addEventListener("abort", () => alarm.ring(), { signal: end.signal });
+    const following = ring.follow(AbortSignal.any([end.signal, signal]), fail);
+    while (folder.isThere && !signal.aborted) {
+      let nextMs = lookMs.busy;
+      try {
+        if (ring.isReady) {
+          nextMs = Math.min(await this.#work(), folder.nextLookMs(performance.now()));
+        }
+      } catch (error) {
+        fail(error);
+        nextMs = retryMs;
+      }
+      await alarm.sleep(nextMs);
+    }
+    end.abort();
+    await following;
+  }
+
+  /** Saves what was done so far. */
+  async save(): Promise<void> {
+    await this.#books.save();
+  }
+
+  /** Plans the first comparison, and changes nothing. */
+  async compare(): Promise<Plan> {
+    await this.#parts.selection.refresh();
+    await this.#parts.folder.findChanges();
+    this.#doubted.collect();
+    return await this.#plan(await this.#names.collect(Infinity));
+  }
+
+  async #plan({ entries, contents, waiting, leftCount }: Due): Promise<Plan> {
+    const known = await withOlderVersions(entries, this.#parts);
+    return planMirror(this.#doubted.correct(known, contents), {
+      leftCount,
+      doubted: this.#doubted.missing,
+      waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
+    });
+  }
+
+  /** Does what is due. Returns after how many milliseconds there is more to do. */
+  async #work(): Promise<number> {
+    const { tree, selection, folder, writer, ring, state } = this.#parts;
+    tree.refresh();
+    if (await selection.refresh()) this.#applyRules();
+    for (const name of ring.lost) this.#books.planAgain(name);
+    ring.lost.clear();
+    await folder.findChanges();
+    this.#doubted.collect();
+    const now = performance.now();
+    if (folder.changed.size < togetherMin) this.#togetherSince = now;
+    const leftMs = togetherRestMs - folder.restMs(now);
+    if (leftMs > 0 && now > this.#togetherSince && now < this.#togetherSince + togetherMsMax) {
+      return leftMs;
+    }
+    const due = await this.#names.collect(now);
+    // The disk may have been taken away meanwhile.
+    if (!folder.isThere) return 0;
+    const olderMs = this.#waitForOlder(due.contents);
+    if (olderMs > 0) return olderMs;
+    if (due.entries.length > 0) await this.#carryOut(due);
+    await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
+    await this.#books.save();
+    this.#doubted.settle();
+    const isEqual = folder.changed.size + ring.changed.size + this.#names.apart.size === 0 &&
+      ring.isReady;
+    if (!isEqual) return Math.min(due.nextMs, lookMs.busy);
+    state.noteFact("restored", "");
+    state.noteFact("digest", ring.digest);
+    if (!this.#isEqualTold && ring.isConnected) this.#tellEqual();
+    return writer.hasReplaced ? lookMs.busy : lookMs.atRest;
+  }
+
+  /** The milliseconds that all changes have to wait because files have got older dates. */
+  #waitForOlder(contents: Contents): number {
+    const { state, folder } = this.#parts;
+    const isOlder = ([name, { sha256, facts }]: [string, Content]) => {
+      const synced = state.findFile(name);
+      return synced !== undefined && synced.sha256 !== sha256 &&
+        facts.modified < synced.facts.modified;
+    };
+    const now = performance.now();
+    const leftMs = contents.entries().some(isOlder) ? olderRestMs - folder.restMs(now) : 0;
+    this.#olderSince = leftMs > 0 ? Math.min(this.#olderSince, now) : Infinity;
+    return now < this.#olderSince + olderMsMax ? leftMs : 0;
+  }
+
+  /** Compares all files of both sides again if `.ringignore` has changed: other files may take part now. */
+  #applyRules(): void {
+    const { selection, folder, ring, state } = this.#parts;
+    if (selection.version === state.fact("rules")) return;
+    state.noteFact("digest", "");
+    state.noteFact("rules", selection.version);
+    folder.requireScan();
+    ring.requireComparison();
+  }
+
+  #tellEqual(): void {
+    const { context, path, state } = this.#parts;
+    context.print(`${path}: ${countText(state.fileCount, ["file", "files"])}, equal with the ring`);
+    this.#isEqualTold = true;
+  }
+
+  async #carryOut(due: Due): Promise<void> {
+    const { entries, contents, waiting } = due;
+    const { ring, folder, state } = this.#parts;
+    const plan = await this.#plan(due);
+    const unkept = await this.#ringChanges.keepLosers(plan.ring);
+    if (unkept.size > 0) {
+      const others = entries.filter(({ name }) => !unkept.has(name));
+      return await this.#carryOut({ ...due, entries: others, waiting: [...waiting, ...unkept] });
+    }
+    // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
+    if (await this.#ringChanges.putRenamed(plan.ring, contents)) return;
+    for (const { name, record } of plan.notes) {
+      const content = contents.get(name);
+      const before = state.findFile(name);
+      const isNew = content !== undefined && content.sha256 !== before?.sha256;
+      const isOwn = !isNew && before?.isOwn === true;
+      this.#books.noteEqual(name, record, content && { ...content, isOwn });
+      if (isNew) this.#books.shareBlocks(name, content);
+    }
+    const planned = new Set([...plan.ring, ...plan.folder, ...plan.notes].map(({ name }) => name));
+    for (const { name, remote } of entries) {
+      if (!planned.has(name)) {
+        this.#settle(name, { content: contents.get(name), stamp: remote?.stamp });
+      }
+    }
+    if (plan.held.length > 0) this.#bringBack(plan.held);
+    // Moved files are quick, and belong to one change with their deletions.
+    const isApart = (step: RingStep | FolderStep) => {
+      if (step.type === "get") return step.from === undefined && step.record.size > apartBytesMin;
+      if (step.type !== "put" || step.from !== undefined) return false;
+      return (contents.get(step.name)?.facts.size ?? 0) > apartBytesMin;
+    };
+    for (const step of plan.folder.filter(isApart)) {
+      void this.#runApart(step.name, () => this.#folderChanges.carryOut([step], contents));
+    }
+    for (const step of plan.ring.filter(isApart)) {
+      void this.#runApart(step.name, () => this.#ringChanges.carryOut([step], contents));
+    }
+    await this.#folderChanges.carryOut(plan.folder.filter((step) => !isApart(step)), contents);
+    if (!folder.isThere || !ring.isReady) return;
+    const steps = await this.#lasting.holdBack(plan.ring, entries);
+    await this.#ringChanges.carryOut(steps.filter((step) => !isApart(step)), contents);
+  }
+
+  /** Notes that the plan has nothing to do for a name. If only the facts of its file are new, it is not read again. */
+  #settle(
+    name: string,
+    { content, stamp = "" }: { content: Content | undefined; stamp: string | undefined },
+  ): void {
+    const { state } = this.#parts;
+    const synced = state.findFile(name);
+    const isTouched = synced !== undefined && content?.sha256 === synced.sha256 &&
+      !isSameFile(content.facts, synced.facts);
+    if (isTouched) state.noteFile(name, { ...synced, facts: content.facts });
+    this.#books.settle(name, stamp);
+  }
+
+  /** Transfers a large file while others change, too. After a failure, waits before it is planned again. */
+  async #runApart(name: string, change: () => Promise<void>): Promise<void> {
+    const { folder, alarm } = this.#parts;
+    const begunAt = performance.now();
+    this.#names.apart.add(name);
+    try {
+      await this.#apartQueue.run(() => folder.isThere ? change() : Promise.resolve());
+    } catch (error) {
+      this.#books.postpone(name, error);
+    } finally {
+      this.#names.apart.delete(name);
+      // Somebody may have saved the file meanwhile.
+      if (!folder.changed.has(name)) folder.changed.set(name, begunAt);
+      alarm.ring();
+    }
+  }
+
+  /** Gets files from the ring again that nobody has wanted to delete. */
+  #bringBack(names: readonly string[]): void {
+    const { context, path, ring, state, folder } = this.#parts;
+    const files = countText(names.length, ["file", "files"]);
+    const what = names.every((name) => this.#doubted.missing.has(name))
+      ? `${path} lacks ${files}${
+        namesText(names)
+      }. Perhaps nobody has deleted them, so they come back`
+      : `All ${files} of ${path} were gone, and come back`;
+    context.note(`${what} from the ring; to delete them, use ring delete`);
+    for (const name of names) {
+      const record = ring.find(name);
+      state.forget(name);
+      folder.changed.delete(name);
+      if (record !== undefined) ring.changed.set(name, record);
+    }
+  }
+}

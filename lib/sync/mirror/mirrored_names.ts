@@ -1,0 +1,144 @@
+/**
+ * Applies the selection (`lib/sync/folder/selection.ts`) to the names of a mirror, in both directions. Events name single files, so
+ * this remembers the reasons of their folders.
+ */
+import { basename } from "node:path";
+import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import { foldersOf } from "../../protocol/records/name.ts";
+import { ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
+import { isWithin, ListedPlaces, privateListName } from "../folder/private_list.ts";
+import { type Reason, Selection, type SelectionOptions } from "../folder/selection.ts";
+import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
+import type { MirroredRing } from "./mirrored_ring.ts";
+import type { MirrorState } from "./state.ts";
+
+/** The parts and settings of {@linkcode MirroredNames}. */
+export interface MirroredNamesOptions extends Omit<SelectionOptions, "prefix"> {
+  readonly tree: LocalTree;
+  readonly state: MirrorState;
+  readonly ring: MirroredRing;
+}
+
+/** The names of one mirror. */
+export class MirroredNames {
+  readonly #tree: LocalTree;
+  readonly #state: MirrorState;
+  readonly #ring: MirroredRing;
+  readonly #options: SelectionOptions;
+  #selection: Selection | undefined;
+  #version = "";
+  /** The folders that are left out because of an entry, such as those with the data of ring servers. */
+  readonly #marked = new Map<string, ExclusionReason>();
+  /** The reasons for the folders that were asked about since {@linkcode refresh}. */
+  readonly #folders = new Map<string, Reason | undefined>();
+
+  constructor({ tree, state, ring, ...options }: MirroredNamesOptions) {
+    this.#options = { ...options, prefix: "" };
+    this.#tree = tree;
+    this.#state = state;
+    this.#ring = ring;
+  }
+
+  /** A text that is another one after `.ringignore` or the scope has changed. */
+  get version(): string {
+    return this.#options.scope === "site"
+      ? this.#version
+      : `${this.#options.scope} ${this.#version}`;
+  }
+
+  /**
+   * Reads `.ringignore` if it has changed. Returns whether it has.
+   *
+   * @throws {LocalError} if it cannot be read.
+   */
+  async refresh(): Promise<boolean> {
+    this.#folders.clear();
+    const found = this.#tree.look(ignoreFileName);
+    const version = found.type === "absent" ? "" : JSON.stringify(found);
+    if (this.#selection !== undefined && version === this.#version) return false;
+    this.#selection = await Selection.read(this.#tree.root, this.#options);
+    this.#version = version;
+    return true;
+  }
+
+  /** Notes that the folder has this name: it may be a reason to leave out its parent. */
+  noteName(name: string): void {
+    const parent = parentOf(name);
+    const reason = this.#selection?.reasonForFolder(parent, [basename(name)]);
+    if (reason === undefined) return;
+    this.#marked.set(parent, reason);
+    this.#folders.clear();
+  }
+
+  /** Why a file is left out; `undefined` if it takes part. */
+  reasonForFile(name: string): Reason | undefined {
+    const reason = this.#reasonFor(name, "");
+    const isKnown = isOnlyIfNew(reason) &&
+      (this.#state.findFile(name) !== undefined || this.#ring.hasNew(name));
+    return isKnown ? undefined : reason;
+  }
+
+  /** Why all files in a folder are left out; `undefined` if some may take part. */
+  reasonForFolder(name: string): Reason | undefined {
+    const reason = this.#reasonFor(name, "/");
+    return isOnlyIfNew(reason) && this.#state.hasFolder(name) ? undefined : reason;
+  }
+
+  /** The outermost part of a name that is left out, if the user may miss it. That of a folder ends in a slash. */
+  findMissed(name: string): string | undefined {
+    const parts = [...foldersOf(name).map((folder) => `${folder}/`), name];
+    const reasons = parts.map((part) => this.#selection?.reasonForName(part));
+    const index = reasons.findIndex((reason) => reason !== undefined && !isOnlyIfNew(reason));
+    const reason = reasons[index];
+    return reason === "confidential" || reason === "versionControl" ? parts[index] : undefined;
+  }
+
+  /**
+   * Why a file of the folder must not be sent, although its name takes part.
+   *
+   * @throws An error of the system if the file cannot be read.
+   */
+  reasonForContent(name: string): ExclusionReason | undefined {
+    const path = this.#tree.pathOf(name);
+    const info = Deno.statSync(path);
+    this.#selection?.refreshSecrets();
+    return this.#selection?.reasonForFile(info) ??
+      this.#selection?.reasonForContent(name, readConfidential(path, info.size));
+  }
+
+  /**
+   * The private places that these files are in, by the lists in their folders and above. The names are those in the ring.
+   *
+   * @throws {LocalError} if a list cannot be read.
+   */
+  async findListed(names: readonly string[]): Promise<Record<"places" | "moved", string[]>> {
+    const listed = new ListedPlaces();
+    if (names.length > 0) await listed.add(this.#tree.root, this.#ring.nameInRing(""));
+    for (const folder of new Set(names.flatMap(foldersOf))) {
+      if (this.#tree.look(`${folder}/${privateListName}`).type === "absent") continue;
+      await listed.add(this.#tree.pathOf(folder), this.#ring.nameInRing(`${folder}/`));
+    }
+    const isUsed = (place: string) =>
+      names.some((name) => isWithin(this.#ring.nameInRing(name), place));
+    return { places: [...listed.places].filter(isUsed), moved: [...listed.moved].filter(isUsed) };
+  }
+
+  /** The strongest reason to leave out a name or one of its folders. `ending` is a slash for a folder. */
+  #reasonFor(name: string, ending: "" | "/"): Reason | undefined {
+    const parent = parentOf(name);
+    const marked = this.#marked.get(parent) ?? this.#marked.get(name);
+    if (marked !== undefined) return marked;
+    if (parent === "" && [ownFolder, ignoreFileName].includes(name.toLowerCase())) return "ignored";
+    if (parent !== "" && !this.#folders.has(parent)) {
+      this.#folders.set(parent, this.#reasonFor(parent, "/"));
+    }
+    const above = this.#folders.get(parent);
+    if (above !== undefined && !isOnlyIfNew(above)) return above;
+    return this.#selection?.reasonForName(name + ending) ?? above;
+  }
+}
+
+/** Whether files are left out for this reason only while the ring does not have them. */
+function isOnlyIfNew(reason: Reason | undefined): boolean {
+  return reason !== undefined && reason !== "ignored" && isForNewFiles(reason);
+}

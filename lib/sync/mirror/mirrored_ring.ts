@@ -1,0 +1,272 @@
+/**
+ * The ring of a mirror: notices which files have changed there, and finds another server if one fails.
+ *
+ * It waits for changes at one server (WATCH). At the start, and when it may have missed some, it compares the list of all
+ * files with the state. It uses the names of the folder: without the prefix, and with composed accents.
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import type { ClientContext } from "../../cli/client/client_context.ts";
+import { areInBucket } from "../../cli/client/place.ts";
+import type { RingClient } from "../../client/client.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+import { nameError } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+import type { Alarm } from "./alarm.ts";
+import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
+import { findPurge, findVersion } from "./ring_versions.ts";
+import type { MirrorState } from "./state.ts";
+
+/** The pause before another try to reach a server, in milliseconds: the first, and the longest. */
+const retryMsMin = 500;
+const retryMsMax = 5000;
+
+/** How many requests for versions are sent before their answers are read. */
+const askedAtOnceMax = 64;
+
+/** The parts and settings of a {@linkcode MirroredRing}. */
+export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
+  readonly alarm: Alarm;
+}
+
+/** The files of a ring that are equal with a folder. */
+export class MirroredRing {
+  /** The newest records that differ from the state. */
+  readonly changed = new Map<string, FileRecord>();
+  /** The names that the ring has lost, so that the folder has to send them again. */
+  readonly lost = new Set<string>();
+  readonly #context: ClientContext;
+  readonly #path: string;
+  readonly #prefix: string;
+  readonly #state: MirrorState;
+  /** Rings when something has changed. */
+  readonly #alarm: Alarm;
+  /** The folders whose files are in buckets: they take no part. */
+  #mounts: StatusAnswer["mounts"] = [];
+  #acceptsNewRing: boolean;
+  #servers: string;
+  #digest = "";
+  #isCompared = false;
+  #isReceiving = false;
+  #isConnected = false;
+  /** Ends the connection that waits for changes. */
+  #interruption = new AbortController();
+
+  /** `prefix` is the folder of the ring: empty for all files, or ends in a slash. */
+  constructor(
+    context: ClientContext,
+    { path, prefix, state, alarm, acceptsNewRing }: MirroredRingOptions,
+  ) {
+    this.#context = context;
+    this.#path = path;
+    this.#servers = state.fact("servers");
+    this.#acceptsNewRing = acceptsNewRing;
+    this.#alarm = alarm;
+    this.#prefix = prefix.normalize();
+    this.#state = state;
+  }
+
+  /** Whether `changed` is complete: not before the first comparison, nor in the middle of a change of many files. */
+  get isReady(): boolean {
+    return this.#isCompared && !this.#isReceiving;
+  }
+
+  /** The fact `servers` of the state. It is known also if the state is lost. */
+  get servers(): string {
+    return this.#servers;
+  }
+
+  /** Whether a server reports its changes. */
+  get isConnected(): boolean {
+    return this.#isConnected;
+  }
+
+  /** Whether the ring has a version of a file that the folder has not had. */
+  hasNew(name: string): boolean {
+    const record = this.changed.get(name);
+    return record !== undefined && record.deleted !== true;
+  }
+
+  /** Lets {@linkcode follow} compare all files again. */
+  requireComparison(): void {
+    this.#isCompared = false;
+    this.#interruption.abort();
+  }
+
+  /** The digest of the ring after all changes that are known; empty if that is not known. */
+  get digest(): string {
+    return this.#digest;
+  }
+
+  /** Notes that the mirror has changed the ring: the digest is not known until the server reports it again. */
+  noteOwnChange(): void {
+    this.#digest = "";
+  }
+
+  /** The name of a file in the ring. */
+  nameInRing(name: string): string {
+    return this.#prefix + name;
+  }
+
+  /** Whether a file would be in a bucket, which has no versions. */
+  isInBucket(name: string): boolean {
+    return areInBucket([{ name: this.nameInRing(name) }], this.#mounts);
+  }
+
+  /** The newest record of a name that is known; without one in `changed`, it is the one in the state. */
+  find(name: string): FileRecord | undefined {
+    const changed = this.changed.get(name);
+    if (changed !== undefined) return changed;
+    const synced = this.#state.find(name);
+    if (synced === undefined) return undefined;
+    const { stamp, sha256 } = synced;
+    const record = { name: this.nameInRing(name), stamp, contentType: "" };
+    if (sha256 === undefined) return { ...record, sha256: "", size: 0, deleted: true };
+    const { size, modified } = synced.facts;
+    const more = synced.isExecutable && { more: withFacts(undefined, { executable: true }) };
+    return { ...record, sha256, size, modified, ...more };
+  }
+
+  /** Follows the changes until `signal` is aborted. Reports failures to `onFailure`, and tries again. */
+  async follow(signal: AbortSignal, onFailure: (error: unknown) => void): Promise<void> {
+    for (let waitMs = retryMsMin; !signal.aborted;) {
+      this.#interruption = new AbortController();
+      const end = AbortSignal.any([signal, this.#interruption.signal]);
+      try {
+        await this.#context.ask(async (client) => {
+          using _ = closeAtAbort(client, end);
+          end.throwIfAborted();
+          // The cursor is older than the list, so no change is missed in between.
+          let { next } = await client.watch(this.#prefix, "");
+          await this.compare(client);
+          this.#isConnected = true;
+          waitMs = retryMsMin;
+          while (!end.aborted) {
+            const answer = await client.watch(this.#prefix, next);
+            next = answer.next;
+            for (const record of answer.files) this.#note(record);
+            if (answer.missed) await this.compare(client);
+            else if (answer.digest !== undefined) this.#digest = answer.digest;
+            // All files of a change have to be known before a plan, so that moved files are recognized.
+            const hasNews = answer.files.length > 0 || this.#isReceiving;
+            this.#isReceiving = answer.files.length > 0 && answer.digest === undefined;
+            if (hasNews && !this.#isReceiving) this.#alarm.ring();
+          }
+        });
+      } catch (error) {
+        this.#isConnected = false;
+        // Another ring may answer next.
+        this.#isCompared = false;
+        if (end.aborted) continue;
+        onFailure(error);
+        await delay(waitMs, undefined, { signal }).catch(() => {});
+        waitMs = Math.min(2 * waitMs, retryMsMax);
+      } finally {
+        this.#isReceiving = false;
+      }
+    }
+  }
+
+  /**
+   * Compares all files of the ring with the state, unless nothing has changed since they were equal.
+   *
+   * @throws {LocalError} if the folder belongs to another ring.
+   */
+  async compare(client: RingClient, { dryRun = false } = {}): Promise<void> {
+    const status = await client.status();
+    const { digest, members, mounts } = status;
+    const [path, prefix, state] = [this.#path, this.#prefix, this.#state];
+    const check = { path, prefix, state, status, acceptsNewRing: this.#acceptsNewRing };
+    if (await checkRing(client, check) === "new") {
+      // The stamps of two rings do not tell which file has replaced which.
+      this.changed.clear();
+      for (const name of [...state.names()]) this.#forget(name);
+      if (!dryRun) state.save();
+    }
+    this.#servers = JSON.stringify(serversOf(client, status));
+    if (!dryRun) state.noteFact("servers", this.#servers);
+    this.#acceptsNewRing = false;
+    this.#mounts = mounts;
+    const live = members.filter(({ status }) => status === "alive");
+    this.#context.useServers([client.address, ...live.map(({ address }) => address)]);
+    if (digest !== this.#state.fact("digest")) {
+      await this.#compareAll(client, { isWhole: live.length === members.length });
+    }
+    this.#digest = digest;
+    this.#isCompared = true;
+    this.#alarm.ring();
+  }
+
+  async #compareAll(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {
+    const missing = new Set(this.#state.names());
+    for await (const record of client.list(this.#prefix, { tombstones: true })) {
+      const name = this.localName(record);
+      missing.delete(name);
+      const synced = this.#state.find(name);
+      if (isWhole && synced !== undefined && record.stamp < synced.stamp) {
+        // No server has the newer version any more: all were restored from a backup. So the newer file wins.
+        this.#forget(name);
+      }
+      this.#note(record);
+    }
+    if (!isWhole) return;
+    // The tombstones were dropped (`ring gc`); or the ring has lost these files.
+    for await (const { name, newest } of this.#newestVersions(client, missing)) {
+      const { stamp = "" } = this.#state.find(name) ?? {};
+      if (newest !== undefined && newest.stamp >= stamp) {
+        this.changed.set(name, { ...newest, deleted: true });
+      } else this.#forget(name);
+    }
+  }
+
+  /** Forgets that both sides had a file: the ring has lost it. */
+  #forget(name: string): void {
+    this.#state.forget(name);
+    this.lost.add(name);
+  }
+
+  /** Reads the newest records of files that others have changed. */
+  async refresh(names: Iterable<string>): Promise<void> {
+    await this.#context.ask(async (client) => {
+      for await (const { newest } of this.#newestVersions(client, names)) {
+        if (newest !== undefined) this.#note(newest);
+      }
+    });
+  }
+
+  async *#newestVersions(
+    client: RingClient,
+    names: Iterable<string>,
+  ): AsyncGenerator<{ name: string; newest: FileRecord | undefined }, void, void> {
+    const all = [...names];
+    for (let start = 0; start < all.length; start += askedAtOnceMax) {
+      yield* await Promise.all(
+        all.slice(start, start + askedAtOnceMax).map(async (name) => ({
+          name,
+          newest: await findVersion(client, this.nameInRing(name)) ??
+            await findPurge(client, this.nameInRing(name)),
+        })),
+      );
+    }
+  }
+
+  /** The name of a file of the ring in the folder. */
+  localName({ name }: Pick<FileRecord, "name">): string {
+    return name.normalize().slice(this.#prefix.length);
+  }
+
+  #note(record: FileRecord): void {
+    const name = this.localName(record);
+    if (name === "" || nameError(name) !== undefined) return;
+    const known = this.changed.get(name) ?? this.#state.find(name);
+    if (known !== undefined && known.stamp >= record.stamp) return;
+    this.changed.set(name, record);
+  }
+}
+
+/** Closes a connection when `signal` is aborted, as it may be waiting for an answer. */
+function closeAtAbort(client: RingClient, signal: AbortSignal): Disposable {
+  const close = () => client.close();
+  signal.addEventListener("abort", close);
+  return { [Symbol.dispose]: () => signal.removeEventListener("abort", close) };
+}

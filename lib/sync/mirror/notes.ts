@@ -1,0 +1,65 @@
+/** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
+import { basename } from "node:path";
+import type { ClientContext } from "../../cli/client/client_context.ts";
+import { localFailure } from "../../cli/errors.ts";
+import { describeFailure } from "../../cli/failure.ts";
+import { countText, namesText } from "../../cli/output.ts";
+
+/** The same note is printed again after this time, in milliseconds. */
+const againMs = 3_600_000;
+
+/** How many notes are remembered. */
+const notedMax = 100_000;
+
+/** Prints on stderr what a mirror cannot do. */
+export class Notes {
+  readonly #context: ClientContext;
+  /** When each note was printed last. */
+  readonly #noted = new Map<string, number>();
+  readonly #leftOut = new Set<string>();
+  /** The reason for all files that are left out. */
+  readonly #reason: string;
+
+  constructor(context: ClientContext, { isPrivate }: { readonly isPrivate: boolean }) {
+    this.#reason = isPrivate ? " of version control" : ", not meant for the web";
+    this.#context = context;
+  }
+
+  /** Prints a note, unless it was printed a short time ago. */
+  note(text: string): void {
+    const now = performance.now();
+    if (now - (this.#noted.get(text) ?? -Infinity) < againMs) return;
+    if (this.#noted.size === notedMax) this.#noted.clear();
+    this.#noted.set(text, now);
+    this.#context.note(text);
+  }
+
+  /** Prints why a file or a folder could not be mirrored. */
+  noteFailure(name: string, error: unknown): void {
+    this.note(describeFailure(localFailure(error, `mirror ${name}`)).message);
+  }
+
+  /** Prints the names of files and folders that take no part, each of them once. Those of folders end in a slash. */
+  noteLeftOut(names: readonly string[]): void {
+    this.#noteOnce(names, (count) => `Left out ${count}${this.#reason}`);
+  }
+
+  /** Prints the names of files of the ring that the folder does not get, each of them once. */
+  noteNotFetched(names: readonly string[]): void {
+    this.#noteOnce(names, (count) => `Left ${count} in the ring${this.#reason}`);
+  }
+
+  #noteOnce(names: readonly string[], begin: (count: string) => string): void {
+    const fresh = [...new Set(names).difference(this.#leftOut)];
+    const [first] = fresh;
+    if (first === undefined) return;
+    for (const name of fresh) this.#leftOut.add(name);
+    const count = countText(fresh.length, ["file or folder", "files or folders"]);
+    const example = `!${basename(first)}${first.endsWith("/") ? "/" : ""}`;
+    this.#context.note(
+      `${begin(count)}${
+        namesText(fresh)
+      }; to mirror one of them, name it in .ringignore: ${example}`,
+    );
+  }
+}

@@ -1,0 +1,270 @@
+/**
+ * The plan of `ring mirror`: how a folder and the ring become equal.
+ *
+ * Three trees decide: the files in the folder, the files in the ring, and the files as both had them when they were equal
+ * last. The third tree tells which side has changed a file:
+ *
+ * 1. If only one side has changed a file, the other side gets the change.
+ * 2. A changed file wins over a deletion.
+ * 3. Of two changed files the one with the newer date wins. The other one is kept (`conflict_copies.ts`). An empty file
+ *    of the folder never wins: a power failure leaves such files.
+ * 4. A server that was away knows only older records. They change nothing.
+ * 5. The executable bit goes with the content. If the contents are equal, the side that has changed the bit wins.
+ * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
+ *    `Series`. If the ring's record has overlooked a folder's own write, that write counts as a change again.
+ *
+ * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
+ * and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories that test them.
+ */
+import { factOf } from "../../protocol/records/facts.ts";
+import { isMirrorCommand, originOf } from "../../protocol/records/origin.ts";
+import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import type { Replaceable, Series } from "../../ring/request.ts";
+import { type Stamp, stampMillis } from "../../ring/stamp.ts";
+
+/** One name in the three trees. */
+export interface Entry {
+  readonly name: string;
+  /** The file in the folder. `modified` is its date, in milliseconds since 1970. */
+  readonly local?: {
+    readonly sha256: string;
+    readonly modified: number;
+    readonly isExecutable?: boolean;
+  } | undefined;
+  /** The file when both sides were equal last; without a hash, it was deleted then. */
+  readonly synced?: {
+    readonly sha256?: string;
+    readonly stamp: Stamp;
+    readonly isExecutable?: boolean;
+    /** Present if this folder has written the record. */
+    readonly series?: Series;
+  } | undefined;
+  /** The newest record of the ring, which may be a tombstone; absent if the ring has none. */
+  readonly remote?: FileRecord | undefined;
+}
+
+/** A step that changes the ring. */
+export type RingStep =
+  /** Puts the file of the folder, if it still has this content, and the ring still has the version `replaces`. */
+  | {
+    readonly type: "put";
+    readonly name: string;
+    readonly sha256: string;
+    readonly replaces: Replaceable;
+    readonly series: Series;
+    readonly isExecutable: boolean;
+    /** A file of the ring with this content, so that it is not sent: this one, or one that the same plan removes. */
+    readonly from?: string;
+    /**
+     * Without `from`: another name that had this content when both sides were equal last, and has lost it in the folder.
+     * The file was renamed, but the ring cannot move it, as one side has a newer file or a tombstone at that name.
+     */
+    readonly oldName?: string;
+    /** The file of the ring that loses a conflict. */
+    readonly loser?: FileRecord;
+  }
+  /** Deletes the file of the ring, if it still has the version `replaces`, with the content `sha256`. */
+  | {
+    readonly type: "remove";
+    readonly name: string;
+    readonly sha256: string;
+    readonly replaces: Stamp;
+    readonly series: Series;
+  };
+
+/** A step that changes the folder, if the folder still has the content `sha256` at `name`; or no file, if that is absent. */
+export type FolderStep =
+  | {
+    readonly type: "get";
+    readonly name: string;
+    readonly sha256?: string | undefined;
+    readonly record: FileRecord;
+    /** Present, and true, if the file of the folder loses a conflict: it has to be kept first. */
+    readonly keep?: true;
+    /** A file with the wanted content that the same plan erases: it is moved, and nothing is downloaded. */
+    readonly from?: string;
+  }
+  | {
+    readonly type: "erase";
+    readonly name: string;
+    readonly sha256: string;
+    readonly record: FileRecord;
+  };
+
+/** Both sides are equal already: only the third tree changes. */
+export interface NoteStep {
+  readonly type: "note";
+  readonly name: string;
+  /** The record may be a tombstone. */
+  readonly record: FileRecord;
+}
+
+export type Put = Extract<RingStep, { type: "put" }>;
+export type Get = Extract<FolderStep, { type: "get" }>;
+export type Erase = Extract<FolderStep, { type: "erase" }>;
+export type Step = RingStep | FolderStep | NoteStep;
+
+/** The steps for some names. */
+export interface Plan {
+  readonly ring: readonly RingStep[];
+  readonly folder: readonly FolderStep[];
+  readonly notes: readonly NoteStep[];
+  /** Files that are gone from the folder, and stay in the ring: all files are gone, or these are doubted. */
+  readonly held: readonly string[];
+}
+
+/** If at least so many files are gone, and none is left, nobody has wanted to delete them. */
+export const heldMin = 10;
+
+/**
+ * Plans the steps for some names. `leftCount` is the number of files that the folder still has, with all other names.
+ * The names in `waiting` have changed, too, but get no steps yet. The files in `doubted` may be missing although nobody
+ * has deleted them.
+ */
+export function planMirror(
+  entries: Iterable<Entry>,
+  { leftCount, waiting = [], doubted }: {
+    leftCount: number;
+    waiting?: readonly Entry[];
+    doubted?: ReadonlySet<string>;
+  },
+): Plan {
+  const all = [...entries];
+  const steps = all.flatMap((entry) => decideStep(entry) ?? []);
+  const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(
+    steps,
+    ({ type }) => type,
+  ) as { [Type in Step["type"]]?: Extract<Step, { type: Type }>[] };
+  // Files that are put under another name were moved, and are not gone.
+  const contents = new Set(put.map(({ sha256 }) => sha256));
+  const gone = remove.filter(({ sha256 }) => !contents.has(sha256));
+  const held = gone.length >= heldMin && leftCount === 0
+    ? gone
+    : gone.filter(({ name }) => doubted?.has(name));
+  const isHeld = new Set<Step>(held);
+  return {
+    ring: [
+      ...withOldNames(withMoves(put, remove), [...waiting, ...all]),
+      ...remove.filter((step) => !isHeld.has(step)),
+    ],
+    folder: [...withMoves(get, erase), ...erase],
+    notes: note,
+    held: held.map(({ name }) => name),
+  };
+}
+
+/** Decides about one name; `undefined` if there is nothing to do. */
+function decideStep(entry: Entry): Step | undefined {
+  const { name, local, synced, remote } = entry;
+  const series = nextSeries(entry);
+  const here = local?.sha256;
+  const there = remote === undefined || remote.deleted ? undefined : remote;
+  const isExecutableHere = local?.isExecutable === true;
+  const wasExecutable = synced?.isExecutable === true;
+  const replaces = there?.stamp ?? "";
+  const put = {
+    type: "put",
+    name,
+    sha256: here ?? "",
+    replaces,
+    series,
+    isExecutable: isExecutableHere,
+  } as const;
+  if (here === there?.sha256) {
+    const isBehind = synced !== undefined && synced.stamp > (remote?.stamp ?? "");
+    if (remote === undefined || isBehind) return undefined;
+    if (there !== undefined && isExecutable(there) !== isExecutableHere) {
+      return isExecutableHere === wasExecutable
+        ? { type: "get", name, sha256: here, record: there }
+        : { ...put, from: name };
+    }
+    const isNoted = synced === undefined
+      ? there === undefined
+      : synced.stamp === remote.stamp && synced.sha256 === here;
+    return isNoted ? undefined : { type: "note", name, record: remote };
+  }
+  const hasChangedHere = here !== synced?.sha256 || isOverlooked(entry);
+  const hasChangedThere = synced === undefined
+    ? there !== undefined
+    : remote !== undefined && (remote.stamp > synced.stamp || isForgotten(remote, synced));
+  if (!hasChangedHere && remote !== undefined) {
+    if (!hasChangedThere) return undefined;
+    if (there !== undefined) return { type: "get", name, sha256: here, record: there };
+    return here === undefined ? undefined : { type: "erase", name, sha256: here, record: remote };
+  }
+  if (here === undefined) {
+    if (there === undefined) return undefined;
+    return hasChangedThere
+      ? { type: "get", name, record: there }
+      : { type: "remove", name, sha256: there.sha256, replaces: there.stamp, series };
+  }
+  if (there === undefined || !hasChangedThere) return put;
+  const isNewer = here !== emptySha256 &&
+    (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
+  return isNewer
+    ? { ...put, loser: there }
+    : { type: "get", name, sha256: here, record: there, keep: true };
+}
+
+/** The series of the folder's next write. It goes on until somebody else writes the file. */
+function nextSeries({ local, synced, remote }: Entry): Series {
+  const after = remote?.stamp ?? "";
+  if (synced?.series !== undefined && after <= synced.stamp) return synced.series;
+  const first = local === undefined ? "" : `${local.modified} ${local.sha256.slice(0, 8)}`;
+  return { after, first };
+}
+
+/** Whether another mirror has replaced or deleted this folder's write without having had it. */
+function isOverlooked({ synced, remote }: Entry): boolean {
+  if (synced?.series === undefined || remote === undefined) return false;
+  const series = isMirrorCommand(originOf(remote)) ? factOf(remote, "series") : undefined;
+  if (series === undefined || remote.stamp <= synced.stamp) return false;
+  // A folder that is restored from a backup, or copied, finds later writes of its own series.
+  const isSame = series.after === synced.series.after && series.first === synced.series.first;
+  return !isSame && series.after < synced.stamp;
+}
+
+/** Whether a file was deleted, and the ring has dropped the tombstone: only the version that was deleted is known. */
+function isForgotten(remote: FileRecord, { sha256, stamp }: NonNullable<Entry["synced"]>): boolean {
+  return remote.deleted === true && remote.stamp === stamp && sha256 !== undefined;
+}
+
+/** Whether a file of the ring has the executable bit. */
+export function isExecutable(record: Pick<FileRecord, "more">): boolean {
+  return factOf(record, "executable") === true;
+}
+
+/** Moves files whose content the plan would delete at one place, and transfer to another. */
+function withMoves<Transfer extends Put | Get>(
+  transfers: readonly Transfer[],
+  deletions: readonly { readonly name: string; readonly sha256: string }[],
+): readonly Transfer[] {
+  const taken = new Set<string>();
+  const pair = (steps: readonly Transfer[], keyOf: (name: string, sha256: string) => string) => {
+    const left = deletions.filter(({ name }) => !taken.has(name)).reverse();
+    const byKey = Map.groupBy(left, ({ name, sha256 }) => keyOf(name, sha256));
+    return steps.map((step) => {
+      if (step.from !== undefined) return step;
+      const sha256 = step.type === "put" ? step.sha256 : step.record.sha256;
+      const from = byKey.get(keyOf(step.name, sha256))?.pop()?.name;
+      if (from === undefined) return step;
+      taken.add(from);
+      return { ...step, from };
+    });
+  };
+  // Equal files in a renamed folder keep their names, and so each keeps its own permission.
+  const named = pair(transfers, (name, sha256) => sha256 + name.slice(name.lastIndexOf("/") + 1));
+  return pair(named, (_, sha256) => sha256);
+}
+
+/** Adds the old name to each renamed file that the ring cannot move. Empty files are all equal, and get none. */
+function withOldNames(puts: readonly Put[], entries: readonly Entry[]): readonly Put[] {
+  const oldNames = new Map<string, string>();
+  for (const { name, local, synced: { sha256 = emptySha256 } = {} } of entries) {
+    if (sha256 !== emptySha256 && sha256 !== local?.sha256) oldNames.set(sha256, name);
+  }
+  return puts.map((step) => {
+    const oldName = step.from === undefined ? oldNames.get(step.sha256) : undefined;
+    return oldName === undefined ? step : { ...step, oldName };
+  });
+}

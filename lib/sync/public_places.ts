@@ -1,0 +1,54 @@
+/** Public places: finds out what everybody can read, and which folders are private. */
+import type { RingClient } from "../client/client.ts";
+import { isClosing } from "../protocol/own_files/marker.ts";
+import { placeOf } from "../protocol/own_files/own_files.ts";
+import { isPublished } from "../protocol/own_files/privacy.ts";
+import { foldersOf, markerFolder } from "../protocol/records/name.ts";
+
+/**
+ * The names among these that are neither in a private folder nor in the private part of a private ring. The name of a folder has a slash at
+ * its end, or is empty for all files. Does not look at passwords, nor at the permission of a single file.
+ */
+export async function findPublic(
+  client: RingClient,
+  names: readonly string[],
+): Promise<readonly string[]> {
+  const status = await client.status();
+  const hasWeb = status.sites !== undefined || status.members.some(({ web }) => web !== undefined);
+  if (!hasWeb) return [];
+  const found: string[] = [];
+  const known = new Map<string, Promise<string | undefined>>();
+  for (const name of names.filter((name) => isPublished(status, name))) {
+    const folder = name.replace(/[^/]*$/, "");
+    const above = known.getOrInsertComputed(folder, () => findPrivateAbove(client, folder));
+    if (await above === undefined) found.push(name);
+  }
+  return found;
+}
+
+/**
+ * The private folder that contains a name, with a slash at its end. A name with a slash at its end contains itself.
+ */
+export async function findPrivateAbove(
+  client: RingClient,
+  name: string,
+): Promise<string | undefined> {
+  for (const above of foldersOf(name)) {
+    const name = markerFolder + above;
+    const { value: marker } = await client.list(name, { tombstones: true }).next();
+    if (marker?.name.normalize() === name.normalize() && isClosing(marker)) return `${above}/`;
+  }
+  return undefined;
+}
+
+/** The folders below `prefix` that are private by themselves, each with a slash at its end. */
+export async function listPrivateFolders(
+  client: RingClient,
+  prefix = "",
+): Promise<ReadonlySet<string>> {
+  const folders = new Set<string>();
+  for await (const marker of client.list(markerFolder + prefix, { tombstones: true })) {
+    if (isClosing(marker)) folders.add(placeOf(marker.name)?.normalize() ?? "");
+  }
+  return folders;
+}

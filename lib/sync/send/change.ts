@@ -1,0 +1,278 @@
+/**
+ * Changes of many files, for all commands: at one moment if the ring can do that, and otherwise one after the other.
+ *
+ * The ring cannot do it for files in buckets, and while a server of an older version is in the ring.
+ */
+import type { ClientContext } from "../../cli/client/client_context.ts";
+import { areInBucket, commonName } from "../../cli/client/place.ts";
+import { optional } from "../../cli/flags/parse_flags.ts";
+import { isFolderName } from "../../cli/flags/ring_names.ts";
+import { countText, namesText } from "../../cli/output.ts";
+import type { RingClient } from "../../client/client.ts";
+import { ChangedError, RefusedError, RingError } from "../../client/ring_error.ts";
+import { listedFilesMax } from "../../protocol/change_list.ts";
+import { orderChanges } from "../../protocol/change_order.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
+
+/** How often a command compares files at most, while others change them or deploy their folder at the same time. */
+const comparisonsMax = 10;
+
+/** How many files are changed at the same time, each over its own connection. */
+const changesAtOnce = 32;
+
+/** A file to change. */
+export interface FileChange {
+  readonly name: string;
+  /** Its lines in the list of a change: two if a file is moved. */
+  readonly lines: readonly ListedFile[];
+  /** Makes only this change. */
+  readonly alone: (client: RingClient) => Promise<Changed>;
+}
+
+/** A change that was made. */
+export type Changed = Pick<FileAnswer, "copies" | "stamp">;
+
+/** Called for each file: it was changed, or stays as it is. */
+export interface ChangeReports<Change> {
+  readonly done: (change: Change, answer: Changed) => void;
+  readonly fail: (change: Change, error: unknown) => void;
+}
+
+/**
+ * Calls `change`, which looks at files and then changes them. If somebody else has changed them meanwhile, or deployed
+ * their folder, calls it again.
+ */
+export async function compareAndChange<Result>(
+  context: ClientContext,
+  change: () => Promise<Result>,
+): Promise<Result> {
+  for (let comparisons = 1;; comparisons++) {
+    try {
+      return await change();
+    } catch (error) {
+      if (!(error instanceof ChangedError) || comparisons === comparisonsMax) throw error;
+      const names = namesText(error.changed);
+      context.note(`Somebody else has changed files in the meantime${names}: comparing again`);
+    }
+  }
+}
+
+/**
+ * The deploy that a change of whole folders is: the ring refuses it if somebody else has deployed them since this call.
+ * So call this before you list them. Returns `undefined` if all `names` are those of files.
+ */
+export async function deployOf(
+  client: RingClient,
+  names: readonly string[],
+): Promise<Deploy | undefined> {
+  if (!names.some(isFolderName)) return undefined;
+  const { deployed } = await client.status();
+  const folder = commonName(names.map((name) => name === "/" ? "" : name));
+  return { folder, ...optional("since", deployed) };
+}
+
+/** The deletion of a file, if it is still the same. */
+export function deletionOf({ name, stamp: replaces }: FileRecord): FileChange {
+  return {
+    name,
+    lines: [{ name, replaces }],
+    alone: (client) => client.delete(name, { replaces }),
+  };
+}
+
+/**
+ * Whether the ring can change files with these names at one moment. If a server of an older version is the reason,
+ * tells the user.
+ */
+export function canChange(
+  context: ClientContext,
+  { changes, mounts }: StatusAnswer,
+  names: readonly string[],
+): boolean {
+  if (areInBucket(names.map((name) => ({ name })), mounts)) return false;
+  if (changes === undefined) {
+    context.remark(
+      "A server of an older version is in the ring, so the files are changed one after the other",
+    );
+  }
+  return changes === true;
+}
+
+/** How to change files, and where to report each of them. */
+interface ChangeOptions<Change> extends ChangeReports<Change> {
+  readonly isWhole?: boolean;
+  readonly deploy?: Deploy | undefined;
+}
+
+/**
+ * Changes files, and leaves out those that cannot be changed. With `isWhole`, changes none of them then, if the ring can
+ * change them at one moment.
+ *
+ * @throws {ChangedError} If somebody else has deployed the folder of `deploy` meanwhile. Then nothing was changed.
+ * @throws {RingError} `conflict` if `isWhole` is set, and one of the files cannot be changed.
+ */
+export async function changeFiles<Change extends FileChange>(
+  context: ClientContext,
+  changes: readonly Change[],
+  { deploy, ...reports }: ChangeOptions<Change>,
+): Promise<void> {
+  if (changes.length === 0) return;
+  const status = await context.ask((client) => client.status());
+  const { inRing = [], inBucket = [] } = Object.groupBy(
+    changes,
+    ({ lines }) => areInBucket(lines, status.mounts) ? "inBucket" : "inRing",
+  );
+  const [together, inTurn] = inRing.length > 0 && canChange(context, status, [])
+    ? [inRing, inBucket]
+    : [[], changes];
+  // All changes of a command have the same number of lines.
+  const step = Math.floor(listedFilesMax / (changes[0]?.lines.length ?? 1));
+  const ordered = together.length > step ? orderChanges(together, isDeletion).flat() : together;
+  for (let start = 0; start < ordered.length; start += step) {
+    const options = start === 0 ? { ...reports, deploy } : reports;
+    await changeTogether(context, ordered.slice(start, start + step), options);
+  }
+  await changeInTurn(context, inTurn, reports);
+}
+
+function isDeletion({ lines: [line] }: FileChange): boolean {
+  return line?.sha256 === undefined;
+}
+
+/**
+ * Sends the list of a change. If it is too long, the files change in several steps, in an order in which no page is
+ * without the files that it uses. `noteStep` is called with the number of files that have changed before the next step.
+ */
+export async function sendLists(
+  client: RingClient,
+  lines: readonly ListedFile[],
+  { deploy, noteStep }: {
+    readonly deploy: Deploy | undefined;
+    readonly noteStep: (changed: number) => void;
+  },
+): Promise<FileAnswer> {
+  if (lines.length <= listedFilesMax) return await client.change(lines, { deploy });
+  const ordered = orderChanges(lines, ({ sha256 }) => sha256 === undefined).flat();
+  let answer = await client.change(ordered.slice(0, listedFilesMax), { deploy });
+  for (let start = listedFilesMax; start < ordered.length; start += listedFilesMax) {
+    noteStep(start);
+    const { replaced = 0, refused = [], ...next } = await client.change(
+      ordered.slice(start, start + listedFilesMax),
+    );
+    answer = {
+      ...next,
+      replaced: replaced + (answer.replaced ?? 0),
+      refused: [...(answer.refused ?? []), ...refused],
+    };
+  }
+  return answer;
+}
+
+/** Changes files at one moment. */
+async function changeTogether<Change extends FileChange>(
+  context: ClientContext,
+  changes: readonly Change[],
+  { deploy, ...reports }: ChangeOptions<Change>,
+): Promise<void> {
+  for (let rest = changes; rest.length > 0;) {
+    const lines = rest.flatMap(({ lines }) => lines);
+    let reasons: ReadonlyMap<string, string>;
+    try {
+      const { refused = [], ...answer } = await context.ask((client) =>
+        client.change(lines, { deploy })
+      );
+      const gone = new Set(refused.map(({ item }) => item.normalize()));
+      for (const change of rest) {
+        if (!gone.has(change.name.normalize())) reports.done(change, answer);
+        else reports.fail(change, new RingError("notFound", `${change.name} was deleted already`));
+      }
+      return;
+    } catch (error) {
+      if (deploy && error instanceof ChangedError && error.changed.length === 0) throw error;
+      reasons = reasonsIn(error, lines);
+      const isRefused = error instanceof RingError &&
+        (error.kind === "conflict" || error.kind === "forbidden");
+      if (reasons.size === 0 && !isRefused) throw error;
+    }
+    const left: Change[] = [];
+    for (const change of rest) {
+      const line = change.lines.find(({ name }) => reasons.has(name.normalize()));
+      if (line === undefined) left.push(change);
+      else {
+        const [name, reason] = [quoteText(line.name), reasons.get(line.name.normalize())];
+        if (reports.isWhole) {
+          throw new RingError("conflict", `Nothing was changed, because of ${name}: ${reason}`);
+        }
+        reports.fail(change, new RingError("conflict", `${name} stays as it is: ${reason}`));
+      }
+    }
+    // A server of an older version does not always say which file it has refused.
+    if (left.length === rest.length) return await changeInTurn(context, rest, reports);
+    rest = left;
+  }
+}
+
+/** Why files cannot be changed, by their names: the reasons because of which a change was not made. */
+function reasonsIn(error: unknown, lines: readonly ListedFile[]): ReadonlyMap<string, string> {
+  if (error instanceof RefusedError) {
+    return new Map(error.refused.map(({ item, error }) => [
+      item.normalize(),
+      error.charAt(0).toLowerCase() + error.slice(1),
+    ]));
+  }
+  if (!(error instanceof ChangedError)) return new Map();
+  const created = new Set(
+    lines.flatMap(({ name, replaces }) => replaces === "" ? [name.normalize()] : []),
+  );
+  return new Map(error.changed.map((changed) => {
+    const name = changed.normalize();
+    return [
+      name,
+      created.has(name)
+        ? "there is another file of this name"
+        : "somebody else has changed it in the meantime",
+    ];
+  }));
+}
+
+/**
+ * Changes one file after the other, several at the same time, in an order in which no page is without the files that it
+ * uses. If the ring fails, leaves the rest as it is.
+ */
+export async function changeInTurn<Change extends FileChange>(
+  context: ClientContext,
+  changes: readonly Change[],
+  { done, fail }: ChangeReports<Change>,
+): Promise<void> {
+  let [hasRingFailed, left] = [false, 0];
+  for (const turn of orderChanges(changes, isDeletion)) {
+    if (hasRingFailed) {
+      left += turn.length;
+      continue;
+    }
+    const queue = turn.values();
+    const work = async () => {
+      for (const first of queue) {
+        await context.ask(async (client) => {
+          for (let change: Change | undefined = first; change !== undefined;) {
+            try {
+              done(change, await change.alone(client));
+            } catch (error) {
+              const kind = error instanceof RingError ? error.kind : "conflict";
+              hasRingFailed ||= ["unavailable", "unknown", "failed"].includes(kind);
+              fail(change, error);
+            }
+            // A rejected upload or an interrupted download closes its connection.
+            change = client.closed ? undefined : queue.next().value;
+          }
+        });
+      }
+    };
+    await Promise.all(turn.slice(0, changesAtOnce).map(work));
+  }
+  if (left === 0) return;
+  const files = countText(left, ["file stays as it is", "files stay as they are"]);
+  context.note(`Because of these errors, ${files}. Run the command again`);
+}

@@ -1,0 +1,119 @@
+/**
+ * Sends many small files in one message (a PACK), for a change at one moment.
+ *
+ * The first packs are small, and later ones grow while the ring answers quickly. On a slow link a large pack would take
+ * longer than the time after which a server sends it again, and make the link slower.
+ */
+import type { UploadTask } from "../../cli/client/put.ts";
+import type { KeptFile, RingClient, SmallFile } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
+import { readSmallFile } from "../folder/read_file.ts";
+import type { UploadLimit } from "./upload_limit.ts";
+
+/** How many packs are sent at the same time at most, over one connection. */
+const packsMax = 8;
+
+/** The most bytes of files in the first packs: a server passes on a single small file in a message of this size, too. */
+export const bytesAtFirst = inlineBytesMax;
+
+/** After an answer within this time, packs may have twice as many bytes; in milliseconds. At 1 Mbit/s, one takes 520. */
+const quickMs = 250;
+
+/** A small file that was read. */
+interface ReadFile extends SmallFile {
+  readonly task: UploadTask;
+}
+
+/** Whether a file may be sent with others. */
+export function isSmall({ source, size }: UploadTask): boolean {
+  return source === undefined && size <= inlineBytesMax;
+}
+
+/**
+ * Uploads small files to the staging area, and calls `done` for each. Returns all others. These include files that were
+ * refused together: one by one, the user learns which of them is the reason.
+ */
+export async function putPacks(
+  client: RingClient,
+  tasks: readonly UploadTask[],
+  { limit, done }: {
+    readonly limit: UploadLimit;
+    readonly done: (task: UploadTask, kept: KeptFile & { readonly size: number }) => void;
+  },
+): Promise<readonly UploadTask[]> {
+  const sent = new Set<UploadTask>();
+  const queue = new SmallFiles(tasks.filter(isSmall));
+  let [bytesMax, isRefused] = [bytesAtFirst, false];
+  const work = async () => {
+    for (;;) {
+      await limit.begin();
+      const pack = client.closed || isRefused ? [] : queue.take(bytesMax);
+      if (pack.length === 0) return limit.end();
+      const begunAt = performance.now();
+      try {
+        const kept = await client.putPack(pack);
+        const ms = performance.now() - begunAt;
+        limit.end({ size: bytesIn(pack), ms });
+        bytesMax = bytesAfter(bytesMax, ms);
+        for (const [index, file] of kept.entries()) {
+          const { task, body } = pack[index] ?? {};
+          if (task === undefined || body === undefined) continue;
+          sent.add(task);
+          done(task, { ...file, size: body.length });
+        }
+      } catch (error) {
+        limit.end();
+        if (!(error instanceof RingError)) throw error;
+        // A key without permission, a full disk or an older server refuse the next pack, too.
+        isRefused ||= error.kind === "forbidden" || error.kind === "failed";
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: packsMax }, work));
+  return tasks.filter((task) => !sent.has(task));
+}
+
+/** The most bytes of files in a pack, after one with `bytesMax` was answered in `ms` milliseconds. */
+export function bytesAfter(bytesMax: number, ms: number): number {
+  return ms <= quickMs ? Math.min(packedBytesMax, 2 * bytesMax) : bytesMax;
+}
+
+function bytesIn(files: readonly SmallFile[]): number {
+  return files.reduce((sum, { body }) => sum + body.length, 0);
+}
+
+/** Reads small files when they are sent. Leaves out those that cannot be read, or have grown too large. */
+class SmallFiles {
+  readonly #tasks: Iterator<UploadTask, unknown>;
+  /** A file that was read, but did not fit into the last pack. */
+  #read: ReadFile | undefined;
+
+  constructor(tasks: readonly UploadTask[]) {
+    this.#tasks = tasks.values();
+  }
+
+  /** Takes the next files: at least one if there is one, and then as many as have `bytesMax` bytes. */
+  take(bytesMax: number): readonly ReadFile[] {
+    const files: ReadFile[] = [];
+    let bytes = 0;
+    while (files.length < packedFilesMax) {
+      const file = this.#read ??= this.#readNext();
+      if (file === undefined) break;
+      bytes += file.body.length;
+      if (bytes > bytesMax) break;
+      files.push(file);
+      this.#read = undefined;
+    }
+    return files;
+  }
+
+  #readNext(): ReadFile | undefined {
+    for (let next = this.#tasks.next(); !next.done; next = this.#tasks.next()) {
+      const { value: task } = next;
+      const file = task.content ?? readSmallFile(task.path);
+      if (file !== undefined) return { ...file, name: task.name, task };
+    }
+    return undefined;
+  }
+}

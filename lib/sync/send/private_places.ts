@@ -1,0 +1,105 @@
+/** Private places: the folders and files of an upload that a private list names (`lib/sync/folder/private_list.ts`). */
+import type { ClientContext } from "../../cli/client/client_context.ts";
+import { LocalError } from "../../cli/errors.ts";
+import type { RingClient } from "../../client/client.ts";
+import { markerLine } from "../../protocol/own_files/marker.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { ListedFile, Readers, StatusAnswer } from "../../ring/request.ts";
+import type { LocalFiles } from "../folder/local_files.ts";
+import { isWithin, privateListName } from "../folder/private_list.ts";
+
+/** How an upload keeps its private parts private. */
+export interface PrivateParts {
+  /** The lines of a change that makes new folders private, before their files arrive. */
+  readonly folders: readonly ListedFile[];
+  /** Whether a file has to be private by itself, as its folder in the ring is not. */
+  readonly isPrivate: (name: string) => boolean;
+  /** The line of a file in the list of a change, with all that keeps it private. Other lines are returned as they are. */
+  readonly protect: (line: ListedFile) => ListedFile;
+}
+
+/** The plan for an upload without private parts. */
+export const noPrivateParts: PrivateParts = {
+  folders: [],
+  isPrivate: () => false,
+  protect: (line) => line,
+};
+
+/**
+ * Plans how to keep `places` private: files, folders with a slash at their ends, or all files if the name is empty.
+ * Nobody may read the files in the `moved` places, whatever passwords their new place has.
+ *
+ * @throws {LocalError} If the ring cannot keep them private.
+ */
+export async function planPrivate(
+  context: ClientContext,
+  { places, moved = [] }: Pick<LocalFiles, "places" | "moved">,
+): Promise<PrivateParts> {
+  if (places.length === 0) return noPrivateParts;
+  const folders: ListedFile[] = [];
+  const alone: string[] = [];
+  const isPrivate = (name: string) => isAmong(name, alone);
+  const protect = (line: ListedFile): ListedFile => {
+    const { name, more } = line;
+    const readers: Readers = { users: [], place: name, isPrivate: true };
+    const closed = isAmong(name, moved) ? { ...line, readers } : line;
+    // A permission that the file has stays.
+    const acl = factOf(line, "acl") ?? "private";
+    return isPrivate(name) ? { ...closed, more: withFacts(more, { acl }) } : closed;
+  };
+  return await context.ask(async (client) => {
+    const { changes, keepsPrivate } = await client.status();
+    if (!changes || !keepsPrivate) {
+      throw new LocalError(
+        `Nothing was uploaded, as ${
+          quoteText(places[0] || "/")
+        } is private by the list in ${privateListName}, and a ` +
+          "server of an older version is in the ring, which would show it to everybody: update that server first",
+      );
+    }
+    for (const place of places) {
+      const known = new Set<string>();
+      const isNew = place.endsWith("/") &&
+        (await Array.fromAsync(client.list(place, { places: known }))).length === 0 &&
+        !known.has(place);
+      if (isNew) folders.push(markerLine(place, "private"));
+      else if (!isAmong(place, [...known])) alone.push(place);
+    }
+    return { folders, isPrivate, protect };
+  });
+}
+
+/** Throws a {@linkcode LocalError} if the ring has no secret, without which nothing is private. */
+export function assertHasSecret({ secret }: RingClient): void {
+  if (secret === undefined) {
+    throw new LocalError(
+      "This ring has no secret, so everybody can read and change everything. Start its servers with the " +
+        "machine's own address (ring server --ip 10.0.0.1), or with --secret-file FILE",
+    );
+  }
+}
+
+/** Throws a {@linkcode LocalError} if a server of the ring would show private files. */
+export function assertKeepsPrivate({ changes, keepsPrivate }: StatusAnswer): void {
+  if (!changes || !keepsPrivate) {
+    throw new LocalError(
+      "A server of an older version is in the ring, which would show private files: update it first",
+    );
+  }
+}
+
+/** Makes the new folders of a plan private. */
+export async function closeFolders(
+  context: ClientContext,
+  { folders }: PrivateParts,
+): Promise<void> {
+  if (folders.length === 0) return;
+  await context.ask((client) => client.change(folders));
+  for (const { name } of folders) context.notePrivate(placeOf(name) ?? name);
+}
+
+function isAmong(name: string, places: readonly string[]): boolean {
+  return places.some((place) => isWithin(name.normalize(), place));
+}

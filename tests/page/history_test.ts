@@ -1,0 +1,93 @@
+/** The history in words. */
+import { assertEquals } from "@std/assert";
+import { authorOf } from "../../lib/page/authors.js";
+import { describeChanges, describeCommands } from "../../lib/page/history.js";
+
+type Command = Parameters<typeof describeCommands>[0][number];
+type Change = Parameters<typeof describeChanges>[0][number];
+
+/** A command, the `index`th before now. */
+function command(index: number, change: Partial<Command>): Command {
+  return {
+    ...{ id: `${index}`.padStart(10, "0"), by: "10.0.0.7", until: new Date(-index).toISOString() },
+    ...{ put: 0, deleted: 0, names: [], ...change },
+  };
+}
+
+Deno.test("describeCommands() says what was put and deleted, and where", () => {
+  const commands = [
+    command(0, { put: 1, names: ["a.css"] }),
+    command(1, { deleted: 31, names: ["photos/1.jpg", "photos/old/2.jpg"], folder: "photos/" }),
+    command(2, { put: 2, deleted: 1, names: ["a", "b/c", "d"] }),
+    command(3, { put: 300, pictures: 300, names: ["trip/day1/1.jpg"], folder: "trip/" }),
+    command(4, { put: 300, pictures: 299, names: ["trip/1.jpg"] }),
+  ];
+  assertEquals(describeCommands(commands, true).map(({ text }) => text), [
+    "added a.css",
+    "deleted 31 files in photos/",
+    "added 2 files and deleted 1 file",
+    "added 300 photos to trip/",
+    "added 300 files",
+  ]);
+});
+
+Deno.test("authorOf() says You, the name of a key, or the name of a machine", () => {
+  const attic = { id: "a", incarnation: 1, status: "alive", position: "0", name: "attic" } as const;
+  const members = [{ ...attic, address: "10.0.0.1:4043" }];
+  const client = "10.0.0.7";
+  const authors = (status: { client: string; user?: string }, hasSecret: boolean) =>
+    [client, "10.0.0.1", "fd00::8", "Anna"].map((by) =>
+      authorOf(by, { status, members, hasSecret })
+    );
+  assertEquals(authors({ client }, true), ["You", "You (attic)", "You (fd00::8)", "Anna"]);
+  assertEquals(authors({ client, user: "Anna" }, true), [client, "attic", "fd00::8", "You"]);
+  assertEquals(authors({ client }, false), ["You", "attic", "fd00::8", "Anna"]);
+});
+
+Deno.test("describeCommands() offers Undo, except for undone commands and purges", () => {
+  const done = { deleted: 1, names: ["a"] };
+  const [undoOfUndo, undo, deletion, purge, unnamed, other] = [
+    command(0, { ...done, what: "undo 0000000001" }),
+    command(1, { put: 1, names: ["a"], what: "undo 0000000002" }),
+    command(2, done),
+    command(3, { ...done, what: "purge a" }),
+    command(4, { ...done, id: "" }),
+    command(5, done),
+  ];
+  const undoable = (commands: readonly Command[]) =>
+    describeCommands(commands, true).map(({ undo }) => undo !== undefined);
+  assertEquals(undoable([undo, deletion, purge, unnamed, other]), [
+    true,
+    false,
+    false,
+    false,
+    true,
+  ]);
+  // The deletion is in effect again.
+  assertEquals(undoable([undoOfUndo, undo, deletion]), [true, false, true]);
+  assertEquals(describeCommands([other], false)[0]?.undo, undefined);
+});
+
+Deno.test("describeChanges() groups servers that have changed at the same time", () => {
+  const change = (at: number, id: string, status: Change["status"]): Change => ({
+    ...{ at, id, address: `10.0.0.${id}:4043`, status },
+  });
+  const names = new Map([["1", "10.0.0.1"], ["2", "10.0.0.2"]]);
+  const minute = 60_000;
+  const changes = [
+    ...[change(0, "1", "dead"), change(9, "2", "dead"), change(minute, "1", "joining")],
+    ...[change(minute + 5, "1", "alive"), change(9 * minute, "3", "joining")],
+  ];
+  assertEquals(describeChanges(changes, names).map(({ text }) => text), [
+    ...["2 servers stopped answering", "10.0.0.1 came back", "10.0.0.1 caught up"],
+    "10.0.0.3:4043 joined",
+  ]);
+  const restarts = [
+    change(0, "1", "joining"),
+    change(5, "2", "joining"),
+    change(9, "1", "joining"),
+  ];
+  assertEquals(describeChanges(restarts, names).map(({ text, more }) => `${text}: ${more}`), [
+    "2 servers joined: 10.0.0.1, 10.0.0.2",
+  ]);
+});

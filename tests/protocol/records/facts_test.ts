@@ -1,0 +1,57 @@
+import { assertEquals } from "@std/assert";
+import { factOf, type Facts, factsOf, withFacts } from "../../../lib/protocol/records/facts.ts";
+
+const all: Required<Facts> = {
+  by: "::1",
+  command: "m3xk2j9a0b",
+  what: "S3",
+  from: "films/a.mp4",
+  acl: "public-read",
+  aclFrom: "members/",
+  passwordFrom: { name: "members/a", stamp: "01a2b2641bd0-0000-f0b8715cb6c8d7252d560d8b94a050a3" },
+  staysPrivate: true,
+  was: { private: 1, password: true },
+  restores: { stamp: "01a2b1f70225-0002-4367c8d9c529ea25fdea58b16815ba61", undoes: "m3xk2j9a0a" },
+  etag: "d41d8cd98f00b204e9800998ecf8427e-2",
+  headers: { "cache-control": "no-store" },
+  key: "u\u0308",
+  meta: { mtime: "1.5" },
+  parts: [[1, 8388608], [1, 100]],
+  since: 1_700_000_000_000,
+  sum: { algorithm: "SHA256", value: "AAAA-2", isComposite: true },
+  type: "text/plain",
+  putBy: "mirror",
+  executable: true,
+  series: { after: "", first: "1 9f86d081" },
+  guest: true,
+  removes: 1,
+  mounted: true,
+};
+
+Deno.test("each fact is read as it was written, alone and with the others", () => {
+  assertEquals(factsOf({ more: withFacts(undefined, all) }), all);
+  for (const key of Object.keys(all) as (keyof Facts)[]) {
+    const more = withFacts(undefined, { [key]: all[key] });
+    assertEquals(factsOf({ more }), { [key]: all[key] });
+    assertEquals(factOf({ more }, key), all[key]);
+    assertEquals(factOf({ more: withFacts(more, { [key]: undefined }) }, key), undefined);
+  }
+});
+
+Deno.test("facts of a later version are not read, and stay in the record", () => {
+  const more =
+    '{"etag":{"md5":"a"},"headers":{"cache-control":7,"link":"a"},"sum":{},"trusted":[1]}';
+  assertEquals(factsOf({ more }), { headers: {} });
+  assertEquals(
+    withFacts(more, { etag: "b", headers: undefined, what: "put a" }),
+    '{"etag":"b","sum":{},"trusted":[1],"what":"put a"}',
+  );
+});
+
+Deno.test("a file whose permission only a later version knows is private", () => {
+  assertEquals(factOf({ more: '{"acl":{"readers":["ann"]}}' }, "acl"), "private");
+});
+
+Deno.test("damaged facts are ignored", () => {
+  for (const more of ["", "null", "[1]", '{"by":']) assertEquals(factsOf({ more }), {});
+});

@@ -1,0 +1,124 @@
+/** Mounted folders with a fake store, whose answers a test sets. */
+import { assertEquals } from "@std/assert";
+import { MountedFolder } from "../../../lib/server/buckets/mounted_folder.ts";
+import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
+import { ByteCache } from "../../../lib/web/files/file_cache.ts";
+import {
+  errorXml,
+  type MockAnswer,
+  type MockStore,
+  startMockStore,
+} from "../../bucket/mock_store.ts";
+import { testWithNet } from "../../permission.ts";
+
+async function withFolder(
+  answers: readonly MockAnswer[],
+  act: (folder: MountedFolder, slots: UploadSlots, store: MockStore) => Promise<void>,
+): Promise<void> {
+  await using store = await startMockStore(answers);
+  const { endpoint, bucket, prefix } = store.bucket.place;
+  const credentials = { accessKey: "me", secretKey: "secret" };
+  const slots = new UploadSlots();
+  const folder = new MountedFolder({
+    mount: { folder: "films/", endpoint: endpoint.href, bucket, prefix, credentials },
+    since: 0,
+    kept: new ByteCache(1024 * 1024),
+    slots,
+    openBody: () => undefined,
+    onStored: () => {},
+  });
+  try {
+    await act(folder, slots, store);
+  } finally {
+    folder.close();
+  }
+}
+
+testWithNet("an upload that the store refuses makes room for the next one", () => {
+  const refused = { status: 403, body: errorXml("AccessDenied") };
+  return withFolder([refused, refused], async (folder, slots) => {
+    for (let taken = 0; taken < 15; taken++) await slots.take(3);
+    const name = "films/a";
+    const chunks = ReadableStream.from([new Uint8Array(3)]);
+    const received = await folder.receive(chunks, { name, size: 3 });
+    const { answer } = await folder.request({
+      ...{ type: "PUT", item: name, contentType: "video/x", ...received },
+    });
+    assertEquals(answer.status, 502);
+    await slots.take(3, { waitMs: 1000 });
+  });
+});
+
+for (const size of [10, 100_000]) {
+  testWithNet(
+    `an object of ${size} bytes that was read comes from memory while the store has the same`,
+    () => {
+      const content = "a".repeat(size);
+      const headers = {
+        ...{ "content-length": String(size), "etag": '"a"' },
+        "last-modified": new Date(0).toUTCString(),
+      };
+      const read = { headers, body: content };
+      return withFolder([read, { headers }, { headers }], async (folder, _, store) => {
+        for (let time = 0; time < 3; time++) {
+          const { body } = await folder.request({ type: "GET", item: "films/a" });
+          const text = await new Response(ReadableStream.from(body?.chunks() ?? [])).text();
+          assertEquals(text, content);
+          body?.close();
+        }
+        assertEquals(store.requests.map(({ line }) => line), [
+          ...["GET /films/a", "HEAD /films/a", "HEAD /films/a"],
+        ]);
+      });
+    },
+  );
+}
+
+testWithNet("a list goes on after a page without any objects", () => {
+  const page = (more: string) => `<ListBucketResult>${more}</ListBucketResult>`;
+  const empty = page(
+    "<IsTruncated>true</IsTruncated><NextContinuationToken>1</NextContinuationToken>",
+  );
+  const last = page(
+    "<Contents><Key>a</Key><Size>1</Size><ETag>b</ETag>" +
+      "<LastModified>2026-12-20T00:00:00Z</LastModified></Contents>",
+  );
+  return withFolder([empty, last], async (folder) => {
+    const records = await folder.list({ prefix: "films/", limit: 10 });
+    assertEquals(records.map(({ name }) => name), ["films/a"]);
+  });
+});
+
+testWithNet("an object can have more header fields than a record of the ring", () => {
+  const headers = {
+    ...{ "etag": '"a"', "last-modified": "Sun, 20 Dec 2026 00:00:00 GMT", "content-length": "3" },
+    "content-disposition": `attachment; filename="${"a".repeat(5000)}"`,
+  };
+  return withFolder([{ headers, body: "abc" }], async (folder) => {
+    const { answer, body } = await folder.request({ type: "GET", item: "films/a" });
+    body?.close();
+    assertEquals([answer.status, answer.size], [200, 3]);
+  });
+});
+
+testWithNet("a file is found if the store has its name in another form of Unicode", () => {
+  const missing = { status: 404, body: errorXml("NoSuchKey") };
+  const list = (key: string) => ({
+    body: `<ListBucketResult><Contents><Key>${key}</Key><Size>3</Size><ETag>a</ETag>` +
+      "<LastModified>2026-12-20T00:00:00Z</LastModified></Contents></ListBucketResult>",
+  });
+  const none = { body: "<ListBucketResult></ListBucketResult>" };
+  const headers = { "etag": '"a"', "last-modified": new Date(0).toUTCString() };
+  const found = { headers: { ...headers, "content-length": "3" }, body: "abc" };
+  const key = "é/u\u0308";
+  const answers = [missing, list(key), none, none, list(key), found];
+  return withFolder(answers, async (folder, _, store) => {
+    const { answer, body } = await folder.request({ type: "GET", item: "films/é/ü" });
+    body?.close();
+    assertEquals([answer.status, answer.item], [200, "films/é/ü"]);
+    assertEquals(
+      store.requests.at(-1)?.line,
+      `GET /films/${key.split("/").map(encodeURIComponent).join("/")}`,
+    );
+  });
+});

@@ -1,0 +1,195 @@
+/** A public site with a certificate that its ring gets by itself, from the test authority of Let's Encrypt. */
+import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { connect } from "node:tls";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
+import { startServer } from "../../../lib/server/server.ts";
+import { certificateDays, needsPebble, Pebble, pollMs } from "../../acme/pebble.ts";
+import { eventually } from "../../eventually.ts";
+import { freePort } from "../../free_port.ts";
+import { replaceMethod } from "../double.ts";
+import { untilAlive } from "../ring.ts";
+import { Wire } from "../wire.ts";
+
+const secret = new Secret(Secret.generate());
+const names = ["example.org", "www.example.org"];
+
+/** Servers of one ring, each with its own address, and the authority from which they order certificates. */
+class Site implements AsyncDisposable {
+  readonly #held = new AsyncDisposableStack();
+  readonly plainPort = freePort("127.0.0.1");
+  readonly running: RunningServer[] = [];
+
+  private constructor(readonly pebble: Pebble, readonly port: number) {}
+
+  /** The authority checks the server at `asked`. */
+  static async open(asked: string): Promise<Site> {
+    const port = freePort("127.0.0.1");
+    const pebble = await Pebble.start({
+      ip: "127.0.0.1",
+      leadsTo: asked,
+      httpPort: port,
+      refused: 15,
+    });
+    const site = new Site(pebble, port);
+    site.#held.use(pebble);
+    return site;
+  }
+
+  /** Starts a server. With `isPatient`, it waits an hour for other servers to order a certificate. */
+  async start(
+    ip: string,
+    { isPatient = false, ...more }: Partial<ServerOptions> & { isPatient?: boolean } = {},
+  ) {
+    const previous = this.running[0]?.address;
+    const server = await startServer({
+      ...{ ip, port: 0, secret },
+      ...(previous === undefined ? {} : { previous }),
+      web: {
+        ...{ ip, port: 0, plainPort: this.port },
+        domains: names.map((name) => ({ name, folder: "" })),
+      },
+      authority: {
+        directory: this.pebble.url,
+        authority: this.pebble.authority,
+        lookMs: 50,
+        pollMs,
+        patienceMs: isPatient ? 3_600_000 : 0,
+      },
+      ...more,
+    });
+    this.running.push(server);
+    this.#held.defer(() => server.stop());
+    return server;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#held.disposeAsync();
+  }
+}
+
+/** Waits until both servers use the same trusted certificate: at the start, both may have ordered one. */
+async function untilTheSame(site: Site): Promise<void> {
+  const ca = await site.pebble.root();
+  await eventually(async () => {
+    const shown = await Promise.all(site.running.map((server) => shownBy(server, ca)));
+    const [first] = shown;
+    return shown.every(({ serial, isTrusted }) => isTrusted && serial === first?.serial);
+  }, { what: "one certificate at all servers", withinMs: 60_000 });
+}
+
+/** The certificate that a server uses for a host name: its serial number, and whether it is trusted. */
+function shownBy(
+  { web = "" }: RunningServer,
+  ca: string,
+): Promise<{ serial: string; isTrusted: boolean }> {
+  const { hostname: host, port } = new URL(web);
+  return new Promise((resolve, reject) => {
+    const [servername = ""] = names;
+    const socket = connect({ host, port: Number(port), servername, ca, rejectUnauthorized: false });
+    socket.on("error", reject);
+    socket.on("secureConnect", () => {
+      const { serialNumber: serial } = socket.getPeerCertificate();
+      resolve({ serial, isTrusted: socket.authorized });
+      socket.destroy();
+    });
+  });
+}
+
+/** Waits until a server uses a trusted certificate other than `old`; returns its serial number. */
+async function trustedOf(server: RunningServer, { pebble }: Site, old = ""): Promise<string> {
+  const ca = await pebble.root();
+  return await eventually(async () => {
+    const { serial, isTrusted } = await shownBy(server, ca);
+    return isTrusted && serial !== old && serial;
+  }, { what: "a certificate", withinMs: 60_000 });
+}
+
+Deno.test({
+  name:
+    "one server orders a certificate, the authority checks another server, and both get the certificate",
+  ...needsPebble,
+  fn: async () => {
+    await using site = await Site.open("127.0.0.2");
+    // Either server may order the certificate.
+    const first = await site.start("127.0.0.1");
+    await site.start("127.0.0.2", { isPatient: true });
+    await untilTheSame(site);
+    using wire = await Wire.connect(first.address, secret);
+    const list = await wire.ask({ type: "LIST", prefix: "" });
+    assertEquals(
+      list.type === "LIST" && list.files,
+      [],
+      "clients are not shown the ring's own files",
+    );
+  },
+});
+
+Deno.test({
+  name: "when a server cannot order certificates in its turn, the next one does",
+  ...needsPebble,
+  fn: async () => {
+    await using site = await Site.open("127.0.0.1");
+    const unreachable = { directory: `https://127.0.0.1:${freePort("127.0.0.1")}/dir`, lookMs: 50 };
+    await site.start("127.0.0.1", { authority: unreachable });
+    await site.start("127.0.0.2");
+    await untilTheSame(site);
+  },
+});
+
+Deno.test({
+  name: "when the server that orders certificates is gone, the next one orders them",
+  ...needsPebble,
+  fn: async () => {
+    await using site = await Site.open("127.0.0.2");
+    const first = await site.start("127.0.0.1");
+    const second = await site.start("127.0.0.2");
+    await untilAlive(first.address, 2, secret);
+    await first.stop();
+    await trustedOf(second, site);
+  },
+});
+
+Deno.test({
+  name: "both sides of a partition get certificates, whichever side the authority checks",
+  ...needsPebble,
+  fn: async () => {
+    await using site = await Site.open("127.0.0.2");
+    const first = await site.start("127.0.0.1");
+    // This server has the secret of the same ring, but cannot reach the first one.
+    site.running.pop();
+    const second = await site.start("127.0.0.2");
+    assertNotEquals(await trustedOf(first, site), await trustedOf(second, site));
+  },
+});
+
+Deno.test({
+  name: "a certificate is renewed when two thirds of its life are over",
+  ...needsPebble,
+  fn: async () => {
+    await using site = await Site.open("127.0.0.1");
+    const server = await site.start("127.0.0.1");
+    const first = await trustedOf(server, site);
+    const aheadMs = (certificateDays * 2 / 3 + 2) * 86_400_000;
+    using _ = replaceMethod(Date, "now", (now) => () => now() + aheadMs);
+    assertNotEquals(await trustedOf(server, site, first), first);
+  },
+});
+
+Deno.test({
+  name: "plain HTTP redirects to HTTPS, except for the authority",
+  ...needsPebble,
+  fn: async () => {
+    await using site = await Site.open("127.0.0.1");
+    const server = await site.start("127.0.0.1");
+    await trustedOf(server, site);
+    const plain = `http://127.0.0.1:${site.port}`;
+    const ask = (url: string, init: RequestInit = {}) =>
+      fetch(url, { redirect: "manual", ...init });
+    const led = await ask(`${plain}/a?b`, { headers: { Host: "example.org" } });
+    assertEquals(led.status, 308);
+    await led.text();
+    const challenge = await ask(`${plain}/.well-known/acme-challenge/token`);
+    assertMatch(await challenge.text(), /^token\.[\w-]{43}$/);
+  },
+});

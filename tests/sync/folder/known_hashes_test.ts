@@ -1,0 +1,86 @@
+import { assertEquals } from "@std/assert";
+import { KnownHashes } from "../../../lib/sync/folder/known_hashes.ts";
+import { needs } from "../../permission.ts";
+
+/** Syncs of folders, which share one cache. */
+class Scene implements Disposable {
+  readonly root = Deno.makeTempDirSync({ prefix: "ring-known-" });
+  readonly hashes = `${this.root}/cache/ring/known-hashes`;
+
+  /** Writes a file, always with the same date. Returns what the system knows of it. */
+  write(name: string, text = "a"): Deno.FileInfo {
+    Deno.writeTextFileSync(`${this.root}/${name}`, text);
+    Deno.utimeSync(`${this.root}/${name}`, 1, 1);
+    return Deno.statSync(`${this.root}/${name}`);
+  }
+
+  /** A sync that runs some time after the last write, and notes `sha256` for new files. Returns the known hashes. */
+  sync(
+    files: readonly Deno.FileInfo[],
+    { folder = "site", sha256 = "1", laterMs = 60_000, cache = `${this.root}/cache` } = {},
+  ): readonly (string | undefined)[] {
+    const known = new KnownHashes(folder, { cache, now: () => Date.now() + laterMs });
+    const found = files.map((file) => known.hashOf(file));
+    for (const [index, file] of files.entries()) if (!found[index]) known.noteHash(file, sha256);
+    known.save();
+    return found;
+  }
+
+  get cacheFiles(): readonly string[] {
+    return [...Deno.readDirSync(this.hashes)].map(({ name }) => `${this.hashes}/${name}`);
+  }
+
+  [Symbol.dispose](): void {
+    Deno.removeSync(this.root, { recursive: true });
+  }
+}
+
+function testScene(name: string, test: (scene: Scene) => void): void {
+  Deno.test({
+    name: `KnownHashes: ${name}`,
+    ...needs("read", "write"),
+    fn() {
+      using scene = new Scene();
+      test(scene);
+    },
+  });
+}
+
+testScene("a hash is known until its file changes", (scene) => {
+  const file = scene.write("a");
+  // The file may still change in the same second.
+  scene.sync([file], { laterMs: 0 });
+  assertEquals(scene.sync([file], { sha256: "2" }), [undefined]);
+  assertEquals(scene.sync([file]), ["2"]);
+  let changed = file;
+  while (Number(changed.ctime) === Number(file.ctime)) changed = scene.write("a", "b");
+  assertEquals(scene.sync([changed]), [undefined]);
+});
+
+testScene("the cache of a folder has only the files that it has now", (scene) => {
+  const [a, b, c] = [scene.write("a"), scene.write("b"), scene.write("c")];
+  scene.sync([a, b]);
+  assertEquals(scene.sync([b, c], { sha256: "2" }), ["1", undefined]);
+  assertEquals(scene.sync([a, b, c]), [undefined, "1", "2"]);
+  assertEquals(scene.cacheFiles.map((path) => Deno.statSync(path).mode), [0o100600]);
+});
+
+testScene("the 32 newest folders are remembered", (scene) => {
+  const file = scene.write("a");
+  scene.sync([file]);
+  for (const path of scene.cacheFiles) Deno.utimeSync(path, 1, 1);
+  for (let index = 0; index < 32; index++) scene.sync([file], { folder: `${index}` });
+  assertEquals(scene.cacheFiles.length, 32);
+  assertEquals([scene.sync([file], { folder: "0" }), scene.sync([file])], [["1"], [undefined]]);
+});
+
+testScene("a cache that is cut off, or cannot be written, only costs time", (scene) => {
+  const file = scene.write("a");
+  scene.sync([file], { sha256: "123" });
+  for (const path of scene.cacheFiles) Deno.truncateSync(path, Deno.statSync(path).size - 2);
+  assertEquals(scene.sync([file]), [undefined]);
+  for (const cache of ["/dev/null", `${scene.root}/a`, ""]) {
+    scene.sync([file], { cache });
+    assertEquals(scene.sync([file], { cache }), [undefined], cache);
+  }
+});

@@ -1,0 +1,37 @@
+/** A mirror deletes nothing that nobody has deleted. */
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { cpSync } from "node:fs";
+import { testAsOwner } from "../../cli/owner.ts";
+
+testAsOwner("an incomplete copy of a folder gets the missing files", async (owner) => {
+  owner.save({ "a/1.txt": "1", "a/cut.txt": "whole", "a/photos/1.jpg": "2", "a/tax/a.txt": "3" });
+  owner.save({ "a/.ringignore": "*.log" });
+  await owner.mark("tax/");
+  await owner.mirrorOnce("~/a");
+  cpSync(owner.path("a"), owner.path("b"), { recursive: true });
+  owner.save({ "b/photos": undefined, "b/cut.txt": "", "b/.ringignore": undefined });
+  await assertRejects(() => owner.run("mirror ~/b --dry-run"), Error, "lacks its .ringignore");
+  owner.save({ "b/.ringignore": "" });
+  Deno.renameSync(owner.path("b/tax/a.txt"), owner.path("b/moved.txt"));
+  assertMatch(await owner.mirrorOnce("~/b"), /lacks 1 file: "photos\/1.jpg"/);
+  const read = (name: string) => Deno.readTextFileSync(owner.path(name));
+  assertEquals([read("b/photos/1.jpg"), read("b/cut.txt")], ["2", "whole"]);
+  await owner.assertFiles({ public: ["1.txt", "cut.txt", "photos/1.jpg"], private: ["moved.txt"] });
+  // From now on, a missing file is a deleted one.
+  owner.save({ "b/1.txt": undefined });
+  assertEquals((await owner.run("mirror ~/b --dry-run")).json.deletedInRing, ["1.txt"]);
+});
+
+testAsOwner("files that were removed while they were ignored come back", async (owner) => {
+  owner.save({ "a/1.txt": "1", "a/videos/1.mp4": "2", "a/music/1.mp3": "3" });
+  await owner.mirrorOnce("~/a");
+  owner.save({ "a/.ringignore": "videos/\nmusic/", "a/videos": undefined, "a/music": undefined });
+  {
+    await using mirror = await owner.mirror("~/a");
+    owner.save({ "a/.ringignore": "music/" });
+    await mirror.says(/got videos\/1.mp4/);
+  }
+  owner.save({ "a/.ringignore": undefined });
+  assertEquals((await owner.run("mirror ~/a --dry-run")).json.deletedInRing, []);
+  assertEquals(await owner.names(), ["1.txt", "music/1.mp3", "videos/1.mp4"]);
+});

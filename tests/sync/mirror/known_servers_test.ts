@@ -1,0 +1,61 @@
+/** A folder belongs to its ring. */
+import { assertEquals, assertRejects } from "@std/assert";
+import { DatabaseSync } from "node:sqlite";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { findJoined } from "../../../lib/sync/mirror/known_servers.ts";
+import { Owner, testAsOwner } from "../../cli/owner.ts";
+import { ip, Ring } from "../../server/ring.ts";
+
+/** Starts another ring with the same secret, and returns its owner, who has the same local folder. */
+async function startOther({ home, secret }: Owner, stack: AsyncDisposableStack): Promise<Owner> {
+  const server = { ...(secret && { secret }), web: { ip, port: 0 } };
+  return new Owner(stack.use(await Ring.start({ server })), home, secret);
+}
+
+testAsOwner("another ring gets the files of a mirror only with --new-ring", async (owner) => {
+  await using stack = new AsyncDisposableStack();
+  const other = await startOther(owner, stack);
+  owner.save({ "a/tax/2026.txt": "income", "a/index.html": "home" });
+  await owner.mark("tax/");
+  await owner.mirrorOnce("~/a");
+  await assertRejects(() => other.mirror("~/a"), Error, "belongs to another ring");
+  assertEquals(
+    new Set((await other.run("mirror ~/a --new-ring --dry-run")).json.put as string[]),
+    new Set([
+      "index.html",
+      "tax/2026.txt",
+    ]),
+  );
+  await assertRejects(() => other.mirror("~/a"), Error, "--new-ring");
+  assertEquals(await other.names(), []);
+  // The newer deletion in the other ring is not about this folder's file.
+  await other.send({ method: "PUT", target: "/index.html", body: "other" });
+  await other.send({ method: "DELETE", target: "/index.html" });
+  await other.mark("tax/");
+  await other.mirrorOnce("~/a --new-ring");
+  await other.assertFiles({ public: ["index.html"], private: ["tax/2026.txt"] });
+  await assertRejects(() => owner.mirror("~/a"), Error, "belongs to another ring");
+});
+
+testAsOwner("a state that names no servers recognizes its ring by a version", async (owner) => {
+  await using stack = new AsyncDisposableStack();
+  const other = await startOther(owner, stack);
+  owner.save({ "docs/a.txt": "old" });
+  await owner.mirrorOnce("~/docs --private");
+  const state = new DatabaseSync(owner.path("docs/.ring/mirror.db"));
+  state.exec("DELETE FROM facts WHERE name = 'servers'");
+  state.close();
+  await owner.send({ method: "PUT", target: "/docs/a.txt", body: "new" });
+  await assertRejects(() => other.mirror("~/docs"), Error, "belongs to another ring");
+  await owner.mirrorOnce("~/docs");
+  assertEquals(Deno.readTextFileSync(owner.path("docs/a.txt")), "new");
+});
+
+Deno.test("a folder finds its ring among those that the user has joined", () => {
+  const secret = new Secret(Secret.generate());
+  const joined = [["10.0.1.1:4043"], ["10.0.0.1:4043", "10.0.0.2:4043"]]
+    .map((addresses) => ({ addresses, secret, joinedAt: 0 }));
+  const known = { ids: [], addresses: ["10.0.0.2:4043"], hasSecret: true };
+  assertEquals(findJoined(joined, known), joined[1]);
+  assertEquals(findJoined(joined, { ...known, addresses: ["10.0.2.1:4043"] }), undefined);
+});

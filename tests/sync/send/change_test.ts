@@ -1,0 +1,116 @@
+import { assertEquals, assertRejects } from "@std/assert";
+import type { ClientContext } from "../../../lib/cli/client/client_context.ts";
+import type { RingClient } from "../../../lib/client/client.ts";
+import { ChangedError, RefusedError, RingError } from "../../../lib/client/ring_error.ts";
+import { listedFilesMax } from "../../../lib/protocol/change_list.ts";
+import { changeName } from "../../../lib/ring/file_record.ts";
+import type { FileAnswer, ListedFile } from "../../../lib/ring/request.ts";
+import { changeFiles, type FileChange, sendLists } from "../../../lib/sync/send/change.ts";
+
+/** A fake ring in which others have changed some files, and which refuses others. */
+class FakeRing {
+  /** The names of the files in each change that was made. */
+  readonly made: string[][] = [];
+  readonly closed = false;
+  readonly #error: (names: readonly string[]) => RingError | undefined;
+
+  constructor(error: (names: readonly string[]) => RingError | undefined) {
+    this.#error = error;
+  }
+
+  status(): Promise<{ readonly changes: true }> {
+    return Promise.resolve({ changes: true });
+  }
+
+  change(files: Iterable<ListedFile>): Promise<FileAnswer> {
+    const names = Array.from(files, ({ name }) => name);
+    const error = this.#error(names);
+    if (error !== undefined) return Promise.reject(error);
+    this.made.push(names);
+    return Promise.resolve({ type: "CHANGE", item: changeName, status: 200 });
+  }
+}
+
+/** Deletes files. Returns the messages about those that stay. */
+async function deleteAll(
+  ring: FakeRing,
+  names: readonly string[],
+  isWhole = false,
+): Promise<readonly string[]> {
+  const context = {
+    ask: (request: (client: FakeRing) => unknown) => request(ring),
+    note: () => {},
+  } as unknown as ClientContext;
+  const messages: string[] = [];
+  const changes = names.map((name): FileChange => ({
+    ...{ name, lines: [{ name }] },
+    alone: () => Promise.reject(new RingError("conflict", `${name} is refused alone`)),
+  }));
+  await changeFiles(context, changes, {
+    isWhole,
+    done: () => {},
+    fail: (_, error) => {
+      if (error instanceof Error) messages.push(error.message);
+    },
+  });
+  return messages;
+}
+
+/** Others have changed these files. */
+function changedBy(...changed: readonly string[]): FakeRing {
+  return new FakeRing((names) => {
+    const found = names.filter((name) => changed.includes(name));
+    return found.length === 0 ? undefined : new ChangedError(found);
+  });
+}
+
+Deno.test("a change skips files that others have changed, and changes no file twice", async () => {
+  const names = Array.from({ length: listedFilesMax + 2 }, (_, i) => `${i}`);
+  const [last = ""] = names.slice(-1);
+  const ring = changedBy("7", last);
+  const reason = "stays as it is: somebody else has changed it in the meantime";
+  assertEquals(await deleteAll(ring, names), [`"7" ${reason}`, `"${last}" ${reason}`]);
+  assertEquals(ring.made.map(({ length }) => length), [listedFilesMax - 1, 1]);
+});
+
+Deno.test("a change skips files that the server refuses, and says why", async () => {
+  const ring = new FakeRing((names) =>
+    names.includes("a")
+      ? new RefusedError("failed", "", [{ item: "a", status: 409, error: "There is a folder" }])
+      : undefined
+  );
+  assertEquals(await deleteAll(ring, ["a", "b"]), ['"a" stays as it is: there is a folder']);
+  assertEquals(ring.made, [["b"]]);
+});
+
+Deno.test("if a server of an older version names no file, they are changed one by one", async () => {
+  const ring = new FakeRing(() => new RingError("conflict", "There is a folder"));
+  assertEquals(await deleteAll(ring, ["a", "b"]), ["a is refused alone", "b is refused alone"]);
+  assertEquals(ring.made, []);
+});
+
+Deno.test("a change that has to be whole names the file in its way, and changes nothing", async () => {
+  const ring = changedBy("b");
+  await assertRejects(() => deleteAll(ring, ["a", "b"], true), RingError, 'because of "b"');
+  assertEquals(ring.made, []);
+});
+
+Deno.test("a change that is too long has several steps, and tells which of them are done", async () => {
+  const names = Array.from({ length: 2 * listedFilesMax + 1 }, (_, index) => `${index}`);
+  const ring = new FakeRing(([first]) =>
+    first === `${2 * listedFilesMax}`
+      ? new RingError("unavailable", "the server is gone")
+      : undefined
+  );
+  const steps: number[] = [];
+  await assertRejects(
+    () =>
+      sendLists(ring as unknown as RingClient, names.map((name) => ({ name })), {
+        deploy: undefined,
+        noteStep: (changed) => steps.push(changed),
+      }),
+    RingError,
+  );
+  assertEquals(steps, [listedFilesMax, 2 * listedFilesMax]);
+  assertEquals(ring.made.flat().length, 2 * listedFilesMax);
+});
