@@ -1,6 +1,7 @@
 /**
  * The files that prove who may use a ring: its secret (`--secret-file`), and certificates and keys for TLS (`--tls-…`).
  */
+import { optional } from "../protocol/field.ts";
 import { clientSecretIn } from "../protocol/own_files/access_key.ts";
 import {
   Credentials,
@@ -9,8 +10,8 @@ import {
 } from "../protocol/wire/credentials.ts";
 import { Secret, SecretError } from "../protocol/wire/secret.ts";
 import { readTextFile } from "../sync/folder/read_file.ts";
-import { LocalError } from "./errors.ts";
-import { type Flag, type GivenFlags, optional } from "./flags/parse_flags.ts";
+import { LocalError } from "../sync/local_error.ts";
+import type { Flag, GivenFlags } from "./flags/parse_flags.ts";
 import { readVariable, type Variables } from "./flags/variables.ts";
 
 /** The environment variables that name the file with the secret, and that have the secret itself. */

@@ -1,9 +1,4 @@
-/** The errors that users can cause and fix, and the exit codes. */
-
-/** A local file or folder cannot be used. The message is one sentence. */
-export class LocalError extends Error {
-  override readonly name = "LocalError";
-}
+/** The error of an invalid command line, and the exit codes. */
 
 /** The command line is not valid. The message is one sentence, and the exit code is 2. */
 export class UsageError extends Error {
@@ -31,37 +26,3 @@ export const exitCode = {
 
 /** One of {@linkcode exitCode}. */
 export type ExitCode = typeof exitCode[keyof typeof exitCode];
-
-/**
- * Why a file cannot be read whose name has bytes that are not UTF-8. Deno replaces them by U+FFFD, and no file has the
- * resulting name.
- */
-export const notUtf8Reason =
-  "its name is not UTF-8: rename it, for example with `convmv -f latin1 -t utf8 --notest FILE`";
-
-/**
- * Turns an error of the operating system into a {@linkcode LocalError}. Returns other errors as they are.
- *
- * @param what What failed, as it follows "Cannot": `read "a.html"`.
- */
-export function localFailure(cause: unknown, what: string): unknown {
-  const isNotUtf8 = cause instanceof Deno.errors.NotFound && what.includes("\ufffd");
-  const reason = isNotUtf8 ? notUtf8Reason : systemReason(cause);
-  return reason === undefined ? cause : new LocalError(`Cannot ${what}: ${reason}`, { cause });
-}
-
-/** Why the operating system refused; `undefined` if the error is not from the operating system. */
-function systemReason(cause: unknown): string | undefined {
-  if (!(cause instanceof Error)) return undefined;
-  // Some errors of the operating system have no code: the message contains their number.
-  const isFromSystem = "code" in cause ||
-    (cause.name === "Error" && / \(os error \d+\)/.test(cause.message));
-  if (!isFromSystem) return undefined;
-  if (cause instanceof Deno.errors.NotFound) return "there is no such file or folder";
-  if (cause instanceof Deno.errors.PermissionDenied) return "permission denied";
-  if (cause instanceof Deno.errors.IsADirectory) return "it is a folder";
-  if (cause instanceof Deno.errors.NotADirectory) return "a part of the path is not a folder";
-  // `No space left on device (os error 28)`.
-  const text = /^(.+?) \(os error \d+\)/.exec(cause.message)?.[1];
-  return text === undefined ? undefined : `${text.charAt(0).toLowerCase()}${text.slice(1)}`;
-}

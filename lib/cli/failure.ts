@@ -3,7 +3,8 @@ import { RingError } from "../client/ring_error.ts";
 import { logger, logsJson } from "../log.ts";
 import { ServerError } from "../server/options.ts";
 import { StoreFullError, StoreOpenError } from "../storage/store.ts";
-import { type ExitCode, exitCode, LocalError, UsageError } from "./errors.ts";
+import { LocalError } from "../sync/local_error.ts";
+import { type ExitCode, exitCode, UsageError } from "./errors.ts";
 import { isOn } from "./flags/variables.ts";
 import { OutputClosedError, printLine, printNote } from "./output.ts";
 

@@ -1,11 +1,7 @@
-/** Writes results to stdout and notes to stderr, and formats numbers, sizes and names. */
-import { format as formatBytes } from "@std/fmt/bytes";
+/** Writes results to stdout and notes to stderr. */
 import { dim, green } from "@std/fmt/colors";
-import { printable, quoteText } from "../protocol/records/name.ts";
-import { localFailure } from "./errors.ts";
-
-/** How many names of a long list are shown. */
-const namesShownMax = 5;
+import { printable } from "../protocol/records/name.ts";
+import { localFailure } from "../sync/local_error.ts";
 
 /** The reader of stdout has closed it, as `| head` does. The command may stop without an error. */
 export class OutputClosedError extends Error {
@@ -67,37 +63,9 @@ export function printNote(text: string): void {
   console.error(`ring: ${printable(text)}`);
 }
 
-/** Formats a size: `1.23 kB`. */
-export function sizeText(bytes: number): string {
-  return formatBytes(bytes);
-}
-
-/** Formats a whole number: `1,204`. The first call of `toLocaleString` would take 15 ms. */
-export function numberText(number: number): string {
-  return String(number).replace(/\B(?=(\d{3})+$)/g, ",");
-}
-
-/** Formats a number with its noun: `1 copy`, `3 copies`, `1,204 files`. */
-export function countText(count: number, [one, many]: readonly [string, string]): string {
-  return `${numberText(count)} ${count === 1 ? one : many}`;
-}
-
-/** Quotes a word of a command that the user may copy into a shell. */
-export function shellWord(word: string): string {
-  return /^[\p{L}\p{M}\p{N}_@%+:,./-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}
-
 /** The length of the longest text of a column. */
 export function widthOf(texts: readonly (string | undefined)[]): number {
   return texts.reduce((width, text = "") => Math.max(width, text.length), 0);
-}
-
-/** The first of `count` names, after a colon: `: "a", "b" and 3 more`. Empty if there are no names. */
-export function namesText(names: readonly string[], count = names.length): string {
-  if (names.length === 0) return "";
-  const shown = names.slice(0, namesShownMax).map(quoteText).join(", ");
-  const more = count - Math.min(names.length, namesShownMax);
-  return more === 0 ? `: ${shown}` : `: ${shown} and ${numberText(more)} more`;
 }
 
 function outputFailure(cause: unknown): unknown {

@@ -41,3 +41,11 @@ export function isOnDisk(
 ): boolean {
   return backend.isCurrent && folderOf(backend, name).hasRecords;
 }
+
+/** Sorts after every name in a folder, except the few that begin with this character themselves. */
+export const lastCharacter = "\u{10ffff}";
+
+/** The name after which to continue: after everything in the entry, if it is a folder. */
+export function endOf(name: string): string {
+  return name.endsWith("/") ? name + lastCharacter : name;
+}

@@ -284,3 +284,13 @@ function describe(value: unknown): string {
   if (Array.isArray(value)) return "an array";
   return typeof value === "object" && value !== null ? "an object" : String(value);
 }
+
+/** An object with this one property, or an empty one if the value is `undefined`. */
+export function optional<Key extends string, Value>(
+  key: Key,
+  value: Value | undefined,
+): { [key in Key]?: Value } {
+  const object: { [key in Key]?: Value } = {};
+  if (value !== undefined) object[key] = value;
+  return object;
+}

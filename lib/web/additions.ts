@@ -9,16 +9,17 @@
  * join the ring at any time. So pages and scripts are stored as plain text, and no file gets the name of a rule.
  */
 import { keepsMarks } from "../files/access/guest_marks.ts";
+import type { Key } from "../files/access/key.ts";
 import { lookHere } from "../files/backend.ts";
+import type { Problem } from "../files/problem.ts";
 import type { Backend } from "../files/server_backend.ts";
 import { contentTypeOf } from "../protocol/records/content_type.ts";
 import { isActiveType, isRuleName, plainTextType } from "../protocol/records/guest_files.ts";
 import { foldersOf, nameError } from "../protocol/records/name.ts";
 import { nextTurn } from "../turn.ts";
-import type { Key } from "./auth/keys.ts";
 import { incompleteList } from "./files/listing.ts";
 import { putFile } from "./files/writes.ts";
-import type { Problem, Reply } from "./http/reply.ts";
+import type { Reply } from "./http/reply.ts";
 import type { WebRequest } from "./http/request.ts";
 import { fileBytesDefault } from "./web_options.ts";
 

@@ -8,10 +8,11 @@
  * 2. The page accepts no writes from other origins (`auth/authorization.ts`), and they cannot embed its replies.
  * 3. The page's origin sends stored files as data: no script in them runs, and `_headers` and `_redirects` do not apply.
  */
+import type { ReplyFields } from "../files/problem.ts";
 import type { Backend } from "../files/server_backend.ts";
 import { encodeReference } from "../protocol/records/name.ts";
 import { sandboxFor } from "./files/guest_fields.ts";
-import { redirect, type Reply, type ReplyFields, withFields } from "./http/reply.ts";
+import { redirect, type Reply, withFields } from "./http/reply.ts";
 import { forwardedFields, originFor, type WebRequest } from "./http/request.ts";
 import type { WebOptions } from "./web_options.ts";
 

@@ -1,9 +1,10 @@
 import { assertEquals } from "@std/assert";
-import { RingError } from "../../lib/client/ring_error.ts";
+import { UsageError } from "../../lib/cli/errors.ts";
 import { describeFailure } from "../../lib/cli/failure.ts";
-import { LocalError, localFailure, UsageError } from "../../lib/cli/errors.ts";
+import { RingError } from "../../lib/client/ring_error.ts";
 import { ServerError } from "../../lib/server/options.ts";
 import { StoreOpenError } from "../../lib/storage/store.ts";
+import { LocalError, localFailure } from "../../lib/sync/local_error.ts";
 
 const netRefused = new Deno.errors.NotCapable(
   'Requires net access to "8.8.8.8:4043", run again with the --allow-net flag',

@@ -1,6 +1,6 @@
 import { assertRejects, assertThrows } from "@std/assert";
-import { LocalError } from "../../lib/cli/errors.ts";
 import { OutputClosedError, printLine, writeOutput } from "../../lib/cli/output.ts";
+import { LocalError } from "../../lib/sync/local_error.ts";
 import { replaceMethod } from "../server/double.ts";
 
 const failures: readonly [what: string, make: () => Error][] = [

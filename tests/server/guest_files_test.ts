@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } fro
 import { gzipSync } from "node:zlib";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
+import { Key } from "../../lib/files/access/key.ts";
 import {
   clientSecretIn,
   createKey,
@@ -13,7 +14,6 @@ import { encodeMount, mountFileOf } from "../../lib/protocol/own_files/mount.ts"
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { Key } from "../../lib/web/auth/keys.ts";
 import { eventually } from "../eventually.ts";
 import { testWithNet } from "../permission.ts";
 import { ask, type HttpAnswer, type HttpRequest } from "../web/exchange.ts";

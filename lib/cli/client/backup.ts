@@ -12,6 +12,7 @@
 import { Buffer } from "node:buffer";
 import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
+import { optional } from "../../protocol/field.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { emptySha256, inlineBytesMax } from "../../ring/file_record.ts";
@@ -29,11 +30,11 @@ import { type DiskRules, findDiskRules, pathOn } from "../../sync/folder/disk_pa
 import { writePrivateList } from "../../sync/folder/private_list.ts";
 import { hashFile } from "../../sync/folder/read_file.ts";
 import { saveFile } from "../../sync/folder/write_file.ts";
-import { exitCode, LocalError, localFailure } from "../errors.ts";
+import { LocalError, localFailure } from "../../sync/local_error.ts";
+import { countText, numberText, sizeText } from "../../sync/words.ts";
+import { exitCode } from "../errors.ts";
 import { describeFailure, type Failure, failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
-import { optional } from "../flags/parse_flags.ts";
-import { countText, numberText, sizeText } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { isDrasticDeletion } from "./delete.ts";
 import { pipelined } from "./get.ts";

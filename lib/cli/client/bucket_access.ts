@@ -4,7 +4,7 @@
  */
 import type { MountCredentials, MountPlace } from "../../protocol/own_files/mount.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
-import { LocalError } from "../errors.ts";
+import { LocalError } from "../../sync/local_error.ts";
 import { printNote } from "../output.ts";
 
 export const accessKeyVariable = "AWS_ACCESS_KEY_ID";

@@ -2,6 +2,7 @@
 import { type ConnectOptions, RingClient } from "../../client/client.ts";
 import { connectToFirst } from "../../client/first_answer.ts";
 import { BusyError, RingError } from "../../client/ring_error.ts";
+import { optional } from "../../protocol/field.ts";
 import { commandId } from "../../protocol/records/command_id.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
@@ -11,7 +12,6 @@ import type { InCommand } from "../../ring/request.ts";
 import { readCredentials, readSecret } from "../credential_files.ts";
 import type { ExitCode } from "../errors.ts";
 import type { ClientOptions } from "../flags/client_flags.ts";
-import { optional } from "../flags/parse_flags.ts";
 import { OutputClosedError, printLine, printNote } from "../output.ts";
 import type { FoundRing, JoinedRing } from "./find_ring.ts";
 import { Progress } from "./progress.ts";

@@ -5,6 +5,7 @@ import { removalFacts } from "../../files/place_end.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { LocalError } from "../../sync/local_error.ts";
 import {
   type Changed,
   changeFiles,
@@ -13,11 +14,11 @@ import {
   deployOf,
   type FileChange,
 } from "../../sync/send/change.ts";
-import { exitCode, LocalError } from "../errors.ts";
+import { countText, namesText, numberText } from "../../sync/words.ts";
+import { exitCode } from "../errors.ts";
 import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { isFolderName } from "../flags/ring_names.ts";
-import { countText, namesText, numberText } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { isFolder } from "./get.ts";
 import { expandNames, type RemoteFile } from "./list.ts";

@@ -11,14 +11,15 @@
  * A client can safely try all secrets that it knows: it proves a secret only after the server has proven the same one.
  */
 import { RingClient } from "../../client/client.ts";
+import { optional } from "../../protocol/field.ts";
 import { clientSecretIn } from "../../protocol/own_files/access_key.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, formatAddress, parseAddress, portDefault } from "../../ring/address.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
-import { exitCode, LocalError } from "../errors.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { isLoopback } from "../flags/flag_value.ts";
-import { optional } from "../flags/parse_flags.ts";
 import { acceptInvitation } from "../invitation.ts";
 import {
   folderOf,

@@ -8,12 +8,12 @@ import { logRecordsMax } from "../../protocol/wire/history_messages.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { LoggedCommand } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { countText, dateText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction, PastTime } from "../flags/client_actions.ts";
 import { formatAgo } from "../flags/past_time.ts";
-import { countText, numberText, sizeText, widthOf } from "../output.ts";
+import { widthOf } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
-import { dateText } from "./list.ts";
 
 /** Limits the search for a command by the time in its ID, in milliseconds. It allows for clocks that differ. */
 const searchMs = 86_400_000;

@@ -1,6 +1,7 @@
 /** `ring invite`: prints an invitation, with which a server or a client joins the ring. */
+import { LocalError } from "../../sync/local_error.ts";
 import { assertNoKey } from "../credential_files.ts";
-import { type ExitCode, exitCode, LocalError } from "../errors.ts";
+import { type ExitCode, exitCode } from "../errors.ts";
 import { isLoopback } from "../flags/flag_value.ts";
 import type { FlagTable } from "../flags/parse_flags.ts";
 import { makeInvitation } from "../invitation.ts";

@@ -13,9 +13,11 @@ import {
 import { decodeLinkNote, linkNoteOf } from "../../protocol/own_files/link_note.ts";
 import { accessFolder, printable } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
+import { LocalError } from "../../sync/local_error.ts";
 import { findPublic } from "../../sync/public_places.ts";
+import { dateText, sizeText } from "../../sync/words.ts";
 import { assertNoKey } from "../credential_files.ts";
-import { type ExitCode, exitCode, LocalError, UsageError } from "../errors.ts";
+import { type ExitCode, exitCode, UsageError } from "../errors.ts";
 import { reportFailure } from "../failure.ts";
 import { helpText } from "../flags/help.ts";
 import {
@@ -26,9 +28,8 @@ import {
   parseFlags,
 } from "../flags/parse_flags.ts";
 import { readRingFolders } from "../flags/ring_names.ts";
-import { printLine, printNote, printText, sizeText } from "../output.ts";
+import { printLine, printNote, printText } from "../output.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
-import { dateText } from "./list.ts";
 import { findRecord } from "./list.ts";
 
 const folderFlags: readonly Flag[] = [

@@ -7,10 +7,10 @@ import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts"
 import { lockFolder, quoteText } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import { isWithin } from "../../sync/folder/private_list.ts";
+import { dateText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { isFolderName } from "../flags/ring_names.ts";
-import { sizeText } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 
 /** The width of a size, such as `1.23 kB`. */
@@ -78,19 +78,6 @@ async function locksIn(client: RingClient, name: string): Promise<readonly Place
     if (error instanceof RingError && error.kind === "notFound") return [];
     throw error;
   }
-}
-
-/** A date as `2026-01-31 09:05`, in local time. */
-export function dateText(date: Date, { hasSeconds = false } = {}): string {
-  const [month, day, hours, minutes, seconds] = [
-    date.getMonth() + 1,
-    date.getDate(),
-    date.getHours(),
-    date.getMinutes(),
-    date.getSeconds(),
-  ].map((part) => `${part}`.padStart(2, "0"));
-  const time = `${hours}:${minutes}${hasSeconds ? `:${seconds}` : ""}`;
-  return `${date.getFullYear()}-${month}-${day} ${time}`;
 }
 
 /** A file of the ring. */

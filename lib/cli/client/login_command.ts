@@ -11,14 +11,15 @@ import {
 } from "../../protocol/own_files/login_files.ts";
 import { accessFolder, printable, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { dateText } from "../../sync/words.ts";
 import { makeLoginUrl } from "../../web/auth/token.ts";
 import { assertNoKey } from "../credential_files.ts";
-import { type ExitCode, exitCode, LocalError, UsageError } from "../errors.ts";
+import { type ExitCode, exitCode, UsageError } from "../errors.ts";
 import type { Flag, FlagTable, GivenFlags } from "../flags/parse_flags.ts";
 import { printLine, printNote } from "../output.ts";
 import { runCommand } from "../run_command.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
-import { dateText } from "./list.ts";
 
 const isIpAddress = /^[\d.]+$|^\[/;
 

@@ -15,8 +15,8 @@ import type { ListedFile } from "../../ring/request.ts";
 import { confidentialIn } from "../../sync/folder/excluded_files.ts";
 import { isWithin } from "../../sync/folder/private_list.ts";
 import { textBytesMax } from "../../sync/folder/read_file.ts";
-import { LocalError } from "../errors.ts";
-import { countText, numberText } from "../output.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { countText, numberText } from "../../sync/words.ts";
 import type { ClientContext } from "./client_context.ts";
 import { pipelined } from "./get.ts";
 

@@ -6,7 +6,7 @@ import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { bytesOfVersion } from "../../storage/version_rules.ts";
-import { countText, namesText } from "../output.ts";
+import { countText, namesText } from "../../sync/words.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 
 /** Ends a command about these files: prints how to undo it and their address, and adds both to the result. */

@@ -10,13 +10,15 @@ import { foldersOf, printable, quoteText } from "../../protocol/records/name.ts"
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { isWithin } from "../../sync/folder/private_list.ts";
+import { LocalError } from "../../sync/local_error.ts";
 import { findPrivateAbove, listPrivateFolders } from "../../sync/public_places.ts";
 import { compareAndChange } from "../../sync/send/change.ts";
 import { assertHasSecret, assertKeepsPrivate } from "../../sync/send/private_places.ts";
-import { type ExitCode, exitCode, LocalError } from "../errors.ts";
+import { namesText } from "../../sync/words.ts";
+import { type ExitCode, exitCode } from "../errors.ts";
 import type { FlagTable } from "../flags/parse_flags.ts";
 import { isFolderName, readNames } from "../flags/ring_names.ts";
-import { namesText, printLine, printNote } from "../output.ts";
+import { printLine, printNote } from "../output.ts";
 import { runCommand } from "../run_command.ts";
 import type { ClientContext } from "./client_context.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";

@@ -1,5 +1,5 @@
 /** The progress bar for transfers that take more than a second. It is shown on stderr, if that is a terminal. */
-import { numberText, sizeText } from "../output.ts";
+import { numberText, sizeText } from "../../sync/words.ts";
 
 /** How long a transfer runs before the bar appears, in milliseconds. */
 const showAfterMs = 1000;

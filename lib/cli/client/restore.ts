@@ -7,12 +7,12 @@ import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.t
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Deploy, PlannedStep } from "../../ring/request.ts";
 import { changeFiles, deployOf, type FileChange } from "../../sync/send/change.ts";
+import { countText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { formatAgo, formatTime } from "../flags/past_time.ts";
 import { isFolderName } from "../flags/ring_names.ts";
-import { countText, numberText, sizeText } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { confirmDeletion } from "./delete.ts";
 import { describeCommand, findCommand, resolveTime } from "./history.ts";

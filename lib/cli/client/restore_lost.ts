@@ -12,10 +12,11 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
 import { listRecords } from "../../sync/backup/backup_records.ts";
 import { hashFile, openFile } from "../../sync/folder/read_file.ts";
-import { exitCode, localFailure } from "../errors.ts";
+import { localFailure } from "../../sync/local_error.ts";
+import { numberText, sizeText } from "../../sync/words.ts";
+import { exitCode } from "../errors.ts";
 import { failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
-import { numberText, sizeText } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { openBackup } from "./restore_backup.ts";
 

@@ -1,8 +1,9 @@
 /** `ring status`: shows the servers of the ring, and how much the connected server stores. */
 import { dayOf } from "../../protocol/wire/credentials.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
+import { countText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
-import { countText, sizeText, widthOf } from "../output.ts";
+import { widthOf } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 
 /** How many digits of an ID are shown. They are enough for `--forget`. */

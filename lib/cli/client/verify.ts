@@ -9,9 +9,10 @@ import {
   verifyMember,
 } from "../../client/verification.ts";
 import type { Member } from "../../ring/membership/member.ts";
+import { countText, namesText, numberText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import { failureJson } from "../failure.ts";
-import { countText, namesText, numberText, widthOf } from "../output.ts";
+import { widthOf } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 
 /** Verifies all servers of the ring. Prints a line for each, and then the problems. */

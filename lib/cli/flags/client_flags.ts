@@ -1,4 +1,5 @@
 /** The flags of `ring client` and of the commands that are short for its actions: how to read them, and their help. */
+import { optional } from "../../protocol/field.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { portDefault } from "../../ring/address.ts";
 import {
@@ -17,7 +18,6 @@ import {
   type FlagTable,
   type GivenFlags,
   helpFlag,
-  optional,
   parseFlags,
   publicFlag,
 } from "./parse_flags.ts";

@@ -194,16 +194,6 @@ export function parseFlags(
   return all;
 }
 
-/** An object with this one property, or an empty one if the value is `undefined`. */
-export function optional<Key extends string, Value>(
-  key: Key,
-  value: Value | undefined,
-): { [key in Key]?: Value } {
-  const object: { [key in Key]?: Value } = {};
-  if (value !== undefined) object[key] = value;
-  return object;
-}
-
 /** The flags that arguments are compared with, and the command for error messages. */
 interface Known {
   readonly command: string;

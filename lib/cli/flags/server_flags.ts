@@ -1,6 +1,7 @@
 /** The flags of `ring server`. To add one that sets an option of the server, add a row with `sets`. */
 import { connectionsDefault } from "../../load/admission.ts";
 import { type LogFormat, logFormats } from "../../log.ts";
+import { optional } from "../../protocol/field.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import type { Invitation } from "../../protocol/wire/invitation.ts";
 import { isServerName, serverNameRule } from "../../protocol/wire/server_name.ts";
@@ -8,6 +9,7 @@ import { formatAddress, isWildcard, parseAddress, portDefault } from "../../ring
 import { membersMax } from "../../ring/membership/member.ts";
 import type { ServerOptions } from "../../server/options.ts";
 import { filesMaxDefault } from "../../storage/store_rules.ts";
+import { numberText } from "../../sync/words.ts";
 import type { Domain, WebOptions } from "../../web/web_options.ts";
 import {
   readEnvironment,
@@ -17,7 +19,6 @@ import {
   tlsFiles,
 } from "../credential_files.ts";
 import { UsageError } from "../errors.ts";
-import { numberText } from "../output.ts";
 import { folderOf, ipDefaults } from "../server/server_folder.ts";
 import {
   type FlagValue,
@@ -32,7 +33,6 @@ import {
   type FlagTable,
   type GivenFlags,
   helpFlag,
-  optional,
   parseFlags,
   publicFlag,
 } from "./parse_flags.ts";

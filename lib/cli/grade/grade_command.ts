@@ -1,8 +1,9 @@
 /** `ring grade`: reads the command line, and grades one program for its student, or many for a teacher. */
+import { measureMemory } from "../../grade/child.ts";
 import { type Language, languages, SetupError } from "../../grade/languages.ts";
 import { type Task, tasks } from "../../grade/tasks.ts";
-import { measureMemory } from "../../grade/child.ts";
-import { type ExitCode, exitCode, LocalError, localFailure, UsageError } from "../errors.ts";
+import { LocalError, localFailure } from "../../sync/local_error.ts";
+import { type ExitCode, exitCode, UsageError } from "../errors.ts";
 import type { FlagValue } from "../flags/flag_value.ts";
 import { gradeDefaults, gradeFlags } from "../flags/grade_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";

@@ -5,8 +5,9 @@ import type { SetupError } from "../../grade/languages.ts";
 import { tellStory } from "../../grade/story.ts";
 import { type Task, tasks } from "../../grade/tasks.ts";
 import { printable } from "../../protocol/records/name.ts";
+import { countText } from "../../sync/words.ts";
 import { wrap } from "../flags/help.ts";
-import { countText, painterFor, printLine, widthOf } from "../output.ts";
+import { painterFor, printLine, widthOf } from "../output.ts";
 import type { LabLinks } from "./lab_links.ts";
 import type { Submission } from "./submission.ts";
 

@@ -6,6 +6,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
+import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { Alarm } from "../../sync/mirror/alarm.ts";
 import type { MirrorParts } from "../../sync/mirror/bookkeeping.ts";
 import { FolderWriter, makeOwnFolder, prepareDisk } from "../../sync/mirror/folder_writer.ts";
@@ -29,10 +30,10 @@ import { assertNotNested } from "../../sync/mirror/nested_mirrors.ts";
 import { Notes } from "../../sync/mirror/notes.ts";
 import type { FolderStep, RingStep } from "../../sync/mirror/plan.ts";
 import { MirrorState } from "../../sync/mirror/state.ts";
+import { numberText, sizeText } from "../../sync/words.ts";
 import type { ClientContext, Outcome } from "../client/client_context.ts";
 import { thisMachine } from "../client/find_ring.ts";
-import { exitCode, LocalError, localFailure } from "../errors.ts";
-import { numberText, sizeText } from "../output.ts";
+import { exitCode } from "../errors.ts";
 import { isServerFolder } from "../server/server_folder.ts";
 
 /** How long another server may take to say which version it has, in milliseconds. */

@@ -5,11 +5,11 @@
 import { resolve } from "node:path";
 import { escapeXml } from "../../protocol/xml.ts";
 import { MirroredFolder } from "../../sync/mirror/mirrored_folder.ts";
+import { shellWord } from "../../sync/words.ts";
 import { parseClientCommand, shortCommandFlags } from "../flags/client_flags.ts";
 import { helpText } from "../flags/help.ts";
 import { parseFlags } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
-import { shellWord } from "../output.ts";
 import { quoteWord, wordsOf } from "../server/service_command.ts";
 
 /**

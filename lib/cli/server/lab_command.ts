@@ -1,8 +1,9 @@
 /** `ring lab`: serves the lab to browsers on this machine, without a ring, or writes it into a folder. */
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { LocalError } from "../../sync/local_error.ts";
 import { isPagePath, servePage } from "../../web/page.ts";
-import { type ExitCode, exitCode, LocalError } from "../errors.ts";
+import { type ExitCode, exitCode } from "../errors.ts";
 import { reportFailure } from "../failure.ts";
 import { listeningPorts } from "../flags/flag_value.ts";
 import { helpText } from "../flags/help.ts";

@@ -2,7 +2,7 @@
 import { basename, join } from "node:path";
 import browserFile from "#browser_files";
 import { assertFileSize, decodeLessons, LessonFileError } from "../../lab/lesson_file.ts";
-import { LocalError, localFailure } from "../errors.ts";
+import { LocalError, localFailure } from "../../sync/local_error.ts";
 
 /** A part of the lab's `index.html` in every version. */
 const labTitle = "<title>ring lab</title>";

@@ -7,10 +7,10 @@
  *
  * The server then keeps the secret in its folder.
  */
+import { optional } from "../../protocol/field.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, isWildcard } from "../../ring/address.ts";
 import { ServerError } from "../../server/options.ts";
-import { optional } from "../flags/parse_flags.ts";
 import { isNewcomer, type ServeCommand } from "../flags/server_flags.ts";
 import { acceptInvitation } from "../invitation.ts";
 import { folderOf, readSettings, type SavedSettings, saveSettings } from "./server_folder.ts";

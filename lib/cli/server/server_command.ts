@@ -1,5 +1,6 @@
 /** `ring server`: runs a server until a signal or `ring leave` stops it. */
 import { configureLog, jsonLine, logger, logsJson } from "../../log.ts";
+import { optional } from "../../protocol/field.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { type Credentials, dayOf } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
@@ -8,6 +9,7 @@ import { type RunningServer, ServerError, type ServerOptions } from "../../serve
 import { startServer } from "../../server/server.ts";
 import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
+import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { AccessLog } from "../../web/http/access_log.ts";
 import {
   assertNoKey,
@@ -16,10 +18,9 @@ import {
   readSecret,
   type TlsFiles,
 } from "../credential_files.ts";
-import { type ExitCode, exitCode, LocalError, localFailure } from "../errors.ts";
+import { type ExitCode, exitCode } from "../errors.ts";
 import { asksFor, describeFailure, refusedHostText, reportFailure } from "../failure.ts";
 import { helpText } from "../flags/help.ts";
-import { optional } from "../flags/parse_flags.ts";
 import {
   parseServerCommand,
   type ServeCommand,

@@ -9,15 +9,15 @@
  * port        the port that the server listens on, unless the folder is named after it
  * ```
  */
+import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { portDefault } from "../../ring/address.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
+import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { parseSecret } from "../credential_files.ts";
-import { LocalError, localFailure } from "../errors.ts";
 import { parseHost } from "../flags/flag_value.ts";
-import { optional } from "../flags/parse_flags.ts";
 
 /**
  * The loopback addresses for servers and clients without `--ip`: a server listens on the first one that the machine has,

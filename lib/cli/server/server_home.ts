@@ -6,11 +6,11 @@
  * still be stopping, and then reports which program uses the port.
  */
 import { logger } from "../../log.ts";
+import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { type RunningServer, ServerError } from "../../server/options.ts";
 import { isInUse, lockDirectory } from "../../storage/data_directory.ts";
 import { StoreInUseError } from "../../storage/store.ts";
-import { optional } from "../flags/parse_flags.ts";
 import { isNewcomer, type ServeCommand } from "../flags/server_flags.ts";
 import { folderOf, isServerFolder, portsWithData, readSettings } from "./server_folder.ts";
 

@@ -8,10 +8,11 @@ import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import type { Key } from "../../web/auth/keys.ts";
-import type { Problem, Reply } from "../../web/http/reply.ts";
+import type { Reply } from "../../web/http/reply.ts";
 import type { History } from "../history.ts";
+import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
+import type { Key } from "./key.ts";
 
 /** The status for a guest: it has only this server, without its address. Fields that are not named here are left out. */
 export function statusForGuest(status: StatusAnswer, key: Key): StatusAnswer {

@@ -13,12 +13,12 @@ import type { FileRequest } from "../../ring/step.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { isBeside } from "../../storage/version_rules.ts";
 import { nextTurn } from "../../turn.ts";
-import type { Key } from "../../web/auth/keys.ts";
 import type { ClientFile } from "../backend.ts";
 import { changeAllowed } from "../change.ts";
 import type { History } from "../history.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
 import { statusForGuest, versionsFor } from "./guest_view.ts";
+import type { Key } from "./key.ts";
 import { withMembers } from "./visible_files.ts";
 
 /**

@@ -19,10 +19,10 @@ import { type Acl, factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, markerFolder, nameError } from "../../protocol/records/name.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer, ListedFile, Readers } from "../../ring/request.ts";
-import type { Problem } from "../../web/http/reply.ts";
 import { findRecord } from "../backend.ts";
 import { receiveFile, sourceOf } from "../file_request.ts";
 import { folderOf } from "../folder.ts";
+import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
 import { RecentAnswers } from "./recent_answers.ts";
 

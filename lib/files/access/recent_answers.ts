@@ -3,7 +3,7 @@
  * the others before it answers a request. The cache saves it from asking for every request.
  */
 import type { Stamp } from "../../ring/stamp.ts";
-import type { Problem } from "../../web/http/reply.ts";
+import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
 
 /** How long an answer is valid, in milliseconds. */

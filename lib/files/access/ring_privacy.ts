@@ -8,8 +8,8 @@ import { privacyFolder, privacyOf, privateRingName } from "../../protocol/own_fi
 import { type FileRecord, newerOf } from "../../ring/file_record.ts";
 import type { Privacy } from "../../ring/request.ts";
 import type { ScanOptions } from "../../storage/store.ts";
-import type { Problem } from "../../web/http/reply.ts";
 import { findRecord, isInRing } from "../backend.ts";
+import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
 
 /** The records of the privacy. Tombstones count, as they replace the records of another server. */

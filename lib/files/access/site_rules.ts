@@ -21,15 +21,15 @@ import type { Readers } from "../../ring/request.ts";
 import type { BodyReader } from "../../storage/store.ts";
 import { withSiteFields } from "../../web/files/conditional.ts";
 import {
-  ByteCache,
   FileCache,
   type FoundFile,
   readWhole,
   type StoredFile,
 } from "../../web/files/file_cache.ts";
-import { andThen, type Problem } from "../../web/http/reply.ts";
 import { isInRing, type Refusal } from "../backend.ts";
+import { ByteCache } from "../byte_cache.ts";
 import { folderOf } from "../folder.ts";
+import { andThen, type Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
 import { decodeRules, ruleBytesMax } from "../site/path_table.ts";
 import { Redirects, redirectsName } from "../site/redirects.ts";

@@ -7,11 +7,11 @@ import { foldersOf, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { SearchOptions, SearchPage } from "../../storage/store.ts";
 import { Turns } from "../../turn.ts";
-import { endOf } from "../../web/files/listing.ts";
-import { andThen } from "../../web/http/reply.ts";
 import type { ClientFile } from "../backend.ts";
 import { changeAllowed } from "../change.ts";
+import { endOf } from "../folder.ts";
 import type { History } from "../history.ts";
+import { andThen } from "../problem.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
 
 /** Whether a client may read a file, or its older versions, or a folder, whose name ends with a slash. */

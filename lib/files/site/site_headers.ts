@@ -19,8 +19,8 @@
  * If a line with passwords belongs to no path, nobody can know which files are protected. Servers refuse such a file
  * ({@linkcode headersProblem}). If the ring has one already, only the ring's secret gives access to its site.
  */
-import type { ReplyFields } from "../../web/http/reply.ts";
 import { parseUsers, type Protection } from "../access/basic_auth.ts";
+import type { ReplyFields } from "../problem.ts";
 import {
   decodeRules,
   fillIn,

@@ -6,6 +6,7 @@
  */
 import { refuseHeaders } from "../../files/access/site_rules.ts";
 import type { NameOptions, ReceivedBody, Refusal } from "../../files/backend.ts";
+import { ByteCache } from "../../files/byte_cache.ts";
 import {
   folderConflict,
   isAscii,
@@ -13,6 +14,7 @@ import {
   type NewFile,
   requestForms,
 } from "../../files/file_request.ts";
+import { endOf } from "../../files/folder.ts";
 import type { Backend, ListQuery, WebFolder } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
 import { decodeMount, mountedFolderOf, mountFolder } from "../../protocol/own_files/mount.ts";
@@ -36,8 +38,6 @@ import {
   StoreFullError,
 } from "../../storage/store.ts";
 import { Turns } from "../../turn.ts";
-import { ByteCache } from "../../web/files/file_cache.ts";
-import { endOf } from "../../web/files/listing.ts";
 import type { ServerBackend, ServerBackendOptions } from "../backend.ts";
 import { askOn } from "../peers/dialler.ts";
 import { type KeptObject, MountedFolder } from "./mounted_folder.ts";

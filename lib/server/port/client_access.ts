@@ -3,6 +3,7 @@
  * With the ring's secret, it may use everything. With a key, the rules for files are those of HTTP
  * (`lib/files/access/key_files.ts`).
  */
+import type { Key } from "../../files/access/key.ts";
 import { keyFiles } from "../../files/access/key_files.ts";
 import type { Refused } from "../../files/change.ts";
 import type { Backend } from "../../files/server_backend.ts";
@@ -11,7 +12,6 @@ import type { Incoming } from "../../protocol/wire/messages.ts";
 import { purgedFolder } from "../../ring/file_record.ts";
 import type { ClientAnswer } from "../../ring/request.ts";
 import { isBeside } from "../../storage/version_rules.ts";
-import type { Key } from "../../web/auth/keys.ts";
 
 /** Returns why a client may not change a file; `undefined` if it may. */
 export type RefusalToWrite = (name: string) => Refused | undefined;

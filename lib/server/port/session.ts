@@ -6,6 +6,7 @@
  *
  * A client with a key may only use the folders of the key (`client_access.ts`).
  */
+import type { Key } from "../../files/access/key.ts";
 import { MountError, type Refusal } from "../../files/backend.ts";
 import { bucketRefusal } from "../../files/change.ts";
 import { besideRequest } from "../../files/change.ts";
@@ -55,7 +56,7 @@ import {
   type Store,
 } from "../../storage/store.ts";
 import { isBeside } from "../../storage/version_rules.ts";
-import type { Key, Keys } from "../../web/auth/keys.ts";
+import type { Keys } from "../../web/auth/keys.ts";
 import { type ServerBackend, stoppingAnswer } from "../backend.ts";
 import type { BodyTransfers } from "../bodies/body_transfers.ts";
 import { PageBodies } from "../bodies/page_bodies.ts";

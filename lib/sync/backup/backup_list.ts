@@ -15,10 +15,9 @@
  * `pending` marks a file that had not arrived when the list was written: its path may have another content.
  */
 import { join } from "node:path";
-import { LocalError, localFailure } from "../../cli/errors.ts";
-import { optional } from "../../cli/flags/parse_flags.ts";
 import {
   objectOf,
+  optional,
   readContentType,
   readCount,
   readDigest,
@@ -32,6 +31,7 @@ import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { readLines } from "../folder/read_file.ts";
 import { saveFile } from "../folder/write_file.ts";
+import { LocalError, localFailure } from "../local_error.ts";
 
 /** The name of the file. */
 export const backupListName = ".ringbackup";

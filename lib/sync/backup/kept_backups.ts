@@ -11,9 +11,9 @@
  * `rsync --link-dest`. So a file in a backup is never changed, only replaced.
  */
 import { dirname, join } from "node:path";
-import { LocalError, localFailure } from "../../cli/errors.ts";
 import { logger } from "../../log.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { LocalError, localFailure } from "../local_error.ts";
 import { backupListName, readBackupList } from "./backup_list.ts";
 
 const log = logger("client");

@@ -4,8 +4,8 @@
  */
 import { basename, dirname, resolve, sep } from "node:path";
 import type { ClientContext } from "../../cli/client/client_context.ts";
-import { countText, namesText, shellWord } from "../../cli/output.ts";
 import { findPublic } from "../public_places.ts";
+import { countText, namesText, shellWord } from "../words.ts";
 
 /** A path from the command line. */
 export interface GivenPath {

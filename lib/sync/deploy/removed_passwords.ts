@@ -2,7 +2,6 @@
 import type { ClientContext } from "../../cli/client/client_context.ts";
 import { findRecord, readFile } from "../../cli/client/list.ts";
 import { commonName } from "../../cli/client/place.ts";
-import { countText, namesText } from "../../cli/output.ts";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { guardAmong } from "../../files/access/site_rules.ts";
@@ -14,6 +13,7 @@ import { headersName, isHeadersFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isWithin } from "../folder/private_list.ts";
 import { findPublic } from "../public_places.ts";
+import { countText, namesText } from "../words.ts";
 
 /** Files `_headers`, by their names. */
 type Headers = ReadonlyMap<string, SiteHeaders>;

@@ -10,7 +10,6 @@
 import type { ClientContext } from "../../cli/client/client_context.ts";
 import { findRecord, readFile } from "../../cli/client/list.ts";
 import type { ClientAction } from "../../cli/flags/client_actions.ts";
-import { countText, namesText, shellWord } from "../../cli/output.ts";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
@@ -18,6 +17,7 @@ import { factOf } from "../../protocol/records/facts.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import { originOf, putByOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { countText, namesText, shellWord } from "../words.ts";
 
 /** The longest `ring delete` that is printed, in characters. */
 const commandLengthMax = 300;

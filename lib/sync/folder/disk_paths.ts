@@ -13,8 +13,8 @@
  */
 import { hash } from "node:crypto";
 import { join } from "node:path";
-import { localFailure } from "../../cli/errors.ts";
 import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
+import { localFailure } from "../local_error.ts";
 
 /** How a disk treats names. */
 export interface DiskRules {

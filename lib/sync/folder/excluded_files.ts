@@ -4,11 +4,11 @@
  */
 import { basename } from "node:path";
 import { type ExitCode, exitCode } from "../../cli/errors.ts";
-import { countText, namesText } from "../../cli/output.ts";
 import type { RingClient } from "../../client/client.ts";
 import { keyNameIn } from "../../protocol/own_files/access_key.ts";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
+import { countText, namesText } from "../words.ts";
 import { decodeText, isBinary, textBytesMax } from "./read_file.ts";
 
 /** The file in which a user lists what to leave out, by the rules of `.gitignore`. */

@@ -1,7 +1,7 @@
 /** Finds the local files that `--put` and `--sync` upload, and gives them their names in the ring. */
 import { hash } from "node:crypto";
 import { basename, resolve, sep } from "node:path";
-import { LocalError, localFailure, notUtf8Reason, UsageError } from "../../cli/errors.ts";
+import { UsageError } from "../../cli/errors.ts";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
 import {
   type ExclusionReason,
@@ -10,6 +10,7 @@ import {
 } from "../../protocol/records/excluded_names.ts";
 import { foldersOf, nameError, quoteText } from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
+import { LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
 import { type ExcludedFile, readConfidential } from "./excluded_files.ts";
 import type { KnownHashes } from "./known_hashes.ts";
 import { ListedPlaces, privateListName } from "./private_list.ts";

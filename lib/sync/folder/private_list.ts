@@ -17,8 +17,8 @@
  * them with a password: at any other place they become private.
  */
 import { dirname, join, relative, resolve, sep } from "node:path";
-import { LocalError } from "../../cli/errors.ts";
 import { foldersOf, quoteText } from "../../protocol/records/name.ts";
+import { LocalError } from "../local_error.ts";
 import { readTextFile } from "./read_file.ts";
 
 /** The name of the file. */

@@ -1,10 +1,10 @@
 /** Reads local files: files to upload, and small text files such as secrets and certificates. */
 import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
-import { LocalError, localFailure } from "../../cli/errors.ts";
 import { partBytesOf } from "../../protocol/own_files/mount.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
+import { LocalError, localFailure } from "../local_error.ts";
 
 /** How much of stdin is kept in memory, in bytes. More goes to a temporary file. */
 const stdinMemoryMax = 1024 * 1024;

@@ -8,7 +8,6 @@
 import { Buffer } from "node:buffer";
 import { basename } from "node:path";
 import ignore, { type Ignore } from "ignore";
-import { LocalError } from "../../cli/errors.ts";
 import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import {
@@ -22,6 +21,7 @@ import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { ifFound, isDataDirectory } from "../../storage/data_directory.ts";
 import { backupListName } from "../backup/backup_list.ts";
+import { LocalError } from "../local_error.ts";
 import { ignoreFileName } from "./excluded_files.ts";
 import { privateListName } from "./private_list.ts";
 import { readTextFile } from "./read_file.ts";

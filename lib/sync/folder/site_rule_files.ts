@@ -1,12 +1,12 @@
 /** Reads the files `_headers` and `_redirects` of a site before they are uploaded. */
-import { LocalError } from "../../cli/errors.ts";
-import { sizeText } from "../../cli/output.ts";
 import { guardAmong, readersAt } from "../../files/access/site_rules.ts";
 import { decodeRules, type LineProblem, ruleBytesMax } from "../../files/site/path_table.ts";
 import { Redirects, redirectsName } from "../../files/site/redirects.ts";
 import { headersProblem, SiteHeaders } from "../../files/site/site_headers.ts";
 import { headersName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import type { Readers } from "../../ring/request.ts";
+import { LocalError } from "../local_error.ts";
+import { sizeText } from "../words.ts";
 import type { LocalFile } from "./local_files.ts";
 
 /**

@@ -1,8 +1,9 @@
 /** Writes local files. A file is written under a temporary name and then renamed, so it is never incomplete. */
 import { randomBytes } from "node:crypto";
 import { basename, dirname, join } from "node:path";
-import { exitCode, LocalError, localFailure } from "../../cli/errors.ts";
+import { exitCode } from "../../cli/errors.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { LocalError, localFailure } from "../local_error.ts";
 import { writeAll } from "./read_file.ts";
 
 /** The modes of a private file, and of the folder that is created for it: only the owner has access. */

@@ -1,8 +1,8 @@
 /** The bookkeeping of a mirror: which names are equal on both sides, and which wait after a failure. */
 import type { ClientContext } from "../../cli/client/client_context.ts";
-import { localFailure } from "../../cli/errors.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
+import { localFailure } from "../local_error.ts";
 import type { Alarm } from "./alarm.ts";
 import type { FolderWriter } from "./folder_writer.ts";
 import type { LocalBodies } from "./local_bodies.ts";

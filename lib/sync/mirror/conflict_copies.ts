@@ -6,8 +6,6 @@
  * any new file. Other mirrors leave it out (`excluded_names.ts`), so that no site shows it.
  */
 import { basename, extname } from "node:path";
-import { dateText } from "../../cli/client/list.ts";
-import { LocalError } from "../../cli/errors.ts";
 import { hostName } from "../../cli/server/host_name.ts";
 import type { RingClient } from "../../client/client.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
@@ -16,6 +14,8 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { hashFile, openFile } from "../folder/read_file.ts";
+import { LocalError } from "../local_error.ts";
+import { dateText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { copyChecked } from "./local_bodies.ts";
 import { exists, parentOf } from "./local_tree.ts";

@@ -6,10 +6,10 @@
  *
  * The state remembers these circumstances, and notes new ones only when the doubted files were dealt with.
  */
-import { LocalError } from "../../cli/errors.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
+import { LocalError } from "../local_error.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Entry } from "./plan.ts";

@@ -1,9 +1,9 @@
 /** Carries out the changes of the folder. */
-import { numberText, sizeText } from "../../cli/output.ts";
 import type { RingClient } from "../../client/client.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { hashFile, openFile } from "../folder/read_file.ts";
+import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { exists } from "./local_tree.ts";

@@ -4,9 +4,9 @@
  * 1. A new file is written in `.ring/tmp`, and then renamed, if its place is still as the plan expects.
  * 2. A replaced or deleted file stays in `.ring/tmp` for a while, as a program may still have it open.
  */
-import { localFailure } from "../../cli/errors.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { localFailure } from "../local_error.ts";
 import {
   type DiskTraits,
   exists,

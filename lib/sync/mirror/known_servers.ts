@@ -6,11 +6,11 @@
  * this check, the ring is recognized by a version of a file that the folder has had.
  */
 import type { JoinedRing } from "../../cli/client/find_ring.ts";
-import { LocalError } from "../../cli/errors.ts";
 import type { RingClient } from "../../client/client.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { LocalError } from "../local_error.ts";
 import { findVersion } from "./ring_versions.ts";
 import type { MirrorState } from "./state.ts";
 

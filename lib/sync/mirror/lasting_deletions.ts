@@ -3,9 +3,9 @@
  * watches a mirror, so it cannot ask: the files stay in the ring until a person deletes them there.
  */
 import { canUndo, commonName } from "../../cli/client/place.ts";
-import { LocalError } from "../../cli/errors.ts";
-import { countText, shellWord, sizeText } from "../../cli/output.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { LocalError } from "../local_error.ts";
+import { countText, shellWord, sizeText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import type { Entry, RingStep } from "./plan.ts";
 

@@ -11,12 +11,12 @@
  */
 import process from "node:process";
 import { dirname } from "node:path";
-import { LocalError, localFailure } from "../../cli/errors.ts";
 import { folderOf, portsWithData, serviceFolderOf } from "../../cli/server/server_folder.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { syncDirectory } from "../../storage/data_directory.ts";
 import { randomId } from "../../storage/store.ts";
 import { hashFile } from "../folder/read_file.ts";
+import { LocalError, localFailure } from "../local_error.ts";
 import { exists, isMissing } from "./local_tree.ts";
 import { TaskQueue } from "./task_queue.ts";
 

@@ -3,7 +3,7 @@
  *
  * All names are those of the ring. The folder may encode their accents in another way, as on a Mac.
  */
-import { localFailure } from "../../cli/errors.ts";
+import { localFailure } from "../local_error.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
 
 /** The folder for the state, and for files that are being downloaded or were just replaced. */

@@ -8,7 +8,7 @@
  *    the name is planned again.
  * 5. `state.ts` remembers what both sides have in common then.
  */
-import { countText, namesText } from "../../cli/output.ts";
+import { countText, namesText } from "../words.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
 import { apartBytesMin, type Due, DueNames, togetherMin } from "./due_names.ts";

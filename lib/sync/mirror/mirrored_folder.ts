@@ -2,10 +2,10 @@
  * The folder of a mirror: notices which files may have changed. The system reports most changes. At the start, and from time
  * to time, all files are compared with the state.
  */
-import { localFailure } from "../../cli/errors.ts";
 import { Turns } from "../../turn.ts";
 import type { Reason } from "../folder/selection.ts";
 import { FolderActivity, isJustWritten } from "../folder/watched_folder.ts";
+import { localFailure } from "../local_error.ts";
 import type { Alarm } from "./alarm.ts";
 import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredNames } from "./mirrored_names.ts";

@@ -10,16 +10,17 @@
 import { basename, resolve } from "node:path";
 import type { ClientContext } from "../../cli/client/client_context.ts";
 import { areInBucket, urlOf } from "../../cli/client/place.ts";
-import { LocalError } from "../../cli/errors.ts";
 import type { ClientAction } from "../../cli/flags/client_actions.ts";
-import { printLine, shellWord } from "../../cli/output.ts";
+import { printLine } from "../../cli/output.ts";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { isOwnFile, nameError, printable, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { LocalError } from "../local_error.ts";
 import { findPrivateAbove, findPublic } from "../public_places.ts";
 import { assertHasSecret, assertKeepsPrivate } from "../send/private_places.ts";
+import { shellWord } from "../words.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The part of the ring that a folder mirrors. */

@@ -3,10 +3,10 @@
  * files of the other, and two mirrors of one place would copy it into itself without end.
  */
 import { dirname, relative, resolve } from "node:path";
-import { LocalError } from "../../cli/errors.ts";
 import { foldersOf, quoteText } from "../../protocol/records/name.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { Selection } from "../folder/selection.ts";
+import { LocalError } from "../local_error.ts";
 import { exists, isMissing } from "./local_tree.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 

@@ -1,9 +1,9 @@
 /** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
 import { basename } from "node:path";
 import type { ClientContext } from "../../cli/client/client_context.ts";
-import { localFailure } from "../../cli/errors.ts";
 import { describeFailure } from "../../cli/failure.ts";
-import { countText, namesText } from "../../cli/output.ts";
+import { localFailure } from "../local_error.ts";
+import { countText, namesText } from "../words.ts";
 
 /** The same note is printed again after this time, in milliseconds. */
 const againMs = 3_600_000;

@@ -5,17 +5,16 @@
 import { extname } from "node:path";
 import type { ClientContext } from "../../cli/client/client_context.ts";
 import type { UploadTask } from "../../cli/client/put.ts";
-import { LocalError } from "../../cli/errors.ts";
-import { optional } from "../../cli/flags/parse_flags.ts";
-import { numberText, sizeText } from "../../cli/output.ts";
 import type { KeptFile, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { optional } from "../../protocol/field.ts";
 import { storedContentType } from "../../protocol/records/content_type.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { factsBesideOrigin, originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
+import { LocalError } from "../local_error.ts";
 import {
   type Changed,
   changeFiles,
@@ -26,6 +25,7 @@ import {
 import { putPacks } from "../send/packs.ts";
 import { closeFolders, planPrivate, type PrivateParts } from "../send/private_places.ts";
 import { UploadLimit } from "../send/upload_limit.ts";
+import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";

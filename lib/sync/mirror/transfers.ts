@@ -1,12 +1,12 @@
 /** Transfers files between the folder and the ring, several at the same time. */
 import { Buffer } from "node:buffer";
 import type { ClientContext } from "../../cli/client/client_context.ts";
-import { localFailure } from "../../cli/errors.ts";
 import type { PutOptions, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { FileAnswer } from "../../ring/request.ts";
 import { openFile, writeAll } from "../folder/read_file.ts";
+import { localFailure } from "../local_error.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { exists } from "./local_tree.ts";
 

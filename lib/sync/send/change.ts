@@ -5,16 +5,16 @@
  */
 import type { ClientContext } from "../../cli/client/client_context.ts";
 import { areInBucket, commonName } from "../../cli/client/place.ts";
-import { optional } from "../../cli/flags/parse_flags.ts";
 import { isFolderName } from "../../cli/flags/ring_names.ts";
-import { countText, namesText } from "../../cli/output.ts";
 import type { RingClient } from "../../client/client.ts";
 import { ChangedError, RefusedError, RingError } from "../../client/ring_error.ts";
 import { listedFilesMax } from "../../protocol/change_list.ts";
 import { orderChanges } from "../../protocol/change_order.ts";
+import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
+import { countText, namesText } from "../words.ts";
 
 /** How often a command compares files at most, while others change them or deploy their folder at the same time. */
 const comparisonsMax = 10;

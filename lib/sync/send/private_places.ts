@@ -1,6 +1,5 @@
 /** Private places: the folders and files of an upload that a private list names (`lib/sync/folder/private_list.ts`). */
 import type { ClientContext } from "../../cli/client/client_context.ts";
-import { LocalError } from "../../cli/errors.ts";
 import type { RingClient } from "../../client/client.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
@@ -9,6 +8,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Readers, StatusAnswer } from "../../ring/request.ts";
 import type { LocalFiles } from "../folder/local_files.ts";
 import { isWithin, privateListName } from "../folder/private_list.ts";
+import { LocalError } from "../local_error.ts";
 
 /** How an upload keeps its private parts private. */
 export interface PrivateParts {

@@ -1,13 +1,13 @@
 /** Uploads one file with a PUT of its own. Many small files travel in packs instead: see `packs.ts`. */
 import type { Progress } from "../../cli/client/progress.ts";
 import type { UploadTask } from "../../cli/client/put.ts";
-import { localFailure } from "../../cli/errors.ts";
-import { optional } from "../../cli/flags/parse_flags.ts";
 import type { RingClient } from "../../client/client.ts";
+import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileAnswer, Readers } from "../../ring/request.ts";
 import type { KnownFiles } from "../folder/known_files.ts";
 import { BucketHash, hashFile, openFile } from "../folder/read_file.ts";
+import { localFailure } from "../local_error.ts";
 
 /**
  * The least size of a file that is hashed before its upload, in bytes: the ring may have it from a command that was

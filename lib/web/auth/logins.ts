@@ -14,6 +14,7 @@
  * to log in to a full ring, to delete something. These last only for an hour.
  */
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
+import type { Problem } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
 import {
@@ -27,7 +28,7 @@ import {
 import { noticeFolder } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { type Problem, releaseReply, type Reply } from "../http/reply.ts";
+import { releaseReply, type Reply } from "../http/reply.ts";
 import { clientOf, isFromBrowser, programOf, queryOf, type WebRequest } from "../http/request.ts";
 import type { Side } from "../web_options.ts";
 import { isCrossSite } from "./authorization.ts";

@@ -5,9 +5,9 @@
  * - A script or a style is sent as plain text. With `nosniff`, browsers then refuse to load it into a page, as a worker,
  *   or as a service worker. A sandbox alone does not prevent this.
  */
+import type { ReplyFields } from "../../files/problem.ts";
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
 import { isCodeType, isPageType, plainTextType } from "../../protocol/records/guest_files.ts";
-import type { ReplyFields } from "../http/reply.ts";
 
 /** The `Content-Security-Policy` that lets no script of a file run. */
 export function sandboxFor(contentType: string): string {

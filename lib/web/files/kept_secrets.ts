@@ -4,6 +4,7 @@
  */
 import { aclOf, PrivateFolders } from "../../files/access/private_folders.ts";
 import { isInRing } from "../../files/backend.ts";
+import type { Problem } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
@@ -13,7 +14,6 @@ import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { findSecretPlace } from "../../protocol/records/secret_places.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { nextTurn } from "../../turn.ts";
-import type { Problem } from "../http/reply.ts";
 import { incompleteList } from "./listing.ts";
 
 /** How many records are read at a time. */

@@ -6,10 +6,11 @@
  * time: they share their messages in the ring, and the syncs of the disks.
  */
 import { Buffer } from "node:buffer";
+import type { Problem } from "../../files/problem.ts";
 import { listOf, objectOf, readCount, textThat } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
-import { callHandler, type Handler, type Problem, type Reply } from "../http/reply.ts";
+import { callHandler, type Handler, type Reply } from "../http/reply.ts";
 import { encodeName, readBody, type WebRequest } from "../http/request.ts";
 
 /** The path to which such a request is sent. */

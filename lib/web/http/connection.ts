@@ -12,6 +12,7 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import type { Problem, ReplyFields } from "../../files/problem.ts";
 import type { Traffic } from "../../load/activity.ts";
 import { type LogFields, logger } from "../../log.ts";
 import { StallDetector } from "../../protocol/wire/stall.ts";
@@ -31,11 +32,9 @@ import {
   callHandler,
   type Exchange,
   type Handler,
-  type Problem,
   redirectToHttps,
   releaseReply,
   type Reply,
-  type ReplyFields,
   sendReply,
 } from "./reply.ts";
 import {

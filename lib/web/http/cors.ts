@@ -1,5 +1,5 @@
 /** Cross-origin requests: the header fields for pages of other origins (the Fetch standard, section "CORS protocol"). */
-import type { ReplyFields } from "./reply.ts";
+import type { ReplyFields } from "../../files/problem.ts";
 
 /** How long a browser may remember the reply to a preflight request, in seconds: a day. */
 const preflightSeconds = 86_400;

@@ -7,7 +7,8 @@
  */
 import { Buffer, isUtf8 } from "node:buffer";
 import { METHODS } from "node:http";
-import { encodeHead, prepareReply, type Problem } from "./reply.ts";
+import type { Problem } from "../../files/problem.ts";
+import { encodeHead, prepareReply } from "./reply.ts";
 import { allow } from "./request.ts";
 
 const details: ReadonlyMap<number, string> = new Map([

@@ -11,6 +11,7 @@
  */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
+import type { ReplyFields } from "../../files/problem.ts";
 import type { Connection, EarlyReply } from "./connection.ts";
 import {
   callHandler,
@@ -19,7 +20,6 @@ import {
   prepareReply,
   releaseReply,
   type Reply,
-  type ReplyFields,
   writePieces,
 } from "./reply.ts";
 import { type IdleLimits, idleMsAfter, type WebRequest } from "./request.ts";

@@ -1,10 +1,10 @@
 /** Requests: the type that handlers take, the checks of the header, the file or folder in the URL, and the body. */
 import { type IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
+import type { Problem } from "../../files/problem.ts";
 import type { Requester } from "../../load/client_changes.ts";
 import { encodeReference, nameError } from "../../protocol/records/name.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
-import type { Problem } from "./reply.ts";
 
 /** The methods that files support. */
 export const allow = "GET, HEAD, PUT, DELETE, OPTIONS";

@@ -7,6 +7,7 @@
  */
 import { type ClientFile, tagOf } from "../../files/backend.ts";
 import type { IncomingHttpHeaders } from "node:http";
+import type { ReplyFields } from "../../files/problem.ts";
 import {
   type Facts,
   factsBytesMax,
@@ -16,7 +17,6 @@ import {
 } from "../../protocol/records/facts.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import { writtenAt } from "../../ring/file_record.ts";
-import type { ReplyFields } from "../http/reply.ts";
 import { aclIn } from "./acl.ts";
 import { fieldOf } from "./payload.ts";
 import { S3Error } from "./s3_error.ts";

@@ -10,6 +10,7 @@ import { markFolder, parentOf, PrivateFolders } from "../../files/access/private
 import { type ClientFile, findRecord, isInRing } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import { effectOf } from "../../files/place_end.ts";
+import type { Problem } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import {
@@ -31,7 +32,7 @@ import { nextTurn } from "../../turn.ts";
 import { makeLoginReference } from "../auth/token.ts";
 import { closeSecrets } from "../files/kept_secrets.ts";
 import { incompleteList } from "../files/listing.ts";
-import { jsonReply, type Problem, type Reply } from "../http/reply.ts";
+import { jsonReply, type Reply } from "../http/reply.ts";
 import { queryOf, type WebRequest } from "../http/request.ts";
 import type { ActionContext } from "./actions.ts";
 import { describePlace, isFolder } from "./shared_place.ts";

@@ -2,10 +2,11 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { listLine } from "../../../lib/cli/client/list.ts";
 import { statusLines } from "../../../lib/cli/client/status.ts";
-import { colourPainter, countText, plainPainter } from "../../../lib/cli/output.ts";
+import { colourPainter, plainPainter } from "../../../lib/cli/output.ts";
 import { ringLine } from "../../../lib/cli/server/server_command.ts";
 import { printable, quoteText } from "../../../lib/protocol/records/name.ts";
 import type { StatusAnswer } from "../../../lib/ring/request.ts";
+import { countText } from "../../../lib/sync/words.ts";
 
 const id = "a".repeat(32);
 const member = { id, incarnation: 1, address: "10.0.0.1:4043", position: "00" };

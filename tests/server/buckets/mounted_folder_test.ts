@@ -1,8 +1,8 @@
 /** Mounted folders with a fake store, whose answers a test sets. */
 import { assertEquals } from "@std/assert";
+import { ByteCache } from "../../../lib/files/byte_cache.ts";
 import { MountedFolder } from "../../../lib/server/buckets/mounted_folder.ts";
 import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
-import { ByteCache } from "../../../lib/web/files/file_cache.ts";
 import {
   errorXml,
   type MockAnswer,

@@ -1,6 +1,5 @@
 /** The list of a backup: what a folder cannot hold. */
 import { assertEquals, assertRejects } from "@std/assert";
-import { LocalError } from "../../../lib/cli/errors.ts";
 import { emptySha256 } from "../../../lib/ring/file_record.ts";
 import {
   type BackedFile,
@@ -8,6 +7,7 @@ import {
   readBackupList,
   writeBackupList,
 } from "../../../lib/sync/backup/backup_list.ts";
+import { LocalError } from "../../../lib/sync/local_error.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
 const file: BackedFile = {

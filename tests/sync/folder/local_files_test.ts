@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { generateKeyPairSync, hash } from "node:crypto";
 import { dirname } from "node:path";
-import { LocalError, UsageError } from "../../../lib/cli/errors.ts";
+import { UsageError } from "../../../lib/cli/errors.ts";
 import { describeFailure } from "../../../lib/cli/failure.ts";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { openDiskStore } from "../../../lib/storage/disk_store.ts";
@@ -9,6 +9,7 @@ import { KnownHashes } from "../../../lib/sync/folder/known_hashes.ts";
 import { findLocalFiles } from "../../../lib/sync/folder/local_files.ts";
 import { openFile } from "../../../lib/sync/folder/read_file.ts";
 import { findOutput, saveFile } from "../../../lib/sync/folder/write_file.ts";
+import { LocalError } from "../../../lib/sync/local_error.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
 const privateKey = generateKeyPairSync("ed25519").privateKey

@@ -1,6 +1,5 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { assertNoKey, parseSecret, readSecret } from "../../../lib/cli/credential_files.ts";
-import { LocalError } from "../../../lib/cli/errors.ts";
 import {
   decodeText,
   hashFile,
@@ -8,6 +7,7 @@ import {
   readTextFile,
   textBytesMax,
 } from "../../../lib/sync/folder/read_file.ts";
+import { LocalError } from "../../../lib/sync/local_error.ts";
 import { needs } from "../../permission.ts";
 
 const secret = "0123456789-abcdef";

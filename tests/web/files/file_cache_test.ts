@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
+import { ByteCache } from "../../../lib/files/byte_cache.ts";
 import { BodyDamagedError, type BodyReader } from "../../../lib/storage/store.ts";
 import {
   BodyCache,
-  ByteCache,
   FileCache,
   keptBodyBytesMax,
   lentBytesMax,
