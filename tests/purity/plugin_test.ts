@@ -135,7 +135,7 @@ const cases: readonly Case[] = [
   },
   {
     rule: "import-direction",
-    file: "lib/protocol/wire/frame.ts",
+    file: "lib/protocol/field.ts",
     refused: [
       'import type { Store } from "../storage/store.ts";',
       'import { getLogger } from "@logtape/logtape";',
