@@ -114,14 +114,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a key that may write one folder may write all",
     rule: "keys",
-    file: "lib/web/auth/keys.ts",
+    file: "lib/files/access/key.ts",
     find: "return isWithin(this.written, name) && this.#isCurrent();",
     replace: "return this.isWriter && this.#isCurrent();",
   },
   {
     name: "a key that may read one folder may read all",
     rule: "keys",
-    file: "lib/web/auth/keys.ts",
+    file: "lib/files/access/key.ts",
     find: "(isShared || isWithin(this.folders, name))",
     replace: "(isShared || this.folders.length > 0)",
   },
