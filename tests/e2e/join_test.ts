@@ -1,6 +1,7 @@
 /** Servers that join a ring with large or many files. */
 import { assert, assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
+import { pageRecordsMax } from "../../lib/ring/file_record.ts";
 import type { StatusAnswer } from "../../lib/ring/request.ts";
 import { eventually } from "../eventually.ts";
 import { residentMiB } from "./process_cost.ts";
@@ -31,12 +32,12 @@ testOnMachine(
   },
 );
 
-const filesCount = 4000;
+const filesCount = 5000;
 /**
- * How many files the server may fetch a second time. It fetches the bodies of several files at once, so an
- * interrupted bucket (`lib/storage/store_rules.ts`) is fetched again as a whole.
+ * How many records the server may get a second time. It applies two pages at once, and gets an interrupted bucket
+ * (`lib/storage/store_rules.ts`) again as a whole. On a busy machine it also asks twice for a page that is late.
  */
-const againMax = 500;
+const againMax = 6 * pageRecordsMax;
 
 testOnMachine("a join that was interrupted fetches only the missing files", async (machine) => {
   const first = await machine.startServer();

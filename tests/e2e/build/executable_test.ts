@@ -97,8 +97,13 @@ function spawn(output: string, args: readonly string[]): Deno.ChildProcess {
 async function run(output: string, args: readonly string[], stdin = ""): Promise<Run> {
   const child = spawn(output, args);
   const writer = child.stdin.getWriter();
-  await writer.write(new TextEncoder().encode(stdin));
-  await writer.close();
+  try {
+    await writer.write(new TextEncoder().encode(stdin));
+    await writer.close();
+  } catch (error) {
+    // A program that reads no input may have ended already.
+    if (!(error instanceof Deno.errors.BrokenPipe)) throw error;
+  }
   const { code, stdout, stderr } = await child.output();
   const decoder = new TextDecoder();
   return { code, stdout: decoder.decode(stdout), stderr: decoder.decode(stderr) };
