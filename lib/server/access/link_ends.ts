@@ -166,12 +166,13 @@ export class LinkEnds {
   /** Whether the deletions in a write have ended a link by leaving its place without files. */
   async #hasLostLastFile(link: Link, lines: readonly ListedFile[]): Promise<boolean> {
     const backend = this.#backend;
-    const mayEnd = (line: ListedFile) =>
-      line.sha256 === undefined && isAt(link, line.name) && effectOf(line, link) !== "none";
-    if (!lines.some(mayEnd)) return false;
+    const deletions = lines.filter((line) => line.sha256 === undefined && isAt(link, line.name));
+    if (deletions.length === 0) return false;
+    // The records also have the folder markers that the server has deleted with these files.
     if (backend.isCurrent && folderOf(backend, link.place).hasRecords) {
       return this.#endOf(link) !== undefined;
     }
+    if (deletions.every((line) => effectOf(line, link) === "none")) return false;
     // A bucket or another server has to be asked.
     const files = await backend.list({ prefix: link.place, limit: 1 });
     return files !== undefined && !files.some(({ name }) => isAt(link, name));
