@@ -14,7 +14,7 @@
 import { markerNameOf } from "../protocol/own_files/marker.ts";
 import { factOf, withFacts } from "../protocol/records/facts.ts";
 import { foldersOf } from "../protocol/records/name.ts";
-import type { FileRecord } from "../ring/file_record.ts";
+import { type FileRecord, purgedFolder } from "../ring/file_record.ts";
 import { type Stamp, stampLast, stampMillis } from "../ring/stamp.ts";
 import type { Store } from "../storage/store.ts";
 import { nameForms, searchedForms } from "./file_request.ts";
@@ -29,6 +29,12 @@ export interface KnownPlace {
   readonly since: Stamp;
   /** Whether the folder collects files: it is emptied all the time, and so ends only when a client removes it. */
   readonly isInbox?: boolean;
+}
+
+/** The time in which a record of a file was current. */
+interface Life {
+  readonly from: Stamp;
+  readonly until: Stamp;
 }
 
 /** The facts of a deletion that is part of the removal of `place`: one file, or a folder with a slash at its end. */
@@ -62,7 +68,7 @@ export function findEnd(
   store: Store,
   known: KnownPlace,
 ): { readonly end: Stamp | undefined; readonly newest: Stamp } {
-  const lives: { readonly from: Stamp; readonly until: Stamp }[] = [];
+  const lives: Life[] = [];
   const deletions: FileRecord[] = [];
   for (const records of recordsAt(store, known.place)) {
     for (const [index, record] of records.entries()) {
@@ -70,6 +76,7 @@ export function findEnd(
       if (!record.deleted) lives.push({ from: record.stamp, until });
       else if (record.stamp > known.since) deletions.push(record);
     }
+    lives.push(...lostLifeOf(store, records.at(-1)));
   }
   const marker = known.place.endsWith("/") ? store.look(markerNameOf(known.place)) : undefined;
   if (marker?.deleted && marker.stamp > known.since) deletions.push(marker);
@@ -86,7 +93,14 @@ export function findEnd(
     const effect = effectOf(deletion, known);
     return effect === "endsIfLast" ? isKnown && filledUntil <= deletion.stamp : effect === "ends";
   });
-  return { end: end?.stamp, newest: lives.at(-1)?.from ?? known.since };
+  return { end: end?.stamp, newest: lives.at(-1)?.from || known.since };
+}
+
+/** The time in which a file may have existed before the oldest record of its name: its versions are dropped or purged. */
+function lostLifeOf(store: Store, oldest: FileRecord | undefined): readonly Life[] {
+  if (oldest === undefined) return [];
+  const until = oldest.deleted ? oldest.stamp : store.look(purgedFolder + oldest.name)?.stamp;
+  return until === undefined ? [] : [{ from: "", until }];
 }
 
 /** The record and the versions of each name at a place, the newest first. */
