@@ -163,5 +163,8 @@ export function undoStep(
  */
 function hasReplaced(store: KeptVersions, record: FileRecord, version: FileRecord): boolean {
   const moment = stampMillis(record.stamp);
-  return !store.mayLack(moment) || store.endOf(version) === moment;
+  const end = store.endOf(version);
+  // `ring gc` ends a tombstone without a record that replaces it.
+  const hasEndedBefore = end !== undefined && end < moment && !version.deleted;
+  return end === moment || !(hasEndedBefore || store.mayLack(moment));
 }
