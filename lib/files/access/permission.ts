@@ -20,7 +20,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import type { NameOptions, Source } from "../backend.ts";
 import type { Backend } from "../server_backend.ts";
-import { aclOf } from "./private_folders.ts";
+import { aclOf, isUndoable } from "./private_folders.ts";
 
 /** The facts that control read access to a file or a folder. */
 export type Permission = Pick<Facts, "acl" | "aclFrom" | "passwordFrom" | "staysPrivate" | "was">;
@@ -115,10 +115,12 @@ function permissionOfVersion(
     const isNameClosed = isDeclared(name) && !(staysPrivate && end.stamp === here?.stamp &&
       end.sha256 !== record.sha256);
     // Equal stamps mean one change. Making the folder private in that change ends the exception; deleting or keeping it
-    // does not.
-    const isFolderClosed = markersAbove(backend, record.name).some((marker) =>
-      marker.deleted || factOf(marker, "was") ? marker.stamp > end.stamp : marker.stamp >= end.stamp
-    );
+    // does not, and neither does a copy into it.
+    const isFolderClosed = markersAbove(backend, record.name).some((marker) => {
+      if (isUndoable(marker) && originOf(marker).command === originOf(end).command) return false;
+      const isDeclaring = !marker.deleted && !factOf(marker, "was");
+      return isDeclaring ? marker.stamp >= end.stamp : marker.stamp > end.stamp;
+    });
     if (!isNameClosed && !isFolderClosed) return { acl: "public-read", staysPrivate };
   }
   if (isDeclared(name)) return name;
