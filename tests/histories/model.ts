@@ -248,14 +248,19 @@ export class Model {
 
   /** The lines that a preview has for these contents. `files` are all files as it shows them. */
   linesOf(writes: readonly Write[]): Files {
-    const shown = new Map<string, RuleFile>(this.files);
-    for (const { name, content } of writes) {
-      if (content === undefined) shown.delete(name);
-      else shown.set(name, { content });
-    }
-    const rules = new PlaceRules(shown, this.rules);
+    // The deploy may spare a `_headers`.
+    const possible = [writes, writes.filter(({ isOptional }) => !isOptional)].map((made) => {
+      const shown = new Map<string, RuleFile>(this.files);
+      for (const { name, content } of made) {
+        if (content === undefined) shown.delete(name);
+        else shown.set(name, { content });
+      }
+      return new PlaceRules(shown, this.rules);
+    });
     return new Map(writes.flatMap(({ name, content }) => {
-      const readers = rules.readersAt(name).intersection(this.#inheritedAt(name, rules));
+      const readers = possible
+        .map((rules) => rules.readersAt(name).intersection(this.#inheritedAt(name, rules)))
+        .reduce((one, other) => one.union(other));
       if (!readers.has("stranger")) this.guarded.add(name);
       if (content === undefined) return [];
       return [[name, { name, content, stamp: "", readers, author: "owner" }]];
@@ -291,8 +296,8 @@ export class Model {
         this.privacy.hides(source.name) && !privacy.hides(name);
       const inherited = (isPublishing ? nobody : this.#carriedTo(name, source))
         .intersection(write?.isRestored ? everybody : this.#inheritedAt(name, rules));
-      // The ring may close a folder to protect the copies in it. That does not narrow their readers.
-      const byOwner = !inherited.has("stranger");
+      // The ring may close a folder to protect the copies in it. That narrows neither them nor a version that returns.
+      const byOwner = !inherited.has("stranger") || write?.isRestored === true;
       const readers = inherited.intersection(rules.readersAt(name, { byOwner }));
       // A limit that the owner has set for the place anyway ends when the owner lifts it there.
       const isImplied = rules.readersAt(name, { byOwner: true }).isSubsetOf(readers);
@@ -388,7 +393,10 @@ export class Model {
     for (const version of [...stayed, ...this.#previewed]) {
       const [had, has] = [earlier.membersAt(version.name), this.rules.membersAt(version.name)];
       const isOnlyPassword = !version.readers.isDisjointFrom(had) && !had.isSubsetOf(has);
-      version.readers = isOnlyPassword ? everybody : version.readers.union(has);
+      // In a folder that the ring has closed, the file keeps its password for the way back.
+      const isClosed = this.rules.closedByRing.difference(this.rules.closed).values()
+        .some((folder) => isWithin(version.name, folder));
+      version.readers = isOnlyPassword && !isClosed ? everybody : version.readers.union(has);
     }
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Model, Version, Write } from "./model.ts";
 import { isWithin, mountedFolder } from "./names.ts";
-import type { Person } from "./people.ts";
+import { isWriterOf, type Person } from "./people.ts";
 import type { Evidence } from "./rules.ts";
 
 /**
@@ -67,13 +67,16 @@ export function deletionOf(name: string, { files, guarded }: Model): Write {
 }
 
 /** The spared files that a deploy has deleted, or does not mention. */
-export function* wrongDeletions({ intent, result, before, after }: Evidence): Generator<string> {
+export function* wrongDeletions(
+  { intent, result, before, after, person }: Evidence,
+): Generator<string> {
   const { spares = [] } = intent;
   for (const name of spares) {
     const [had, has] = [before.files.get(name)?.content, after.files.get(name)?.content];
     if (has !== had) yield `the deploy has deleted ${had} of ${name}`;
   }
-  if (result.isOk && spares.length > 0 && !result.text.includes("to delete them: ring ")) {
-    yield `the deploy does not say how to delete ${spares.join(" ")}`;
+  const seen = spares.filter((name) => isWriterOf(person, name));
+  if (result.isOk && seen.length > 0 && !result.text.includes("to delete them: ring ")) {
+    yield `the deploy does not say how to delete ${seen.join(" ")}`;
   }
 }

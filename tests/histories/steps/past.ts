@@ -1,4 +1,5 @@
 /** Steps that bring back the past, or end it: undo, restore, backups, purge and the removal of tombstones. */
+import { keepMsDefault } from "../../../lib/storage/version_rules.ts";
 import type { Actor, Result } from "../actor.ts";
 import type { Files, Model, Readers, Version, Write } from "../model.ts";
 import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../names.ts";
@@ -22,7 +23,7 @@ export const undo: StepKind<Undo> = {
     ...{ step: dice.command(), via: dice.oneOf("cli", "page", "page") },
     ...(dice.chance(0.03) && { isAtFull: true }),
   }),
-  plan({ step, via, isAtFull }, { actor, model, files, setup, ring }) {
+  plan({ step, via, isAtFull }, { actor, model, files, setup, ring, view }) {
     if (isAtFull && !files.keys().some(isInRing)) return undefined;
     const past = model.steps.get(step);
     if (past?.command === undefined) return undefined;
@@ -47,7 +48,14 @@ export const undo: StepKind<Undo> = {
       };
     });
 
-    const isExact = isLastChange &&
+    // A server that was away knows nothing of versions that were dropped meanwhile (docs/undo.md).
+    const mayBeDropped = setup.hasLittleRoom || Date.now() - time > keepMsDefault;
+    const wasAway = [...model.steps].some(([id, other]) => id < step && other.do === "leave");
+    if (mayBeDropped && wasAway) return undefined;
+    // An undo never takes `ring private` back, and a private mirror does the same as that.
+    const hasClosed = past.do === "privateMirror" &&
+      !view.privateFolders.isSubsetOf(viewBefore.privateFolders);
+    const isExact = isLastChange && !hasClosed &&
       changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
       !setup.hasLittleRoom &&
       Date.now() - time < 86_400_000;
