@@ -8,7 +8,6 @@ import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import type { Reply } from "../../web/http/reply.ts";
 import type { History } from "../history.ts";
 import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
@@ -59,9 +58,9 @@ export function findMissedEnd(
 }
 
 /** Replaces an error that may name a server or the store of a bucket. */
-export function replyForGuest(reply: Reply): Reply {
-  if (!("detail" in reply) || reply.status < 502 || reply.status > 504) return reply;
-  return { ...reply, detail: "This cannot be done just now; try again in a moment" };
+export function problemForGuest(problem: Problem): Problem {
+  if (problem.status < 502 || problem.status > 504) return problem;
+  return { ...problem, detail: "This cannot be done just now; try again in a moment" };
 }
 
 /**

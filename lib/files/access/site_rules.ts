@@ -19,7 +19,6 @@ import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { Readers } from "../../ring/request.ts";
 import type { BodyReader } from "../../storage/store.ts";
-import { withSiteFields } from "../../web/files/conditional.ts";
 import {
   FileCache,
   type FoundFile,
@@ -71,7 +70,7 @@ export interface Rules {
 /** The rules of all sites of one web front, by the folder of each: empty, or with a slash at the end. */
 export class SiteRules {
   readonly #backend: Backend;
-  readonly #files: FileCache;
+  readonly #files: FileCache<undefined>;
   readonly folders: PrivateFolders;
   readonly #parseHeaders = parser((text) => new SiteHeaders(text));
   readonly #parseRedirects = parser((text) => new Redirects(text));
@@ -84,7 +83,7 @@ export class SiteRules {
   constructor(backend: Backend, recordOf = (name: string) => backend.look(name)) {
     this.#backend = backend;
     this.#asked = new RecentAnswers(backend);
-    this.#files = new FileCache(backend, () => "no-cache", { bytesMax: parsedBytesMax });
+    this.#files = new FileCache(backend, { represent: () => undefined, bytesMax: parsedBytesMax });
     this.folders = new PrivateFolders(backend, recordOf);
   }
 
@@ -108,17 +107,6 @@ export class SiteRules {
     if (known !== undefined || size <= inlineBytesMax || size > ruleBytesMax) return known;
     return readWhole(size, () => this.#backend.openBody(sha256))
       .then((bytes) => bytes && parse({ record, bytes }));
-  }
-
-  /** The entity tag of a file, with the header fields that the site in the folder `root` sets for it. */
-  withFields(
-    etag: string,
-    { name, root }: { readonly name: string; readonly root: string },
-  ): string | Promise<string> {
-    return andThen(this.rulesOf(root), ({ headers }) => {
-      const fields = headers?.find(`/${name.slice(root.length)}`);
-      return fields === undefined ? etag : withSiteFields(etag, fields);
-    });
   }
 
   /**

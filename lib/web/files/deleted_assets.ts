@@ -12,6 +12,8 @@ import type { Backend } from "../../files/server_backend.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { BodyDamagedError } from "../../storage/store.ts";
+import { readStart } from "./file_cache.ts";
 import { isHashedName } from "./hashed_name.ts";
 
 /** How long an asset is sent after its deletion, in milliseconds: a day. */
@@ -19,6 +21,24 @@ const sentMs = 86_400_000;
 
 /** The commands after which visitors have pages of another version of the site, as in `Origin.what`. */
 const deploys = /^(?:sync|publish|undo|restore) /;
+
+/** Finds an asset that a deploy has deleted, and reads its first bytes; `undefined` if this server's disk lacks it. */
+export async function findDeletedAsset(
+  backend: Pick<Backend, "look" | "past" | "openBody">,
+  name: string,
+): Promise<{ readonly record: FileRecord; readonly start: Uint8Array | undefined } | undefined> {
+  const record = lastVersionOfAsset(backend, name);
+  const body = record && backend.openBody(record.sha256);
+  if (record === undefined || body === undefined) return undefined;
+  try {
+    return { record, start: await readStart(body) };
+  } catch (error) {
+    if (error instanceof BodyDamagedError) return undefined;
+    throw error;
+  } finally {
+    body.close();
+  }
+}
 
 /**
  * The last version of an asset that a deploy has deleted within the last day; `undefined` for all other names.

@@ -21,10 +21,8 @@ import { nameError } from "../../protocol/records/name.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import { BodyDamagedError, type BodyReader } from "../../storage/store.ts";
-import { lastVersionOfAsset } from "./deleted_assets.ts";
-import { readStart, type Representation, representStored } from "./representation.ts";
 
-/** The size of the cache, in bytes. Compressed files are kept elsewhere (`content_coding.ts`). */
+/** The size of the cache, in bytes. Compressed files are kept elsewhere (`lib/web/files/content_coding.ts`). */
 export const cacheBytesMax = 24 * 1024 * 1024;
 
 /** The size of the cache of a preview, in bytes. */
@@ -33,19 +31,10 @@ export const previewBytesMax = 4 * 1024 * 1024;
 /** The most names in each of two sets: names that were requested once, and names that are not on the disk. */
 const namesMax = 8192;
 
-/** The largest body that is kept in memory, in bytes. */
-export const keptBodyBytesMax = 2 * 1024 * 1024;
-
-/** How many bytes of bodies are kept. */
-const keptBytesMax = 24 * 1024 * 1024;
-
-/** How many bytes of bodies may be on their way to clients. A body counts once for all its clients. */
-export const lentBytesMax = 32 * 1024 * 1024;
-
-/** A file that can be sent. */
-export interface ServedFile {
+/** A file that can be sent. `Form` is what its reader derives from it, such as the header fields of a reply. */
+export interface ServedFile<Form = unknown> {
   readonly record: ClientFile;
-  readonly stored: Representation;
+  readonly stored: Form;
   /** The body, if it is small. */
   readonly bytes?: Uint8Array;
   /** The open body of a file from another server. Close it when the file is sent, or is not needed. */
@@ -53,15 +42,15 @@ export interface ServedFile {
 }
 
 /** The result of a search: a file, `missing`, or the reason why the server cannot find out now. */
-export type FoundFile = ServedFile | "missing" | Problem;
+export type FoundFile<Form = unknown> = ServedFile<Form> | "missing" | Problem;
 
 /** A file on this server's disk. */
-export interface StoredFile extends ServedFile {
+export interface StoredFile<Form = unknown> extends ServedFile<Form> {
   readonly record: FileRecord;
 }
 
-interface Entry extends StoredFile {
-  stored: Representation;
+interface Entry<Form> extends StoredFile<Form> {
+  stored: Form;
   /** Settles when the first bytes of a large file are inspected. */
   inspection?: Promise<void>;
   isInspected?: boolean;
@@ -69,11 +58,21 @@ interface Entry extends StoredFile {
   version: number | undefined;
 }
 
-/** Finds files for one web front. */
-export class FileCache {
+/** The options of a {@linkcode FileCache}. */
+export interface FileCacheOptions<Form> {
+  /** Derives the form of a file, once for each version. `start` has its first bytes, or all, if they are known. */
+  readonly represent: (record: ClientFile, start: Uint8Array | undefined) => Form;
+  /** Whether the form of a large file has to be derived again from its first bytes. */
+  readonly needsStart?: (form: Form) => boolean;
+  readonly bytesMax?: number;
+}
+
+/** Finds files for one web front, or for its rules. */
+export class FileCache<Form> {
   readonly #backend: Backend;
-  readonly #cacheControlOf: (name: string) => string;
-  readonly #entries: ByteCache<Entry>;
+  readonly #represent: FileCacheOptions<Form>["represent"];
+  readonly #needsStart: (form: Form) => boolean;
+  readonly #entries: ByteCache<Entry<Form>>;
   /**
    * Names that were requested once. A file is cached from its second request on, so that a client that reads all files
    * once evicts nothing.
@@ -86,19 +85,18 @@ export class FileCache {
     | { readonly name: string; readonly version: number; readonly record?: FileRecord }
     | undefined;
 
-  /** `cacheControlOf` returns the `Cache-Control` of a file. */
   constructor(
     backend: Backend,
-    cacheControlOf: (name: string) => string,
-    { bytesMax = cacheBytesMax }: { readonly bytesMax?: number } = {},
+    { represent, needsStart = () => false, bytesMax = cacheBytesMax }: FileCacheOptions<Form>,
   ) {
     this.#backend = backend;
-    this.#cacheControlOf = cacheControlOf;
+    this.#represent = represent;
+    this.#needsStart = needsStart;
     this.#entries = new ByteCache(bytesMax);
   }
 
   /** Finds the newest file of a name. Returns a promise only if the disk or another server has to be read first. */
-  find(name: string, options?: NameOptions): FoundFile | Promise<FoundFile> {
+  find(name: string, options?: NameOptions): FoundFile<Form> | Promise<FoundFile<Form>> {
     return this.#find(name, options);
   }
 
@@ -106,53 +104,40 @@ export class FileCache {
    * Finds a file that the client has not requested by its name, such as `index.html`; `undefined` if it does not exist,
    * or if the server cannot find out now.
    */
-  async findStandIn(name: string): Promise<ServedFile | undefined> {
+  async findStandIn(name: string): Promise<ServedFile<Form> | undefined> {
     if (nameError(name) !== undefined) return undefined;
     const found = await this.#find(name, { isGuess: true });
     return found === "missing" || "detail" in found ? undefined : found;
   }
 
-  #find(name: string, options?: LookOptions & NameOptions): FoundFile | Promise<FoundFile> {
+  #find(
+    name: string,
+    options?: LookOptions & NameOptions,
+  ): FoundFile<Form> | Promise<FoundFile<Form>> {
     const entry = this.#getNewest(name, options);
     if (entry === "missing") return "missing";
     if (entry === "unknown") return this.#ask({ type: "GET", item: name }, options);
-    if (entry.bytes !== undefined || !entry.stored.isCompressible || entry.isInspected) {
+    if (entry.bytes !== undefined || entry.isInspected || !this.#needsStart(entry.stored)) {
       return entry;
     }
     return (entry.inspection ??= this.#inspect(entry)).then(() => entry);
   }
 
   /** Finds a file on the other servers: its record is here, but its body is lost. */
-  findElsewhere(name: string): Promise<FoundFile> {
+  findElsewhere(name: string): Promise<FoundFile<Form>> {
     return this.#ask({ type: "GET", item: name, bodyLost: true });
-  }
-
-  /** Finds a script, style, font or picture that a deploy has deleted, if this server's disk still has it. */
-  async findDeletedAsset(name: string): Promise<ServedFile | undefined> {
-    const record = lastVersionOfAsset(this.#backend, name);
-    if (record === undefined) return undefined;
-    const body = this.#backend.openBody(record.sha256);
-    if (body === undefined) return undefined;
-    try {
-      return { record, stored: this.#represent(record, await readStart(body)) };
-    } catch (error) {
-      if (error instanceof BodyDamagedError) return undefined;
-      throw error;
-    } finally {
-      body.close();
-    }
   }
 
   /**
    * A file that changes the replies for other files, such as `_headers` or a sidecar, even if there may be a newer one
    * elsewhere. A guest's file counts as missing.
    */
-  getRuleFromDisk(name: string): StoredFile | undefined {
+  getRuleFromDisk(name: string): StoredFile<Form> | undefined {
     const file = this.#getFromDisk(name);
     return file === undefined || isFromGuest(file.record) ? undefined : file;
   }
 
-  #getFromDisk(name: string): StoredFile | undefined {
+  #getFromDisk(name: string): StoredFile<Form> | undefined {
     const valid = this.#getValid(name);
     if (valid !== undefined) return valid;
     const { filesVersion } = this.#backend;
@@ -197,7 +182,7 @@ export class FileCache {
     return folderOf(this.#backend, name);
   }
 
-  #getNewest(name: string, options?: LookOptions): Entry | "missing" | "unknown" {
+  #getNewest(name: string, options?: LookOptions): Entry<Form> | "missing" | "unknown" {
     const valid = this.#getValid(name);
     if (valid !== undefined) return valid;
     const record = lookHere(this, name, options);
@@ -206,7 +191,7 @@ export class FileCache {
   }
 
   /** An entry that is certainly the newest file. */
-  #getValid(name: string): Entry | undefined {
+  #getValid(name: string): Entry<Form> | undefined {
     const { filesVersion } = this.#backend;
     const entry = filesVersion === undefined ? undefined : this.#entries.get(name);
     if (entry?.version === undefined) return undefined;
@@ -217,7 +202,7 @@ export class FileCache {
     return entry;
   }
 
-  #entryOf(name: string, record: FileRecord): Entry {
+  #entryOf(name: string, record: FileRecord): Entry<Form> {
     const known = this.#entries.get(name);
     const version = this.#backend.filesVersion;
     if (known?.record.stamp === record.stamp) {
@@ -232,12 +217,6 @@ export class FileCache {
       this.#entries.set(name, entry, name.length + (bytes?.length ?? 0));
     }
     return entry;
-  }
-
-  #represent(record: ClientFile, start: Uint8Array | undefined): Representation {
-    // A hash in the name of a guest's file says nothing about its content.
-    const cacheControl = this.#cacheControlOf(isFromGuest(record) ? "" : record.name);
-    return representStored(record, { start, cacheControl });
   }
 
   #isAskedAgain(name: string): boolean {
@@ -257,7 +236,7 @@ export class FileCache {
   }
 
   /** Inspects the first bytes of a large file. */
-  async #inspect(entry: Entry): Promise<void> {
+  async #inspect(entry: Entry<Form>): Promise<void> {
     let body: BodyReader | undefined;
     try {
       body = this.#backend.openBody(entry.record.sha256);
@@ -277,93 +256,13 @@ export class FileCache {
   async #ask(
     ask: Extract<FileRequest, { type: "GET" }>,
     options?: NameOptions,
-  ): Promise<FoundFile> {
+  ): Promise<FoundFile<Form>> {
     const found = await askRing(this.#backend, ask, options);
     if (found.outcome === "missing") return "missing";
     if (found.outcome === "unknown") return { status: found.status, detail: found.error };
     const { record, body: reader } = found;
     const stored = this.#represent(record, reader?.bytes);
     return { record, stored, ...(reader && { reader }) };
-  }
-}
-
-/** A body that is on its way to clients. */
-interface Loan {
-  readonly size: number;
-  /** How many clients receive it. */
-  clients: number;
-  /** Absent while the body is being read. */
-  bytes?: Uint8Array | undefined;
-}
-
-/**
- * Keeps bodies that are too large for {@linkcode FileCache}. Reading a body and checking its hash takes several times
- * as long as sending it.
- *
- * A body stays in memory until the client has received it. `lentBytesMax` limits this memory, in case slow clients
- * request many files. Above the limit, bodies are read while they are sent.
- */
-export class BodyCache {
-  readonly #kept = new ByteCache<Uint8Array>(keptBytesMax);
-  /** Bodies that are being read: each is read once for all clients. */
-  readonly #reading = new Map<string, Promise<Uint8Array | undefined>>();
-  /** By hash. */
-  readonly #loans = new Map<string, Loan>();
-  #lent = 0;
-
-  /** How many bytes are on their way to clients. */
-  get lent(): number {
-    return this.#lent;
-  }
-
-  /**
-   * Returns a whole body whose hash was checked. Call {@linkcode giveBack} when it has been sent. Returns `undefined`
-   * if the body is too large, if too many bytes are lent, or if `open` does not find it. Returns a promise only if the
-   * body has to be read.
-   */
-  lend(
-    { sha256, size }: Pick<ClientFile, "sha256" | "size">,
-    open: () => BodyReader | undefined,
-  ): Uint8Array | undefined | Promise<Uint8Array | undefined> {
-    if (sha256 === undefined || size > keptBodyBytesMax) return undefined;
-    let loan = this.#loans.get(sha256);
-    if (loan === undefined) {
-      if (this.#lent + size > lentBytesMax) return undefined;
-      loan = { size, clients: 0 };
-      this.#loans.set(sha256, loan);
-      this.#lent += size;
-    }
-    loan.clients++;
-    loan.bytes = this.#kept.get(sha256) ?? loan.bytes;
-    return loan.bytes ?? this.#readToLend({ sha256, size }, { loan, open });
-  }
-
-  /** Ends the loan of a body to one client: it was sent, or will not be sent. */
-  giveBack({ sha256 = "" }: Pick<ClientFile, "sha256">): void {
-    const loan = this.#loans.get(sha256);
-    if (loan === undefined || --loan.clients > 0) return;
-    this.#loans.delete(sha256);
-    this.#lent -= loan.size;
-  }
-
-  async #readToLend(
-    { sha256, size }: Pick<FileRecord, "sha256" | "size">,
-    { loan, open }: { loan: Loan; open: () => BodyReader | undefined },
-  ): Promise<Uint8Array | undefined> {
-    let bytes: Uint8Array | undefined;
-    try {
-      let reading = this.#reading.get(sha256);
-      if (reading === undefined) {
-        reading = readWhole(size, open).finally(() => this.#reading.delete(sha256));
-        this.#reading.set(sha256, reading);
-      }
-      bytes = await reading;
-      loan.bytes = bytes;
-      if (bytes !== undefined) this.#kept.set(sha256, bytes, bytes.length);
-    } finally {
-      if (bytes === undefined) this.giveBack({ sha256 });
-    }
-    return bytes;
   }
 }
 
@@ -391,4 +290,14 @@ export async function readWhole(
   } finally {
     reader.close();
   }
+}
+
+/** How many bytes of a large file are inspected: one chunk. */
+const inspectedBytesMax = 256 * 1024;
+
+/** Reads the first bytes of a large body: they tell whether a text is UTF-8. */
+export async function readStart(body: BodyReader): Promise<Uint8Array | undefined> {
+  const end = Math.min(body.size, inspectedBytesMax);
+  for await (const chunk of body.chunks({ start: 0, end })) return chunk;
+  return undefined;
 }

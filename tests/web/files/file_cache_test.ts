@@ -1,12 +1,8 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { ByteCache } from "../../../lib/files/byte_cache.ts";
 import { BodyDamagedError, type BodyReader } from "../../../lib/storage/store.ts";
-import {
-  BodyCache,
-  FileCache,
-  keptBodyBytesMax,
-  lentBytesMax,
-} from "../../../lib/web/files/file_cache.ts";
+import { BodyCache, keptBodyBytesMax, lentBytesMax } from "../../../lib/web/files/body_cache.ts";
+import { FileCache } from "../../../lib/web/files/file_cache.ts";
 import { FakeBackend } from "../fake_backend.ts";
 
 /** Lists the names of the records that are read. */
@@ -20,7 +16,7 @@ class LookedBackend extends FakeBackend {
 
 Deno.test("FileCache reads again only the file that was written", async () => {
   const backend = new LookedBackend();
-  const cache = new FileCache(backend, () => "no-cache");
+  const cache = new FileCache(backend, { represent: () => undefined });
   const contentOf = async (name: string) => {
     const found = await cache.find(name);
     return typeof found === "object" && "bytes" in found && new TextDecoder().decode(found.bytes);
@@ -41,7 +37,7 @@ Deno.test("FileCache reads again only the file that was written", async () => {
 
 Deno.test("FileCache looks for a missing file again only when it was written", () => {
   const backend = new LookedBackend();
-  const cache = new FileCache(backend, () => "no-cache");
+  const cache = new FileCache(backend, { represent: () => undefined });
   assertEquals(cache.getRuleFromDisk("a.txt"), undefined);
   backend.put("b.txt", "1");
   assertEquals(cache.getRuleFromDisk("a.txt"), undefined);
