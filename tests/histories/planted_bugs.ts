@@ -163,7 +163,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a guest's _headers counts after the owner has given it that name",
     rule: "privacy",
-    file: "lib/web/files/file_cache.ts",
+    file: "lib/files/file_cache.ts",
     find: "file === undefined || isFromGuest(file.record) ? undefined : file",
     replace: "file",
   },

@@ -21,7 +21,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["shared_timer.ts", []],
   ["turn.ts", []],
   ["page", ["protocol"]],
-  ["files", ["turn.ts", "web", "bucket", "load", "storage", "protocol", "ring"]],
+  ["files", ["turn.ts", "bucket", "load", "storage", "protocol", "ring"]],
   ["sync", ["log.ts", "turn.ts", "cli", "client", "files", "storage", "protocol", "ring"]],
   ["load", ["protocol", "ring"]],
   ["web", [

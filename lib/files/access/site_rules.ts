@@ -19,14 +19,9 @@ import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { Readers } from "../../ring/request.ts";
 import type { BodyReader } from "../../storage/store.ts";
-import {
-  FileCache,
-  type FoundFile,
-  readWhole,
-  type StoredFile,
-} from "../../web/files/file_cache.ts";
 import { isInRing, type Refusal } from "../backend.ts";
 import { ByteCache } from "../byte_cache.ts";
+import { FileCache, type FoundFile, readWhole, type StoredFile } from "../file_cache.ts";
 import { folderOf } from "../folder.ts";
 import { andThen, type Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";

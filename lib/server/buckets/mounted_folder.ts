@@ -27,6 +27,7 @@ import {
   type ReceivedBody,
 } from "../../files/backend.ts";
 import type { ByteCache } from "../../files/byte_cache.ts";
+import { readWhole } from "../../files/file_cache.ts";
 import { isAscii, type NewFile, type PutRequest, sourceOf } from "../../files/file_request.ts";
 import type { Backend, ListQuery } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
@@ -41,7 +42,6 @@ import type { FileRequest } from "../../ring/step.ts";
 import { BytesReader, rangeWithin } from "../../storage/body.ts";
 import { type Answered, type BodyRange, type BodyReader } from "../../storage/store.ts";
 import { compareName } from "../../storage/store_rules.ts";
-import { readWhole } from "../../web/files/file_cache.ts";
 import type { ServedFolder } from "./folders.ts";
 import type { UploadSlots } from "./upload_slots.ts";
 

@@ -1,9 +1,9 @@
 /** The body cache: keeps bodies of medium size in memory, and limits how many are on their way to clients. */
 import type { ClientFile } from "../../files/backend.ts";
 import { ByteCache } from "../../files/byte_cache.ts";
+import { readWhole } from "../../files/file_cache.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { BodyReader } from "../../storage/store.ts";
-import { readWhole } from "./file_cache.ts";
 
 /** The largest body that is kept in memory, in bytes. */
 export const keptBodyBytesMax = 2 * 1024 * 1024;

@@ -8,12 +8,12 @@
  * Other files are gone at once: a passport, a list of customers or a key that was uploaded by mistake must not stay
  * public.
  */
+import { readStart } from "../../files/file_cache.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { BodyDamagedError } from "../../storage/store.ts";
-import { readStart } from "./file_cache.ts";
 import { isHashedName } from "./hashed_name.ts";
 
 /** How long an asset is sent after its deletion, in milliseconds: a day. */

@@ -5,22 +5,22 @@
  * An entry is valid until the backend reports that its file may have changed. Then the record is read from the disk
  * again.
  */
+import { isFromGuest } from "../protocol/records/guest_files.ts";
+import { nameError } from "../protocol/records/name.ts";
+import { type FileRecord, inlineBytesMax } from "../ring/file_record.ts";
+import type { FileRequest } from "../ring/step.ts";
+import { BodyDamagedError, type BodyReader } from "../storage/store.ts";
 import {
   askRing,
   type ClientFile,
   lookHere,
   type LookOptions,
   type NameOptions,
-} from "../../files/backend.ts";
-import { ByteCache } from "../../files/byte_cache.ts";
-import { type Folder, folderOf } from "../../files/folder.ts";
-import type { Problem } from "../../files/problem.ts";
-import type { Backend } from "../../files/server_backend.ts";
-import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { nameError } from "../../protocol/records/name.ts";
-import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
-import type { FileRequest } from "../../ring/step.ts";
-import { BodyDamagedError, type BodyReader } from "../../storage/store.ts";
+} from "./backend.ts";
+import { ByteCache } from "./byte_cache.ts";
+import { type Folder, folderOf } from "./folder.ts";
+import type { Problem } from "./problem.ts";
+import type { Backend } from "./server_backend.ts";
 
 /** The size of the cache, in bytes. Compressed files are kept elsewhere (`lib/web/files/content_coding.ts`). */
 export const cacheBytesMax = 24 * 1024 * 1024;

@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { ByteCache } from "../../../lib/files/byte_cache.ts";
-import { BodyDamagedError, type BodyReader } from "../../../lib/storage/store.ts";
-import { BodyCache, keptBodyBytesMax, lentBytesMax } from "../../../lib/web/files/body_cache.ts";
-import { FileCache } from "../../../lib/web/files/file_cache.ts";
-import { FakeBackend } from "../fake_backend.ts";
+import { ByteCache } from "../../lib/files/byte_cache.ts";
+import { FileCache } from "../../lib/files/file_cache.ts";
+import { BodyDamagedError, type BodyReader } from "../../lib/storage/store.ts";
+import { BodyCache, keptBodyBytesMax, lentBytesMax } from "../../lib/web/files/body_cache.ts";
+import { FakeBackend } from "../web/fake_backend.ts";
 
 /** Lists the names of the records that are read. */
 class LookedBackend extends FakeBackend {
