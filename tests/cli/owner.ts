@@ -33,11 +33,6 @@ export class CollectingContext extends ClientContext {
   override note(text: string): void {
     this.printExactly(text);
   }
-
-  override another(what: string): ClientContext {
-    const print = (line: string) => this.printExactly(line);
-    return Object.assign(super.another(what), { printExactly: print, note: print });
-  }
 }
 
 /** A running `ring mirror`. */

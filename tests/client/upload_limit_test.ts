@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { UploadLimit, uploadsAtFirst, uploadsMax } from "../../../lib/sync/send/upload_limit.ts";
+import { UploadLimit, uploadsAtFirst, uploadsMax } from "../../lib/client/upload_limit.ts";
 
 /** Resolves when all uploads that may begin have begun. */
 function settled(): Promise<void> {

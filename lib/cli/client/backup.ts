@@ -31,6 +31,7 @@ import { writePrivateList } from "../../sync/folder/private_list.ts";
 import { hashFile } from "../../sync/folder/read_file.ts";
 import { saveFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
+import { counted, type Progress } from "../../sync/report.ts";
 import { countText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import { describeFailure, type Failure, failureJson } from "../failure.ts";
@@ -39,7 +40,6 @@ import type { ClientContext, Outcome } from "./client_context.ts";
 import { isDrasticDeletion } from "./delete.ts";
 import { pipelined } from "./get.ts";
 import { findRecord } from "./list.ts";
-import type { Progress } from "./progress.ts";
 
 /** A file is saved under this name in the folder of the backup until it is complete. */
 const partName = ".ring-0.part";
@@ -261,7 +261,7 @@ class Backup {
           if (file === undefined) continue;
           try {
             const { answer: { sha256 }, body } = await download;
-            const saved = await this.#save(file, progress.counted(body));
+            const saved = await this.#save(file, counted(body, progress));
             if (sha256 === file.sha256) this.#note(saved);
             else changed.push({ ...saved, sha256 });
             progress.addFile();

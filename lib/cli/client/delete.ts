@@ -39,6 +39,7 @@ export async function deleteFiles(
   const results: Record<string, unknown>[] = [];
   const failures: Failure[] = [];
   const reports = {
+    report: context,
     done: ({ name }: FileChange, { copies, stamp }: Changed) => {
       context.print(`deleted ${name}${serversText(copies)}`);
       results.push({ name, copies, stamp });

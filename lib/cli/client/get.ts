@@ -8,6 +8,7 @@ import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_pat
 import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
 import { findOutput, saveFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
+import { counted } from "../../sync/report.ts";
 import { countText, sizeText } from "../../sync/words.ts";
 import { exitCode, UsageError } from "../errors.ts";
 import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
@@ -46,7 +47,7 @@ export function getFile(
     const hidden = output === undefined && Deno.stdout.isTerminal();
     const progress = context.progress("get", { totalBytes: size, hidden });
     try {
-      const bytes = progress.counted(body);
+      const bytes = counted(body, progress);
       if (output === undefined) await printFile(name, bytes);
       else await saveFile(output, bytes);
     } finally {
@@ -126,7 +127,7 @@ export function getFiles(
         const { answer: { size, sha256, modified }, body } = await download;
         try {
           await makeFolder(dirname(output));
-          await saveFile(output, progress.counted(body));
+          await saveFile(output, counted(body, progress));
           // With the same date, a later sync sees at once that the file has not changed.
           if (modified !== undefined) await Deno.utime(output, new Date(), new Date(modified));
         } finally {

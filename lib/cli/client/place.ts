@@ -6,6 +6,7 @@ import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { bytesOfVersion } from "../../storage/version_rules.ts";
+import { reportPrivate } from "../../sync/report.ts";
 import { countText, namesText } from "../../sync/words.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 
@@ -28,7 +29,7 @@ export async function showPlace(
 ): Promise<Outcome> {
   if (names.length === 0) return outcome;
   const { json } = outcome;
-  const kept = context.reportPrivate();
+  const kept = reportPrivate(context, context);
   const conclude = (status: StatusAnswer, canUndoAll: boolean): Outcome => {
     const place = urlOf(commonName(names), status);
     const url = place && isGone ? new URL("/", place).href : place;

@@ -1,4 +1,5 @@
 /** The progress bar for transfers that take more than a second. It is shown on stderr, if that is a terminal. */
+import type { Progress } from "../../sync/report.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
 
 /** How long a transfer runs before the bar appears, in milliseconds. */
@@ -56,7 +57,7 @@ export function clockText(milliseconds: number): string {
 }
 
 /** The progress bar of one transfer, or of several files together. */
-export class Progress {
+export class ProgressBar implements Progress {
   readonly #state: { label: string; totalBytes: number };
   readonly #files: { done: number; total: number };
   readonly #enabled: boolean;
@@ -103,14 +104,6 @@ export class Progress {
     );
     this.#write(`\r${line}\x1b[K`);
     this.#drawn = true;
-  }
-
-  /** Passes on chunks, and counts each when the next one is requested. */
-  async *counted(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
-    for await (const chunk of chunks) {
-      yield chunk;
-      this.add(chunk.length);
-    }
   }
 
   /** Removes the bar, at the end and before other output. */

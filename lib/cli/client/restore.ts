@@ -220,6 +220,7 @@ async function carryOut(
   const open = steps.filter((step) => obstacleTo(step) === undefined);
   const changing = changeFiles(context, open.map(changeOf), {
     deploy,
+    report: context,
     done: ({ name, to }, { stamp }) => {
       context.print(to === undefined ? `deleted ${name}` : `restored ${name} ${sizeText(to.size)}`);
       files.push(

@@ -257,7 +257,21 @@ async function openMirror(
   }
   const stack = opened.move();
   return {
-    ...{ context, path, place, tree, selection, folder, writer, bodies, ring, state, notes, alarm },
+    ...{
+      remote: context,
+      report: context,
+      path,
+      place,
+      tree,
+      selection,
+      folder,
+      writer,
+      bodies,
+      ring,
+      state,
+      notes,
+      alarm,
+    },
     yes,
     [Symbol.dispose]: () => stack.dispose(),
   };

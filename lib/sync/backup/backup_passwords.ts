@@ -1,8 +1,8 @@
 /** Keeps a restore from opening newer files: the `_headers` of a backup may lack the passwords that protect them. */
 import { Buffer } from "node:buffer";
-import type { ClientContext } from "../../cli/client/client_context.ts";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
+import type { Remote } from "../../client/remote.ts";
 import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
@@ -22,14 +22,14 @@ interface Restore {
 }
 
 /** Makes those files private that are not in the backup, and would lose their password. */
-export async function keepProtected(context: ClientContext, restore: Restore): Promise<void> {
+export async function keepProtected(remote: Remote, restore: Restore): Promise<void> {
   for (const { name, replaces } of restore.restored) {
     if (!isHeadersFile(name) || replaces === "") continue;
-    await context.ask(async (client) => {
+    await remote.ask(async (client) => {
       const lines = await findOpened(client, name, restore);
       if (lines.length === 0) return;
       await sendLists(client, lines, { deploy: undefined, noteStep: () => {} });
-      for (const { name } of lines) context.notePrivate(name);
+      for (const { name } of lines) remote.madePrivate.add(name);
     });
   }
 }

@@ -3,8 +3,9 @@
  * stores the photos at the top of the ring, and the shell adds that slash by itself.
  */
 import { basename, dirname, resolve, sep } from "node:path";
-import type { ClientContext } from "../../cli/client/client_context.ts";
+import type { Remote } from "../../client/remote.ts";
 import { findPublic } from "../public_places.ts";
+import type { Report } from "../report.ts";
 import { countText, namesText, shellWord } from "../words.ts";
 
 /** A path from the command line. */
@@ -18,7 +19,7 @@ export interface GivenPath {
  * Returns their names for `--json`. With `isDone: false`, they are not uploaded yet.
  */
 export async function reportBesidePrivate(
-  context: ClientContext,
+  context: Remote & Report,
   { paths, names, privateFolders, isDone = true }: {
     readonly paths: readonly GivenPath[];
     readonly names: readonly string[];

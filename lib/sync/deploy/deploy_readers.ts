@@ -1,10 +1,11 @@
 /** The effect of a deploy on who can read what, where that could surprise. */
-import type { ClientContext, Outcome } from "../../cli/client/client_context.ts";
 import { isUpload, type PlannedStep } from "../../cli/client/put.ts";
+import type { Remote } from "../../client/remote.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
+import type { Report } from "../report.ts";
 import { type GivenPath, reportBesidePrivate } from "./beside_private.ts";
 import { OldPasswords, reportOpened } from "./removed_passwords.ts";
 
@@ -25,12 +26,12 @@ export interface DeployReaders {
   /** Makes spared files private that lose their password: they are no part of the site that is opened. */
   readonly lines: readonly ListedFile[];
   /** Tells the user about files that become public, and returns them for `--json`. */
-  report(options: { readonly isDone: boolean }): Promise<Outcome["json"]>;
+  report(options: { readonly isDone: boolean }): Promise<Readonly<Record<string, unknown>>>;
 }
 
 /** Finds out who can read which files after a deploy. Call it before the deploy. */
 export async function planReaders(
-  context: ClientContext,
+  context: Remote & Report,
   { steps, spared, isWhole, paths, privateFolders }: PlannedDeploy,
 ): Promise<DeployReaders> {
   const passwords = await OldPasswords.read(context, steps);
@@ -42,7 +43,7 @@ export async function planReaders(
   return {
     lines: closed.map(closingLine),
     async report({ isDone }) {
-      for (const { name } of isDone ? closed : []) context.notePrivate(name);
+      for (const { name } of isDone ? closed : []) context.madePrivate.add(name);
       const names = steps.filter(isUpload).map(({ name }) => name);
       return {
         ...reportOpened(context, [...opened], { isDone }),

@@ -2,13 +2,14 @@
  * Other sites: with `--domain a.org --domain b.org=b/`, the site of b.org is a folder in that of a.org. A sync of a.org must
  * not delete it, though its local folder has no `b/`.
  */
-import type { ClientContext } from "../../cli/client/client_context.ts";
+import type { Remote } from "../../client/remote.ts";
 import { compareMembers } from "../../client/verification.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { SiteAddress, StatusAnswer } from "../../ring/request.ts";
 import type { LocalFile } from "../folder/local_files.ts";
+import type { Report } from "../report.ts";
 
 /** How long to wait for a connection to another server, in milliseconds. */
 const connectMs = 3000;
@@ -30,7 +31,7 @@ interface SyncedFolder {
  * or delete them.
  */
 export async function withoutOtherSites(
-  context: ClientContext,
+  context: Remote & Report,
   { files, listed, isKept, prefix, status }: SyncedFolder,
 ): Promise<readonly FileRecord[]> {
   const folders = new Set(files.flatMap(({ name }) => foldersOf(name.normalize())));
@@ -77,7 +78,7 @@ export function otherSites(
 
 /** Asks the other servers for their sites. */
 async function askOthers(
-  context: ClientContext,
+  context: Remote & Report,
   { id, members }: StatusAnswer,
 ): Promise<readonly SiteAddress[]> {
   const others = members.filter((member) =>

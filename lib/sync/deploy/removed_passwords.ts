@@ -1,9 +1,9 @@
 /** Removed passwords: finds the files that become public because an upload replaces or deletes a `_headers`. */
-import type { ClientContext } from "../../cli/client/client_context.ts";
 import { findRecord, readFile } from "../../cli/client/list.ts";
 import { commonName } from "../../cli/client/place.ts";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
+import type { Remote } from "../../client/remote.ts";
 import { guardAmong } from "../../files/access/site_rules.ts";
 import { decodeRules, ruleBytesMax } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
@@ -13,6 +13,7 @@ import { headersName, isHeadersFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isWithin } from "../folder/private_list.ts";
 import { findPublic } from "../public_places.ts";
+import type { Report } from "../report.ts";
 import { countText, namesText } from "../words.ts";
 
 /** Files `_headers`, by their names. */
@@ -26,32 +27,32 @@ interface Pending {
 
 /** The passwords that a change may remove. */
 export class OldPasswords {
-  readonly #context: ClientContext;
+  readonly #remote: Remote;
   readonly #headers: Headers;
 
-  private constructor(context: ClientContext, headers: Headers) {
-    this.#context = context;
+  private constructor(remote: Remote, headers: Headers) {
+    this.#remote = remote;
     this.#headers = headers;
   }
 
   /** Reads the passwords before a change of these files. Sends no request unless a `_headers` is among them. */
   static async read(
-    context: ClientContext,
+    remote: Remote,
     changed: readonly { readonly name: string }[],
   ): Promise<OldPasswords> {
     const names = changed.map(({ name }) => name.normalize()).filter(isHeadersFile);
-    const headers = names.length === 0 ? [] : await context.ask(async (client) => {
+    const headers = names.length === 0 ? [] : await remote.ask(async (client) => {
       const records = await Promise.all(names.map((name) => findRecord(client, name)));
       return await readHeaders(client, records.filter((record) => record !== undefined));
     });
-    return new OldPasswords(context, new Map([...headers].filter(([, one]) => one.hasPasswords)));
+    return new OldPasswords(remote, new Map([...headers].filter(([, one]) => one.hasPasswords)));
   }
 
   /** The files that these passwords would protect, and that everybody can read: now, or after the `pending` changes. */
   async findOpened(pending: readonly Pending[] = []): Promise<readonly string[]> {
     if (this.#headers.size === 0) return [];
     const folder = commonName([...this.#headers.keys()]).replace(/[^/]*$/, "");
-    return await this.#context.ask(async (client) => {
+    return await this.#remote.ask(async (client) => {
       // Private places, and the passwords of folders above this one.
       const places = new Set<string>();
       const records = await collectFiles(client.list(folder, { places }));
@@ -76,14 +77,14 @@ export class OldPasswords {
 
 /** Tells the user that files have lost their password, or would lose it. Returns that for `--json`. */
 export function reportOpened(
-  context: ClientContext,
+  report: Report,
   opened: readonly string[],
   { isDone = true } = {},
 ): { readonly opened?: readonly string[] } {
   if (opened.length === 0) return {};
   const files = countText(opened.length, ["file", "files"]);
   const [removes, can] = isDone ? ["has removed", "can now"] : ["would remove", "could then"];
-  context.note(
+  report.note(
     `This ${removes} a password from _headers: everybody ${can} read ${files}${namesText(opened)}`,
   );
   return { opened };

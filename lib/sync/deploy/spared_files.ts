@@ -7,16 +7,17 @@
  *
  * The privacy of a whole ring spares nothing: its site is private, too.
  */
-import type { ClientContext } from "../../cli/client/client_context.ts";
 import { findRecord, readFile } from "../../cli/client/list.ts";
 import type { ClientAction } from "../../cli/flags/client_actions.ts";
 import type { RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import { originOf, putByOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import type { Report } from "../report.ts";
 import { countText, namesText, shellWord } from "../words.ts";
 
 /** The longest `ring delete` that is printed, in characters. */
@@ -34,13 +35,13 @@ export function inAbsentFolder(
 
 /** Finds the files that a deploy spares among those that it would delete. `isAbsent` is from {@linkcode inAbsentFolder}. */
 export async function findSpared(
-  context: ClientContext,
+  remote: Remote,
   { missing, isAbsent }: {
     readonly missing: readonly FileRecord[];
     readonly isAbsent: (name: string) => boolean;
   },
 ): Promise<readonly FileRecord[]> {
-  const fromOlderLinks = await findFromOlderLinks(context, missing);
+  const fromOlderLinks = await findFromOlderLinks(remote, missing);
   return missing.filter((record) => {
     if (isAbsent(record.name)) return true;
     const putBy = putByOf(record);
@@ -54,7 +55,7 @@ export async function findSpared(
  * gone, or that this client cannot read, counts as a link unless it has deployed the file.
  */
 async function findFromOlderLinks(
-  context: ClientContext,
+  remote: Remote,
   records: readonly FileRecord[],
 ): Promise<ReadonlySet<FileRecord>> {
   const found: FileRecord[][] = [];
@@ -63,7 +64,7 @@ async function findFromOlderLinks(
       putByOf(record) === undefined && !/^(sync|publish|put) /.test(originOf(record).what ?? "")
     );
     const isKey = others.length > 0 && keyNameError(by) === undefined;
-    if (isKey && await context.ask((client) => mayBeLink(client, by))) found.push(others);
+    if (isKey && await remote.ask((client) => mayBeLink(client, by))) found.push(others);
   }
   return new Set(found.flat());
 }
@@ -85,7 +86,7 @@ async function mayBeLink(client: RingClient, name: string): Promise<boolean> {
  * for `--json`. `files` are the local files, and `listed` all files in the folder of the ring.
  */
 export function reportSpared(
-  context: ClientContext,
+  report: Report,
   { spared, action: { folder, prefix, all }, files, listed }: {
     readonly spared: readonly FileRecord[];
     readonly action: ClientAction & { type: "sync" };
@@ -105,7 +106,7 @@ export function reportSpared(
   const kept = `Kept ${countText(spared.length, ["file that is", "files that are"])} private, ` +
     "or from a mirror or a link";
   const sync = [folder, ...prefix === "" ? [] : ["--to", prefix], ...all ? ["--all"] : []];
-  context.remarkOnce(
+  report.remarkOnce(
     command.length <= commandLengthMax
       ? `${kept}; to delete them: ${command}`
       : `${kept}${namesText(places)}; to delete them: ` +

@@ -1,8 +1,9 @@
 /** The bookkeeping of a mirror: which names are equal on both sides, and which wait after a failure. */
-import type { ClientContext } from "../../cli/client/client_context.ts";
+import type { Remote } from "../../client/remote.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { localFailure } from "../local_error.ts";
+import type { Report } from "../report.ts";
 import type { Alarm } from "./alarm.ts";
 import type { FolderWriter } from "./folder_writer.ts";
 import type { LocalBodies } from "./local_bodies.ts";
@@ -23,7 +24,8 @@ const postponedMsMax = 80_000;
 
 /** The parts of a mirror. */
 export interface MirrorParts {
-  readonly context: ClientContext;
+  readonly remote: Remote;
+  readonly report: Report;
   /** The folder as the user has named it. */
   readonly path: string;
   readonly place: MirroredPlace;

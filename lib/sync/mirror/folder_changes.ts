@@ -26,7 +26,7 @@ export class FolderChanges {
 
   /** Carries out some steps. Those that fail are planned again later. */
   async carryOut(steps: readonly FolderStep[], contents: Contents): Promise<void> {
-    const { context, path } = this.#parts;
+    const { remote, report, path } = this.#parts;
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");
     const sources = new Set(gets.map(({ from }) => from));
@@ -46,19 +46,19 @@ export class FolderChanges {
     );
     for (const step of first) await attempt(step, () => this.#erase(step, contents));
     await inParallel(
-      context,
+      remote,
       gets,
       (client, step) => attempt(step, () => this.#get(client, step, contents)),
     );
     for (const step of last) await attempt(step, () => this.#erase(step, contents));
     if (done.get + done.erase > 1) {
-      context.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);
+      report.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);
     }
   }
 
   /** Returns whether the folder has the file now. */
   async #get(client: RingClient, step: Get, contents: Contents): Promise<boolean> {
-    const { context, writer, state } = this.#parts;
+    const { report, writer, state } = this.#parts;
     const { name, record, keep } = step;
     const here = contents.get(name);
     if (keep) await this.#keepLoser(step, contents);
@@ -69,7 +69,7 @@ export class FolderChanges {
     const wasOwn = state.findFile(name)?.isOwn === true;
     const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn: false };
     this.#books.noteEqual(name, record, file);
-    context.printFile(`got ${name} ${sizeText(record.size)}`);
+    report.printFile(`got ${name} ${sizeText(record.size)}`);
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};
     if (what.includes(conflictText) && isConflictIn(name, what)) {
       // The mirror of the winner has made the copy.
@@ -80,7 +80,7 @@ export class FolderChanges {
 
   /** Keeps the file of the folder as a copy, and as the version before the one that wins. */
   async #keepLoser(step: Get, contents: Contents): Promise<void> {
-    const { context, path, tree, notes } = this.#parts;
+    const { remote, path, tree, notes } = this.#parts;
     const { name, record } = step;
     const here = contents.get(name);
     if (here === undefined || here.facts.size === 0) {
@@ -92,7 +92,7 @@ export class FolderChanges {
       ...{ source: tree.pathOf(name), winner: record },
       ...{ sha256: here.sha256, modified: here.facts.modified },
     });
-    const command = context.another(`mirror ${path}${conflictText}${name}`);
+    const command = remote.another(`mirror ${path}${conflictText}${name}`);
     const options = { before: record.stamp };
     await command.ask((client) => upload(client, this.#parts, { name, contents, options }));
     this.#noteConflict(step, copy);
@@ -100,7 +100,7 @@ export class FolderChanges {
 
   #noteConflict({ name, record }: Get, kept: string): void {
     const { by = "somebody else" } = originOf(record);
-    this.#parts.context.note(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
+    this.#parts.report.note(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
   }
 
   /** Puts the file of the ring in its place, and returns its facts; `undefined` if that is not possible now. */
@@ -130,20 +130,20 @@ export class FolderChanges {
   }
 
   #erase({ name, record }: Erase, contents: Contents): true {
-    const { context, tree, writer } = this.#parts;
+    const { report, tree, writer } = this.#parts;
     const facts = contents.get(name)?.facts;
     const isErased = tree.look(name).type !== "file" ||
       (facts !== undefined && writer.erase(record, { name, facts }));
     if (!isErased) throw new FileChangedError(name);
     writer.removeEmptyFolders(name);
     this.#books.noteEqual(name, record);
-    context.printFile(`deleted ${name}`);
+    report.printFile(`deleted ${name}`);
     return true;
   }
 
   /** Keeps what a program has written into a file after the mirror has replaced or deleted it. */
   async keepLateWrite(path: string, winner: FileRecord): Promise<void> {
-    const context = this.#parts.context.another(`mirror ${this.#parts.path}`);
+    const remote = this.#parts.remote.another(`mirror ${this.#parts.path}`);
     const name = this.#parts.ring.localName(winner);
     using source = await openFile(path);
     const { size, body, modified = 0 } = source;
@@ -155,8 +155,8 @@ export class FolderChanges {
         throw error;
       });
     const before = winner.stamp;
-    await context.ask((client) => client.put(winner.name, { size, body, modified, before }));
-    context.note(`${name} was changed after it was replaced; this is kept: ${copy}`);
+    await remote.ask((client) => client.put(winner.name, { size, body, modified, before }));
+    this.#parts.report.note(`${name} was changed after it was replaced; this is kept: ${copy}`);
   }
 }
 

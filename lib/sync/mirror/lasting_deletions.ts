@@ -26,7 +26,7 @@ export class LastingDeletions {
     steps: readonly RingStep[],
     entries: readonly Entry[],
   ): Promise<readonly RingStep[]> {
-    const { context, folder, yes } = this.#parts;
+    const { remote, folder, yes } = this.#parts;
     if (yes) return steps;
     for (const name of this.#held.keys()) if (!folder.changed.has(name)) this.#held.delete(name);
     const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
@@ -34,7 +34,7 @@ export class LastingDeletions {
       .difference(moved);
     const fresh = deleted.difference(this.#held);
     const records = entries.flatMap(({ name, remote }) => fresh.has(name) ? remote ?? [] : []);
-    if (records.length > 0 && !canUndo(await context.ask((client) => client.status()), records)) {
+    if (records.length > 0 && !canUndo(await remote.status(), records)) {
       const error = new LocalError(heldText(records));
       for (const name of fresh) this.#held.set(name, error);
     }

@@ -19,7 +19,6 @@ import { type MirroredPlace, notePlace } from "./mirrored_place.ts";
 import { type Entry, isExecutable } from "./plan.ts";
 import { findPurge, findVersion } from "./ring_versions.ts";
 import { MirrorState } from "./state.ts";
-import { inParallel } from "./transfers.ts";
 
 /** How often to look whether the folder is back, in milliseconds. */
 const returnMs = 1000;
@@ -49,19 +48,19 @@ export function identifyFolder(path: string): string | undefined {
 
 /** Waits until the folder has a state that can be opened, or `signal` aborts. */
 export async function regainState(
-  { context, path }: Pick<MirrorParts, "context" | "path">,
+  { report, path }: Pick<MirrorParts, "report" | "path">,
   { signal, ...belonging }: Belonging & { readonly signal: AbortSignal },
 ): Promise<void> {
   const isSameFolder = () => identifyFolder(path) === belonging.folderId;
   if (isSameFolder()) await waitForRest(path, signal);
   if (isSameFolder()) {
-    context.note(
+    report.note(
       `The state of ${path} was restored or deleted: comparing all files again. ` +
         "Older ones get their newer contents; to take the ring back instead, use ring restore",
     );
     return beginState(path, belonging);
   }
-  context.note(`${path} is gone, perhaps with its disk: nothing changes until it is back`);
+  report.note(`${path} is gone, perhaps with its disk: nothing changes until it is back`);
   while (!signal.aborted && !exists(MirroredFolder.statePath(path))) await delay(returnMs);
   // It may be a copy that is still being made.
   await waitForRest(path, signal);
@@ -106,19 +105,19 @@ function beginState(folder: string, { place, servers }: Belonging): void {
 /** The entries for the planner. After the loss of the state, the versions of the ring tell what both sides had last. */
 export async function withOlderVersions(
   entries: readonly Entry[],
-  { context, state, ring, folder }: MirrorParts,
+  { remote, state, ring, folder }: MirrorParts,
 ): Promise<readonly Entry[]> {
   if (state.fact("restored") === "") return entries;
   const unknown = entries.filter(({ local, synced, remote }) =>
     synced === undefined && local?.sha256 !== remote?.sha256
   );
-  const found = new Map<Entry, Entry>();
-  await inParallel(context, unknown, async (client, entry) => {
+  const act = async (client: RingClient, entry: Entry) => {
     const item = ring.nameInRing(entry.name);
     // A file with an event was saved after the backup was restored.
     const isScanned = folder.changed.get(entry.name) === -Infinity;
-    found.set(entry, await withOlderVersion(client, entry, { item, isScanned }));
-  });
+    return [entry, await withOlderVersion(client, entry, { item, isScanned })] as const;
+  };
+  const found = new Map(await Array.fromAsync(remote.each(unknown, { act })));
   return entries.map((entry) => found.get(entry) ?? entry);
 }
 

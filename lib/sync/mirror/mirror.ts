@@ -176,8 +176,8 @@ export class Mirror {
   }
 
   #tellEqual(): void {
-    const { context, path, state } = this.#parts;
-    context.print(`${path}: ${countText(state.fileCount, ["file", "files"])}, equal with the ring`);
+    const { report, path, state } = this.#parts;
+    report.print(`${path}: ${countText(state.fileCount, ["file", "files"])}, equal with the ring`);
     this.#isEqualTold = true;
   }
 
@@ -257,14 +257,14 @@ export class Mirror {
 
   /** Gets files from the ring again that nobody has wanted to delete. */
   #bringBack(names: readonly string[]): void {
-    const { context, path, ring, state, folder } = this.#parts;
+    const { report, path, ring, state, folder } = this.#parts;
     const files = countText(names.length, ["file", "files"]);
     const what = names.every((name) => this.#doubted.missing.has(name))
       ? `${path} lacks ${files}${
         namesText(names)
       }. Perhaps nobody has deleted them, so they come back`
       : `All ${files} of ${path} were gone, and come back`;
-    context.note(`${what} from the ring; to delete them, use ring delete`);
+    report.note(`${what} from the ring; to delete them, use ring delete`);
     for (const name of names) {
       const record = ring.find(name);
       state.forget(name);

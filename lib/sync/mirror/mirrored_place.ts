@@ -8,17 +8,18 @@
  *    that no site may have, such as passwords, and somebody may have opened the folder, or replaced the ring.
  */
 import { basename, resolve } from "node:path";
-import type { ClientContext } from "../../cli/client/client_context.ts";
 import { areInBucket, urlOf } from "../../cli/client/place.ts";
 import type { ClientAction } from "../../cli/flags/client_actions.ts";
 import { printLine } from "../../cli/output.ts";
 import type { RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { isOwnFile, nameError, printable, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
 import { findPrivateAbove, findPublic } from "../public_places.ts";
+import type { Report } from "../report.ts";
 import { assertHasSecret, assertKeepsPrivate } from "../send/private_places.ts";
 import { shellWord } from "../words.ts";
 import type { MirrorState } from "./state.ts";
@@ -99,7 +100,7 @@ export function assertSamePlace(
  * @throws {LocalError} if it cannot be mirrored, or cannot be private.
  */
 export async function preparePlace(
-  context: ClientContext,
+  context: Remote & Report & { readonly json: boolean },
   action: MirrorAction,
   { before, status, isNew }: {
     readonly before: MirroredPlace | undefined;

@@ -5,9 +5,9 @@
  * files with the state. It uses the names of the folder: without the prefix, and with composed accents.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClientContext } from "../../cli/client/client_context.ts";
 import { areInBucket } from "../../cli/client/place.ts";
 import type { RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -35,7 +35,7 @@ export class MirroredRing {
   readonly changed = new Map<string, FileRecord>();
   /** The names that the ring has lost, so that the folder has to send them again. */
   readonly lost = new Set<string>();
-  readonly #context: ClientContext;
+  readonly #remote: Remote;
   readonly #path: string;
   readonly #prefix: string;
   readonly #state: MirrorState;
@@ -54,10 +54,10 @@ export class MirroredRing {
 
   /** `prefix` is the folder of the ring: empty for all files, or ends in a slash. */
   constructor(
-    context: ClientContext,
+    remote: Remote,
     { path, prefix, state, alarm, acceptsNewRing }: MirroredRingOptions,
   ) {
-    this.#context = context;
+    this.#remote = remote;
     this.#path = path;
     this.#servers = state.fact("servers");
     this.#acceptsNewRing = acceptsNewRing;
@@ -133,7 +133,7 @@ export class MirroredRing {
       this.#interruption = new AbortController();
       const end = AbortSignal.any([signal, this.#interruption.signal]);
       try {
-        await this.#context.ask(async (client) => {
+        await this.#remote.ask(async (client) => {
           using _ = closeAtAbort(client, end);
           end.throwIfAborted();
           // The cursor is older than the list, so no change is missed in between.
@@ -188,7 +188,7 @@ export class MirroredRing {
     this.#acceptsNewRing = false;
     this.#mounts = mounts;
     const live = members.filter(({ status }) => status === "alive");
-    this.#context.useServers([client.address, ...live.map(({ address }) => address)]);
+    this.#remote.useServers([client.address, ...live.map(({ address }) => address)]);
     if (digest !== this.#state.fact("digest")) {
       await this.#compareAll(client, { isWhole: live.length === members.length });
     }
@@ -227,7 +227,7 @@ export class MirroredRing {
 
   /** Reads the newest records of files that others have changed. */
   async refresh(names: Iterable<string>): Promise<void> {
-    await this.#context.ask(async (client) => {
+    await this.#remote.ask(async (client) => {
       for await (const { newest } of this.#newestVersions(client, names)) {
         if (newest !== undefined) this.#note(newest);
       }

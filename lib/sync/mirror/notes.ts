@@ -1,8 +1,7 @@
 /** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
 import { basename } from "node:path";
-import type { ClientContext } from "../../cli/client/client_context.ts";
-import { describeFailure } from "../../cli/failure.ts";
 import { localFailure } from "../local_error.ts";
+import type { Report } from "../report.ts";
 import { countText, namesText } from "../words.ts";
 
 /** The same note is printed again after this time, in milliseconds. */
@@ -13,16 +12,16 @@ const notedMax = 100_000;
 
 /** Prints on stderr what a mirror cannot do. */
 export class Notes {
-  readonly #context: ClientContext;
+  readonly #report: Report;
   /** When each note was printed last. */
   readonly #noted = new Map<string, number>();
   readonly #leftOut = new Set<string>();
   /** The reason for all files that are left out. */
   readonly #reason: string;
 
-  constructor(context: ClientContext, { isPrivate }: { readonly isPrivate: boolean }) {
+  constructor(report: Report, { isPrivate }: { readonly isPrivate: boolean }) {
     this.#reason = isPrivate ? " of version control" : ", not meant for the web";
-    this.#context = context;
+    this.#report = report;
   }
 
   /** Prints a note, unless it was printed a short time ago. */
@@ -31,12 +30,12 @@ export class Notes {
     if (now - (this.#noted.get(text) ?? -Infinity) < againMs) return;
     if (this.#noted.size === notedMax) this.#noted.clear();
     this.#noted.set(text, now);
-    this.#context.note(text);
+    this.#report.note(text);
   }
 
   /** Prints why a file or a folder could not be mirrored. */
   noteFailure(name: string, error: unknown): void {
-    this.note(describeFailure(localFailure(error, `mirror ${name}`)).message);
+    this.note(this.#report.explain(localFailure(error, `mirror ${name}`)));
   }
 
   /** Prints the names of files and folders that take no part, each of them once. Those of folders end in a slash. */
@@ -56,7 +55,7 @@ export class Notes {
     for (const name of fresh) this.#leftOut.add(name);
     const count = countText(fresh.length, ["file or folder", "files or folders"]);
     const example = `!${basename(first)}${first.endsWith("/") ? "/" : ""}`;
-    this.#context.note(
+    this.#report.note(
       `${begin(count)}${
         namesText(fresh)
       }; to mirror one of them, name it in .ringignore: ${example}`,

@@ -3,10 +3,11 @@
  * and then all files change at one moment.
  */
 import { extname } from "node:path";
-import type { ClientContext } from "../../cli/client/client_context.ts";
 import type { UploadTask } from "../../cli/client/put.ts";
 import type { KeptFile, RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { UploadLimit } from "../../client/upload_limit.ts";
 import { optional } from "../../protocol/field.ts";
 import { storedContentType } from "../../protocol/records/content_type.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
@@ -15,6 +16,7 @@ import { factsBesideOrigin, originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
+import { reportPrivate } from "../report.ts";
 import {
   type Changed,
   changeFiles,
@@ -24,7 +26,6 @@ import {
 } from "../send/change.ts";
 import { putPacks } from "../send/packs.ts";
 import { closeFolders, planPrivate, type PrivateParts } from "../send/private_places.ts";
-import { UploadLimit } from "../send/upload_limit.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
@@ -42,7 +43,7 @@ interface PlannedChange extends FileChange {
 
 /** One command in the log of the ring, while it is carried out. */
 interface Command {
-  readonly context: ClientContext;
+  readonly remote: Remote;
   readonly contents: Contents;
   readonly privateParts: PrivateParts;
   /** The errors of the files that could not be changed. */
@@ -63,12 +64,12 @@ export class RingChanges {
 
   /** Keeps the files of the ring that these steps replace in conflicts. Returns the names that have to wait. */
   async keepLosers(steps: readonly RingStep[]): Promise<ReadonlySet<string>> {
-    const { context, notes } = this.#parts;
+    const { remote, notes } = this.#parts;
     const conflicts = steps.flatMap((step) =>
       step.type === "put" && step.loser !== undefined ? [{ ...step, record: step.loser }] : []
     );
     const waiting = new Set<string>();
-    await inParallel(context, conflicts, async (client, { name, record, from, oldName = from }) => {
+    await inParallel(remote, conflicts, async (client, { name, record, from, oldName = from }) => {
       const { by = "somebody else" } = originOf(record);
       try {
         const kept = record.size === 0
@@ -92,10 +93,10 @@ export class RingChanges {
    * old name as its source, so the server keeps it private, or a guest's. Returns whether there were such files.
    */
   async putRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
-    const { context, ring } = this.#parts;
+    const { remote, ring } = this.#parts;
     const puts = steps.filter((step) => step.type === "put");
     const hidden: Put[] = [];
-    await inParallel(context, puts.filter(({ oldName }) => oldName), async (client, step) => {
+    await inParallel(remote, puts.filter(({ oldName }) => oldName), async (client, step) => {
       if (!await isPlain(client, ring.nameInRing(step.oldName ?? ""))) hidden.push(step);
     });
     if (hidden.length === 0) return false;
@@ -116,21 +117,21 @@ export class RingChanges {
   ): Promise<void> {
     const [first, second] = steps;
     if (first === undefined) return;
-    const { path, place: { prefix, isPrivate } } = this.#parts;
+    const { path, report, place: { prefix, isPrivate } } = this.#parts;
     const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
     const names = conflicts.map(({ name }) => name).join(", ");
-    const context = this.#parts.context.another(`mirror ${path}${names && conflictText}${names}`);
+    const remote = this.#parts.remote.another(`mirror ${path}${names && conflictText}${names}`);
     const puts = steps.filter(({ type }) => type === "put").map(({ name }) => name);
     if (
-      isPrivate && puts.length > 0 && !await context.ask((client) => keepPrivate(client, prefix))
+      isPrivate && puts.length > 0 && !await remote.ask((client) => keepPrivate(client, prefix))
     ) {
       for (const { name } of steps) this.#books.postpone(name, new LocalError(publicText(prefix)));
       return;
     }
     const listed = await this.#parts.selection.findListed(puts);
-    const privateParts = await planPrivate(context, listed);
-    await closeFolders(context, privateParts);
-    const command = { context, contents, privateParts, failed: new Map<string, unknown>() };
+    const privateParts = await planPrivate(remote, listed);
+    await closeFolders(remote, privateParts);
+    const command = { remote, contents, privateParts, failed: new Map<string, unknown>() };
     const count = { put: 0, remove: 0 };
     const done = ({ steps }: PlannedChange, answer: Changed) => {
       for (const step of steps) {
@@ -146,20 +147,20 @@ export class RingChanges {
       listed.places.length > 0;
     if (areRenamed) {
       const changes = steps.map((step) => this.#changeOf(step, contents));
-      await changeInTurn(context, changes, { done, fail });
+      await changeInTurn(remote, changes, { done, fail, report });
       for (const step of steps) if (step.type === "put") this.#finishRenamed(step, command);
     } else if (second === undefined && !needsList) {
       const change = this.#changeOf(first, contents);
-      await context.ask(change.alone).then(
+      await remote.ask(change.alone).then(
         (answer) => done(change, answer),
         (error) => fail(change, error),
       );
-    } else await changeFiles(context, await this.#prepare(steps, command), { done, fail });
-    context.reportPrivate();
+    } else await changeFiles(remote, await this.#prepare(steps, command), { done, fail, report });
+    reportPrivate(remote, report);
     if (count.put + count.remove > 1) {
-      context.print(
+      report.print(
         `${path}: ${numberText(count.put)} put, ${numberText(count.remove)} deleted in the ring; ` +
-          `to take this back: ring undo ${context.commandId}`,
+          `to take this back: ring undo ${remote.commandId}`,
       );
     }
     await this.#reconsider(steps, command.failed);
@@ -182,17 +183,17 @@ export class RingChanges {
     step: RingStep,
     { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents },
   ): void {
-    const { context, ring } = this.#parts;
+    const { report, ring } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();
     if (step.type === "remove") {
       this.#books.noteEqual(name, { stamp });
-      return context.print(`deleted ${name} in the ring`);
+      return report.print(`deleted ${name} in the ring`);
     }
     const content = contents.get(name);
     if (content === undefined) return;
     this.#books.noteEqual(name, { stamp }, { ...content, isOwn: true, series: step.series });
-    context.print(`put ${name} ${sizeText(content.facts.size)}`);
+    report.print(`put ${name} ${sizeText(content.facts.size)}`);
     if (step.from === undefined) this.#books.shareBlocks(name, content);
   }
 
@@ -247,14 +248,14 @@ export class RingChanges {
 
   /** Makes the changes for some steps, and uploads the contents that the ring does not have. */
   async #prepare(steps: readonly RingStep[], command: Command): Promise<readonly PlannedChange[]> {
-    const { context, contents, privateParts } = command;
+    const { remote, contents, privateParts } = command;
     const puts = steps.filter((step) => step.type === "put");
     const removals = new Map(
       steps.filter((step) => step.type === "remove").map((step) => [step.name, step]),
     );
-    const sources = await this.#findSources(puts, context);
+    const sources = await this.#findSources(puts, remote);
     // The ring accepts only contents that a client with a key has sent.
-    const hasKey = (await context.connectOptions()).secret?.user !== undefined;
+    const hasKey = (await remote.connectOptions()).secret?.user !== undefined;
     const staged = await this.#stage(puts.filter((step) => hasKey || !sources.has(step)), command);
     const moves: PlannedChange[] = [];
     const others: PlannedChange[] = [];
@@ -287,11 +288,11 @@ export class RingChanges {
   /** Reads the records of the files whose contents get another name, or another executable bit. */
   async #findSources(
     steps: readonly Put[],
-    context: ClientContext,
+    remote: Remote,
   ): Promise<ReadonlyMap<Put, FileRecord>> {
     const sources = new Map<Put, FileRecord>();
     const wanted = steps.filter(({ from }) => from !== undefined);
-    await inParallel(context, wanted, async (client, step) => {
+    await inParallel(remote, wanted, async (client, step) => {
       const name = this.#parts.ring.nameInRing(step.from ?? "");
       const { value: record } = await client.list(name).next();
       const isSame = record?.name.normalize() === name && record.sha256 === step.sha256;
@@ -303,14 +304,14 @@ export class RingChanges {
   /** Uploads contents to the staging area of the ring. */
   async #stage(
     steps: readonly Put[],
-    { context, contents, failed }: Command,
+    { remote, contents, failed }: Command,
   ): Promise<ReadonlyMap<Put, Described>> {
     const staged = new Map<Put, Described>();
-    const left = await this.#stagePacks(steps, { context, contents }, (step, kept) => {
+    const left = await this.#stagePacks(steps, { remote, contents }, (step, kept) => {
       if (kept.sha256 === step.sha256) staged.set(step, kept);
       else failed.set(step.name, new FileChangedError(step.name));
     });
-    await inParallel(context, left, async (client, step) => {
+    await inParallel(remote, left, async (client, step) => {
       const { name } = step;
       try {
         const options = { beside: true };
@@ -330,12 +331,12 @@ export class RingChanges {
   /** Uploads small files together, if the ring supports that, and calls `done` for each. Returns the others. */
   async #stagePacks(
     steps: readonly Put[],
-    { context, contents }: Pick<Command, "context" | "contents">,
+    { remote, contents }: Pick<Command, "remote" | "contents">,
     done: (step: Put, kept: KeptFile) => void,
   ): Promise<readonly Put[]> {
     if (steps.length < 2) return steps;
     const { tree, ring } = this.#parts;
-    return await context.ask(async (client) => {
+    return await remote.ask(async (client) => {
       if ((await client.status()).packs === undefined) return steps;
       const stepOf = new Map<UploadTask, Put>(steps.map((step) => {
         const size = contents.get(step.name)?.facts.size ?? 0;

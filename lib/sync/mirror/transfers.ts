@@ -1,7 +1,7 @@
 /** Transfers files between the folder and the ring, several at the same time. */
 import { Buffer } from "node:buffer";
-import type { ClientContext } from "../../cli/client/client_context.ts";
 import type { PutOptions, RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { FileAnswer } from "../../ring/request.ts";
@@ -15,9 +15,6 @@ const syncedBytesMin = 1024 * 1024;
 
 /** How many bytes are written at a time. With encryption, 16 KiB arrive at a time, and each write needs another thread. */
 const writtenBytes = 1024 * 1024;
-
-/** How many connections are used at the same time. */
-const connectionsMax = 16;
 
 /** A file has changed while it was transferred: it is planned again. */
 export class FileChangedError extends Error {
@@ -106,23 +103,9 @@ async function* joined(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
 
 /** Calls `act` for all items, several at the same time, each with a connection that nobody else uses. */
 export async function inParallel<Item>(
-  context: ClientContext,
+  remote: Remote,
   items: readonly Item[],
   act: (client: RingClient, item: Item) => Promise<void>,
 ): Promise<void> {
-  const queue = items.values();
-  const work = async () => {
-    for (const first of queue) {
-      await context.ask(async (client) => {
-        for (let item: Item | undefined = first; item !== undefined;) {
-          await act(client, item);
-          // An interrupted transfer closes its connection.
-          item = client.closed ? undefined : queue.next().value;
-        }
-      });
-    }
-  };
-  // After a failure, waits for the other connections: the next plan must not overlap with them.
-  const results = await Promise.allSettled(items.slice(0, connectionsMax).map(work));
-  for (const result of results) if (result.status === "rejected") throw result.reason;
+  await Array.fromAsync(remote.each(items, { act }));
 }

@@ -3,10 +3,10 @@
  *
  * The ring cannot do it for files in buckets, and while a server of an older version is in the ring.
  */
-import type { ClientContext } from "../../cli/client/client_context.ts";
 import { areInBucket, commonName } from "../../cli/client/place.ts";
 import { isFolderName } from "../../cli/flags/ring_names.ts";
 import type { RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
 import { ChangedError, RefusedError, RingError } from "../../client/ring_error.ts";
 import { listedFilesMax } from "../../protocol/change_list.ts";
 import { orderChanges } from "../../protocol/change_order.ts";
@@ -14,13 +14,11 @@ import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
+import type { Report } from "../report.ts";
 import { countText, namesText } from "../words.ts";
 
 /** How often a command compares files at most, while others change them or deploy their folder at the same time. */
 const comparisonsMax = 10;
-
-/** How many files are changed at the same time, each over its own connection. */
-const changesAtOnce = 32;
 
 /** A file to change. */
 export interface FileChange {
@@ -36,6 +34,7 @@ export type Changed = Pick<FileAnswer, "copies" | "stamp">;
 
 /** Called for each file: it was changed, or stays as it is. */
 export interface ChangeReports<Change> {
+  readonly report: Report;
   readonly done: (change: Change, answer: Changed) => void;
   readonly fail: (change: Change, error: unknown) => void;
 }
@@ -45,7 +44,7 @@ export interface ChangeReports<Change> {
  * their folder, calls it again.
  */
 export async function compareAndChange<Result>(
-  context: ClientContext,
+  report: Report,
   change: () => Promise<Result>,
 ): Promise<Result> {
   for (let comparisons = 1;; comparisons++) {
@@ -54,7 +53,7 @@ export async function compareAndChange<Result>(
     } catch (error) {
       if (!(error instanceof ChangedError) || comparisons === comparisonsMax) throw error;
       const names = namesText(error.changed);
-      context.note(`Somebody else has changed files in the meantime${names}: comparing again`);
+      report.note(`Somebody else has changed files in the meantime${names}: comparing again`);
     }
   }
 }
@@ -87,13 +86,13 @@ export function deletionOf({ name, stamp: replaces }: FileRecord): FileChange {
  * tells the user.
  */
 export function canChange(
-  context: ClientContext,
+  report: Report,
   { changes, mounts }: StatusAnswer,
   names: readonly string[],
 ): boolean {
   if (areInBucket(names.map((name) => ({ name })), mounts)) return false;
   if (changes === undefined) {
-    context.remark(
+    report.remark(
       "A server of an older version is in the ring, so the files are changed one after the other",
     );
   }
@@ -114,17 +113,17 @@ interface ChangeOptions<Change> extends ChangeReports<Change> {
  * @throws {RingError} `conflict` if `isWhole` is set, and one of the files cannot be changed.
  */
 export async function changeFiles<Change extends FileChange>(
-  context: ClientContext,
+  remote: Remote,
   changes: readonly Change[],
   { deploy, ...reports }: ChangeOptions<Change>,
 ): Promise<void> {
   if (changes.length === 0) return;
-  const status = await context.ask((client) => client.status());
+  const status = await remote.ask((client) => client.status());
   const { inRing = [], inBucket = [] } = Object.groupBy(
     changes,
     ({ lines }) => areInBucket(lines, status.mounts) ? "inBucket" : "inRing",
   );
-  const [together, inTurn] = inRing.length > 0 && canChange(context, status, [])
+  const [together, inTurn] = inRing.length > 0 && canChange(reports.report, status, [])
     ? [inRing, inBucket]
     : [[], changes];
   // All changes of a command have the same number of lines.
@@ -132,9 +131,9 @@ export async function changeFiles<Change extends FileChange>(
   const ordered = together.length > step ? orderChanges(together, isDeletion).flat() : together;
   for (let start = 0; start < ordered.length; start += step) {
     const options = start === 0 ? { ...reports, deploy } : reports;
-    await changeTogether(context, ordered.slice(start, start + step), options);
+    await changeTogether(remote, ordered.slice(start, start + step), options);
   }
-  await changeInTurn(context, inTurn, reports);
+  await changeInTurn(remote, inTurn, reports);
 }
 
 function isDeletion({ lines: [line] }: FileChange): boolean {
@@ -172,7 +171,7 @@ export async function sendLists(
 
 /** Changes files at one moment. */
 async function changeTogether<Change extends FileChange>(
-  context: ClientContext,
+  remote: Remote,
   changes: readonly Change[],
   { deploy, ...reports }: ChangeOptions<Change>,
 ): Promise<void> {
@@ -180,7 +179,7 @@ async function changeTogether<Change extends FileChange>(
     const lines = rest.flatMap(({ lines }) => lines);
     let reasons: ReadonlyMap<string, string>;
     try {
-      const { refused = [], ...answer } = await context.ask((client) =>
+      const { refused = [], ...answer } = await remote.ask((client) =>
         client.change(lines, { deploy })
       );
       const gone = new Set(refused.map(({ item }) => item.normalize()));
@@ -209,7 +208,7 @@ async function changeTogether<Change extends FileChange>(
       }
     }
     // A server of an older version does not always say which file it has refused.
-    if (left.length === rest.length) return await changeInTurn(context, rest, reports);
+    if (left.length === rest.length) return await changeInTurn(remote, rest, reports);
     rest = left;
   }
 }
@@ -242,9 +241,9 @@ function reasonsIn(error: unknown, lines: readonly ListedFile[]): ReadonlyMap<st
  * uses. If the ring fails, leaves the rest as it is.
  */
 export async function changeInTurn<Change extends FileChange>(
-  context: ClientContext,
+  remote: Remote,
   changes: readonly Change[],
-  { done, fail }: ChangeReports<Change>,
+  { done, fail, report }: ChangeReports<Change>,
 ): Promise<void> {
   let [hasRingFailed, left] = [false, 0];
   for (const turn of orderChanges(changes, isDeletion)) {
@@ -252,27 +251,18 @@ export async function changeInTurn<Change extends FileChange>(
       left += turn.length;
       continue;
     }
-    const queue = turn.values();
-    const work = async () => {
-      for (const first of queue) {
-        await context.ask(async (client) => {
-          for (let change: Change | undefined = first; change !== undefined;) {
-            try {
-              done(change, await change.alone(client));
-            } catch (error) {
-              const kind = error instanceof RingError ? error.kind : "conflict";
-              hasRingFailed ||= ["unavailable", "unknown", "failed"].includes(kind);
-              fail(change, error);
-            }
-            // A rejected upload or an interrupted download closes its connection.
-            change = client.closed ? undefined : queue.next().value;
-          }
-        });
+    const act = async (client: RingClient, change: Change) => {
+      try {
+        done(change, await change.alone(client));
+      } catch (error) {
+        const kind = error instanceof RingError ? error.kind : "conflict";
+        hasRingFailed ||= ["unavailable", "unknown", "failed"].includes(kind);
+        fail(change, error);
       }
     };
-    await Promise.all(turn.slice(0, changesAtOnce).map(work));
+    await Array.fromAsync(remote.each(turn, { act }));
   }
   if (left === 0) return;
   const files = countText(left, ["file stays as it is", "files stay as they are"]);
-  context.note(`Because of these errors, ${files}. Run the command again`);
+  report.note(`Because of these errors, ${files}. Run the command again`);
 }

@@ -9,7 +9,7 @@ import type { KeptFile, RingClient, SmallFile } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
 import { readSmallFile } from "../folder/read_file.ts";
-import type { UploadLimit } from "./upload_limit.ts";
+import type { UploadLimit } from "../../client/upload_limit.ts";
 
 /** How many packs are sent at the same time at most, over one connection. */
 const packsMax = 8;

@@ -1,6 +1,6 @@
 /** Private places: the folders and files of an upload that a private list names (`lib/sync/folder/private_list.ts`). */
-import type { ClientContext } from "../../cli/client/client_context.ts";
 import type { RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
@@ -34,7 +34,7 @@ export const noPrivateParts: PrivateParts = {
  * @throws {LocalError} If the ring cannot keep them private.
  */
 export async function planPrivate(
-  context: ClientContext,
+  remote: Remote,
   { places, moved = [] }: Pick<LocalFiles, "places" | "moved">,
 ): Promise<PrivateParts> {
   if (places.length === 0) return noPrivateParts;
@@ -49,7 +49,7 @@ export async function planPrivate(
     const acl = factOf(line, "acl") ?? "private";
     return isPrivate(name) ? { ...closed, more: withFacts(more, { acl }) } : closed;
   };
-  return await context.ask(async (client) => {
+  return await remote.ask(async (client) => {
     const { changes, keepsPrivate } = await client.status();
     if (!changes || !keepsPrivate) {
       throw new LocalError(
@@ -92,12 +92,12 @@ export function assertKeepsPrivate({ changes, keepsPrivate }: StatusAnswer): voi
 
 /** Makes the new folders of a plan private. */
 export async function closeFolders(
-  context: ClientContext,
+  remote: Remote,
   { folders }: PrivateParts,
 ): Promise<void> {
   if (folders.length === 0) return;
-  await context.ask((client) => client.change(folders));
-  for (const { name } of folders) context.notePrivate(placeOf(name) ?? name);
+  await remote.ask((client) => client.change(folders));
+  for (const { name } of folders) remote.madePrivate.add(placeOf(name) ?? name);
 }
 
 function isAmong(name: string, places: readonly string[]): boolean {

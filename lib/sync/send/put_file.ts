@@ -1,5 +1,4 @@
 /** Uploads one file with a PUT of its own. Many small files travel in packs instead: see `packs.ts`. */
-import type { Progress } from "../../cli/client/progress.ts";
 import type { UploadTask } from "../../cli/client/put.ts";
 import type { RingClient } from "../../client/client.ts";
 import { optional } from "../../protocol/field.ts";
@@ -8,6 +7,7 @@ import type { FileAnswer, Readers } from "../../ring/request.ts";
 import type { KnownFiles } from "../folder/known_files.ts";
 import { BucketHash, hashFile, openFile } from "../folder/read_file.ts";
 import { localFailure } from "../local_error.ts";
+import { counted, type Progress } from "../report.ts";
 
 /**
  * The least size of a file that is hashed before its upload, in bytes: the ring may have it from a command that was
@@ -46,7 +46,7 @@ export async function putFile(
     if (source.body instanceof Uint8Array) md5?.update(source.body);
     const body = source.body instanceof Uint8Array
       ? source.body
-      : hashed(progress.counted(source.body), md5);
+      : hashed(counted(source.body, progress), md5);
     const answer = await client.put(name, {
       ...{ size, body },
       ...optional("modified", modified),

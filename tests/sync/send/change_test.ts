@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import type { ClientContext } from "../../../lib/cli/client/client_context.ts";
+import { ClientContext } from "../../../lib/cli/client/client_context.ts";
 import type { RingClient } from "../../../lib/client/client.ts";
 import { ChangedError, RefusedError, RingError } from "../../../lib/client/ring_error.ts";
 import { listedFilesMax } from "../../../lib/protocol/change_list.ts";
@@ -17,6 +17,8 @@ class FakeRing {
   constructor(error: (names: readonly string[]) => RingError | undefined) {
     this.#error = error;
   }
+
+  close(): void {}
 
   status(): Promise<{ readonly changes: true }> {
     return Promise.resolve({ changes: true });
@@ -37,10 +39,12 @@ async function deleteAll(
   names: readonly string[],
   isWhole = false,
 ): Promise<readonly string[]> {
-  const context = {
-    ask: (request: (client: FakeRing) => unknown) => request(ring),
-    note: () => {},
-  } as unknown as ClientContext;
+  const context = Object.assign(
+    new ClientContext({ addresses: [], timeoutMs: 1, json: true, quiet: true, verbose: false }),
+    {
+      connect: () => Promise.resolve(ring),
+    },
+  );
   const messages: string[] = [];
   const changes = names.map((name): FileChange => ({
     ...{ name, lines: [{ name }] },
@@ -48,6 +52,7 @@ async function deleteAll(
   }));
   await changeFiles(context, changes, {
     isWhole,
+    report: context,
     done: () => {},
     fail: (_, error) => {
       if (error instanceof Error) messages.push(error.message);

@@ -2,10 +2,10 @@ import { assertEquals } from "@std/assert";
 import type { UploadTask } from "../../../lib/cli/client/put.ts";
 import type { KeptFile, RingClient, SmallFile } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
+import { UploadLimit } from "../../../lib/client/upload_limit.ts";
 import { packedBytesMax, packedFilesMax } from "../../../lib/ring/file_record.ts";
 import { sha256Of } from "../../../lib/storage/body.ts";
 import { bytesAfter, bytesAtFirst, putPacks } from "../../../lib/sync/send/packs.ts";
-import { UploadLimit } from "../../../lib/sync/send/upload_limit.ts";
 import { needs } from "../../permission.ts";
 
 /** Uploads files with these sizes. `refuse` returns why the server refuses a pack. */

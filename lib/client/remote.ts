@@ -1,0 +1,292 @@
+/**
+ * A ring as a command uses it: chooses a server that answers, opens and closes the connections, and gives all writes the
+ * ID of their command.
+ */
+import { optional } from "../protocol/field.ts";
+import { commandId } from "../protocol/records/command_id.ts";
+import { shortenWhat } from "../protocol/records/origin.ts";
+import { standInsOf } from "../protocol/wire/stand_ins.ts";
+import type { Address } from "../ring/address.ts";
+import type { InCommand, StatusAnswer } from "../ring/request.ts";
+import { type ConnectOptions, RingClient } from "./client.ts";
+import { connectToFirst } from "./first_answer.ts";
+import { BusyError, RingError } from "./ring_error.ts";
+import { UploadLimit, uploadsMax } from "./upload_limit.ts";
+
+/** How long to wait for an answer before the next server of a joined ring is asked, too, in milliseconds. */
+const nextServerMs = 300;
+
+/** The same for the servers on this machine, which can belong to different rings. */
+const nextRingMs = 1000;
+
+/** How long an unused connection is good for the next request, in milliseconds. Later its server may be gone. */
+const keptMsMax = 1000;
+
+/** How to reach a ring. */
+export interface RemoteOptions {
+  readonly addresses: readonly Address[];
+  /** Whether all addresses are known to be those of one ring. */
+  readonly isJoined?: boolean;
+  /** The server that has answered an earlier command. */
+  readonly answering?: Address | undefined;
+  /** Returns the timeout, the secret and the certificates. It is called only once. */
+  readonly readOptions: () => Promise<ConnectOptions>;
+  /** Returns the advice for the user if none of so many servers answers. */
+  readonly hintFor?: (serverCount: number) => string | undefined;
+}
+
+/** Options of {@linkcode Remote.each}. */
+export interface EachOptions<Item, Result> {
+  /** Handles one item. Its connection is used by nobody else meanwhile. */
+  readonly act: (client: RingClient, item: Item) => Promise<Result>;
+  /** The bytes that `act` transfers for an item: a large one may take longer before fewer run at the same time. */
+  readonly sizeOf?: (item: Item) => number;
+  readonly limit?: UploadLimit;
+}
+
+/** The connections of one command. */
+export class Remote {
+  #options: RemoteOptions;
+  #connectOptions: Promise<ConnectOptions> | undefined;
+  #command: Required<InCommand> | undefined;
+  #answering: Address | undefined;
+  /** How many calls of {@linkcode keepConnection} are in force. */
+  #keepers = 0;
+  /** The connection for the next request, and since when it is unused. */
+  #kept: { readonly client: RingClient; readonly since: number } | undefined;
+  /** The files and folders that were made private, as not everybody could read the sources of their content. */
+  readonly madePrivate = new Set<string>();
+
+  constructor(options: RemoteOptions) {
+    this.#options = options;
+    this.#answering = options.addresses.find((address) => address === options.answering);
+  }
+
+  /** The server that has answered last, in this command or an earlier one; `undefined` if none has. */
+  get answering(): Address | undefined {
+    return this.#answering;
+  }
+
+  /** The ID of the command that was begun last: `ring undo ID` takes back its writes. */
+  get commandId(): string | undefined {
+    return this.#command?.command;
+  }
+
+  /** Begins a command that writes. The log shows it as `what`, such as `sync site/`. */
+  beginCommand(what: string): void {
+    this.#command = { command: commandId(Date.now()), what: shortenWhat(what) };
+    // A connection belongs to the command in which it was opened.
+    this.#closeKept();
+  }
+
+  /** The same ring for a command that runs at the same time as this one: its writes are not mixed with others in the log. */
+  another(what: string): Remote {
+    const remote = new Remote({ ...this.#options, answering: this.#answering });
+    remote.#connectOptions = this.connectOptions();
+    remote.remark = (text) => this.remark(text);
+    remote.beginCommand(what);
+    return remote;
+  }
+
+  /** Uses the servers at these addresses from now on, all of one ring: if one fails, another one answers. */
+  useServers(addresses: readonly Address[]): void {
+    this.#options = { ...this.#options, addresses: [...new Set(addresses)] };
+  }
+
+  /** Uses another ring from now on. */
+  protected useRing(options: RemoteOptions): void {
+    this.#options = options;
+    this.#answering = options.addresses.find((address) => address === options.answering);
+    this.#connectOptions = undefined;
+    this.#closeKept();
+  }
+
+  /** Gets remarks about the choice of a server. A subclass can print them. */
+  protected remark(_text: string): void {}
+
+  /**
+   * Uses another server from now on if the server is full and lacks files: it cannot answer requests about older
+   * versions then. Stays with the full server if no other one answers.
+   */
+  async useStandIn(): Promise<void> {
+    const status = await this.status();
+    const addresses = standInsOf(status);
+    if (addresses.length === 0) return;
+    const options = await this.connectOptions();
+    try {
+      const client = await connectToFirst(addresses, {
+        connect: (address, signal) => RingClient.connect(address, { ...options, signal }),
+        delayMs: nextServerMs,
+      });
+      client.close();
+      this.remark(`${status.address} is full and lacks files, using ${client.address}`);
+      this.useServers([client.address]);
+      this.#answering = client.address;
+    } catch (error) {
+      if (!(error instanceof RingError)) throw error;
+      this.remark(`${status.address} is full and lacks files. ${error.message}`);
+    }
+  }
+
+  /** The options for connections to any server of the ring. Throws what `readOptions` throws. */
+  connectOptions(): Promise<ConnectOptions> {
+    // Reads the files only once, as they may be pipes: `--secret-file <(pass ring)`.
+    return this.#connectOptions ??= this.#options.readOptions();
+  }
+
+  /**
+   * Connects to the first address that answers, and prefers this one from then on.
+   *
+   * @throws {RingError} `unavailable` if none does; the message is about the first address.
+   */
+  async connect(): Promise<RingClient> {
+    const { addresses, isJoined, hintFor } = this.#options;
+    const options = await this.connectOptions();
+    const [first] = addresses;
+    const preferred = this.#answering ?? first;
+    const order = preferred === undefined
+      ? addresses
+      : [preferred, ...addresses.filter((address) => address !== preferred)];
+    try {
+      const client = await connectToFirst(order, {
+        connect: (address, signal) =>
+          RingClient.connect(address, {
+            ...options,
+            ...optional("command", this.#command),
+            ...{ madePrivate: this.madePrivate, signal },
+          }),
+        delayMs: isJoined ? nextServerMs : nextRingMs,
+      });
+      const { address } = client;
+      // Another connection of this command may have found it meanwhile.
+      if (isJoined && address !== (this.#answering ?? first)) {
+        this.remark(`${preferred} does not answer, using ${address}`);
+      }
+      this.#answering = address;
+      return client;
+    } catch (error) {
+      if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
+      const hint = hintFor?.(addresses.length);
+      if (hint === undefined) throw error;
+      throw new RingError(error.kind, `${error.message}; ${hint}`, { cause: error });
+    }
+  }
+
+  /** Lets requests that follow each other use one connection, until the result is disposed of. */
+  keepConnection(): Disposable {
+    this.#keepers++;
+    return {
+      [Symbol.dispose]: () => {
+        if (--this.#keepers === 0) this.#closeKept();
+      },
+    };
+  }
+
+  /** Calls `request` with a connection that nobody else uses meanwhile. It has to read all answers, or throw. */
+  async ask<T>(request: (client: RingClient) => Promise<T>): Promise<T> {
+    const command = this.#command;
+    const client = this.#takeKept() ?? await this.connect();
+    let isKept = false;
+    try {
+      const result = await request(client);
+      isKept = this.#keepers > 0 && this.#kept === undefined && command === this.#command;
+      return result;
+    } finally {
+      if (isKept) this.#kept = { client, since: performance.now() };
+      else client.close();
+    }
+  }
+
+  #takeKept(): RingClient | undefined {
+    const { client, since = 0 } = this.#kept ?? {};
+    this.#kept = undefined;
+    const isGood = client?.closed === false && client.address === this.#answering &&
+      performance.now() - since <= keptMsMax;
+    if (isGood) return client;
+    client?.close();
+    return undefined;
+  }
+
+  #closeKept(): void {
+    this.#kept?.client.close();
+    this.#kept = undefined;
+  }
+
+  /** Asks for older versions. Waits while the server is busy: usually, it is still carrying out the last change. */
+  async askPast<T>(
+    request: (client: RingClient) => Promise<T>,
+    remark = "Waiting until the server has finished the last change",
+  ): Promise<T> {
+    for (let isNoted = false;; isNoted = true) {
+      try {
+        return await this.ask(request);
+      } catch (error) {
+        if (!(error instanceof BusyError)) throw error;
+        if (!isNoted) this.remark(remark);
+      }
+    }
+  }
+
+  /** Gets the status of the server that answers. */
+  status(): Promise<StatusAnswer> {
+    return this.ask((client) => client.status());
+  }
+
+  /**
+   * Handles several items at the same time, each over its own connection, and yields the results as they come.
+   *
+   * If `act` throws, or no server can be reached, no further item is begun. The error is thrown when the others have
+   * ended, so that nothing overlaps with the next try.
+   */
+  async *each<Item, Result>(
+    items: readonly Item[],
+    { act, sizeOf = () => 0, limit = new UploadLimit() }: EachOptions<Item, Result>,
+  ): AsyncGenerator<Result, void, void> {
+    const results: Result[] = [];
+    const errors: unknown[] = [];
+    let [begun, wake] = [0, () => {}];
+    /** Waits for a turn, which the caller has to end. */
+    const take = async () => {
+      await limit.begin();
+      if (begun < items.length && errors.length === 0) return { item: items[begun++] as Item };
+      limit.end();
+      return undefined;
+    };
+    const work = async () => {
+      let next = await take();
+      const useConnection = async (client: RingClient) => {
+        do {
+          if (next === undefined) return;
+          const begunAt = performance.now();
+          results.push(await act(client, next.item));
+          wake();
+          limit.end({ size: sizeOf(next.item), ms: performance.now() - begunAt });
+          next = await take();
+          // A rejected upload or an interrupted download closes its connection.
+        } while (!client.closed);
+      };
+      try {
+        while (next !== undefined) await this.ask(useConnection);
+      } catch (error) {
+        errors.push(error);
+        limit.end();
+      }
+    };
+    let hasEnded = false;
+    const working = Promise.all(items.slice(0, uploadsMax).map(work)).then(() => {
+      hasEnded = true;
+      wake();
+    });
+    try {
+      while (!hasEnded || results.length > 0) {
+        if (results.length === 0) await new Promise<void>((resolve) => wake = resolve);
+        yield* results.splice(0);
+      }
+    } finally {
+      // The caller may have stopped early.
+      begun = items.length;
+      await working;
+    }
+    if (errors.length > 0) throw errors[0];
+  }
+}

@@ -1,0 +1,66 @@
+/** The output of the engines. A command prints it; a test collects it. */
+import type { Remote } from "../client/remote.ts";
+
+/** Tells the user what happens. */
+export interface Report {
+  /** A line about something that was done. */
+  print(line: string): void;
+  /** A line about one of many files. A progress bar may replace it. */
+  printFile(line: string): void;
+  /** A warning or an error, after which the work goes on. */
+  note(text: string): void;
+  /** A note that the user may hide. */
+  remark(text: string): void;
+  /** A remark, unless it is the same as the last one of this method. */
+  remarkOnce(text: string): void;
+  /** The sentence about an error. */
+  explain(error: unknown): string;
+  /** Begins to show the progress of a transfer, such as `put`. */
+  progress(label: string, totals: ProgressTotals): Progress;
+}
+
+/** The size of a transfer; by default, it has one file. */
+export interface ProgressTotals {
+  readonly totalBytes: number;
+  readonly totalFiles?: number;
+}
+
+/** The progress of a transfer. */
+export interface Progress {
+  /** Counts transferred bytes. */
+  add(bytes: number): void;
+  /** Counts a finished file. */
+  addFile(): void;
+  /** Removes it from the screen. */
+  clear(): void;
+}
+
+/** A progress that nobody sees. */
+export const noProgress: Progress = { add() {}, addFile() {}, clear() {} };
+
+/** How many private files and folders are named. */
+const namedMax = 5;
+
+/** Passes on chunks, and counts each when the next one is requested. */
+export async function* counted(
+  chunks: AsyncIterable<Uint8Array>,
+  progress: Progress,
+): AsyncGenerator<Uint8Array, void, void> {
+  for await (const chunk of chunks) {
+    yield chunk;
+    progress.add(chunk.length);
+  }
+}
+
+/** Tells the user which files and folders a command has made private since the last call. Returns them, for the result. */
+export function reportPrivate(
+  { madePrivate }: Remote,
+  report: Report,
+): { readonly private?: readonly string[] } {
+  const names = [...madePrivate];
+  madePrivate.clear();
+  if (names.length === 0) return {};
+  const shown = names.slice(0, namedMax).join(" ") + (names.length > namedMax ? " …" : "");
+  report.print(`still private, so only clients with the ring's secret can read it: ${shown}`);
+  return { private: names };
+}

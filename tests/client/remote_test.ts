@@ -1,0 +1,72 @@
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { Remote } from "../../lib/client/remote.ts";
+import { RingError } from "../../lib/client/ring_error.ts";
+import { uploadsMax } from "../../lib/client/upload_limit.ts";
+import { testAsOwner } from "../cli/owner.ts";
+import { testWithNet } from "../permission.ts";
+import { Ring } from "../server/ring.ts";
+import { Wire } from "../sync/wire.ts";
+
+function testRemote(name: string, test: (remote: Remote) => Promise<void>): void {
+  testWithNet(`Remote: ${name}`, async () => {
+    await using ring = await Ring.start();
+    const readOptions = () => Promise.resolve({ timeoutMs: 20_000 });
+    await test(new Remote({ addresses: [ring.server().address], readOptions }));
+  });
+}
+
+testAsOwner("the requests of a sync of two files share their connections", async (owner) => {
+  owner.save({ "site/a.css": "a", "site/b.css": "b" });
+  using wire = new Wire();
+  await owner.run("sync ~/site/");
+  assertEquals(wire.messages.join(" "), "STATUS LIST LIST STATUS PACK CHANGE");
+  // It is one, unless a busy machine lets the connection wait.
+  assert(wire.connections < 3, `${wire.connections} connections`);
+});
+
+testRemote("a connection is not kept after an error, nor for another command", async (remote) => {
+  const connection = () => remote.ask((client) => Promise.resolve(client));
+  assert((await connection()).closed);
+  const keeping = remote.keepConnection();
+  const first = await connection();
+  assert(!first.closed);
+  await assertRejects(() => remote.ask((client) => client.get("missing")), RingError);
+  assert(first.closed);
+  const second = await connection();
+  remote.beginCommand("put");
+  assert(second.closed);
+  const third = await connection();
+  keeping[Symbol.dispose]();
+  assert(third.closed);
+});
+
+testRemote("each() handles all items, also if each closes its connection", async (remote) => {
+  const items = Array.from({ length: uploadsMax + 5 }, (_, index) => index);
+  const results = await Array.fromAsync(remote.each(items, {
+    act: async (client, item) => {
+      await client.status();
+      client.close();
+      return item;
+    },
+  }));
+  assertEquals(results.toSorted((a, b) => a - b), items);
+});
+
+testRemote(
+  "after an error, each() waits for the running items, and begins no more",
+  async (remote) => {
+    const items = Array.from({ length: 1000 }, (_, index) => index);
+    const count = { begun: 0, ended: 0 };
+    const results = remote.each(items, {
+      act: async (client, item) => {
+        if (item === 0) throw new RangeError("first");
+        count.begun++;
+        await client.status();
+        count.ended++;
+      },
+    });
+    await assertRejects(() => Array.fromAsync(results), RangeError);
+    assertEquals(count.ended, count.begun);
+    assert(count.begun < items.length - 1);
+  },
+);
