@@ -1,0 +1,43 @@
+/**
+ * Reads the text of a command in the log (`Origin.what`). Stored records have only this text, so its first word is a
+ * format. Clients choose the text: it must never decide who may read a file.
+ */
+import { isCommandId } from "./command_id.ts";
+
+/** The kind of a command. `names` is the text after the verb; that of a move begins with the old name. */
+export type CommandKind =
+  | { readonly type: "undo"; readonly id: string }
+  | { readonly type: "move" | "private" | "public"; readonly names: string }
+  | { readonly type: "put" | "deploy" | "mirror" | "restore" | "purge" | "other" };
+
+/** Finds the kind of a command. A text of one word names a program, even if that is called `sync`. */
+export function commandKindOf({ what = "" }: { readonly what?: string | undefined }): CommandKind {
+  const verb = what.slice(0, Math.max(0, what.indexOf(" ")));
+  const rest = what.slice(verb.length + 1);
+  switch (verb) {
+    case "undo":
+      return isCommandId(rest) ? { type: verb, id: rest } : { type: "other" };
+    case "move":
+    case "rename":
+      return { type: "move", names: rest };
+    case "private":
+    case "public":
+      return { type: verb, names: rest };
+    case "sync":
+    case "publish":
+      return { type: "deploy" };
+    case "put":
+    case "mirror":
+    case "restore":
+    case "purge":
+      return { type: verb };
+    default:
+      return { type: "other" };
+  }
+}
+
+/** The ID of the command that an undo has taken back; `undefined` for all other commands. */
+export function undoneBy(origin: { readonly what?: string | undefined }): string | undefined {
+  const kind = commandKindOf(origin);
+  return kind.type === "undo" ? kind.id : undefined;
+}

@@ -1,0 +1,38 @@
+import { assertEquals } from "@std/assert";
+import { type CommandKind, commandKindOf } from "../../../lib/protocol/records/command_kind.ts";
+
+/** The texts that released clients write: the commands, the mirror, the page, and servers for WebDAV and S3. */
+const released: readonly (readonly [string | undefined, CommandKind])[] = [
+  ["put a.txt b.txt", { type: "put" }],
+  ["put a.jpg …", { type: "put" }],
+  ["sync site --to docs/", { type: "deploy" }],
+  ["publish 3f9a2c1b77aa", { type: "deploy" }],
+  ["mirror /home/ada/notes", { type: "mirror" }],
+  ["mirror /home/ada/notes: conflict in a.txt", { type: "mirror" }],
+  ["undo mjd0c1ab7x", { type: "undo", id: "mjd0c1ab7x" }],
+  ["restore a.txt", { type: "restore" }],
+  ["restore site/ as of 2026-01-01 12:00", { type: "restore" }],
+  ["purge a.txt", { type: "purge" }],
+  ["private a/ b/", { type: "private", names: "a/ b/" }],
+  ["public a/", { type: "public", names: "a/" }],
+  ["move a/ b/", { type: "move", names: "a/ b/" }],
+  ["move a/ to b/ (WebDAV)", { type: "move", names: "a/ to b/ (WebDAV)" }],
+  ["rename a.txt to b.txt", { type: "move", names: "a.txt to b.txt" }],
+  ["copy a/ to b/", { type: "other" }],
+  ["delete a.txt", { type: "other" }],
+  ["make photos/", { type: "other" }],
+  ["restored a.txt from backup", { type: "other" }],
+  ["WebDAV", { type: "other" }],
+  ["S3", { type: "other" }],
+  [undefined, { type: "other" }],
+];
+
+Deno.test("commandKindOf knows each text of a released client", () => {
+  for (const [what, kind] of released) assertEquals(commandKindOf({ what }), kind, what);
+});
+
+Deno.test("commandKindOf takes no program, and no undo without an ID, for a command", () => {
+  for (const what of ["", "sync", "mirror", "syncthing 2", " sync a", "undo all", "undo "]) {
+    assertEquals(commandKindOf({ what }), { type: "other" }, what);
+  }
+});
