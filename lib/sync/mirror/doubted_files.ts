@@ -13,6 +13,7 @@ import { LocalError } from "../local_error.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Entry } from "./plan.ts";
+import { type FileFacts, isSameFile } from "./state.ts";
 
 /** The circumstances in which a missing file was deleted by a person. */
 interface Circumstances {
@@ -41,12 +42,24 @@ export class DoubtedFiles {
       {};
     // FAT has other inodes after each mount.
     this.#stateFile = `${tree.traits.keepsModes ? ino : ""} ${birthtime?.getTime()}`;
-    const trusted = state.fact("trusted");
-    this.#seen = trusted !== "" ? JSON.parse(trusted) : {
-      stateFile: this.#stateFile,
-      rules: state.fact("rules"),
-      hasIgnoreFile: false,
+    if (state.fact("trusted") === "") state.noteFact("trusted", JSON.stringify(this.#guess()));
+    this.#seen = JSON.parse(state.fact("trusted"));
+  }
+
+  /**
+   * The circumstances of a state that has not noted them: a new one, or that of an older release. A copy gives all files
+   * a new change time, so one file with all its old facts shows that the folder is the original.
+   */
+  #guess(): Circumstances {
+    const { state } = this.#parts;
+    const isUnchanged = (name: string) => {
+      const [facts, synced] = [this.#factsOf(name), state.findFile(name)];
+      return facts !== undefined && synced !== undefined && isSameFile(facts, synced.facts);
     };
+    const isOriginal = state.fileCount === 0 ||
+      (!state.hasCopiedDate && state.names().some(isUnchanged));
+    const rules = state.fact("rules");
+    return { stateFile: isOriginal ? this.#stateFile : "", rules, hasIgnoreFile: rules !== "" };
   }
 
   /**
@@ -67,18 +80,18 @@ export class DoubtedFiles {
     for (const name of isCopy || rules !== this.#seen.rules ? folder.changed.keys() : []) {
       const synced = state.findFile(name);
       if (synced === undefined) continue;
-      const size = this.#sizeOf(name);
+      const size = this.#factsOf(name)?.size;
       if (size === undefined) this.missing.add(name);
       else if (isCopy && size < synced.facts.size) this.#short.add(name);
     }
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }
 
-  /** The size of a file; `undefined` if it is missing, or cannot be read. */
-  #sizeOf(name: string): number | undefined {
+  /** The facts of a file; `undefined` if it is missing, or cannot be read. */
+  #factsOf(name: string): FileFacts | undefined {
     try {
       const found = this.#parts.tree.look(name);
-      return found.type === "file" ? found.facts.size : undefined;
+      return found.type === "file" ? found.facts : undefined;
     } catch (error) {
       if (!(error instanceof LocalError)) throw error;
       return undefined;

@@ -65,6 +65,8 @@ export function isSameFile(a: FileFacts, b: FileFacts): boolean {
 export class MirrorState {
   /** Whether the last mirror of this folder was killed, or lost its power. */
   readonly wasInterrupted: boolean;
+  /** Whether the file of the database was created after its last change: it is a copy that has kept its date. */
+  readonly hasCopiedDate: boolean;
   readonly #database: DatabaseSync;
   readonly #get: StatementSync;
   readonly #page: StatementSync;
@@ -81,6 +83,8 @@ export class MirrorState {
     // SQLite removes its log when it closes the database.
     this.wasInterrupted = path !== ":memory:" &&
       ifFound(() => Deno.statSync(`${path}-wal`)) !== undefined;
+    const { birthtime, mtime } = ifFound(() => Deno.statSync(path)) ?? {};
+    this.hasCopiedDate = (birthtime ?? -Infinity) > (mtime ?? Infinity);
     const database = this.#database = new DatabaseSync(path);
     // A row with an empty hash is that of a deleted file. Older releases cannot write `files` if it has more columns.
     database.exec(`

@@ -43,22 +43,34 @@ testHousehold("a backup of a release is continued, and restored", async (home, n
   assertAnswers(await empty.answers(notes), notes.restored);
 });
 
-testHousehold("a mirror of a release goes on from its state", async (home, notes) => {
-  const flags = ["--from", "shared/", "--secret-file", "household/secret"];
-  await using mirror = new MirroredFolder(home.machine, "household/mirror", { flags });
-  // Without its state, the mirror would bring both deleted files back.
-  mirror.save({ "a.txt": undefined, "own/d.txt": "new" });
-  await home.send({ method: "DELETE", target: "/shared/b.txt" });
-  await mirror.start(home.server);
-  await mirror.gets({ "b.txt": undefined, "own/c.txt": "shared/own/c.txt" });
-  await mirror.until(
-    async () => await home.run("list", "shared/") === "shared/own/c.txt\nshared/own/d.txt\n",
-    "the changes of the folder",
-  );
-  const answers = await home.answers({ ...notes, names: ["shared/own/c.txt", "shared/own/d.txt"] });
-  assertEquals(answers["GET /shared/own/c.txt"], notes.opened["GET /shared/own/c.txt"]);
-  assertEquals(answers["GET /shared/own/d.txt"]?.stranger, 401);
-});
+testHousehold(
+  "an incomplete copy of a release's mirror goes on from its state",
+  async (home, notes) => {
+    const flags = ["--from", "shared/", "--secret-file", "household/secret"];
+    await using mirror = new MirroredFolder(home.machine, "household/mirror", { flags });
+    // Without its state, the mirror would bring b.txt back. The unpacked folder is a copy, so a.txt was not deleted.
+    mirror.save({ "a.txt": undefined, "own/d.txt": "new" });
+    await home.send({ method: "DELETE", target: "/shared/b.txt" });
+    await mirror.start(home.server);
+    await mirror.gets({
+      "a.txt": "shared/a.txt",
+      "b.txt": undefined,
+      "own/c.txt": "shared/own/c.txt",
+    });
+    await mirror.until(
+      async () =>
+        await home.run("list", "shared/") === "shared/a.txt\nshared/own/c.txt\nshared/own/d.txt\n",
+      "the changes of the folder",
+    );
+    assertEquals(mirror.output.match(/^put \S+/gm), ["put own/d.txt"]);
+    const answers = await home.answers({
+      ...notes,
+      names: ["shared/own/c.txt", "shared/own/d.txt"],
+    });
+    assertEquals(answers["GET /shared/own/c.txt"], notes.opened["GET /shared/own/c.txt"]);
+    assertEquals(answers["GET /shared/own/d.txt"]?.stranger, 401);
+  },
+);
 
 /** Declares a test with today's server on the data of the household, or on another data folder. */
 function testHousehold(

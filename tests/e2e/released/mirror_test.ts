@@ -1,0 +1,18 @@
+/** Today's program goes on in a folder that a release has mirrored. */
+import { assertEquals } from "@std/assert";
+import { listNames } from "../direct_client.ts";
+import { MirroredFolder } from "../mirror/mirrored_folder.ts";
+import { testReleases } from "./release.ts";
+
+testReleases("a mirror sends only what has changed since", async (machine, { program }) => {
+  const server = await machine.startServer([], { program });
+  await using folder = new MirroredFolder(machine, "a");
+  folder.save({ "same.txt": "same", "changed.txt": "old", "deleted.txt": "deleted" });
+  const mirror = ["mirror", "a", ...server.clientFlags];
+  await machine.run(mirror, { program, until: /equal with the ring/ });
+  folder.save({ "changed.txt": "changed", "deleted.txt": undefined });
+  await folder.start(server);
+  await folder.isEqual();
+  assertEquals(folder.output.match(/^(put|got) \S+/gm), ["put changed.txt"]);
+  assertEquals(await listNames(server), ["changed.txt", "same.txt"]);
+}, { only: ["b001c4b7"] });
