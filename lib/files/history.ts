@@ -68,7 +68,7 @@ type MountedFiles = Parameters<typeof findRecord>[0];
 export type HistoryStore = Pick<
   Store,
   | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "mayLack")
-  | ("versionsFrom" | "versionsExpired" | "versionBytesMax")
+  | ("versionsFrom" | "versionsExpired" | "versionBytesMax" | "droppedStamp")
 >;
 
 /** How many records are read at a time, before other requests may run: each may have 100 versions. */
@@ -258,8 +258,12 @@ export class History {
     );
     const records = pageOf(versions);
     const next = records.length < versions.length ? records.at(-1)?.stamp : undefined;
+    const dropped = this.#read((store) =>
+      nameForms(item).flatMap((form) => store.droppedStamp(form) ?? []).sort().at(-1)
+    );
     return {
       ...{ type: "VERSIONS", status: 200, records },
+      ...(dropped === undefined ? {} : { dropped }),
       ...(next === undefined ? {} : { next }),
     };
   }

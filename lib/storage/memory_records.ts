@@ -62,6 +62,11 @@ export class MemoryRecords {
     return this.#references.has(sha256) || this.#versions?.needsBody(sha256) === true;
   }
 
+  /** See {@linkcode Store.droppedStamp}. */
+  droppedStamp(name: string): Stamp | undefined {
+    return this.#dormant.get(name);
+  }
+
   /** Every record, tombstones too, in the order of their names. */
   all(): FileRecord[] {
     return [...this.#names.from("")].flatMap((name) => this.#records.get(name) ?? []);

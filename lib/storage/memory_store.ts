@@ -199,6 +199,10 @@ export class MemoryStore implements Store {
     return this.#versions.mayLack(ended, name);
   }
 
+  droppedStamp(name: string): Stamp | undefined {
+    return this.#records.droppedStamp(name);
+  }
+
   endOf({ name, stamp }: Pick<FileRecord, "name" | "stamp">): number | undefined {
     return this.#versions.of(name).find(({ record }) => record.stamp === stamp)?.ended;
   }

@@ -562,7 +562,7 @@ export class DormantTable {
   }
 
   /** Finds the stamp of a dropped tombstone, if it may be higher than that of the record. */
-  find({ name, stamp }: FileRecord): Stamp | undefined {
+  find({ name, stamp }: Pick<FileRecord, "name" | "stamp">): Stamp | undefined {
     return stamp > this.#highest ? undefined : stampOf(this.#get.get(dormantKeyOf(name))?.stamp);
   }
 

@@ -12,7 +12,13 @@
  */
 import { hash } from "node:crypto";
 import { assert } from "../ring/assert.ts";
-import { bucketCount, bucketDigits, type FileRecord, inlineBytesMax } from "../ring/file_record.ts";
+import {
+  bucketCount,
+  bucketDigits,
+  type FileRecord,
+  inlineBytesMax,
+  tombstoneOf,
+} from "../ring/file_record.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import type { CompareOptions, StoreSummary } from "./store.ts";
@@ -78,10 +84,6 @@ export function decideWrite(write: RecordWrite, context: WriteContext): WriteDec
   if (needsStoredBody(write) && !hasBody(record)) return { outcome: { outcome: "bodyMissing" } };
   const replaced = previous === undefined ? {} : { previous };
   return { outcome: { outcome: "stored", ...replaced }, record };
-}
-
-function tombstoneOf(name: string, stamp: Stamp): FileRecord {
-  return { name, stamp, sha256: "", size: 0, contentType: "", deleted: true };
 }
 
 /** Whether a write relies on a body that should be in the store already. */

@@ -111,7 +111,7 @@ export const answerReaders: readonly [
     "VERSIONS",
     objectOf(
       { type: oneOf(["VERSIONS"]), status: oneOf([200]), records: readRecords },
-      { next: readStamp },
+      { next: readStamp, dropped: readStamp },
     ),
   ],
   [

@@ -17,7 +17,7 @@ import { exists } from "./local_tree.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import { type MirroredPlace, notePlace } from "./mirrored_place.ts";
 import { type Entry, isExecutable } from "./plan.ts";
-import { findPurge, findVersion } from "./ring_versions.ts";
+import { findNewest, findPurge, findVersion } from "./ring_versions.ts";
 import { MirrorState } from "./state.ts";
 
 /** How often to look whether the folder is back, in milliseconds. */
@@ -127,13 +127,17 @@ async function withOlderVersion(
   entry: Entry,
   { item, isScanned }: { item: string; isScanned: boolean },
 ): Promise<Entry> {
-  const { local, remote } = entry;
+  const { local } = entry;
   if (local === undefined) return entry;
   const { sha256 } = local;
+  // `ring gc` may have dropped the tombstone.
+  const newest = entry.remote ?? await findNewest(client, item);
+  const remote = entry.remote ?? (newest?.deleted ? newest : undefined);
   const version = remote && await findVersion(client, item, (one) => one.sha256 === sha256);
   if (version !== undefined) {
     return {
       ...entry,
+      remote,
       synced: { sha256, stamp: version.stamp, isExecutable: isExecutable(version) },
     };
   }

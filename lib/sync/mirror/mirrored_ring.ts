@@ -14,7 +14,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import type { Alarm } from "./alarm.ts";
 import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
-import { findPurge, findVersion } from "./ring_versions.ts";
+import { findNewest } from "./ring_versions.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The pause before another try to reach a server, in milliseconds: the first, and the longest. */
@@ -243,8 +243,7 @@ export class MirroredRing {
       yield* await Promise.all(
         all.slice(start, start + askedAtOnceMax).map(async (name) => ({
           name,
-          newest: await findVersion(client, this.nameInRing(name)) ??
-            await findPurge(client, this.nameInRing(name)),
+          newest: await findNewest(client, this.nameInRing(name)),
         })),
       );
     }

@@ -4,25 +4,40 @@ import { RingError } from "../../client/ring_error.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 
-/** The newest version of a file that `isWanted`, or the newest of all. It may be a tombstone. */
-export async function findVersion(
+/** The newest version of a file that `isWanted`. It may be a tombstone. */
+export function findVersion(
   client: RingClient,
   name: string,
-  isWanted: (record: FileRecord) => boolean = () => true,
+  isWanted: (record: FileRecord) => boolean,
 ): Promise<FileRecord | undefined> {
-  try {
+  return ifAllowed(async () => {
     for await (const record of client.versions(name)) if (isWanted(record)) return record;
-  } catch (error) {
-    // A key that may only read a file does not get its versions.
-    if (!(error instanceof RingError && error.kind === "forbidden")) throw error;
-  }
-  return undefined;
+    return undefined;
+  });
+}
+
+/** The newest version of a file, or its last deletion. Servers remember that after `ring gc`, and without any version. */
+export async function findNewest(
+  client: RingClient,
+  name: string,
+): Promise<FileRecord | undefined> {
+  return await ifAllowed(() => client.newestVersion(name)) ?? await findPurge(client, name);
 }
 
 /** A tombstone for the last purge of a file. The mark of a purge stays when `ring gc` drops the real tombstone. */
 export async function findPurge(client: RingClient, name: string): Promise<FileRecord | undefined> {
   // A file with a very long name cannot be purged.
   if (nameError(purgedFolder + name) !== undefined) return undefined;
-  const mark = await findVersion(client, purgedFolder + name);
+  const mark = await ifAllowed(() => client.newestVersion(purgedFolder + name));
   return mark === undefined || mark.deleted ? undefined : { ...mark, name, deleted: true };
+}
+
+/** A key that may only read a file does not get its versions. */
+async function ifAllowed<Result>(ask: () => Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await ask();
+  } catch (error) {
+    if (error instanceof RingError && error.kind === "forbidden") return undefined;
+    throw error;
+  }
 }

@@ -1,5 +1,5 @@
-/** A purged file does not return from a mirror. */
-import { assertEquals, assertRejects } from "@std/assert";
+/** A deleted or purged file does not return from a mirror. */
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { findPurge } from "../../../lib/sync/mirror/ring_versions.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 
@@ -24,3 +24,31 @@ for (const who of ["the secret", "a key"]) {
     },
   );
 }
+
+testAsOwner(
+  "a deleted file does not return after ring gc, even without a version",
+  async (owner) => {
+    owner.save({ "a/deleted.txt": "deleted", "a/changed.txt": "old", "a/same.txt": "same" });
+    await owner.mirrorOnce("~/a --from a/");
+    for (const name of ["deleted.txt", "changed.txt"]) {
+      await owner.send({ method: "DELETE", target: `/a/${name}` });
+    }
+    await owner.run("gc");
+    // Newer versions need the room.
+    const versions = () =>
+      owner.context().ask((client) => Array.fromAsync(client.versions("a/deleted.txt")));
+    for (let count = 0; (await versions()).length > 0; count++) {
+      assert(count < 90);
+      const body = new Uint8Array(1000).fill(count);
+      await owner.context().another("put").ask((client) =>
+        client.put("other.txt", { size: body.length, body })
+      );
+    }
+    await owner.send({ method: "DELETE", target: "/other.txt" });
+    owner.save({ "a/changed.txt": "changed" });
+    await owner.mirrorOnce("~/a");
+    assertEquals(await owner.names(), ["a/changed.txt", "a/same.txt"]);
+    await assertRejects(() => Deno.stat(owner.path("a/deleted.txt")), Deno.errors.NotFound);
+  },
+  { server: { bytesMax: 20_000 } },
+);
