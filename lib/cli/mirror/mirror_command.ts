@@ -1,11 +1,12 @@
 /** `ring mirror`: keeps a folder equal with the ring until it is ended, also if the disk of the folder goes and returns. */
 import { basename } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
+import { type Clock, systemClock } from "../../sync/clock.ts";
+import type { WatchFs } from "../../sync/folder/folder_events.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { Alarm } from "../../sync/mirror/alarm.ts";
 import type { MirrorParts } from "../../sync/mirror/bookkeeping.ts";
@@ -42,14 +43,19 @@ const connectMsMax = 2000;
 /** The pause between two tries to reach the ring at a start, in milliseconds. */
 const reachMs = 2000;
 
-/**
- * Mirrors a folder until `signal` aborts, by default until the process gets a signal. With `--dry-run`, prints what it
- * would do first.
- */
+/** The surroundings of a mirror. By default, they are those of the process. */
+export interface MirrorOptions {
+  /** Ends the mirror, as Ctrl-C does. */
+  readonly signal?: AbortSignal | undefined;
+  readonly clock?: Clock;
+  readonly watchFs?: WatchFs;
+}
+
+/** Mirrors a folder until it is ended. With `--dry-run`, prints what it would do first. */
 export async function mirrorFolder(
   context: ClientContext,
   action: MirrorAction,
-  { signal }: { readonly signal?: AbortSignal } = {},
+  { signal, clock = systemClock, watchFs = Deno.watchFs }: MirrorOptions = {},
 ): Promise<Outcome> {
   const { folder, dryRun, data } = action;
   // A first start creates nothing if the folder or the ring cannot be used.
@@ -61,10 +67,12 @@ export async function mirrorFolder(
     );
   }
   prepareFolder(folder, { dryRun });
-  const choose = (state: MirrorState) => prepareRing(context, action, { state, status, signal });
-  if (dryRun) return await showPlan(context, action, choose);
+  const choose = (state: MirrorState) =>
+    prepareRing(context, action, { state, status, signal, clock });
+  const opening = { choose, clock, watchFs };
+  if (dryRun) return await showPlan(context, action, opening);
   // Before the signals are caught: Ctrl-C has to end a question.
-  let opened = await openMirror(context, action, choose);
+  let opened = await openMirror(context, action, opening);
   const end = signal ?? abortAtSignal();
   // The end does not wait for transfers: the next start finishes them.
   const ended = new Promise((resolve) => end.addEventListener("abort", resolve));
@@ -84,10 +92,13 @@ export async function mirrorFolder(
     await regainState(opened, { place, servers, folderId, signal: end });
     if (end.aborted) break;
     makeOwnFolder(folder);
-    opened = await openMirror(context, { ...action, acceptsNewRing: false }, (state) => {
-      const before = placeIn(state);
-      assertSamePlace(folder, { before, prefix: place.prefix });
-      return { ...place, isPrivate: place.isPrivate || before?.isPrivate === true };
+    opened = await openMirror(context, { ...action, acceptsNewRing: false }, {
+      ...opening,
+      choose(state) {
+        const before = placeIn(state);
+        assertSamePlace(folder, { before, prefix: place.prefix });
+        return { ...place, isPrivate: place.isPrivate || before?.isPrivate === true };
+      },
     });
   }
   return { exitCode: exitCode.done, json: { command: "mirror" } };
@@ -124,10 +135,11 @@ function abortAtSignal(): AbortSignal {
 async function prepareRing(
   context: ClientContext,
   action: MirrorAction,
-  { state, status, signal }: {
+  { state, status, signal, clock }: {
     state: MirrorState;
     status: StatusAnswer | undefined;
     signal: AbortSignal | undefined;
+    clock: Clock;
   },
 ): Promise<MirroredPlace> {
   const { folder: path, acceptsNewRing } = action;
@@ -137,21 +149,25 @@ async function prepareRing(
   }
   const before = placeIn(state);
   const waits = before !== undefined && !action.dryRun;
-  status ??= await (waits ? waitForRing(context, signal) : reachRing(context));
+  status ??= await (waits ? waitForRing(context, { signal, clock }) : reachRing(context));
   const check = { path, prefix: before?.prefix ?? "", state, status, acceptsNewRing };
   const isNew = await context.ask((client) => checkRing(client, check)) === "new";
   return await preparePlace(context, action, { before, status, isNew });
 }
 
 /** Tries to reach the ring until it answers: a laptop starts its mirror before it has a network. */
-async function waitForRing(context: ClientContext, signal?: AbortSignal): Promise<StatusAnswer> {
+async function waitForRing(
+  context: ClientContext,
+  { signal, clock }: { signal: AbortSignal | undefined; clock: Clock },
+): Promise<StatusAnswer> {
   for (;;) {
     try {
       return await reachRing(context);
     } catch (error) {
       if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
       context.remarkOnce(`Waiting for the ring. ${error.message}`);
-      await delay(reachMs, undefined, { signal });
+      await clock.sleep(reachMs, signal);
+      signal?.throwIfAborted();
     }
   }
 }
@@ -212,14 +228,17 @@ function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
   }
 }
 
-/** Decides about the place of a mirror with this state. */
-type ChoosePlace = (state: MirrorState) => MirroredPlace | Promise<MirroredPlace>;
+/** How to open a mirror. */
+interface Opening extends Pick<MirrorParts, "clock" | "watchFs"> {
+  /** Decides about the place of a mirror with this state. */
+  choose(state: MirrorState): MirroredPlace | Promise<MirroredPlace>;
+}
 
 /** Opens the state of a mirror, and puts its parts together. */
 async function openMirror(
   context: ClientContext,
   { folder: path, dryRun, data, acceptsNewRing, yes }: MirrorAction,
-  choose: ChoosePlace,
+  { choose, clock, watchFs }: Opening,
 ): Promise<MirrorParts & Disposable> {
   using opened = new DisposableStack();
   const state = opened.adopt(openState(path, { dryRun }), (state) => {
@@ -236,21 +255,24 @@ async function openMirror(
   // A dry run cannot try out the disk.
   const traits = dryRun ? { ignoresCase: false, keepsModes: true } : prepareDisk(root);
   const tree = new LocalTree(root, traits);
-  const alarm = new Alarm();
-  const notes = new Notes(context, place);
+  const alarm = new Alarm(clock);
+  const notes = new Notes(context, { ...place, clock });
   const ring = new MirroredRing(context, {
     path,
     prefix: place.prefix,
     state,
     alarm,
+    clock,
     acceptsNewRing,
   });
   const selection = new MirroredNames({
     ...{ tree, state, ring, scope: place.isPrivate ? "private" : "site" },
     ...{ secrets: context.secrets, secret: (await context.connectOptions()).secret },
   });
-  const folder = opened.use(new MirroredFolder({ tree, selection, state, notes, alarm }));
-  const writer = new FolderWriter(tree);
+  const folder = opened.use(
+    new MirroredFolder({ tree, selection, state, notes, alarm, clock, watchFs }),
+  );
+  const writer = new FolderWriter(tree, clock);
   const bodies = new LocalBodies(root, { data });
   if (bodies.sharesBlocks) {
     context.remark("Large files share their blocks with the server on this disk");
@@ -272,7 +294,7 @@ async function openMirror(
       notes,
       alarm,
     },
-    yes,
+    ...{ yes, clock, watchFs },
     [Symbol.dispose]: () => stack.dispose(),
   };
 }
@@ -294,13 +316,13 @@ function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState
 async function showPlan(
   context: ClientContext,
   action: MirrorAction,
-  choose: ChoosePlace,
+  opening: Opening,
 ): Promise<Outcome> {
   using stack = new DisposableStack();
   const folder = exists(action.folder)
     ? action.folder
     : stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path));
-  const session = stack.use(await openMirror(context, { ...action, folder }, choose));
+  const session = stack.use(await openMirror(context, { ...action, folder }, opening));
   await context.ask((client) => session.ring.compare(client, { dryRun: true }));
   const plan = await new Mirror(session).compare();
   const steps = [...plan.ring, ...plan.folder];

@@ -1,24 +1,23 @@
+import type { Clock } from "../clock.ts";
+
 /** Wakes a loop that sleeps, however many parts of the program have something for it. */
 export class Alarm {
-  #isDue = false;
-  #wake = () => {};
+  readonly #clock: Clock;
+  #rung = new AbortController();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /** Ends the current sleep, or the next one. */
   ring(): void {
-    this.#isDue = true;
-    this.#wake();
+    // Without a reason, each call would make an error with a stack trace.
+    this.#rung.abort("rung");
   }
 
   /** Resolves after `ms` milliseconds, or when the alarm has rung since the last sleep. */
   async sleep(ms: number): Promise<void> {
-    if (!this.#isDue) {
-      const { promise, resolve } = Promise.withResolvers<void>();
-      // The runtime prints a warning for a negative delay.
-      const timer = setTimeout(resolve, Math.max(ms, 0));
-      this.#wake = resolve;
-      await promise;
-      clearTimeout(timer);
-    }
-    this.#isDue = false;
+    await this.#clock.sleep(ms, this.#rung.signal);
+    this.#rung = new AbortController();
   }
 }

@@ -2,6 +2,8 @@
 import type { Remote } from "../../client/remote.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
+import type { Clock } from "../clock.ts";
+import type { WatchFs } from "../folder/folder_events.ts";
 import { localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import type { Alarm } from "./alarm.ts";
@@ -41,6 +43,8 @@ export interface MirrorParts {
   readonly notes: Notes;
   /** Rings when the folder or the ring has changed. */
   readonly alarm: Alarm;
+  readonly clock: Clock;
+  readonly watchFs: WatchFs;
 }
 
 /** The content of a file in the folder. */
@@ -112,7 +116,7 @@ export class Bookkeeping {
   /** Plans a name again, as its file has changed. */
   planAgain(name: string): void {
     this.hashes.delete(name);
-    this.#parts.folder.changed.set(name, performance.now());
+    this.#parts.folder.changed.set(name, this.#parts.clock.now());
   }
 
   /** Lets a file wait that could not be transferred, so that others go on. */
@@ -130,7 +134,7 @@ export class Bookkeeping {
   #wait(name: string): void {
     const before = this.#postponed.get(name)?.ms;
     const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
-    this.#postponed.set(name, { at: performance.now(), ms });
+    this.#postponed.set(name, { at: this.#parts.clock.now(), ms });
   }
 
   /** Whether a file has to wait at this time. A change in the folder ends the wait. */

@@ -124,7 +124,7 @@ export class DueNames {
   }
 
   async #examine(name: string, now: number): Promise<Examined> {
-    const { tree, selection, folder, ring, state, notes } = this.#parts;
+    const { tree, selection, folder, ring, state, notes, clock } = this.#parts;
     if (ring.isInBucket(name) || selection.reasonForFile(name) !== undefined) {
       const missed = ring.hasNew(name) ? selection.findMissed(name) : undefined;
       this.#books.settle(name);
@@ -143,7 +143,7 @@ export class DueNames {
       (found.type !== "file" || !isSameFile(found.facts, synced.facts));
     // The event of this change has not arrived yet, and may show a rename. The event replaces this later time.
     if (isChanged && !folder.changed.has(name)) {
-      folder.changed.set(name, performance.now() + eventMsMax);
+      folder.changed.set(name, clock.now() + eventMsMax);
     }
     if (found.type === "file") {
       const invalid = synced === undefined ? nameError(ring.nameInRing(name)) : undefined;
@@ -190,7 +190,7 @@ export class DueNames {
     name: string,
     { found, synced, now }: { found: FoundFile; synced: SyncedFile | undefined; now: number },
   ): Promise<Content | Extract<Examined, { type: "waits" }>> {
-    const { folder } = this.#parts;
+    const { folder, clock } = this.#parts;
     const { facts, isExecutable = synced?.isExecutable ?? false } = found;
     const isHashed = (known: { facts: FileFacts }) =>
       isSameFile(facts, known.facts) && !folder.doubted.has(name);
@@ -205,7 +205,7 @@ export class DueNames {
       return { type: "waits", ms: Infinity };
     }
     // A file in a new folder may have no events. Then only its date shows that it was just written.
-    const ageMs = Math.abs(Date.now() - facts.modified);
+    const ageMs = Math.abs(clock.date() - facts.modified);
     const restedMs = Math.min(now - (folder.changed.get(name) ?? -Infinity), ageMs);
     const ms = now === Infinity ? 0 : (synced ? restMs.known : restMs.added) - restedMs;
     if (ms > 0) return { type: "waits", ms };
@@ -249,16 +249,16 @@ export class DueNames {
    * hidden ones, which `rm -rf *` leaves.
    */
   #countLeft(entries: readonly Entry[]): number {
-    const { folder, state } = this.#parts;
+    const { folder, state, clock } = this.#parts;
     if (entries.length < heldMin) return state.fileCount - entries.length;
     const gone = new Set(entries.map(({ name }) => name));
-    const now = performance.now();
+    const now = clock.now();
     const goneAt = entries.reduce(
       (at, { name }) => Math.min(at, folder.changed.get(name) ?? at),
       now,
     );
     // The change time of a file is in whole seconds.
-    const goneSecond = Math.floor((Date.now() - now + Math.max(goneAt, 0)) / 1000) * 1000;
+    const goneSecond = Math.floor((clock.date() - now + Math.max(goneAt, 0)) / 1000) * 1000;
     const isLeft = (name: string) =>
       !gone.has(name) && !name.startsWith(".") &&
       (state.findFile(name)?.facts.changed ?? Infinity) < goneSecond;

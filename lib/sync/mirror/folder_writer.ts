@@ -6,6 +6,7 @@
  */
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import type { Clock } from "../clock.ts";
 import { localFailure } from "../local_error.ts";
 import {
   type DiskTraits,
@@ -67,12 +68,14 @@ export function prepareDisk(root: string): DiskTraits {
 /** Changes the files of one folder. */
 export class FolderWriter {
   readonly #tree: LocalTree;
+  readonly #clock: Clock;
   /** By their temporary paths, the oldest first. */
   readonly #replaced = new Map<string, Replaced>();
   #temporaryCount = 0;
 
-  constructor(tree: LocalTree) {
+  constructor(tree: LocalTree, clock: Clock) {
     this.#tree = tree;
+    this.#clock = clock;
   }
 
   /** The path for a new temporary file. */
@@ -194,7 +197,7 @@ export class FolderWriter {
   }
 
   #keepReplaced(path: string, replaced: Omit<Replaced, "until">): void {
-    this.#replaced.set(path, { ...replaced, until: performance.now() + replacedMs });
+    this.#replaced.set(path, { ...replaced, until: this.#clock.now() + replacedMs });
   }
 
   /** Whether replaced files are still kept. */
@@ -204,7 +207,7 @@ export class FolderWriter {
 
   /** Removes replaced files after some time. `keep` gets those that a program has written to since. */
   async dropReplaced(keep: (path: string, record: FileRecord) => Promise<void>): Promise<void> {
-    const now = performance.now();
+    const now = this.#clock.now();
     for (const [path, { record, facts, until }] of this.#replaced) {
       if (until > now) return;
       // If `keep` fails, the file is tried again later.

@@ -6,11 +6,9 @@
  * 3. Until both sides are equal again, a file with the content of an older version counts as that version. So it gets the
  *    newer content, and does not take the ring back.
  */
-import { setTimeout as delay } from "node:timers/promises";
 import type { RingClient } from "../../client/client.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
-import { Alarm } from "./alarm.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { makeOwnFolder } from "./folder_writer.ts";
 import { exists } from "./local_tree.ts";
@@ -48,11 +46,12 @@ export function identifyFolder(path: string): string | undefined {
 
 /** Waits until the folder has a state that can be opened, or `signal` aborts. */
 export async function regainState(
-  { report, path }: Pick<MirrorParts, "report" | "path">,
+  parts: Pick<MirrorParts, "report" | "path" | "clock" | "watchFs">,
   { signal, ...belonging }: Belonging & { readonly signal: AbortSignal },
 ): Promise<void> {
+  const { report, path, clock } = parts;
   const isSameFolder = () => identifyFolder(path) === belonging.folderId;
-  if (isSameFolder()) await waitForRest(path, signal);
+  if (isSameFolder()) await waitForRest(parts, signal);
   if (isSameFolder()) {
     report.note(
       `The state of ${path} was restored or deleted: comparing all files again. ` +
@@ -61,29 +60,30 @@ export async function regainState(
     return beginState(path, belonging);
   }
   report.note(`${path} is gone, perhaps with its disk: nothing changes until it is back`);
-  while (!signal.aborted && !exists(MirroredFolder.statePath(path))) await delay(returnMs);
+  while (!signal.aborted && !exists(MirroredFolder.statePath(path))) {
+    await clock.sleep(returnMs, signal);
+  }
   // It may be a copy that is still being made.
-  await waitForRest(path, signal);
+  await waitForRest(parts, signal);
 }
 
 /** Waits until no program writes into a folder. */
-async function waitForRest(path: string, signal: AbortSignal): Promise<void> {
-  const begunAt = performance.now();
+async function waitForRest(
+  { path, clock, watchFs }: Pick<MirrorParts, "path" | "clock" | "watchFs">,
+  signal: AbortSignal,
+): Promise<void> {
+  const begunAt = clock.now();
   let changedAt = begunAt;
   using stack = new DisposableStack();
   const listen = async () => {
-    for await (const _ of stack.use(Deno.watchFs(path))) changedAt = performance.now();
+    for await (const _ of stack.use(watchFs(path))) changedAt = clock.now();
   };
   // Without events, this is only a pause. The mirror tells the user when it cannot watch the folder.
   listen().catch(() => {});
-  const alarm = new Alarm();
-  const wake = () => alarm.ring();
-  signal.addEventListener("abort", wake);
-  stack.defer(() => signal.removeEventListener("abort", wake));
   while (!signal.aborted) {
-    const leftMs = Math.min(changedAt + restMs, begunAt + restingMsMax) - performance.now();
+    const leftMs = Math.min(changedAt + restMs, begunAt + restingMsMax) - clock.now();
     if (leftMs <= 0) return;
-    await alarm.sleep(leftMs);
+    await clock.sleep(leftMs, signal);
   }
 }
 

@@ -69,7 +69,7 @@ export class Mirror {
 
   /** Keeps both sides equal until the folder is gone, or `signal` aborts. The process may end at any moment. */
   async run(signal: AbortSignal): Promise<void> {
-    const { path, folder, ring, notes, alarm } = this.#parts;
+    const { path, folder, ring, notes, alarm, clock } = this.#parts;
     const fail = (error: unknown) => {
       // The command has closed the state meanwhile.
       if (signal.aborted) return;
@@ -84,7 +84,7 @@ export class Mirror {
       let nextMs = lookMs.busy;
       try {
         if (ring.isReady) {
-          nextMs = Math.min(await this.#work(), folder.nextLookMs(performance.now()));
+          nextMs = Math.min(await this.#work(), folder.nextLookMs(clock.now()));
         }
       } catch (error) {
         fail(error);
@@ -120,14 +120,14 @@ export class Mirror {
 
   /** Does what is due. Returns after how many milliseconds there is more to do. */
   async #work(): Promise<number> {
-    const { tree, selection, folder, writer, ring, state } = this.#parts;
+    const { tree, selection, folder, writer, ring, state, clock } = this.#parts;
     tree.refresh();
     if (await selection.refresh()) this.#applyRules();
     for (const name of ring.lost) this.#books.planAgain(name);
     ring.lost.clear();
     await folder.findChanges();
     this.#doubted.collect();
-    const now = performance.now();
+    const now = clock.now();
     if (folder.changed.size < togetherMin) this.#togetherSince = now;
     const leftMs = togetherRestMs - folder.restMs(now);
     if (leftMs > 0 && now > this.#togetherSince && now < this.#togetherSince + togetherMsMax) {
@@ -153,13 +153,13 @@ export class Mirror {
 
   /** The milliseconds that all changes have to wait because files have got older dates. */
   #waitForOlder(contents: Contents): number {
-    const { state, folder } = this.#parts;
+    const { state, folder, clock } = this.#parts;
     const isOlder = ([name, { sha256, facts }]: [string, Content]) => {
       const synced = state.findFile(name);
       return synced !== undefined && synced.sha256 !== sha256 &&
         facts.modified < synced.facts.modified;
     };
-    const now = performance.now();
+    const now = clock.now();
     const leftMs = contents.entries().some(isOlder) ? olderRestMs - folder.restMs(now) : 0;
     this.#olderSince = leftMs > 0 ? Math.min(this.#olderSince, now) : Infinity;
     return now < this.#olderSince + olderMsMax ? leftMs : 0;
@@ -240,8 +240,8 @@ export class Mirror {
 
   /** Transfers a large file while others change, too. After a failure, waits before it is planned again. */
   async #runApart(name: string, change: () => Promise<void>): Promise<void> {
-    const { folder, alarm } = this.#parts;
-    const begunAt = performance.now();
+    const { folder, alarm, clock } = this.#parts;
+    const begunAt = clock.now();
     this.#names.apart.add(name);
     try {
       await this.#apartQueue.run(() => folder.isThere ? change() : Promise.resolve());

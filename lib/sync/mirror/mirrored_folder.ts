@@ -3,6 +3,8 @@
  * to time, all files are compared with the state.
  */
 import { Turns } from "../../turn.ts";
+import type { Clock } from "../clock.ts";
+import type { FolderEvent, FolderEvents, WatchFs } from "../folder/folder_events.ts";
 import type { Reason } from "../folder/selection.ts";
 import { FolderActivity, isJustWritten } from "../folder/watched_folder.ts";
 import { localFailure } from "../local_error.ts";
@@ -39,6 +41,8 @@ export interface MirroredFolderOptions {
   readonly notes: Notes;
   /** Rings when something has changed. */
   readonly alarm: Alarm;
+  readonly clock: Clock;
+  readonly watchFs: WatchFs;
 }
 
 /** The events about one name: when the last one came, and whether a program has closed the file after writing. */
@@ -68,7 +72,7 @@ export class MirroredFolder implements Disposable {
   #touched = new Map<string, Touch>();
   /** The folders to read again, and when. */
   #again: { readonly name: string; readonly at: number }[] = [];
-  #watcher: Deno.FsWatcher | undefined;
+  #watcher: FolderEvents | undefined;
   #stateInode: number | null | undefined;
   #seal: Seal | undefined;
   #touchedAt = -Infinity;
@@ -137,7 +141,7 @@ export class MirroredFolder implements Disposable {
 
   async #listen(root: string): Promise<void> {
     try {
-      this.#watcher = Deno.watchFs(root);
+      this.#watcher = this.#options.watchFs(root);
       while (!await this.#readEvents(this.#watcher));
     } catch (error) {
       this.#watcher = undefined;
@@ -153,7 +157,7 @@ export class MirroredFolder implements Disposable {
   }
 
   /** Handles events. Returns whether the watcher is closed; otherwise it has more. */
-  async #readEvents(watcher: Deno.FsWatcher): Promise<boolean> {
+  async #readEvents(watcher: FolderEvents): Promise<boolean> {
     try {
       for await (const event of watcher) this.#handleEvent(event);
       return true;
@@ -166,13 +170,13 @@ export class MirroredFolder implements Disposable {
     }
   }
 
-  #handleEvent(event: Deno.FsEvent): void {
+  #handleEvent(event: FolderEvent): void {
     const { tree, alarm } = this.#options;
     const own = `${tree.root}/${ownFolder}/`;
     const paths = event.paths.filter((path) => !path.startsWith(own));
     if (event.flag === "rescan") this.requireScan();
     else if (paths.length === 0) return;
-    const at = this.#touchedAt = performance.now();
+    const at = this.#touchedAt = this.#options.clock.now();
     this.#activity.handleEvent({ ...event, paths }, at);
     for (const name of paths.map((path) => tree.nameOf(path)).filter((name) => name !== "")) {
       const isWritten = event.kind === "access" || this.#touched.get(name)?.isWritten === true;
@@ -183,7 +187,7 @@ export class MirroredFolder implements Disposable {
 
   /** Adds to `changed` what the system has reported, and from time to time all files that differ from the state. */
   async findChanges(): Promise<void> {
-    const now = performance.now();
+    const now = this.#options.clock.now();
     this.#activity.handleTime(now);
     const isScan = now - this.#scannedAt > (this.#watcher ? scanMs.watched : scanMs.unwatched);
     if (isScan) this.#scannedAt = now;

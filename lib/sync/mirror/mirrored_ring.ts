@@ -4,7 +4,6 @@
  * It waits for changes at one server (WATCH). At the start, and when it may have missed some, it compares the list of all
  * files with the state. It uses the names of the folder: without the prefix, and with composed accents.
  */
-import { setTimeout as delay } from "node:timers/promises";
 import { areInBucket } from "../../cli/client/place.ts";
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
@@ -12,6 +11,7 @@ import { withFacts } from "../../protocol/records/facts.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import type { Clock } from "../clock.ts";
 import type { Alarm } from "./alarm.ts";
 import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
 import { findNewest } from "./ring_versions.ts";
@@ -27,6 +27,7 @@ const askedAtOnceMax = 64;
 /** The parts and settings of a {@linkcode MirroredRing}. */
 export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
   readonly alarm: Alarm;
+  readonly clock: Clock;
 }
 
 /** The files of a ring that are equal with a folder. */
@@ -41,6 +42,7 @@ export class MirroredRing {
   readonly #state: MirrorState;
   /** Rings when something has changed. */
   readonly #alarm: Alarm;
+  readonly #clock: Clock;
   /** The folders whose files are in buckets: they take no part. */
   #mounts: StatusAnswer["mounts"] = [];
   #acceptsNewRing: boolean;
@@ -55,13 +57,14 @@ export class MirroredRing {
   /** `prefix` is the folder of the ring: empty for all files, or ends in a slash. */
   constructor(
     remote: Remote,
-    { path, prefix, state, alarm, acceptsNewRing }: MirroredRingOptions,
+    { path, prefix, state, alarm, clock, acceptsNewRing }: MirroredRingOptions,
   ) {
     this.#remote = remote;
     this.#path = path;
     this.#servers = state.fact("servers");
     this.#acceptsNewRing = acceptsNewRing;
     this.#alarm = alarm;
+    this.#clock = clock;
     this.#prefix = prefix.normalize();
     this.#state = state;
   }
@@ -159,7 +162,7 @@ export class MirroredRing {
         this.#isCompared = false;
         if (end.aborted) continue;
         onFailure(error);
-        await delay(waitMs, undefined, { signal }).catch(() => {});
+        await this.#clock.sleep(waitMs, signal);
         waitMs = Math.min(2 * waitMs, retryMsMax);
       } finally {
         this.#isReceiving = false;

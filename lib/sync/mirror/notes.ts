@@ -1,5 +1,6 @@
 /** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
 import { basename } from "node:path";
+import type { Clock } from "../clock.ts";
 import { localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { countText, namesText } from "../words.ts";
@@ -13,20 +14,25 @@ const notedMax = 100_000;
 /** Prints on stderr what a mirror cannot do. */
 export class Notes {
   readonly #report: Report;
+  readonly #clock: Clock;
   /** When each note was printed last. */
   readonly #noted = new Map<string, number>();
   readonly #leftOut = new Set<string>();
   /** The reason for all files that are left out. */
   readonly #reason: string;
 
-  constructor(report: Report, { isPrivate }: { readonly isPrivate: boolean }) {
+  constructor(
+    report: Report,
+    { isPrivate, clock }: { readonly isPrivate: boolean; readonly clock: Clock },
+  ) {
+    this.#clock = clock;
     this.#reason = isPrivate ? " of version control" : ", not meant for the web";
     this.#report = report;
   }
 
   /** Prints a note, unless it was printed a short time ago. */
   note(text: string): void {
-    const now = performance.now();
+    const now = this.#clock.now();
     if (now - (this.#noted.get(text) ?? -Infinity) < againMs) return;
     if (this.#noted.size === notedMax) this.#noted.clear();
     this.#noted.set(text, now);

@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { systemClock } from "../../../lib/sync/clock.ts";
 import {
   FolderWriter,
   makeOwnFolder,
@@ -15,7 +16,7 @@ Deno.test({
     const { renameSync } = Deno;
     try {
       makeOwnFolder(root);
-      const writer = new FolderWriter(new LocalTree(root, prepareDisk(root)));
+      const writer = new FolderWriter(new LocalTree(root, prepareDisk(root)), systemClock);
       const path = writer.newTemporaryPath();
       Deno.writeTextFileSync(path, "abc");
       Deno.renameSync = (from, to) => {

@@ -1,0 +1,25 @@
+/** The time of a mirror. It is a parameter, so that tests decide when time passes, and never wait. */
+export interface Clock {
+  /** The monotonic time, in milliseconds. */
+  now(): number;
+  /** The date, in milliseconds since 1970. */
+  date(): number;
+  /** Resolves after `ms` milliseconds, or as soon as `signal` is aborted. */
+  sleep(ms: number, signal?: AbortSignal): Promise<void>;
+}
+
+/** The clock of this machine. */
+export const systemClock: Clock = {
+  now: () => performance.now(),
+  date: () => Date.now(),
+  async sleep(ms, signal) {
+    if (signal?.aborted) return;
+    const { promise, resolve } = Promise.withResolvers<unknown>();
+    // The runtime prints a warning for a negative delay.
+    const timer = setTimeout(resolve, Math.max(ms, 0));
+    signal?.addEventListener("abort", resolve);
+    await promise;
+    signal?.removeEventListener("abort", resolve);
+    clearTimeout(timer);
+  },
+};
