@@ -357,6 +357,8 @@ export class PermittedList {
     if (!folderOf(this.#backend, folder).hasRecords) return false;
     const marker = markerOf(this.#backend, folder);
     if (marker !== undefined && !marker.deleted && !this.#markers.has(folder)) return false;
+    // A new marker would let an undo open a folder that was private before.
+    if (marker !== undefined && await this.#staysPrivate(marker)) return false;
     for await (const { name } of this.#recordsIn(folder)) {
       if (!this.#linesByName.has(name)) return false;
     }
