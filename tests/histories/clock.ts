@@ -1,40 +1,120 @@
 /**
- * The clock of a process that plays histories. It is a {@linkcode TestClock} that also changes `Date.now`. So servers
- * and commands cannot tell skipped time from time that has really passed.
+ * The clock of a process that plays histories: `Date.now`, `performance.now` and the timers. It differs from the real one
+ * in two ways, which servers and commands cannot notice:
+ *
+ * - A history can skip time.
+ * - It stands still while the process does not run. Otherwise a busy machine would cause timeouts.
  *
  * Importing this file replaces these global functions for good. So only `player.ts` does, in a process of its own.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { TestClock } from "../test_clock.ts";
 
-/** How much time {@linkcode waitUntil} skips before it looks again, in milliseconds. */
-const lookMs = 20;
+/** The most real time that counts between two readings of the clock, in milliseconds. */
+const gapMsMax = 10;
 
-/** How long {@linkcode waitUntil} waits by default, in real milliseconds. */
+/** How much time {@linkcode waitUntil} skips before it looks again, in milliseconds: more if nothing has happened. */
+const lookMs = { busy: 5, idleMin: 20, idleMax: 250 };
+
+/** How long {@linkcode waitUntil} waits, in milliseconds without the skipped ones. */
 const patienceMs = 15_000;
 
 const real = {
-  date: Date.now,
-  now: performance.now.bind(performance),
+  now: Date.now,
   setTimeout: globalThis.setTimeout,
-  clear: globalThis.clearTimeout,
+  clearTimeout: globalThis.clearTimeout,
 };
 
-const clock = new TestClock();
-const origin = Math.floor(performance.timeOrigin);
+const origin = real.now();
+let lastReading = origin;
+let readings = 0;
+/** The time that has passed without being skipped, in milliseconds. */
+let passedMs = 0;
+/** The time at which {@linkcode passedMs} would be zero. Skipping moves it. */
+let start = origin;
 
-Date.now = () => real.date() + clock.aheadMs;
-// In whole milliseconds: the real function takes ten times as long, and servers call it for each file that they read.
-performance.now = () => Date.now() - origin;
-
-/** Skips time, and fires each timer that is due then, once. */
-export function skip(ms: number): void {
-  clock.advance(ms);
+function now(): number {
+  const reading = real.now();
+  passedMs += Math.min(Math.max(0, reading - lastReading), gapMsMax);
+  lastReading = reading;
+  readings++;
+  return start + passedMs;
 }
 
-/** Returns to the real time, between two histories. */
+/** The timers that are running. */
+const running = new Set<Timer>();
+
+/** The one real timer. It fires the others, and reads the clock often enough while the process is idle. */
+let alarm: { readonly at: number; readonly id: ReturnType<typeof setTimeout> } | undefined;
+
+/** The result of `setTimeout` and `setInterval`. */
+class Timer {
+  dueAt = 0;
+
+  constructor(readonly call: () => void, readonly ms: number, readonly isInterval: boolean) {
+    this.refresh();
+  }
+
+  refresh(): void {
+    this.dueAt = now() + Math.max(1, this.ms);
+    running.add(this);
+    if (this.dueAt - start < (alarm?.at ?? Infinity)) setAlarm(this.ms);
+  }
+}
+
+function setAlarm(dueMs: number): void {
+  const ms = Math.min(Math.max(1, dueMs), gapMsMax);
+  real.clearTimeout(alarm?.id);
+  const ring = () => {
+    setAlarm(gapMsMax);
+    skip(0);
+  };
+  alarm = { at: passedMs + ms, id: real.setTimeout(ring, ms) };
+}
+
+/** How long it takes until the next timer is due, in milliseconds. */
+function nextDueMs(): number {
+  return running.values().reduce((first, { dueAt }) => Math.min(first, dueAt), Infinity) - now();
+}
+
+function stop(timer: unknown): void {
+  if (timer instanceof Timer) running.delete(timer);
+}
+
+Date.now = now;
+// In whole milliseconds: the real function takes ten times as long, and servers call it for each file that they read.
+performance.now = () => now() - origin;
+Object.assign(globalThis, {
+  setTimeout: (call: (...args: unknown[]) => void, ms = 0, ...args: unknown[]) =>
+    new Timer(() => call(...args), ms, false),
+  setInterval: (call: () => void, ms = 0) => new Timer(call, ms, true),
+  ...{ clearTimeout: stop, clearInterval: stop },
+});
+Object.assign(Deno, { unrefTimer() {} });
+AbortSignal.timeout = (ms) => {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(new DOMException("Signal timed out.", "TimeoutError")), ms);
+  return controller.signal;
+};
+
+/** Skips time, and fires each timer that is due then. An interval fires once, as after a suspension. */
+export function skip(ms: number): void {
+  start += ms;
+  const time = now();
+  const due = [...running].filter(({ dueAt }) => dueAt <= time);
+  for (const timer of due.sort((a, b) => a.dueAt - b.dueAt)) {
+    // An earlier timer may have cancelled it.
+    if (!running.delete(timer)) continue;
+    if (timer.isInterval) timer.refresh();
+    timer.call();
+  }
+  const dueMs = nextDueMs();
+  if (passedMs + dueMs < (alarm?.at ?? Infinity)) setAlarm(dueMs);
+}
+
+/** Returns to the real time, between two histories. Cancels the timers that the last one has left. */
 export function resetClock(): void {
-  clock.advance(-clock.aheadMs);
+  running.clear();
+  start += real.now() - now();
 }
 
 /**
@@ -47,24 +127,35 @@ export async function waitUntil(
   what: string,
   condition: () => boolean | Promise<boolean>,
 ): Promise<void> {
-  const end = real.now() + patienceMs;
+  const end = passedMs + patienceMs;
   while (!await condition()) {
-    if (real.now() > end) throw new Error(`Timeout while waiting until ${what}`);
-    await new Promise((resolve) => real.setTimeout(resolve, 0));
-    await nextTurn();
-    skip(lookMs);
+    if (passedMs > end) throw new Error(`Timeout while waiting until ${what}`);
+    if (await isIdle()) skip(Math.min(Math.max(lookMs.idleMin, nextDueMs()), lookMs.idleMax));
+    else skip(lookMs.busy);
   }
+}
+
+/** Whether nothing happens for a moment. Servers and clients read the clock for each message. */
+async function isIdle(): Promise<boolean> {
+  const before = readings;
+  await nextTurn();
+  await nextTurn();
+  if (readings !== before) return false;
+  // Another thread reports the changes in a folder.
+  await new Promise((resolve) => real.setTimeout(resolve, 0));
+  return readings === before;
 }
 
 /** Waits for work, for at most twice the time of {@linkcode waitUntil}. Skips no time. */
 export async function withDeadline<Result>(what: string, work: Promise<Result>): Promise<Result> {
   const { promise: late, reject } = Promise.withResolvers<never>();
-  const fail = () => reject(new Error(`Timeout while waiting until ${what}`));
-  const timer = real.setTimeout(fail, 2 * patienceMs);
+  const end = passedMs + 2 * patienceMs;
+  const check = () => passedMs > end && reject(new Error(`Timeout while waiting until ${what}`));
+  const timer = setInterval(check, 1000);
   try {
     return await Promise.race([work, late]);
   } finally {
-    real.clear(timer);
+    clearInterval(timer);
   }
 }
 

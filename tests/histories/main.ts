@@ -32,6 +32,9 @@ interface Options {
   readonly isVerbose: boolean;
 }
 
+/** How often a long run says how far it is, in milliseconds. */
+const progressMs = 60_000;
+
 if (import.meta.main) Deno.exit(await main(Deno.args));
 
 async function main(args: readonly string[]): Promise<number> {
@@ -115,6 +118,7 @@ async function playSeeds(
   const began = performance.now();
   const waiting = Array.from({ length: seeds }, (_, index) => first + index).values();
   const all: Played[] = [];
+  let progressAt = began + progressMs;
   /** How many histories have failed, by the rule and the kind of their last step. */
   const failures = new Map<string, number>();
   const cpuTimes = await Promise.all(Array.from({ length: Math.min(jobs, seeds) }, async () => {
@@ -124,6 +128,10 @@ async function playSeeds(
       const { played, cpuMs } = await player.run({ type: "seed", seed, steps, isQuick });
       spentMs = cpuMs;
       all.push(played);
+      if (performance.now() > progressAt) {
+        progressAt = performance.now() + progressMs;
+        console.log(`${all.length} of ${seeds} played, ${sum([...failures.values()])} failed`);
+      }
       if (isVerbose) console.log(`seed ${seed}:\n${formatPlayed(played)}`);
       const [finding] = played.findings;
       if (finding === undefined) continue;

@@ -19,7 +19,14 @@ for (const patch of [...shortcuts, ...bugs]) {
   texts.set(file.href, applyMutant(patch, texts.get(file.href) ?? readFileSync(file, "utf8")));
 }
 
+const product = new URL("../../lib/", import.meta.url).href;
+const timerPromises = new URL("./timer_promises.ts", import.meta.url).href;
+
 registerHooks({
+  resolve(specifier, context, resolve) {
+    const isTimers = specifier === "node:timers/promises" && context.parentURL?.startsWith(product);
+    return resolve(isTimers ? timerPromises : specifier, context);
+  },
   load(url, context, load) {
     const text = texts.get(url);
     if (text === undefined) return load(url, context);

@@ -6,6 +6,8 @@
  * never played in the process of a test runner, and never two at a time.
  */
 import "./clock.ts";
+import "./disk.ts";
+import "./memory.ts";
 import process from "node:process";
 import { used } from "./coverage.ts";
 import { playSeed, replay } from "./history.ts";

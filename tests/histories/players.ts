@@ -18,11 +18,10 @@ export interface Report {
 }
 
 /**
- * A player runs much code, and little of it often. So the quick compilers of V8 begin early, and the slow one is not
- * worth its time.
+ * A player runs much code, and little of it often. So the quick compilers of V8 begin early.
  */
 const v8Flags = "--v8-flags=--always-sparkplug,--no-lazy-feedback-allocation,--no-flush-bytecode," +
-  "--invocation-count-for-maglev=100,--no-turbofan,--min-semi-space-size=32";
+  "--invocation-count-for-maglev=100,--min-semi-space-size=32";
 
 /** A player, which does one job at a time. */
 export class Player implements AsyncDisposable {

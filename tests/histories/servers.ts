@@ -25,7 +25,10 @@ import { type Person, personWithKey, visitors } from "./people.ts";
 import type { Setup } from "./script.ts";
 import { WebService } from "./web_service.ts";
 
-const ip = "127.0.0.1";
+/** Each player has an address of its own, so no other process takes the port of a server that is away. macOS has only one. */
+const ip = Deno.build.os === "linux"
+  ? `127.${128 + (Deno.pid >> 15)}.${(Deno.pid >> 7) & 255}.${1 + (Deno.pid & 127)}`
+  : "127.0.0.1";
 
 /** The `--max-bytes` of a ring with little room: enough for two large files, but not for their versions. */
 export const littleRoomBytes = 150_000;

@@ -20,4 +20,34 @@ export const shortcuts: readonly Mutant[] = [
     replace: "reserveBytes = 4096",
     also: [{ find: "randomBytesMax = 512 * 1024", replace: "randomBytesMax = 4096" }],
   },
+  {
+    name: "the disk has the same room, whatever else runs on the machine",
+    file: "lib/storage/disk_space.ts",
+    find: "  // Without the permission Deno would ask",
+    replace: "  return 2 ** 34; //",
+  },
+  remembering("lib/storage/record_row.ts", "decodeRecord", "(row) => row"),
+  remembering("lib/protocol/records/facts.ts", "factsOf", "({ more }) => more"),
+  remembering("lib/protocol/wire/secret.ts", "hashOf", "(text) => text"),
+  remembering("lib/protocol/wire/secret.ts", "hmacOf", "(key, text) => `${key} ${text}`"),
+  remembering(
+    "lib/protocol/s3/aws_signature.ts",
+    "hmac",
+    "(key, text) => `${key.toHex()} ${text}`",
+  ),
+  remembering("lib/files/access/basic_auth.ts", "pairIn", "(field) => field"),
+  remembering("lib/web/auth/client_network.ts", "isPublicAddress", "(text) => text"),
+  remembering("lib/certificate/certificate.ts", "makeSelfSignedCertificate", "() => 1"),
 ];
+
+/** A shortcut with which a function remembers its results (`memory.ts`). `keyOf` is the text of a function. */
+function remembering(file: string, name: string, keyOf: string): Mutant {
+  const memory = import.meta.resolve("./memory.ts");
+  return {
+    name: `${name} remembers its results`,
+    file,
+    find: `function ${name}(`,
+    replace: `const ${name} = ${name}Remember(${name}Once, ${keyOf}); ` +
+      `import { remember as ${name}Remember } from "${memory}"; function ${name}Once(`,
+  };
+}

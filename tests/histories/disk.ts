@@ -1,0 +1,27 @@
+/**
+ * Lets a player use its files without other threads. The files are in memory, so the way to another thread and back takes
+ * longer than the work. And on a busy machine that thread could stand still while the clock (`clock.ts`) goes on.
+ *
+ * Importing this file replaces functions of `Deno` for good.
+ */
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+/** Replaces asynchronous methods by their synchronous twins. Each still returns in a later turn of the event loop. */
+function useTwins(owner: object, names: readonly string[]): void {
+  for (const name of names) {
+    const twin: (...args: unknown[]) => unknown = Reflect.get(owner, `${name}Sync`);
+    Reflect.set(owner, name, async function (this: unknown, ...args: unknown[]) {
+      try {
+        return twin.apply(this, args);
+      } finally {
+        await nextTurn();
+      }
+    });
+  }
+}
+
+useTwins(Deno.FsFile.prototype, ["read", "write", "seek", "stat", "sync", "syncData", "truncate"]);
+useTwins(Deno, [
+  ...["open", "stat", "lstat", "realPath", "readFile", "readTextFile"],
+  ...["mkdir", "rename", "copyFile", "remove", "chmod", "utime"],
+]);
