@@ -1,4 +1,5 @@
 /** Decides for one file which step an undo or a restore needs. `history.ts` collects these steps into a plan. */
+import { undoneBy } from "../protocol/records/command_kind.ts";
 import { factOf, type Facts, factsBytesMax, withFacts } from "../protocol/records/facts.ts";
 import { isFromGuest } from "../protocol/records/guest_files.ts";
 import { isLongerThan } from "../protocol/records/name.ts";
@@ -142,7 +143,7 @@ export function undoStep(
   const isSame = before !== undefined && isSameState(before, record, command);
   if (isSame && hasReplaced(store, first, before)) return undefined;
   // An undo of this command was interrupted, and has restored this file already.
-  if (current !== undefined && originOf(current).what === `undo ${command}`) return undefined;
+  if (current !== undefined && undoneBy(originOf(current)) === command) return undefined;
   // Compares the content and not the stamp: an undo of later commands may have restored what this command had written.
   if (!haveSameContent(record, current)) {
     return { item: record.name, replaces: fileIn(current)?.stamp ?? "", changed: true };

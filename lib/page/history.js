@@ -2,6 +2,7 @@
  * The history: commands that changed files, and changes of the servers. The server that the page came from stores both,
  * so the history survives a reload of the page.
  */
+import { commandKindOf } from "../protocol/records/command_kind.ts";
 import { authorOf } from "./authors.js";
 import { isLive, shortNames } from "./members.js";
 import { readJson } from "./read_json.js";
@@ -153,14 +154,15 @@ export function describeCommands(commands, canUndo) {
   /** @type {Set<string>} */
   const undone = new Set();
   return commands.map((command) => {
-    const { id, by, what = "", until, put, deleted, names } = command;
-    const [, target = ""] = /^undo ([0-9a-z]{10})$/.exec(what) ?? [];
+    const { id, by, until, put, deleted, names } = command;
+    const kind = commandKindOf(command);
+    const target = kind.type === "undo" ? kind.id : "";
     const isUndone = undone.has(id);
     // An undo has no effect if it was undone itself.
     if (target !== "" && !isUndone) undone.add(target);
     const count = put + deleted;
     const rest = count > Math.min(names.length, namedMax) ? " …" : "";
-    const isPurge = what.startsWith("purge ");
+    const isPurge = kind.type === "purge";
     return {
       at: Date.parse(until),
       kind: "files",
@@ -172,7 +174,7 @@ export function describeCommands(commands, canUndo) {
       icon: target !== "" ? "back" : put === 0 && deleted > 0 ? "bin" : "up",
       ...(canUndo && id !== "" && !isUndone && !isPurge ? { undo: id } : {}),
       isUndone,
-      ...(/^(publish|sync) /.test(what) ? { isDeploy: true } : {}),
+      ...(kind.type === "deploy" ? { isDeploy: true } : {}),
       ...(put === 0 && deleted > 0 ? { isDeletion: true } : {}),
     };
   });

@@ -177,9 +177,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a MOVE of a file leaves its source",
     rule: "effect",
-    file: "lib/web/dav/dav.ts",
-    find: "if (!isMove) return;",
-    replace: "return;",
+    file: "lib/web/dav/file_copy.ts",
+    find: "if (!isMove) return files;",
+    replace: "return files;",
   },
   {
     name: "a private folder of a backup is public in a new ring",

@@ -5,6 +5,7 @@
  * and `ring undo` uses them to find the writes of a command.
  */
 import type { FileRecord } from "../../ring/file_record.ts";
+import { commandKindOf } from "./command_kind.ts";
 import { factOf, type Facts, factsOf, withFacts } from "./facts.ts";
 import { isFromGuest } from "./guest_files.ts";
 import { isLongerThan } from "./name.ts";
@@ -62,8 +63,8 @@ export function putByOf(record: Pick<FileRecord, "more" | "deleted"> | undefined
 }
 
 /** Whether a mirror has made a command. `putBy` cannot tell: it stays when others edit the file, and deletions lack it. */
-export function isMirrorCommand({ what }: Pick<Origin, "what">): boolean {
-  return what?.startsWith("mirror ") === true;
+export function isMirrorCommand(origin: Pick<Origin, "what">): boolean {
+  return commandKindOf(origin).type === "mirror";
 }
 
 /** The facts in a record that stay with the file when it is written again; `undefined` if there are none. */

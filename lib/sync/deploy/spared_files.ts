@@ -13,6 +13,7 @@ import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
+import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import { originOf, putByOf } from "../../protocol/records/origin.ts";
@@ -61,7 +62,8 @@ async function findFromOlderLinks(
   const found: FileRecord[][] = [];
   for (const [by, written] of Map.groupBy(records, (record) => originOf(record).by ?? "")) {
     const others = written.filter((record) =>
-      putByOf(record) === undefined && !/^(sync|publish|put) /.test(originOf(record).what ?? "")
+      putByOf(record) === undefined &&
+      !["deploy", "put"].includes(commandKindOf(originOf(record)).type)
     );
     const isKey = others.length > 0 && keyNameError(by) === undefined;
     if (isKey && await remote.ask((client) => mayBeLink(client, by))) found.push(others);

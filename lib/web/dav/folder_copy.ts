@@ -201,7 +201,7 @@ function nameOfCopy(name: string, { from, to }: Pick<Copying, "from" | "to">): s
 }
 
 /** The content of a copy, as a change lists it. */
-function contentOf(record: ClientFile, copy: string): Omit<FileChange, "name"> {
+export function contentOf(record: ClientFile, copy: string): Omit<FileChange, "name"> {
   const { sha256, size, modified } = record;
   const more = factsBesideOrigin(record);
   return {

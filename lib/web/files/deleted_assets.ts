@@ -10,6 +10,7 @@
  */
 import { readStart } from "../../files/file_cache.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import { type CommandKind, commandKindOf } from "../../protocol/records/command_kind.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -19,8 +20,8 @@ import { isHashedName } from "./hashed_name.ts";
 /** How long an asset is sent after its deletion, in milliseconds: a day. */
 const sentMs = 86_400_000;
 
-/** The commands after which visitors have pages of another version of the site, as in `Origin.what`. */
-const deploys = /^(?:sync|publish|undo|restore) /;
+/** The commands after which visitors have pages of another version of the site. */
+const deploys: readonly CommandKind["type"][] = ["deploy", "undo", "restore"];
 
 /** Finds an asset that a deploy has deleted, and reads its first bytes; `undefined` if this server's disk lacks it. */
 export async function findDeletedAsset(
@@ -52,8 +53,7 @@ export function lastVersionOfAsset(
   if (!isHashedName(name) || name.endsWith(".map")) return undefined;
   const record = backend.look(name);
   if (record?.deleted !== true || Date.now() - stampMillis(record.stamp) > sentMs) return undefined;
-  // The space distinguishes a command, such as `sync site/`, from a program with the name `sync`.
-  if (!deploys.test(originOf(record).what ?? "")) return undefined;
+  if (!deploys.includes(commandKindOf(originOf(record)).type)) return undefined;
   const [, last] = backend.past.versions(name);
   return last;
 }

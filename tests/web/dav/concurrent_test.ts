@@ -158,6 +158,48 @@ for (const [keepsMore, way] of ways) {
   });
 }
 
+for (const [keepsMore, way] of ways) {
+  testWithNet(`a MOVE of a file ${way} loses nothing that others write meanwhile`, async () => {
+    const moments = [1, 2, 3, 4];
+    for (const Overwrite of ["T", "F"]) {
+      for (
+        const [sourceAt, targetAt] of moments.flatMap((a) => moments.map((b) => [a, b] as const))
+      ) {
+        await using site = await openSite({}, { "a": "first", "_ring/properties/a": "[]" });
+        const { backend } = site;
+        backend.keepsMore = keepsMore;
+        let requests = 0;
+        let [source, target] = ["first", ""];
+        beforeEach(backend, ({ type, item }) => {
+          if (type === "GET" || (type !== "CHANGE" && isOwnFile(item))) return;
+          if (++requests === sourceAt) backend.put("a", source = "newer");
+          if (requests === targetAt) backend.put("b", target = "other");
+        });
+        const headers = { Destination: "/b", Overwrite };
+        const { status } = await site.ask({ method: "MOVE", target: "/a", headers });
+        const [a, b] = [await site.ask("/a"), await site.ask("/b")];
+        const seen = `${Overwrite} ${sourceAt} ${targetAt}: ${status}, ${a.text}, ${b.text}`;
+        const isReplaced = b.text === "other" && (source === "first" || targetAt > sourceAt);
+        assert([a.text, b.text].includes(source) || isReplaced, seen);
+        if (target !== "" && Overwrite === "F") assertEquals(b.text, target, seen);
+        if (target === "") assertEquals([status, a.status, b.text], [201, 404, source], seen);
+        if (status === 201) assertEquals(backend.look("_ring/properties/b")?.size, 2, seen);
+      }
+    }
+  });
+}
+
+testWithNet("a MOVE of a file is one change, which keeps the lock of the destination", async () => {
+  await using site = await openSite({}, { "saved.tmp": "new", "a": "old" });
+  const { header } = await site.ask({ method: "LOCK", target: "/a", body: lockInfo });
+  const writes: string[] = [];
+  beforeEach(site.backend, ({ type }) => type !== "GET" && writes.push(type));
+  const headers = { Destination: "/a", If: `</a> (${header("lock-token")})` };
+  assertEquals((await site.ask({ method: "MOVE", target: "/saved.tmp", headers })).status, 204);
+  assertEquals([writes, (await site.ask("/a")).text], [["CHANGE"], "new"]);
+  assertEquals((await site.ask({ method: "PUT", target: "/a", body: "other" })).status, 423);
+});
+
 testWithNet("a repeated MOVE does not replace what others have put, unless it may", async () => {
   for (let requests = 0; requests < 12; requests++) {
     await using site = await openSite({}, { "old/a": "a", "old/b": "b" });
