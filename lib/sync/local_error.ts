@@ -38,3 +38,8 @@ function systemReason(cause: unknown): string | undefined {
   const text = /^(.+?) \(os error \d+\)/.exec(cause.message)?.[1];
   return text === undefined ? undefined : `${text.charAt(0).toLowerCase()}${text.slice(1)}`;
 }
+
+/** Whether an error of the system says that there is nothing at a path. */
+export function isMissing(error: unknown): boolean {
+  return error instanceof Deno.errors.NotFound || error instanceof Deno.errors.NotADirectory;
+}

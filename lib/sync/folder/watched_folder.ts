@@ -1,128 +1,68 @@
-/** Watches the folder at a path, even if the folder is deleted and created again, or replaced by another one. */
+/**
+ * The folder of `ring sync --watch`: tells when it has changed, even if it is deleted and created again, or replaced by
+ * another one. `folder_watcher.ts` has the events, and decides when all files are scanned.
+ */
+import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import { type Clock, systemClock } from "../clock.ts";
+import { LocalError } from "../local_error.ts";
+import { ignoreFileName } from "./excluded_files.ts";
+import type { FolderEvent, WatchFs } from "./folder_events.ts";
+import { infoOf } from "./folder_survey.ts";
+import { FolderWatcher } from "./folder_watcher.ts";
+import { Selection, type SelectionOptions } from "./selection.ts";
 
 /** How often to check whether there is another folder at the path, in milliseconds. */
 const lookMs = 250;
 
-/**
- * How long a program may pause while it writes a file, in milliseconds. Only Linux reports that a file was closed. On
- * other systems, a file is complete after such a pause.
- */
-const pauseMsMax = Deno.build.os === "linux" ? 60_000 : 1000;
-
-/** How long after it was closed a file may get its date and its permissions, in milliseconds. */
-const attributesMs = 1000;
-
-/** An event of the system, about files or folders. */
-export type FolderEvent = Pick<Deno.FsEvent, "kind" | "paths" | "flag">;
-
-/**
- * Finds out from the events of a folder when it has changed, and which of its files are still being written. A file that is
- * being written changes the folder only when it is complete.
- */
-export class FolderActivity {
-  readonly #isWritten: (path: string) => boolean;
-  readonly #pauseMs: number;
-  /** When the files that are being written got their last bytes; the latest is the last. */
-  readonly #writing = new Map<string, number>();
-  /** When files were closed; the latest is the last. */
-  readonly #closed = new Map<string, number>();
-
-  /**
-   * `isWritten` tells whether the last change of a path was that a program wrote into a file. `pauseMs` shortens the pause
-   * after which an open file is complete.
-   */
-  constructor(isWritten: (path: string) => boolean, { pauseMs = pauseMsMax } = {}) {
-    this.#isWritten = isWritten;
-    this.#pauseMs = Math.min(pauseMs, pauseMsMax);
-  }
-
-  /** Whether a program is still writing this file. */
-  isWriting(path: string): boolean {
-    return this.#writing.has(path);
-  }
-
-  /** Handles an event. Returns whether the folder has changed. */
-  handleEvent({ kind, paths, flag }: FolderEvent, now: number): boolean {
-    if (flag === "rescan") {
-      // There were too many events, and some were lost.
-      this.#writing.clear();
-      return true;
-    }
-    return paths.map((path) => this.#handlePath(path, { kind, now })).includes(true);
-  }
-
-  /** Handles that time has passed. Returns whether the folder has changed: a file is taken for complete. */
-  handleTime(now: number): boolean {
-    removeOlder(this.#closed, now - attributesMs);
-    return removeOlder(this.#writing, now - this.#pauseMs);
-  }
-
-  #handlePath(path: string, { kind, now }: { kind: Deno.FsEvent["kind"]; now: number }): boolean {
-    // Sent for new permissions, too, which programs set after they have closed the file.
-    const isWrite = kind === "create" ||
-      (kind === "modify" && (this.#closed.get(path) ?? -Infinity) < now - attributesMs);
-    const isWriting = isWrite && this.#isWritten(path);
-    this.#writing.delete(path);
-    if (isWriting) this.#writing.set(path, now);
-    if (kind === "access") {
-      this.#closed.delete(path);
-      this.#closed.set(path, now);
-    }
-    return !isWriting;
-  }
+/** The settings of a {@linkcode WatchedFolder}. */
+export interface WatchedFolderOptions extends Pick<SelectionOptions, "scope"> {
+  /** Tells the user that changes are noticed late. */
+  readonly note: (text: string) => void;
+  readonly clock?: Clock;
+  readonly watchFs?: WatchFs;
 }
 
-/** Removes the entries with older times, which are the first. Returns whether there were any. */
-function removeOlder(times: Map<string, number>, before: number): boolean {
-  const { size } = times;
-  for (const [path, time] of times) {
-    if (time >= before) break;
-    times.delete(path);
-  }
-  return times.size < size;
-}
-
-/**
- * Whether the last change of a path was that a program wrote into a file. That sets the date and the change time to the same
- * time. A new name, permissions or a date set only the change time, which Deno returns in whole seconds.
- */
-export function isJustWritten(path: string): boolean {
-  try {
-    const { isFile, nlink, mtime, ctime } = Deno.lstatSync(path);
-    // A second name for a complete file (a hard link) is created without writing.
-    return isFile && nlink === 1 && secondOf(mtime) === secondOf(ctime);
-  } catch {
-    // It is gone, which another event reports.
-    return false;
-  }
-}
-
-function secondOf(date: Date | null): number | undefined {
-  return date === null ? undefined : Math.floor(date.getTime() / 1000);
+/** The folder that the path leads to. */
+interface Current {
+  /** Its path without links. */
+  readonly root: string;
+  readonly watcher: FolderWatcher;
+  /** The result of {@linkcode idOf}; `undefined` once the folder was deleted. */
+  id: string | undefined;
+  /** The facts of the `.ringignore` that `selection` has read. */
+  rules?: string;
+  selection?: Selection;
+  /** The facts of all files at the last scan or sync, by their paths. */
+  files: ReadonlyMap<string, string>;
 }
 
 /** A folder that is watched until it is disposed of. */
 export class WatchedFolder implements Disposable {
   readonly #path: string;
-  readonly #timer: ReturnType<typeof setInterval>;
-  #watcher: Deno.FsWatcher | undefined;
-  /** The identity of the folder that is watched; `undefined` while there is none. */
-  #folder: string | undefined;
-  #root = "";
-  #activity = new FolderActivity(isJustWritten);
-  #changedAt = performance.now();
+  readonly #options: Required<WatchedFolderOptions>;
+  readonly #end = new AbortController();
+  #current: Current | undefined;
+  #changedAt: number;
   #changed = Promise.withResolvers<void>();
 
-  /** Begins to watch. Throws an error of the system if that is not possible. */
-  constructor(path: string) {
+  private constructor(path: string, options: WatchedFolderOptions) {
     this.#path = path;
-    this.#watch();
-    this.#timer = setInterval(() => this.#look(), lookMs);
+    this.#options = { clock: systemClock, watchFs: Deno.watchFs, ...options };
+    this.#changedAt = this.#options.clock.now();
+    this.#current = this.#open();
+  }
+
+  /** Begins to watch. Throws an error of the system if there is no such folder. */
+  static async watch(path: string, options: WatchedFolderOptions): Promise<WatchedFolder> {
+    const folder = new WatchedFolder(path, options);
+    await folder.#look();
+    void folder.#keepLooking();
+    return folder;
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer);
-    this.#watcher?.close();
+    this.#end.abort();
+    this.#current?.watcher[Symbol.dispose]();
   }
 
   /** The time of the last change, by the monotonic clock. */
@@ -132,82 +72,148 @@ export class WatchedFolder implements Disposable {
 
   /** Whether a program is still writing the file with this path within the folder. */
   isWriting(path: string): boolean {
-    return this.#activity.isWriting(`${this.#root}/${path}`);
+    const { watcher, root } = this.#current ?? {};
+    return watcher?.activity.isWriting(`${root}/${path}`) === true;
   }
 
   /** Resolves when something has changed after `changedAt`, or after `withinMs`. */
   async changeAfter(changedAt: number, withinMs?: number): Promise<void> {
     if (this.#changedAt > changedAt) return;
-    const limits = withinMs === undefined ? [] : [after(withinMs)];
+    const limits = withinMs === undefined
+      ? []
+      : [this.#options.clock.sleep(withinMs, this.#end.signal)];
     await Promise.race([this.#changed.promise, ...limits]);
   }
 
-  /** Resolves when there is a folder, and nothing has changed in it for `ms` milliseconds. */
+  /** Resolves when there is a folder, and nothing has changed in it for `ms` milliseconds. A sync has to follow. */
   async rest(ms: number): Promise<void> {
-    for (;;) {
-      const leftMs = this.#changedAt + ms - performance.now();
-      if (leftMs <= 0 && this.#folder !== undefined) return;
-      await after(leftMs > 0 ? leftMs : lookMs);
+    const { clock } = this.#options;
+    while (!this.#end.signal.aborted) {
+      await this.#current?.watcher.watch();
+      const leftMs = this.#changedAt + ms - clock.now();
+      if (leftMs <= 0 && this.#current?.id !== undefined) {
+        this.#current.files = readFacts(this.#current);
+        return;
+      }
+      await clock.sleep(leftMs > 0 ? leftMs : lookMs, this.#end.signal);
     }
   }
 
-  /** Watches the folder that the path leads to now. */
-  #watch(): void {
+  #open(): Current {
     const root = Deno.realPathSync(this.#path);
-    this.#watcher = Deno.watchFs(root);
-    this.#folder = idOf(root);
-    this.#root = root.replace(/\/$/, "");
-    this.#activity = new FolderActivity(isJustWritten);
-    void this.#listen(this.#watcher, root);
-  }
-
-  async #listen(watcher: Deno.FsWatcher, root: string): Promise<void> {
-    for await (const event of watcher) {
+    const onEvent = ({ kind, paths }: FolderEvent, { isComplete }: { isComplete: boolean }) => {
       // A new folder may get the inode of the deleted one, and would look like the same folder.
-      if (event.kind === "remove" && event.paths.includes(root)) this.#folder = undefined;
-      if (this.#activity.handleEvent(event, performance.now())) this.#noteChange();
-    }
+      if (kind === "remove" && paths.includes(root)) current.id = undefined;
+      if (isComplete) this.#noteChange();
+    };
+    const watcher = new FolderWatcher(root, {
+      ...{ ...this.#options, onEvent },
+      takesPart: (path) => takesPart(current, path),
+    });
+    const current: Current = { root, watcher, id: idOf(root), files: new Map() };
+    return current;
   }
 
   #noteChange(): void {
-    this.#changedAt = performance.now();
+    this.#changedAt = this.#options.clock.now();
     this.#changed.resolve();
     this.#changed = Promise.withResolvers();
   }
 
-  /** Finds out whether files are complete now, and whether the path leads to another folder. */
-  #look(): void {
-    if (this.#activity.handleTime(performance.now())) this.#noteChange();
-    const folder = idOf(this.#path);
-    if (folder === this.#folder) return;
-    this.#folder = undefined;
-    if (this.#watcher !== undefined) {
-      // Deno watches the same path again only after the old watcher has ended: at the next look.
-      this.#watcher.close();
-      this.#watcher = undefined;
-      return;
+  async #keepLooking(): Promise<void> {
+    const { signal } = this.#end;
+    for (;;) {
+      await this.#options.clock.sleep(lookMs, signal);
+      if (signal.aborted) return;
+      await this.#look();
     }
-    try {
-      this.#watch();
-    } catch (error) {
-      // The folder has gone again. The next look finds out.
-      if (!(error instanceof Deno.errors.NotFound)) throw error;
-    }
-    this.#noteChange();
   }
+
+  /** Finds out whether the path leads to another folder, whether files are complete now, and what a scan finds. */
+  async #look(): Promise<void> {
+    const id = idOf(this.#path);
+    if (this.#current !== undefined && (id === undefined || id !== this.#current.id)) {
+      this.#current.watcher[Symbol.dispose]();
+      this.#current = undefined;
+      this.#noteChange();
+    }
+    if (id === undefined) return;
+    if (this.#current === undefined) {
+      try {
+        this.#current = this.#open();
+      } catch (error) {
+        // The folder has gone again.
+        if (error instanceof Deno.errors.NotFound) return;
+        throw error;
+      }
+      this.#noteChange();
+    }
+    await this.#scan(this.#current);
+  }
+
+  async #scan(current: Current): Promise<void> {
+    const { watcher } = current;
+    const { clock, scope } = this.#options;
+    if (watcher.activity.handleTime(clock.now())) this.#noteChange();
+    const rules = factsOf(`${current.root}/${ignoreFileName}`);
+    if (rules !== current.rules) {
+      current.rules = rules;
+      try {
+        current.selection = await Selection.read(current.root, { prefix: "", scope, secrets: [] });
+      } catch (error) {
+        // The sync reports it.
+        if (!(error instanceof LocalError || error instanceof Deno.errors.PermissionDenied)) {
+          throw error;
+        }
+      }
+      watcher.noteNewRules();
+    }
+    await watcher.scanIfDue(() => {
+      const [before, files] = [current.files, readFacts(current)];
+      current.files = files;
+      const changed = [...new Set([...before.keys(), ...files.keys()])]
+        .filter((path) =>
+          before.get(path) !== files.get(path) && !watcher.activity.isWriting(path)
+        );
+      if (changed.length > 0) this.#noteChange();
+      return changed;
+    });
+  }
+}
+
+/** Whether a folder may have files to upload. Hidden ones have, if the ring has them already. */
+function takesPart({ root, selection }: Current, path: string): boolean {
+  const reason = selection?.reasonForName(`${path.slice(root.length + 1)}/`);
+  return reason === undefined || (reason !== "ignored" && isForNewFiles(reason));
+}
+
+/** The facts of all files in the folders that take part, by their paths. */
+function readFacts(current: Current): ReadonlyMap<string, string> {
+  const files = new Map<string, string>();
+  const folders = [current.root];
+  for (const folder of folders) {
+    try {
+      for (const { name, isDirectory } of Deno.readDirSync(folder)) {
+        const path = `${folder}/${name}`;
+        if (!isDirectory) files.set(path, factsOf(path));
+        else if (takesPart(current, path)) folders.push(path);
+      }
+    } catch (error) {
+      // The sync reports it. A scan only has to notice when the folder can be read again.
+      files.set(folder, String(error));
+    }
+  }
+  return files;
+}
+
+/** A text that is another one after a file has changed. Follows a link, as a sync does. */
+function factsOf(path: string): string {
+  const info = infoOf(path, Deno.statSync);
+  return info?.isFile ? `${info.size} ${info.mtime?.getTime()} ${info.ctime?.getTime()}` : "";
 }
 
 /** The identity of the folder at a path; `undefined` if there is none. */
 function idOf(path: string): string | undefined {
-  try {
-    const { dev, ino } = Deno.statSync(path);
-    return `${dev}:${ino}`;
-  } catch {
-    // The next sync reports the error.
-    return undefined;
-  }
-}
-
-function after(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
+  const info = infoOf(path, Deno.statSync);
+  return info && `${info.dev}:${info.ino}`;
 }

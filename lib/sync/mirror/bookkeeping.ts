@@ -87,6 +87,7 @@ export class Bookkeeping {
     if (file === undefined) state.noteDeleted(name, stamp);
     else state.noteFile(name, { ...file, stamp });
     this.#unsavedFolders.add(parentOf(name));
+    if (file !== undefined) this.#parts.folder.noteFilled(parentOf(name));
     this.settle(name, stamp);
   }
 

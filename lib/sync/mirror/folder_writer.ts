@@ -7,12 +7,11 @@
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Clock } from "../clock.ts";
-import { localFailure } from "../local_error.ts";
+import { isMissing, localFailure } from "../local_error.ts";
 import {
   type DiskTraits,
   exists,
   factsOf,
-  isMissing,
   type LocalTree,
   type Obstacle,
   ownFolder,

@@ -3,7 +3,7 @@
  *
  * All names are those of the ring. The folder may encode their accents in another way, as on a Mac.
  */
-import { localFailure } from "../local_error.ts";
+import { isMissing, localFailure } from "../local_error.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
 
 /** The folder for the state, and for files that are being downloaded or were just replaced. */
@@ -157,11 +157,6 @@ export function parentOf(name: string): string {
 
 export function factsOf({ size, mtime, ctime }: Deno.FileInfo): FileFacts {
   return { size, modified: mtime?.getTime() ?? 0, changed: ctime?.getTime() ?? 0 };
-}
-
-/** Whether an error of the system says that there is nothing at a path. */
-export function isMissing(error: unknown): boolean {
-  return error instanceof Deno.errors.NotFound || error instanceof Deno.errors.NotADirectory;
 }
 
 /** Whether there is anything at a path. */

@@ -9,6 +9,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
+import { WatchedTree } from "../folder/watched_tree.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { makeOwnFolder } from "./folder_writer.ts";
 import { exists } from "./local_tree.ts";
@@ -74,12 +75,12 @@ async function waitForRest(
 ): Promise<void> {
   const begunAt = clock.now();
   let changedAt = begunAt;
-  using stack = new DisposableStack();
-  const listen = async () => {
-    for await (const _ of stack.use(watchFs(path))) changedAt = clock.now();
-  };
+  const root = ifFound(() => Deno.realPathSync(path));
+  if (root === undefined) return;
+  const onEvent = () => changedAt = clock.now();
+  using tree = new WatchedTree(root, { watchFs, takesPart: () => true, onEvent });
   // Without events, this is only a pause. The mirror tells the user when it cannot watch the folder.
-  listen().catch(() => {});
+  await tree.watchAll();
   while (!signal.aborted) {
     const leftMs = Math.min(changedAt + restMs, begunAt + restingMsMax) - clock.now();
     if (leftMs <= 0) return;

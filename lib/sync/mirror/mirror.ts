@@ -69,14 +69,14 @@ export class Mirror {
 
   /** Keeps both sides equal until the folder is gone, or `signal` aborts. The process may end at any moment. */
   async run(signal: AbortSignal): Promise<void> {
-    const { path, folder, ring, notes, alarm, clock } = this.#parts;
+    const { path, selection, folder, ring, notes, alarm, clock } = this.#parts;
     const fail = (error: unknown) => {
       // The command has closed the state meanwhile.
       if (signal.aborted) return;
       notes.noteFailure(path, error);
       this.#isEqualTold = false;
     };
-    folder.watch();
+    folder.open();
     const end = new AbortController();
     signal.addEventListener("abort", () => alarm.ring(), { signal: end.signal });
     const following = ring.follow(AbortSignal.any([end.signal, signal]), fail);
@@ -85,6 +85,9 @@ export class Mirror {
       try {
         if (ring.isReady) {
           nextMs = Math.min(await this.#work(), folder.nextLookMs(clock.now()));
+        } else {
+          await selection.refresh();
+          await folder.watch();
         }
       } catch (error) {
         fail(error);
@@ -122,7 +125,8 @@ export class Mirror {
   async #work(): Promise<number> {
     const { tree, selection, folder, writer, ring, state, clock } = this.#parts;
     tree.refresh();
-    if (await selection.refresh()) this.#applyRules();
+    await selection.refresh();
+    this.#applyRules();
     for (const name of ring.lost) this.#books.planAgain(name);
     ring.lost.clear();
     await folder.findChanges();
@@ -171,7 +175,7 @@ export class Mirror {
     if (selection.version === state.fact("rules")) return;
     state.noteFact("digest", "");
     state.noteFact("rules", selection.version);
-    folder.requireScan();
+    folder.noteNewRules();
     ring.requireComparison();
   }
 

@@ -1,13 +1,12 @@
 /**
- * The folder of a mirror: notices which files may have changed. The system reports most changes. At the start, and from time
- * to time, all files are compared with the state.
+ * The folder of a mirror: notices which files may have changed. The system reports most changes. A scan compares all files
+ * with the state: at the start, and whenever the watcher (`../folder/folder_watcher.ts`) asks for it.
  */
 import { Turns } from "../../turn.ts";
 import type { Clock } from "../clock.ts";
-import type { FolderEvent, FolderEvents, WatchFs } from "../folder/folder_events.ts";
+import type { FolderEvent, WatchFs } from "../folder/folder_events.ts";
+import { FolderWatcher } from "../folder/folder_watcher.ts";
 import type { Reason } from "../folder/selection.ts";
-import { FolderActivity, isJustWritten } from "../folder/watched_folder.ts";
-import { localFailure } from "../local_error.ts";
 import type { Alarm } from "./alarm.ts";
 import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredNames } from "./mirrored_names.ts";
@@ -15,15 +14,12 @@ import type { Notes } from "./notes.ts";
 import { Seal } from "./seal.ts";
 import { isSameFile, type MirrorState } from "./state.ts";
 
-/** How often all files are looked at, in milliseconds: normally, and if the system cannot watch the folder. */
-const scanMs = { watched: 3_600_000, unwatched: 30_000 };
-
 /** A file that its program leaves open is complete after this pause, in milliseconds. */
 const pauseMs = 10_000;
 
 /**
- * A new folder is read again after these times, in milliseconds. Deno reports a folder before it watches it, so the first
- * files in it may have no events.
+ * A new folder is read again after these times, in milliseconds. Within a recursive watch, Deno reports a folder before it
+ * watches it, so the first files in it may have no events.
  */
 const againMs = [500, 5000];
 
@@ -56,6 +52,8 @@ interface Search {
   readonly told: readonly Reason[];
   /** The files that were found. */
   readonly seen: Set<string>;
+  /** The names that the search has added to the changed ones. */
+  readonly added: string[];
   readonly leftOut: string[];
   readonly turns: Turns;
 }
@@ -67,16 +65,15 @@ export class MirroredFolder implements Disposable {
   /** Files that were saved, and may have their old facts: on FAT, dates are whole seconds. */
   readonly doubted = new Set<string>();
   readonly #options: MirroredFolderOptions;
-  readonly #activity = new FolderActivity(isJustWritten, { pauseMs });
   /** The names that the system has reported. */
   #touched = new Map<string, Touch>();
   /** The folders to read again, and when. */
   #again: { readonly name: string; readonly at: number }[] = [];
-  #watcher: FolderEvents | undefined;
+  #watcher: FolderWatcher | undefined;
   #stateInode: number | null | undefined;
   #seal: Seal | undefined;
   #touchedAt = -Infinity;
-  #scannedAt = -Infinity;
+  #isScanned = false;
 
   /** The path of the state in a folder. */
   static statePath(folder: string): string {
@@ -87,12 +84,27 @@ export class MirroredFolder implements Disposable {
     this.#options = options;
   }
 
-  /** Begins to watch the folder, until it is disposed of. */
-  watch(): void {
-    const { root } = this.#options.tree;
+  /** Begins to follow the folder, until it is disposed of. */
+  open(): void {
+    const { tree: { root }, notes, clock, watchFs } = this.#options;
     this.#stateInode = Deno.statSync(MirroredFolder.statePath(root)).ino;
     this.#seal = new Seal(root);
-    void this.#listen(root);
+    this.#watcher = new FolderWatcher(root, {
+      ...{ clock, watchFs, pauseMs },
+      takesPart: (path) => this.#isWatched(path),
+      onEvent: (event) => this.#handleEvent(event),
+      note: (text) => notes.note(text),
+    });
+  }
+
+  /** Resolves when the folders are watched that take part. */
+  async watch(): Promise<void> {
+    await this.#watcher?.watch();
+  }
+
+  /** Notes that a folder has got a file of the ring. A hidden folder takes part from then on. */
+  noteFilled(folder: string): void {
+    this.#watcher?.include(this.#options.tree.pathOf(folder));
   }
 
   /** Notes that the state changes: earlier backups of the folder have another one. */
@@ -101,7 +113,7 @@ export class MirroredFolder implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#watcher?.close();
+    this.#watcher?.[Symbol.dispose]();
   }
 
   /** Whether the folder is still the one with the state: its disk may have been taken away, or a backup restored. */
@@ -116,7 +128,8 @@ export class MirroredFolder implements Disposable {
 
   /** The milliseconds until {@linkcode findChanges} has to be called, even without an event. */
   nextLookMs(now: number): number {
-    return this.#again.reduce((first, { at }) => Math.min(first, at), Infinity) - now;
+    const scanMs = this.#watcher?.nextScanMs ?? Infinity;
+    return this.#again.reduce((first, { at }) => Math.min(first, at - now), scanMs);
   }
 
   /** Whether the system has reported changes since {@linkcode findChanges}. */
@@ -131,53 +144,26 @@ export class MirroredFolder implements Disposable {
 
   /** Whether a program is still writing a file. */
   isWriting(name: string): boolean {
-    return this.#activity.isWriting(this.#options.tree.pathOf(name));
+    return this.#watcher?.activity.isWriting(this.#options.tree.pathOf(name)) === true;
   }
 
-  /** Lets the next {@linkcode findChanges} look at all files. */
-  requireScan(): void {
-    this.#scannedAt = -Infinity;
+  /** Notes that other files may take part now: the next {@linkcode findChanges} scans all. */
+  noteNewRules(): void {
+    this.#watcher?.noteNewRules();
   }
 
-  async #listen(root: string): Promise<void> {
-    try {
-      this.#watcher = this.#options.watchFs(root);
-      while (!await this.#readEvents(this.#watcher));
-    } catch (error) {
-      this.#watcher = undefined;
-      this.requireScan();
-      const { notes } = this.#options;
-      const isLimit = error instanceof Error && /watch|space|too many/i.test(error.message);
-      if (!isLimit) notes.noteFailure(root, localFailure(error, `watch ${root}`));
-      notes.note(
-        `The system cannot watch all folders in ${root}, so changes are noticed after half a minute` +
-          (isLimit ? "; to change this, raise fs.inotify.max_user_watches" : ""),
-      );
-    }
-  }
-
-  /** Handles events. Returns whether the watcher is closed; otherwise it has more. */
-  async #readEvents(watcher: FolderEvents): Promise<boolean> {
-    try {
-      for await (const event of watcher) this.#handleEvent(event);
-      return true;
-    } catch (error) {
-      // Deno cannot report a name that is not UTF-8. The scan finds it, and tells the user.
-      if (!(error instanceof TypeError && error.message.includes("UTF-8"))) throw error;
-      this.requireScan();
-      this.#options.alarm.ring();
-      return false;
-    }
+  #isWatched(path: string): boolean {
+    const { tree, selection } = this.#options;
+    const name = tree.nameOf(path);
+    return selection.reasonForFolder(name) === undefined && tree.look(name).type !== "otherDisk";
   }
 
   #handleEvent(event: FolderEvent): void {
     const { tree, alarm } = this.#options;
     const own = `${tree.root}/${ownFolder}/`;
     const paths = event.paths.filter((path) => !path.startsWith(own));
-    if (event.flag === "rescan") this.requireScan();
-    else if (paths.length === 0) return;
+    if (paths.length === 0 && event.flag !== "rescan") return;
     const at = this.#touchedAt = this.#options.clock.now();
-    this.#activity.handleEvent({ ...event, paths }, at);
     for (const name of paths.map((path) => tree.nameOf(path)).filter((name) => name !== "")) {
       const isWritten = event.kind === "access" || this.#touched.get(name)?.isWritten === true;
       this.#touched.set(name, { at, isWritten });
@@ -185,28 +171,51 @@ export class MirroredFolder implements Disposable {
     alarm.ring();
   }
 
-  /** Adds to `changed` what the system has reported, and from time to time all files that differ from the state. */
+  /** Adds to `changed` what the system has reported, and what a scan finds if one is due. */
   async findChanges(): Promise<void> {
-    const now = this.#options.clock.now();
-    this.#activity.handleTime(now);
-    const isScan = now - this.#scannedAt > (this.#watcher ? scanMs.watched : scanMs.unwatched);
-    if (isScan) this.#scannedAt = now;
+    await this.watch();
+    await this.#followEvents();
+    if (this.#watcher === undefined) await this.#scan();
+    else await this.#watcher.scanIfDue(() => this.#scan());
+  }
+
+  async #followEvents(): Promise<void> {
+    const { clock, notes } = this.#options;
+    const now = clock.now();
+    this.#watcher?.activity.handleTime(now);
     const touched = this.#touched;
     this.#touched = new Map();
-    const told = toldReasons[isScan ? "scan" : "event"];
-    const search: Search = { told, seen: new Set(), leftOut: [], turns: new Turns() };
+    const search = newSearch("event");
     for (const [name, touch] of touched) await this.#visit(name, { ...touch, search });
     const again = this.#again.filter(({ at }) => at <= now);
     this.#again = this.#again.filter(({ at }) => at > now);
     for (const { name } of again) await this.#walk(name, { at: now, search });
-    if (isScan) await this.#walk("", { at: -Infinity, search });
     // A folder that is moved away has one event for all its files.
-    for (const folder of isScan ? [""] : touched.keys()) {
-      for (const name of this.#options.state.names(folder)) {
-        if (!search.seen.has(name) && !this.changed.has(name)) this.changed.set(name, now);
-      }
+    for (const folder of touched.keys()) this.#addMissing(folder, { at: now, search });
+    notes.noteLeftOut(search.leftOut);
+  }
+
+  /** Compares all files with the state. Returns the paths of those that were not known to differ. */
+  async #scan(): Promise<Iterable<string>> {
+    const { clock, tree, notes } = this.#options;
+    const [now, search] = [clock.now(), newSearch("scan")];
+    // The first scan finds the changes from before the start.
+    await this.#walk("", { at: this.#isScanned ? now : -Infinity, search });
+    this.#isScanned = true;
+    this.#addMissing("", { at: now, search });
+    notes.noteLeftOut(search.leftOut);
+    return search.added.map((name) => tree.pathOf(name));
+  }
+
+  /** Adds the files of the state below a folder that a search has not found. */
+  #addMissing(folder: string, { at, search }: { at: number; search: Search }): void {
+    const { state, selection } = this.#options;
+    for (const name of state.names(folder)) {
+      if (search.seen.has(name) || this.changed.has(name)) continue;
+      if (selection.reasonForFile(name) !== undefined) continue;
+      this.changed.set(name, at);
+      search.added.push(name);
     }
-    this.#options.notes.noteLeftOut(search.leftOut);
   }
 
   /** Adds a name that the system has reported. */
@@ -225,6 +234,10 @@ export class MirroredFolder implements Disposable {
       if (type === "file") search.seen.add(name);
       if (type === "folder" && this.#takesPart(`${name}/`, search)) {
         for (const ms of againMs) this.#again.push({ name, at: at + ms });
+        // The folder may have been closed: its files need not wait for their next try.
+        for (const file of state.names(name)) {
+          if (this.changed.has(file)) this.changed.set(file, at);
+        }
         await this.#walk(name, { at, search });
       }
     } catch (error) {
@@ -250,7 +263,9 @@ export class MirroredFolder implements Disposable {
         if (isDirectory) await this.#walk(name, { at, search });
         else {
           search.seen.add(name);
-          if (!this.changed.has(name) && !this.#isSynced(name)) this.changed.set(name, at);
+          if (this.changed.has(name) || this.#isSynced(name)) continue;
+          this.changed.set(name, at);
+          search.added.push(name);
         }
       }
     } catch (error) {
@@ -279,4 +294,8 @@ export class MirroredFolder implements Disposable {
     return found.type === "file" && isSameFile(found.facts, synced.facts) &&
       (found.isExecutable ?? synced.isExecutable) === synced.isExecutable;
   }
+}
+
+function newSearch(kind: keyof typeof toldReasons): Search {
+  return { told: toldReasons[kind], seen: new Set(), added: [], leftOut: [], turns: new Turns() };
 }

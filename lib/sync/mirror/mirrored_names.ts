@@ -47,18 +47,17 @@ export class MirroredNames {
   }
 
   /**
-   * Reads `.ringignore` if it has changed. Returns whether it has.
+   * Reads `.ringignore` if it has changed.
    *
    * @throws {LocalError} if it cannot be read.
    */
-  async refresh(): Promise<boolean> {
+  async refresh(): Promise<void> {
     this.#folders.clear();
     const found = this.#tree.look(ignoreFileName);
     const version = found.type === "absent" ? "" : JSON.stringify(found);
-    if (this.#selection !== undefined && version === this.#version) return false;
+    if (this.#selection !== undefined && version === this.#version) return;
     this.#selection = await Selection.read(this.#tree.root, this.#options);
     this.#version = version;
-    return true;
   }
 
   /** Notes that the folder has this name: it may be a reason to leave out its parent. */

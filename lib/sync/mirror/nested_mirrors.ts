@@ -6,8 +6,8 @@ import { dirname, relative, resolve } from "node:path";
 import { foldersOf, quoteText } from "../../protocol/records/name.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { Selection } from "../folder/selection.ts";
-import { LocalError } from "../local_error.ts";
-import { exists, isMissing } from "./local_tree.ts";
+import { isMissing, LocalError } from "../local_error.ts";
+import { exists } from "./local_tree.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 
 /**

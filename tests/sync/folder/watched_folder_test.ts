@@ -1,61 +1,42 @@
 import { assertEquals } from "@std/assert";
-import { FolderActivity } from "../../../lib/sync/folder/watched_folder.ts";
+import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
+import { WatchedFolder } from "../../../lib/sync/folder/watched_folder.ts";
 
-/** The events that Linux sends while a program writes a film for two minutes, with pauses of 30 s, and sets its date. */
-const slowFilm = [
-  { at: 0, kind: "create" },
-  { at: 1, kind: "modify" },
-  { at: 30_000, kind: "modify" },
-  { at: 60_000, kind: "modify" },
-  { at: 90_000, kind: "modify" },
-  { at: 120_000, kind: "access" },
-  { at: 120_001, kind: "modify" },
-] as const;
+/** The watches of a network share: they report nothing. */
+const silentWatchFs: WatchFs = () => {
+  const { promise, resolve: close } = Promise.withResolvers<void>();
+  const next = () => promise.then(() => ({ done: true, value: undefined } as const));
+  return { close, [Symbol.dispose]: close, [Symbol.asyncIterator]: () => ({ next }) };
+};
 
-/** Sends events to a folder with one file. Returns when the folder has changed, in milliseconds. */
-function changesOf(
-  activity: FolderActivity,
-  events: readonly { readonly at: number; readonly kind: Deno.FsEvent["kind"] }[],
-): number[] {
-  const paths = ["/site/film.mp4"];
-  return events.filter(({ at, kind }) => {
-    const isOver = activity.handleTime(at);
-    return activity.handleEvent({ kind, paths }, at) || isOver;
-  }).map(({ at }) => at);
-}
-
-const onLinux = { ignore: Deno.build.os !== "linux" };
-
-Deno.test({
-  name: "a file that is written slowly changes its folder once, when it is complete",
-  ...onLinux,
-  fn() {
-    const activity = new FolderActivity(() => true);
-    assertEquals(changesOf(activity, slowFilm.slice(0, 5)), []);
-    assertEquals(activity.isWriting("/site/film.mp4"), true);
-    assertEquals(activity.isWriting("/site/other"), false);
-    assertEquals(changesOf(activity, slowFilm.slice(5)), [120_000, 120_001]);
-    assertEquals(activity.isWriting("/site/film.mp4"), false);
-  },
-});
-
-Deno.test("a file whose program is silent for a minute is taken for complete", () => {
-  const activity = new FolderActivity(() => true);
-  changesOf(activity, [{ at: 0, kind: "create" }]);
-  assertEquals(activity.handleTime(500), false);
-  assertEquals(activity.handleTime(60_001), true);
-  assertEquals(activity.isWriting("/site/film.mp4"), false);
-});
-
-Deno.test("links, new names, permissions and deletions change a folder at once", () => {
-  const activity = new FolderActivity(() => false);
-  const kinds = ["create", "modify", "rename", "remove"] as const;
-  assertEquals(changesOf(activity, kinds.map((kind, at) => ({ at, kind }))), [0, 1, 2, 3]);
-});
-
-Deno.test("after lost events, no file is taken for incomplete", () => {
-  const activity = new FolderActivity(() => true);
-  changesOf(activity, [{ at: 0, kind: "create" }]);
-  assertEquals(activity.handleEvent({ kind: "other", paths: [], flag: "rescan" }, 1), true);
-  assertEquals(activity.isWriting("/site/film.mp4"), false);
+Deno.test("a synced folder finds changes without events, unless they are ignored", async () => {
+  using stack = new DisposableStack();
+  const root = stack.adopt(Deno.makeTempDirSync(), (path) => {
+    Deno.removeSync(path, { recursive: true });
+  });
+  for (const name of ["css", "drafts"]) Deno.mkdirSync(`${root}/${name}`);
+  Deno.writeTextFileSync(`${root}/.ringignore`, "drafts/\n");
+  let now = 0;
+  let slept = Promise.withResolvers<void>();
+  let wake = () => {};
+  const clock = {
+    now: () => now,
+    date: () => now,
+    sleep: () => new Promise<void>((resolve) => (wake = resolve, slept.resolve())),
+  };
+  const options = { scope: "site", note: () => {}, clock, watchFs: silentWatchFs } as const;
+  using folder = await WatchedFolder.watch(root, options);
+  const isNoticed = async (change: () => void) => {
+    change();
+    now += 15_000;
+    slept = Promise.withResolvers();
+    wake();
+    await slept.promise;
+    return folder.changedAt === now;
+  };
+  assertEquals(await isNoticed(() => Deno.writeTextFileSync(`${root}/css/a.css`, "a")), true);
+  assertEquals(await isNoticed(() => {}), false);
+  assertEquals(await isNoticed(() => Deno.writeTextFileSync(`${root}/drafts/a`, "a")), false);
+  assertEquals(await isNoticed(() => Deno.writeTextFileSync(`${root}/css/a.css`, "ab")), true);
+  assertEquals(await isNoticed(() => Deno.removeSync(`${root}/css/a.css`)), true);
 });

@@ -1,0 +1,75 @@
+/** Surveys the folders of a tree, to find out which watches it needs. */
+import { Turns } from "../../turn.ts";
+import { isMissing } from "../local_error.ts";
+
+/** A folder, and the folders in it that take part. */
+export interface SurveyedFolder {
+  readonly path: string;
+  readonly subfolders: readonly SurveyedFolder[];
+  /** The number of these folders at all depths, and the folder itself. */
+  readonly count: number;
+  /**
+   * Whether a recursive watch would cover exactly these folders. Deno follows links, and then reports a folder under
+   * only one of its paths. It also enters folders that are left out, and stops at one that it may not read.
+   */
+  readonly isPlain: boolean;
+}
+
+/** The settings of a survey. */
+export interface SurveyOptions {
+  readonly takesPart: (path: string) => boolean;
+  /** Receives the paths of the outermost folders that are left out, or cannot be read. */
+  readonly leftOut: Set<string>;
+  readonly turns?: Turns;
+}
+
+/** Surveys a folder. Returns `undefined` if it is left out, or gone. */
+export async function surveyFolder(
+  path: string,
+  { takesPart, leftOut, turns = new Turns() }: SurveyOptions,
+): Promise<SurveyedFolder | undefined> {
+  await turns.share();
+  const listed = listFolders(path, takesPart);
+  if (listed === "closed") leftOut.add(path);
+  if (typeof listed === "string") return undefined;
+  const subfolders: SurveyedFolder[] = [];
+  let [count, isPlain] = [1, !listed.hasLink];
+  for (const inner of listed.paths) {
+    const folder = await surveyFolder(inner, { takesPart, leftOut, turns });
+    isPlain &&= folder?.isPlain ?? !leftOut.has(inner);
+    if (folder === undefined) continue;
+    subfolders.push(folder);
+    count += folder.count;
+  }
+  return { path, subfolders, count, isPlain };
+}
+
+/** The folders in a folder, and whether it has a link to a folder. `closed` is also for one that is left out. */
+export function listFolders(
+  path: string,
+  takesPart: SurveyOptions["takesPart"] = () => true,
+): { readonly paths: readonly string[]; readonly hasLink: boolean } | "gone" | "closed" {
+  try {
+    if (!takesPart(path)) return "closed";
+    const paths: string[] = [];
+    let hasLink = false;
+    for (const { name, isDirectory, isSymlink } of Deno.readDirSync(path)) {
+      if (isDirectory) paths.push(`${path}/${name}`);
+      hasLink ||= isSymlink && infoOf(`${path}/${name}`, Deno.statSync)?.isDirectory === true;
+    }
+    return { paths, hasLink };
+  } catch (error) {
+    // The command that reads the files reports the error.
+    return isMissing(error) ? "gone" : "closed";
+  }
+}
+
+/** The facts of the thing at a path; `undefined` if it is gone, or cannot be read. By default, does not follow a link. */
+export function infoOf(path: string, stat = Deno.lstatSync): Deno.FileInfo | undefined {
+  try {
+    return stat(path);
+  } catch {
+    // The command that reads the files reports the error.
+    return undefined;
+  }
+}

@@ -1,0 +1,199 @@
+/**
+ * The watcher of `ring mirror` and `ring sync --watch`. Events are hints; only a scan knows.
+ *
+ * The system loses events without a word: when its queue overflows, while a folder is closed, and for all that other
+ * machines save on a network share. So:
+ *
+ * 1. `watched_tree.ts` watches the folders that take part, and `folder_activity.ts` finds the files that are being written.
+ * 2. The command scans all files as often as that is cheap, and more often where events are known to be missing.
+ * 3. If a scan finds a change that no event has reported, all folders are watched again.
+ *
+ * The watcher has no timer: the loop of the command asks it when the next scan is due.
+ */
+import type { Clock } from "../clock.ts";
+import { countText } from "../words.ts";
+import { FolderActivity, isJustWritten } from "./folder_activity.ts";
+import type { FolderEvent } from "./folder_events.ts";
+import { infoOf } from "./folder_survey.ts";
+import { pathsUpTo, WatchedTree, type WatchedTreeOptions } from "./watched_tree.ts";
+
+/** The pause after a scan: at least `msMin` milliseconds, and `factor` times as long as the scan took. */
+const paces = {
+  usual: { msMin: 15_000, factor: 100 },
+  /** Events may be missing. */
+  often: { msMin: 3000, factor: 20 },
+  /** Events were lost. */
+  soon: { msMin: 0, factor: 3 },
+} as const;
+
+/** The longest pause between two scans, in milliseconds. */
+export const scanPauseMsMax = 3_600_000;
+
+/** How long scans stay frequent after one has found a change without an event, in milliseconds. */
+const distrustMs = 600_000;
+
+/** From this number of events between two scans on, the queue of the system may have overflowed. */
+const burstEvents = 1000;
+
+/** The user is told if changes on a share can stay unnoticed for longer than this, in milliseconds. */
+const quietMsMax = 60_000;
+
+/** The numbers by which Linux names NFS, SMB (three), FUSE, 9P, Ceph, AFS and VirtualBox's shares: see statfs(2). */
+// deno-fmt-ignore
+const shareTypes: readonly number[] = [
+  0x6969, 0x517b, 0xff534d42, 0xfe534d42, 0x65735546, 0x01021997, 0x00c36400, 0x5346414f, 0x786f4256,
+];
+
+/** The settings of a {@linkcode FolderWatcher}. */
+export interface FolderWatcherOptions extends Omit<WatchedTreeOptions, "onEvent"> {
+  readonly clock: Pick<Clock, "now">;
+  /** Receives each event. `isComplete` is false if it only says that a file is being written. */
+  readonly onEvent: (event: FolderEvent, facts: { readonly isComplete: boolean }) => void;
+  /** Tells the user that changes are noticed late. */
+  readonly note: (text: string) => void;
+  /** Shortens the pause after which an open file is complete, in milliseconds. */
+  readonly pauseMs?: number;
+}
+
+/** The events since a scan began. */
+class Reported {
+  readonly paths = new Set<string>();
+  count = 0;
+}
+
+/** Watches one folder, and decides when it is scanned. */
+export class FolderWatcher implements Disposable {
+  /** Knows which files are being written. */
+  readonly activity: FolderActivity;
+  readonly #root: string;
+  readonly #options: FolderWatcherOptions;
+  readonly #tree: WatchedTree;
+  readonly #isShare: boolean;
+  #reported = new Reported();
+  /** The result of the last scan. Some paths are in each one, such as a file that is left out for its content. */
+  #found: ReadonlySet<string> = new Set();
+  #scan = { endedAt: -Infinity, tookMs: 0 };
+  /** Whether events are known to be lost since the last scan began. */
+  #hasLost = true;
+  /** When a scan last found a change without an event. */
+  #missedAt = -Infinity;
+  #isDelayTold = false;
+
+  /** `root` is a path without links. Nothing is watched before {@linkcode watch}. */
+  constructor(root: string, options: FolderWatcherOptions) {
+    this.#root = root;
+    this.#options = options;
+    this.#isShare = isShare(root);
+    this.#tree = new WatchedTree(root, { ...options, onEvent: (event) => this.#handle(event) });
+    this.activity = new FolderActivity(isJustWritten, options);
+  }
+
+  [Symbol.dispose](): void {
+    this.#tree[Symbol.dispose]();
+  }
+
+  /** Resolves when the folders are watched that take part. Call this before their files are read. */
+  async watch(): Promise<void> {
+    await this.#tree.settle();
+    if (!this.#tree.isStale || this.nextScanMs > 0) return;
+    this.#hasLost = true;
+    await this.#tree.watchAll();
+  }
+
+  /** Notes that other folders may take part now. They are watched and scanned at once. */
+  noteNewRules(): void {
+    this.#tree.isStale = true;
+    this.#scan.endedAt = -Infinity;
+  }
+
+  /** Watches a folder that has begun to take part, and reports it. */
+  include(path: string): void {
+    const added = this.#tree.include(path);
+    if (added !== undefined) this.#handle({ kind: "other", paths: [added] });
+  }
+
+  /** The milliseconds until the next scan is due. */
+  get nextScanMs(): number {
+    return this.#scan.endedAt + this.#pauseMs(this.#pace) - this.#options.clock.now();
+  }
+
+  /** Scans the folder, if that is due. `compare` reads all files, and returns the paths of those that have changed. */
+  async scanIfDue(compare: () => Promise<Iterable<string>> | Iterable<string>): Promise<void> {
+    if (this.nextScanMs > 0) return;
+    const { clock } = this.#options;
+    await this.watch();
+    const [before, hadLost, begunAt] = [this.#reported, this.#hasLost, clock.now()];
+    this.#reported = new Reported();
+    this.#hasLost = false;
+    const found = new Set(await compare());
+    const endedAt = clock.now();
+    this.#scan = { endedAt, tookMs: endedAt - begunAt };
+    const reports = [before, this.#reported];
+    const isKnown = (path: string) =>
+      this.#found.has(path) ||
+      pathsUpTo(this.#root, path).some((path) => reports.some(({ paths }) => paths.has(path)));
+    const isExplained = hadLost || this.#hasLost ||
+      reports.some(({ count }) => count >= burstEvents) || found.values().every(isKnown);
+    this.#found = found;
+    if (!isExplained) {
+      this.#missedAt = endedAt;
+      this.#tree.isStale = true;
+    }
+    this.#tellDelay();
+  }
+
+  get #pace(): keyof typeof paces {
+    if (this.#hasLost || this.#tree.isStale) return "soon";
+    const isDoubted = this.#isShare || this.#tree.failure !== undefined ||
+      this.#reported.count >= burstEvents || this.#scan.endedAt < this.#missedAt + distrustMs;
+    return isDoubted ? "often" : "usual";
+  }
+
+  #pauseMs(pace: keyof typeof paces): number {
+    const { msMin, factor } = paces[pace];
+    return Math.min(Math.max(msMin, factor * this.#scan.tookMs), scanPauseMsMax);
+  }
+
+  #handle(event: FolderEvent): void {
+    const { clock, onEvent } = this.#options;
+    this.#hasLost ||= event.flag === "rescan";
+    if (++this.#reported.count < burstEvents) {
+      for (const path of event.paths) this.#reported.paths.add(path);
+    }
+    onEvent(event, { isComplete: this.activity.handleEvent(event, clock.now()) });
+  }
+
+  #tellDelay(): void {
+    const { failure } = this.#tree;
+    const pauseMs = this.#pauseMs("often");
+    const isSlowShare = this.#isShare && pauseMs > quietMsMax;
+    if (this.#isDelayTold || (failure === undefined && !isSlowShare)) return;
+    this.#isDelayTold = true;
+    const delay = pauseMs > quietMsMax
+      ? countText(Math.ceil(pauseMs / 60_000), ["minute", "minutes"])
+      : countText(Math.ceil(pauseMs / 1000), ["second", "seconds"]);
+    this.#options.note(
+      failure === undefined
+        ? `${this.#root} may be on a network share: changes by other machines are noticed after about ${delay}`
+        : `The system cannot watch all folders in ${this.#root}, so changes are noticed after about ${delay}` +
+          adviceFor(failure),
+    );
+  }
+}
+
+/** The end of the sentence about a watch that the system has refused. */
+function adviceFor(failure: unknown): string {
+  const message = failure instanceof Error ? failure.message : String(failure);
+  if (/too many open/i.test(message)) {
+    return "; to change this, raise fs.inotify.max_user_instances";
+  }
+  const isLimit = /watch limit|no space/i.test(message);
+  return isLimit ? "; to change this, raise fs.inotify.max_user_watches" : `: ${message}`;
+}
+
+/** Whether other machines may change the files of a folder. On other systems than Linux, only a scan finds out. */
+function isShare(path: string): boolean {
+  if (Deno.build.os !== "linux" || infoOf(path) === undefined) return false;
+  // An import of `node:fs` would make every client start 20 ms later.
+  return shareTypes.includes(process.getBuiltinModule("node:fs").statfsSync(path).type >>> 0);
+}

@@ -1,0 +1,135 @@
+/**
+ * The watches of the system for one tree of folders, with one stream of events.
+ *
+ * Deno compares each event with each watched path, until one of them is a folder above the event. With a watcher for each
+ * folder, an event would take 30 ms in a tree of 2,000 folders. So there are two kinds of watchers:
+ *
+ * - The listener watches the root. Deno also passes it the events of all other watches below the root.
+ * - Holders keep the other watches alive. They ignore the root, which ends the comparison at once.
+ *
+ * Deno counts the watchers of each path. So a new holder can replace an old one without a gap. But a new folder at the
+ * path of an old one is watched only after that path was released.
+ */
+import { isMissing } from "../local_error.ts";
+import type { FolderEvent, WatchFs } from "./folder_events.ts";
+
+/** The reach of a watch: only the entries of its folder, or all folders below, too. */
+export type Depth = "entries" | "tree";
+
+type Watcher = ReturnType<WatchFs>;
+
+/** The settings of {@linkcode Watches}. */
+export interface WatchesOptions {
+  readonly watchFs: WatchFs;
+  /** The depth of the watch of the root. */
+  readonly depth: Depth;
+  readonly onEvent: (event: FolderEvent) => void;
+}
+
+/** Resolves when all closed listeners have ended. Until then, Deno counts them as watchers of their paths. */
+let closed: Promise<unknown> = Promise.resolve();
+
+/** The watches below one root. */
+export class Watches implements Disposable {
+  /** The error with which the system has refused a watch, for example at its limit. */
+  failure: unknown;
+  readonly #root: string;
+  readonly #watchFs: WatchFs;
+  readonly #depths = new Map<string, Depth>();
+  readonly #listener: Watcher | undefined;
+  readonly #listening: Promise<void> | undefined;
+  #holders: readonly Watcher[] = [];
+
+  private constructor(root: string, { watchFs, depth, onEvent }: WatchesOptions) {
+    this.#root = root;
+    this.#watchFs = watchFs;
+    for (const tried of new Set([depth, "entries"] as const)) {
+      try {
+        this.#listener = watchFs(root, { recursive: tried === "tree" });
+        this.#depths.set(root, tried);
+        this.#listening = this.#listen(this.#listener, onEvent);
+        break;
+      } catch (error) {
+        this.#noteFailure(error);
+      }
+    }
+  }
+
+  /** Begins to watch a root. */
+  static async open(root: string, options: WatchesOptions): Promise<Watches> {
+    await closed;
+    return new Watches(root, options);
+  }
+
+  /** The watched paths, with the root. */
+  get depths(): ReadonlyMap<string, Depth> {
+    return this.#depths;
+  }
+
+  [Symbol.dispose](): void {
+    for (const watcher of this.#holders) watcher.close();
+    this.#holders = [];
+    this.#depths.clear();
+    this.#listener?.close();
+    closed = closed.then(() => this.#listening);
+  }
+
+  /** Watches more folders. Those that cannot be watched are missing in {@linkcode depths}. */
+  add(folders: ReadonlyMap<string, Depth>): void {
+    if (folders.size === 0 || this.failure !== undefined) return;
+    for (const [path, depth] of folders) this.#depths.set(path, depth);
+    this.#hold();
+  }
+
+  /** Ends the watches of some folders below the root. */
+  release(paths: readonly string[]): void {
+    if (paths.length === 0) return;
+    for (const path of paths) this.#depths.delete(path);
+    this.#hold();
+  }
+
+  #hold(): void {
+    const before = this.#holders;
+    const paths = this.#depths.keys().filter((path) => path !== this.#root);
+    const groups = Map.groupBy(paths, (path) => this.#depths.get(path));
+    this.#holders = [...groups].flatMap(([depth, paths]) => this.#open(paths, depth === "tree"));
+    for (const watcher of before) watcher.close();
+  }
+
+  /** Opens holders for as many of these paths as possible. Deno watches all paths of a call, or none. */
+  #open(paths: readonly string[], recursive: boolean): readonly Watcher[] {
+    try {
+      return [this.#watchFs([...paths], { recursive, ignore: [this.#root] })];
+    } catch (error) {
+      if (paths.length > 1) {
+        const half = paths.length >> 1;
+        const halves = [paths.slice(0, half), paths.slice(half)];
+        return halves.flatMap((paths) => this.#open(paths, recursive));
+      }
+      for (const path of paths) this.#depths.delete(path);
+      this.#noteFailure(error);
+      return [];
+    }
+  }
+
+  #noteFailure(error: unknown): void {
+    // The folder was removed or closed since the survey, which an event reports.
+    if (isMissing(error) || error instanceof Deno.errors.PermissionDenied) return;
+    this.failure ??= error;
+  }
+
+  async #listen(listener: Watcher, onEvent: WatchesOptions["onEvent"]): Promise<void> {
+    for (;;) {
+      try {
+        for await (const event of listener) onEvent(event);
+        return;
+      } catch (error) {
+        // Deno cannot report a name that is not UTF-8, and goes on with the next event.
+        const isName = error instanceof TypeError && error.message.includes("UTF-8");
+        if (!isName) this.failure ??= error;
+        onEvent({ kind: "other", paths: [], flag: "rescan" });
+        if (!isName) return;
+      }
+    }
+  }
+}
