@@ -67,11 +67,6 @@ export function describeFailure(error: unknown): Failure {
   };
 }
 
-/** Whether the ring caused an error, not one file: other files would fail too, and the command may succeed later. */
-export function isOfRing(error: unknown): boolean {
-  return error instanceof RingError && error.kind !== "conflict";
-}
-
 /** The exit code for `count` files. If all failed for the same reason, it names that reason. */
 export function exitCodeOf(failures: readonly Failure[], count: number): ExitCode {
   const [first] = failures;
@@ -145,3 +140,4 @@ function findCause<T extends Error>(
   }
   return undefined;
 }
+export { isOfRing } from "../sync/send/send.ts";

@@ -32,6 +32,7 @@ import { hashFile } from "../../sync/folder/read_file.ts";
 import { saveFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { counted, type Progress } from "../../sync/report.ts";
+import { findRecord } from "../../sync/ring_files.ts";
 import { countText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import { describeFailure, type Failure, failureJson } from "../failure.ts";
@@ -39,7 +40,6 @@ import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { isDrasticDeletion } from "./delete.ts";
 import { pipelined } from "./get.ts";
-import { findRecord } from "./list.ts";
 
 /** A file is saved under this name in the folder of the backup until it is complete. */
 const partName = ".ring-0.part";

@@ -1,28 +1,23 @@
 /** `ring delete`: deletes files, or all files in a folder of the ring. */
-import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { removalFacts } from "../../files/place_end.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import {
-  type Changed,
-  changeFiles,
-  changeInTurn,
-  deletionOf,
-  deployOf,
-  type FileChange,
-} from "../../sync/send/change.ts";
+import { areInBucket, canUndo } from "../../sync/places.ts";
+import { deployOf } from "../../sync/send/compare_again.ts";
+import { send, type SendOptions } from "../../sync/send/send.ts";
+import { type Deletion, deletionOf } from "../../sync/send/step.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
-import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { isFolderName } from "../flags/ring_names.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { isFolder } from "./get.ts";
 import { expandNames, type RemoteFile } from "./list.ts";
-import { areInBucket, canUndo, showPlace } from "./place.ts";
+import { showPlace } from "./place.ts";
+import { Tally } from "./tally.ts";
 
 /** Deletes files. If one fails, reports it and goes on. Asks before it deletes a folder that cannot be brought back. */
 export async function deleteFiles(
@@ -36,60 +31,50 @@ export async function deleteFiles(
     const outcome = { exitCode: exitCode.done, json: { command: "delete", ...json } };
     return await showPlace(context, { outcome, names, isGone: true });
   }
-  const results: Record<string, unknown>[] = [];
-  const failures: Failure[] = [];
-  const reports = {
-    report: context,
-    done: ({ name }: FileChange, { copies, stamp }: Changed) => {
-      context.print(`deleted ${name}${serversText(copies)}`);
-      results.push({ name, copies, stamp });
-    },
-    fail: ({ name }: Pick<FileChange, "name">, error: unknown) => {
-      const failure = describeFailure(error);
-      failures.push(failure);
-      results.push({ name, error: failureJson(failure) });
-      context.note(failure.message);
-    },
-  };
-  const { files, deploy } = await context.ask(async (client) => {
-    const deploy = await deployOf(client, names);
+  const tally = new Tally(context);
+  const { files, status } = await context.ask(async (client) => {
+    const status = names.some(isFolderName) ? await client.status() : undefined;
+    const found = await expandNames(client, names, {
+      fail: (folder, error) => tally.fail(folder, error),
+    });
     // A file that is named twice is deleted once.
-    const files = new Map(
-      (await expandNames(client, names, reports)).map((file) => [file.name, file]),
-    );
-    if (!yes && files.size > 0 && names.some(isFolderName)) {
-      await assertIntended(client, [...files.values()]);
-    }
-    return { files: [...files.values()], deploy };
+    return { files: [...new Map(found.map((file) => [file.name, file])).values()], status };
   });
+  if (!yes && files.length > 0 && status !== undefined) assertIntended(status, files);
+  const deleted = new Set<string>();
+  const carryOut = async (steps: readonly Deletion[], options: Omit<SendOptions, "report">) => {
+    const results = send(context, steps, { ...options, report: context });
+    for await (const result of tally.attempted(results)) {
+      const { name } = result.step;
+      if (result.type === "failed") tally.fail({ name }, result.error);
+      else {
+        const { copies, stamp } = result.answer;
+        context.print(`deleted ${name}${serversText(copies)}`);
+        tally.files.push({ name, copies, stamp });
+        deleted.add(name);
+      }
+    }
+  };
   // A file in a folder is deleted only if it is still the one that the list has shown.
   const records = files.flatMap(({ record }) => record ?? []);
-  await changeFiles(context, records.map((record) => removalOf(record, names)), {
-    ...reports,
-    deploy,
-  });
-  const others = files.filter(({ record }) => record === undefined).map(({ name }): FileChange => ({
-    ...{ name, lines: [{ name }] },
-    alone: (client) => client.delete(name),
-  }));
-  await changeInTurn(context, others, reports);
-  const failed = new Set(results.flatMap(({ name, error }) => error === undefined ? [] : [name]));
+  const removals = records.map((record) => removalOf(record, names));
+  await carryOut(removals, { mode: "together", status, deploy: status && deployOf(status, names) });
+  const others = files.filter(({ record }) => record === undefined);
+  await carryOut(others.map(({ name }) => ({ type: "delete", name })), { mode: "alone" });
   return await showPlace(context, {
     outcome: {
-      exitCode: exitCodeOf(failures, results.length),
-      json: { command: "delete", files: results },
+      exitCode: tally.exitCodeFor(tally.files.length),
+      json: { command: "delete", files: tally.files },
     },
-    ...{ names, isGone: true, hasChanged: failures.length < results.length },
-    deleted: records.filter(({ name }) => !failed.has(name)),
+    ...{ names, isGone: true, hasChanged: deleted.size > 0 },
+    deleted: records.filter(({ name }) => deleted.has(name)),
   });
 }
 
 /** The deletion of a file, which says whether its folder is among the `names` to delete: links to that end. */
-function removalOf(record: FileRecord, names: readonly string[]): FileChange {
-  const { lines, ...deletion } = deletionOf(record);
+function removalOf(record: FileRecord, names: readonly string[]): Deletion {
   const [place] = names.filter((name) => name.endsWith("/") && record.name.startsWith(name)).sort();
-  const more = place === undefined ? {} : { more: removalFacts(place) };
-  return { ...deletion, lines: lines.map((line) => ({ ...line, ...more })) };
+  return { ...deletionOf(record), ...(place !== undefined && { more: removalFacts(place) }) };
 }
 
 /** Deletes one file, whichever version it has. */
@@ -112,9 +97,9 @@ function serversText(copies: number | undefined): string {
 }
 
 /** Asks the user to confirm what cannot be undone. */
-async function assertIntended(client: RingClient, files: readonly RemoteFile[]): Promise<void> {
+function assertIntended(status: StatusAnswer, files: readonly RemoteFile[]): void {
   const records = files.flatMap(({ record }) => record ?? []);
-  if (canUndo(await client.status(), records)) return;
+  if (canUndo(status, records)) return;
   const names = files.map(({ name }) => name);
   const what = `${countText(files.length, ["file", "files"])}${namesText(names)}`;
   confirmDeletion(`${what}, which \`ring undo\` could not bring back`, "deleted");

@@ -15,6 +15,7 @@ import { accessFolder, printable } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { findPublic } from "../../sync/public_places.ts";
+import { findRecord } from "../../sync/ring_files.ts";
 import { dateText, sizeText } from "../../sync/words.ts";
 import { assertNoKey } from "../credential_files.ts";
 import { type ExitCode, exitCode, UsageError } from "../errors.ts";
@@ -30,7 +31,6 @@ import {
 import { readRingFolders } from "../flags/ring_names.ts";
 import { printLine, printNote, printText } from "../output.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
-import { findRecord } from "./list.ts";
 
 const folderFlags: readonly Flag[] = [
   {

@@ -1,5 +1,4 @@
 /** `ring list`: lists the files of the ring, or their locks. */
-import { Buffer } from "node:buffer";
 import type { RingClient } from "../../client/client.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -156,21 +155,4 @@ export async function expandNames(
     fail({ name }, error);
   }
   return files;
-}
-
-/** The record of the file with exactly this name. */
-export async function findRecord(
-  client: RingClient,
-  name: string,
-): Promise<FileRecord | undefined> {
-  for await (const record of client.list(name)) {
-    return record.name === name ? record : undefined;
-  }
-  return undefined;
-}
-
-/** Downloads a small file into memory. */
-export async function readFile(client: RingClient, name: string): Promise<Buffer> {
-  const { body } = await client.get(name);
-  return Buffer.concat(await Array.fromAsync(body, (chunk) => Buffer.from(chunk)));
 }

@@ -5,17 +5,16 @@
 import { Buffer } from "node:buffer";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
-import { lineOfRecord } from "../../protocol/change_list.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
-import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { factOf } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { findSecretPlace } from "../../protocol/records/secret_places.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
 import { confidentialIn } from "../../sync/folder/excluded_files.ts";
 import { isWithin } from "../../sync/folder/private_list.ts";
 import { textBytesMax } from "../../sync/folder/read_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
+import { factsChangeOf, type Step, stepOfLine } from "../../sync/send/step.ts";
 import { countText, numberText } from "../../sync/words.ts";
 import type { ClientContext } from "./client_context.ts";
 import { pipelined } from "./get.ts";
@@ -30,8 +29,8 @@ export interface Opening {
   readonly files: readonly string[];
   /** The files and folders with secrets. */
   readonly secrets: readonly string[];
-  /** The lines of a change that make the secrets private by themselves. */
-  readonly lines: readonly ListedFile[];
+  /** The steps that make the secrets private by themselves. */
+  readonly steps: readonly Step[];
 }
 
 /**
@@ -50,12 +49,12 @@ export async function planOpening(
   },
 ): Promise<Opening> {
   const records = (await collectFiles(client.list(folder))).filter(isOpened);
-  const secrets = new Map<string, ListedFile>();
+  const secrets = new Map<string, Step>();
   const close = (record: FileRecord, place: string) => {
     if (named.includes(place) || named.includes(record.name)) return;
     secrets.set(
       place,
-      place.endsWith("/") ? markerLine(place, "private") : closing(client, record),
+      place.endsWith("/") ? stepOfLine(markerLine(place, "private")) : closing(client, record),
     );
   };
   const others: FileRecord[] = [];
@@ -71,11 +70,11 @@ export async function planOpening(
     if (record && confidentialIn(Buffer.concat(chunks), name) !== undefined) close(record, name);
   }
   const files = others.map(({ name }) => name).filter((name) => !secrets.has(name));
-  return { folder, files, secrets: [...secrets.keys()], lines: [...secrets.values()] };
+  return { folder, files, secrets: [...secrets.keys()], steps: [...secrets.values()] };
 }
 
-/** The line that makes a file private by itself. */
-function closing(client: RingClient, record: FileRecord): ListedFile {
+/** The step that makes a file private by itself. */
+function closing(client: RingClient, record: FileRecord): Step {
   const isMounted = factOf(record, "mounted");
   if (isMounted || client.secret?.user !== undefined) {
     throw new LocalError(
@@ -83,8 +82,7 @@ function closing(client: RingClient, record: FileRecord): ListedFile {
         `${isMounted ? "in a bucket" : "with a key"}: move it to another folder first`,
     );
   }
-  const line = lineOfRecord(record);
-  return { ...line, replaces: record.stamp, more: withFacts(line.more, { acl: "private" }) };
+  return factsChangeOf(record, { acl: "private" });
 }
 
 /** Lists the files that were opened, and the secrets. `closed` are the places that are still protected. */

@@ -1,11 +1,10 @@
 /** The last lines of a command that has changed files: how to undo it, and the address of the files. */
 import type { RingClient } from "../../client/client.ts";
 import { BusyError, RingError } from "../../client/ring_error.ts";
-import { encodeReference } from "../../protocol/records/name.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
-import { bytesOfVersion } from "../../storage/version_rules.ts";
+import { areInBucket, commonName, urlOf } from "../../sync/places.ts";
 import { reportPrivate } from "../../sync/report.ts";
 import { countText, namesText } from "../../sync/words.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
@@ -107,43 +106,4 @@ async function findLost(client: RingClient, command: string): Promise<readonly s
     throw error;
   }
 }
-
-/** Whether a server keeps so many deleted files that the command can be undone. */
-export function canUndo(
-  { undoBytes = 0, mounts }: Pick<StatusAnswer, "undoBytes" | "mounts">,
-  deleted: readonly Pick<FileRecord, "name" | "size">[],
-): boolean {
-  if (areInBucket(deleted, mounts)) return false;
-  return undoBytes > deleted.reduce((sum, record) => sum + bytesOfVersion(record), 0);
-}
-
-/** Whether one of these files is in a bucket. The ring keeps no older versions there. */
-export function areInBucket(
-  files: readonly Pick<FileRecord, "name">[],
-  mounts: readonly string[] = [],
-): boolean {
-  return files.some(({ name }) => mounts.some((folder) => name.startsWith(folder)));
-}
-
-/** The name if there is only one, else that of the folder that has them all; empty for all files of the ring. */
-export function commonName([first = "", ...others]: readonly string[]): string {
-  return others.reduce((common, name) => {
-    let length = 0;
-    while (length < common.length && common[length] === name[length]) length++;
-    return common.slice(0, common.lastIndexOf("/", length - 1) + 1);
-  }, first);
-}
-
-/** The address of a file or a folder; `undefined` if the server does not show it. */
-export function urlOf(
-  name: string,
-  { sites, members, id }: Pick<StatusAnswer, "sites" | "members" | "id">,
-): string | undefined {
-  // Older servers only tell where their page is, which usually is the same place.
-  const web = members.find((member) => member.id === id)?.web;
-  const known = sites ?? (web === undefined ? [] : [{ url: web, folder: "" }]);
-  const [site] = known.filter(({ folder }) => name.startsWith(folder))
-    .toSorted((a, b) => b.folder.length - a.folder.length);
-  if (site === undefined) return undefined;
-  return site.url + encodeReference(name.slice(site.folder.length));
-}
+export { areInBucket };

@@ -1,20 +1,22 @@
 /** `ring private` and `ring public`: say and change who may read a folder or a file. */
 import type { RingClient } from "../../client/client.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
-import { lineOfRecord } from "../../protocol/change_list.ts";
+import { listedFilesMax } from "../../protocol/change_list.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
-import { type Acl, factOf, withFacts } from "../../protocol/records/facts.ts";
+import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import { foldersOf, printable, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
 import { isWithin } from "../../sync/folder/private_list.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { findPrivateAbove, listPrivateFolders } from "../../sync/public_places.ts";
-import { compareAndChange } from "../../sync/send/change.ts";
+import { findRecord } from "../../sync/ring_files.ts";
+import { compareAndChange } from "../../sync/send/compare_again.ts";
 import { assertHasSecret, assertKeepsPrivate } from "../../sync/send/private_places.ts";
-import { namesText } from "../../sync/words.ts";
+import { sendAll } from "../../sync/send/send.ts";
+import { factsChangeOf, type Step, stepOfLine } from "../../sync/send/step.ts";
+import { namesText, numberText } from "../../sync/words.ts";
 import { type ExitCode, exitCode } from "../errors.ts";
 import type { FlagTable } from "../flags/parse_flags.ts";
 import { isFolderName, readNames } from "../flags/ring_names.ts";
@@ -22,7 +24,6 @@ import { printLine, printNote } from "../output.ts";
 import { runCommand } from "../run_command.ts";
 import type { ClientContext } from "./client_context.ts";
 import { findKnownRing, ringFlags } from "./known_ring.ts";
-import { findRecord } from "./list.ts";
 import { type Opening, planOpening, reportOpening } from "./opened_files.ts";
 import {
   type AccessChange,
@@ -134,25 +135,18 @@ export async function setAcl(
 ): Promise<void> {
   const verb = acl === "private" ? "private" : "public";
   context.beginCommand(`${verb} ${names.join(" ")}`);
-  await context.ask(async (client) => {
-    const status = await client.status();
-    // A copy of a file with a password can be private in a ring without a secret, too.
-    if (acl === "private") assertHasSecret(client);
-    assertKeepsPrivate(status);
-    const { change, openings } = await compareAndChange(context, async () => {
-      const lines: ListedFile[] = [];
-      for (const name of names) if (name !== "/") lines.push(await lineOf(client, name, acl));
-      const places = lines.map(({ name }) => placeOf(name) ?? name);
-      const change = { places: names.includes("/") ? ["", ...places] : places, acl, status };
-      const ofRing = planPrivacy(client, change);
-      const openings = acl === "private" ? [] : await planOpenings(client, change);
-      // The openings of a folder and of the whole ring can have the same secrets.
-      const all = [...openings.flatMap(({ lines }) => lines), ...lines, ...ofRing];
-      const list = [...new Map(all.map((line) => [line.name, line])).values()];
-      if (list.length > 0) await client.change(list);
-      if (acl === "private") await assertClosed(client, lines);
-      return { change, openings };
+  using _ = context.keepConnection();
+  const { change, openings } = await compareAndChange(context, async () => {
+    const plan = await context.ask((client) => planAccess(client, names, acl));
+    await sendAll(context, plan.steps, {
+      mode: "whole",
+      report: context,
+      status: plan.change.status,
     });
+    if (acl === "private") await context.ask((client) => assertClosed(client, plan.change.places));
+    return plan;
+  });
+  await context.ask(async (client) => {
     for (const place of change.places) {
       context.print(`${verb} ${place || "/"}`);
       const opening = openings.find(({ folder }) => folder === place);
@@ -160,6 +154,30 @@ export async function setAcl(
     }
     for (const sentence of describePrivacyChange(client, change)) context.note(sentence);
   });
+}
+
+/** Plans the steps that set who may read folders and files. */
+async function planAccess(
+  client: RingClient,
+  names: readonly string[],
+  acl: Acl,
+): Promise<{ change: AccessChange; openings: readonly Opening[]; steps: readonly Step[] }> {
+  const status = await client.status();
+  // A copy of a file with a password can be private in a ring without a secret, too.
+  if (acl === "private") assertHasSecret(client);
+  assertKeepsPrivate(status);
+  const named: Step[] = [];
+  for (const name of names) if (name !== "/") named.push(await stepOf(client, name, acl));
+  const places = named.map(({ name }) => placeOf(name) ?? name);
+  const change = { places: names.includes("/") ? ["", ...places] : places, acl, status };
+  const ofRing = planPrivacy(client, change).map(stepOfLine);
+  const openings = acl === "private" ? [] : await planOpenings(client, change);
+  // The openings of a folder and of the whole ring can have the same secrets.
+  const all = [...openings.flatMap(({ steps }) => steps), ...named, ...ofRing];
+  const steps = [...new Map(all.map((step) => [step.name, step])).values()];
+  // With several lists, a folder could be open before its secrets are closed.
+  if (steps.length <= listedFilesMax) return { change, openings, steps };
+  throw new LocalError(`Cannot change more than ${numberText(listedFilesMax)} files at once`);
 }
 
 /** Plans to open those folders of a change that are private now: by themselves, or with the whole ring. */
@@ -195,9 +213,9 @@ async function planOpenings(
  *
  * @throws {ChangedError} If such an upload has replaced one of them.
  */
-async function assertClosed(client: RingClient, lines: readonly ListedFile[]): Promise<void> {
-  for (const { name } of lines) {
-    const file = placeOf(name) === name ? await findRecord(client, name) : undefined;
+async function assertClosed(client: RingClient, places: readonly string[]): Promise<void> {
+  for (const name of places) {
+    const file = name === "" || isFolderName(name) ? undefined : await findRecord(client, name);
     if (file === undefined || factOf(file, "acl") === "private") continue;
     throw new ChangedError([name]);
   }
@@ -229,16 +247,14 @@ async function reportClosed(
   );
 }
 
-/** The line of a change that sets the permission of a file; or of a folder, by its marker. */
-async function lineOf(client: RingClient, name: string, acl: Acl): Promise<ListedFile> {
+/** The step that sets the permission of a file; or of a folder, by its marker. */
+async function stepOf(client: RingClient, name: string, acl: Acl): Promise<Step> {
   const file = isFolderName(name) ? undefined : await findRecord(client, name);
   if (file !== undefined) {
     if (factOf(file, "mounted")) {
       throw new LocalError(`${quoteText(name)} is in a bucket: make its folder private`);
     }
-    const line = lineOfRecord(file);
-    const more = withFacts(line.more, { acl, aclFrom: undefined });
-    return { ...line, name, replaces: file.stamp, more };
+    return factsChangeOf(file, { acl, aclFrom: undefined });
   }
   const folder = name.replace(/\/$/, "");
   if (!isFolderName(name) && (await client.list(`${folder}/`).next()).done) {
@@ -253,5 +269,5 @@ async function lineOf(client: RingClient, name: string, acl: Acl): Promise<Liste
       `${quoteText(`${folder}/`)} stays private, as it is in ${quoteText(above)}, which is private`,
     );
   }
-  return markerLine(`${folder}/`, acl);
+  return stepOfLine(markerLine(`${folder}/`, acl));
 }

@@ -3,12 +3,13 @@ import { collectFiles } from "../../client/files_limit.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { OldPasswords, reportOpened } from "../../sync/deploy/removed_passwords.ts";
+import { urlOf } from "../../sync/places.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { confirmDrastic } from "./delete.ts";
-import { showPlace, urlOf } from "./place.ts";
+import { showPlace } from "./place.ts";
 
 /** How many digits of a hash are the ID of a preview. */
 const idDigits = 12;

@@ -1,15 +1,16 @@
 /** `ring undo` and `ring restore`: bring files back as they were. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { lineOfStep } from "../../protocol/change_list.ts";
+import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import type { Deploy, PlannedStep } from "../../ring/request.ts";
-import { changeFiles, deployOf, type FileChange } from "../../sync/send/change.ts";
+import type { PlannedStep } from "../../ring/request.ts";
+import { deployOf } from "../../sync/send/compare_again.ts";
+import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
+import type { Step } from "../../sync/send/step.ts";
 import { countText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
-import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
+import { describeFailure, failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { formatAgo, formatTime } from "../flags/past_time.ts";
 import { isFolderName } from "../flags/ring_names.ts";
@@ -17,6 +18,7 @@ import type { ClientContext, Outcome } from "./client_context.ts";
 import { confirmDeletion } from "./delete.ts";
 import { describeCommand, findCommand, resolveTime } from "./history.ts";
 import { showPlace } from "./place.ts";
+import { Tally } from "./tally.ts";
 
 /** Takes back a command. */
 export async function undoCommand(
@@ -65,21 +67,26 @@ export async function restoreFiles(
   { name, at, dryRun }: ClientAction & { type: "restore" },
 ): Promise<Outcome> {
   const prefix = name === "/" ? "" : name;
-  const { steps, time, deploy } = await context.askPast(async (client) => {
-    const deploy = await deployOf(client, [name]);
+  const { steps, time, status } = await context.askPast(async (client) => {
+    const status = isFolderName(name) ? await client.status() : undefined;
     const time = await resolveTime(client, at);
     const purpose = `restore ${name} as of ${formatTime(time)}`;
     const { steps } = await client.plan({ prefix, at: time, partial: true }, purpose);
     if (steps.every(({ to, lost }) => to === undefined && !lost)) {
       await assertExisted(client, { name, prefix, time, deletions: steps.length });
     }
-    return { steps, time, deploy };
+    return { steps, time, status };
   });
   context.print(`${name} as of ${formatTime(time)}`);
   const json = { command: "restore", name, at: new Date(time) };
   if (dryRun) return printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
-  return await carryOut(context, { steps, json, deploy });
+  return await carryOut(context, {
+    steps,
+    json,
+    status,
+    deploy: status && deployOf(status, [name]),
+  });
 }
 
 /**
@@ -171,20 +178,11 @@ function summary(
   return parts.join(", ") || "nothing to do";
 }
 
-/** A file to store again, or to delete. */
-interface Restored extends FileChange {
-  readonly to: FileRecord | undefined;
-}
-
-/** The change that carries out a step. The servers have the older versions, so no content is sent. */
-function changeOf(step: PlannedStep): Restored {
-  const { item: name, replaces, to } = step;
-  const condition = { replaces };
-  return {
-    ...{ name, to, lines: [lineOfStep(step)] },
-    alone: (client) =>
-      to === undefined ? client.delete(name, condition) : client.restore(to, condition),
-  };
+/** The step for `send`. The servers have the older versions, so no content is sent. */
+function stepOf({ item: name, replaces, to, more }: PlannedStep): Step {
+  return to === undefined
+    ? { type: "delete", name, replaces, ...optional("more", more) }
+    : { type: "restore", name, replaces, version: to };
 }
 
 const fullText = "Nothing was changed, and the older versions stay: delete other files, " +
@@ -198,47 +196,40 @@ function lacksRoom({ message }: Pick<Error, "message">): boolean {
 /** Carries out the steps of a plan. Files that others have changed since then stay, and are named. */
 async function carryOut(
   context: ClientContext,
-  { steps, json, deploy }: {
+  { steps, json, ...options }: Pick<SendOptions, "status" | "deploy"> & {
     steps: readonly PlannedStep[];
     json: Record<string, unknown>;
-    deploy?: Deploy | undefined;
   },
 ): Promise<Outcome> {
-  const files: Record<string, unknown>[] = [];
-  const failures: Failure[] = [];
+  const tally = new Tally(context);
+  const { files, failures } = tally;
   const counts = { restored: 0, deleted: 0 };
-  const fail = (name: string, error: unknown) => {
-    const failure = describeFailure(error);
-    failures.push(failure);
-    files.push({ name, error: failureJson(failure) });
-    context.note(failure.message);
-  };
   for (const step of steps) {
     const obstacle = obstacleTo(step);
-    if (obstacle !== undefined) fail(step.item, obstacle);
+    if (obstacle !== undefined) tally.fail({ name: step.item }, obstacle);
   }
-  const open = steps.filter((step) => obstacleTo(step) === undefined);
-  const changing = changeFiles(context, open.map(changeOf), {
-    deploy,
-    report: context,
-    done: ({ name, to }, { stamp }) => {
-      context.print(to === undefined ? `deleted ${name}` : `restored ${name} ${sizeText(to.size)}`);
-      files.push(
-        to === undefined
-          ? { name, deleted: true, stamp }
-          : { name, size: to.size, sha256: to.sha256, stamp },
-      );
-      counts[to === undefined ? "deleted" : "restored"]++;
-    },
-    fail: ({ name, to }, error) => {
-      const isGone = to === undefined && error instanceof RingError && error.kind === "notFound";
-      if (!isGone) fail(name, error);
-    },
-  });
-  await changing.catch((error) => {
-    if (lacksRoom(error)) context.note(fullText);
+  const open = steps.filter((step) => obstacleTo(step) === undefined).map(stepOf);
+  const results = send(context, open, { ...options, mode: "together", report: context });
+  try {
+    for await (const result of tally.attempted(results)) {
+      const { step, step: { name } } = result;
+      if (result.type === "failed") {
+        if (!isGone(result)) tally.fail({ name }, result.error);
+      } else if (step.type === "restore") {
+        const { size, sha256 } = step.version;
+        context.print(`restored ${name} ${sizeText(size)}`);
+        files.push({ name, size, sha256, stamp: result.answer.stamp });
+        counts.restored++;
+      } else {
+        context.print(`deleted ${name}`);
+        files.push({ name, deleted: true, stamp: result.answer.stamp });
+        counts.deleted++;
+      }
+    }
+  } catch (error) {
+    if (error instanceof Error && lacksRoom(error)) context.note(fullText);
     throw error;
-  });
+  }
   const hasChanged = counts.restored + counts.deleted > 0;
   if (hasChanged || steps.length === 0) context.print(summary(counts));
   if (!hasChanged) {
@@ -248,7 +239,7 @@ async function carryOut(
         : "Nothing was changed. `ring log` shows all commands: `ring undo` and --at take their IDs",
     );
   }
-  const outcome = { exitCode: exitCodeOf(failures, steps.length), json: { ...json, files } };
+  const outcome = { exitCode: tally.exitCodeFor(steps.length), json: { ...json, files } };
   const names = files.flatMap(({ name, error }) =>
     typeof name === "string" && error === undefined ? [name] : []
   );

@@ -29,11 +29,12 @@ import { listBackups } from "../../sync/backup/kept_backups.ts";
 import type { LocalFailure } from "../../sync/folder/local_files.ts";
 import { hashFile } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
+import { areInBucket } from "../../sync/places.ts";
+import { findRecord } from "../../sync/ring_files.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
-import { findRecord } from "./list.ts";
-import { areInBucket, showPlace } from "./place.ts";
+import { showPlace } from "./place.ts";
 import { Uploads } from "./put.ts";
 
 /** How many of the ring's own files are stored at the same time. */
@@ -124,7 +125,7 @@ export async function restoreBackup(
   if (closing.length > 0) await context.ask((client) => client.change(closing));
   if (privacy.remark !== undefined) context.remark(privacy.remark);
   await keepProtected(context, { backed, restored: tasks, readersOf });
-  await uploads.change(tasks, { path: folder });
+  await uploads.change(tasks.map((task) => ({ type: "upload", ...task })), { path: folder });
   if (!uploads.canRetry) await context.ask((client) => putOwn(client, others));
   const outcome = conclude((putCount) =>
     `${folder}: ${numberText(putCount)} restored, ${numberText(same)} unchanged`

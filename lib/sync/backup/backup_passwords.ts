@@ -5,12 +5,12 @@ import { collectFiles } from "../../client/files_limit.ts";
 import type { Remote } from "../../client/remote.ts";
 import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
-import { lineOfRecord } from "../../protocol/change_list.ts";
-import { withFacts } from "../../protocol/records/facts.ts";
 import { headersName, isHeadersFile } from "../../protocol/records/name.ts";
-import type { ListedFile, Replaceable } from "../../ring/request.ts";
+import type { Replaceable } from "../../ring/request.ts";
 import { isWithin } from "../folder/private_list.ts";
-import { sendLists } from "../send/change.ts";
+import type { Report } from "../report.ts";
+import { sendAll } from "../send/send.ts";
+import { factsChangeOf, type Step } from "../send/step.ts";
 import type { BackedFile } from "./backup_list.ts";
 import type { ReadersOf } from "./backup_readers.ts";
 
@@ -22,24 +22,21 @@ interface Restore {
 }
 
 /** Makes those files private that are not in the backup, and would lose their password. */
-export async function keepProtected(remote: Remote, restore: Restore): Promise<void> {
+export async function keepProtected(context: Remote & Report, restore: Restore): Promise<void> {
   for (const { name, replaces } of restore.restored) {
     if (!isHeadersFile(name) || replaces === "") continue;
-    await remote.ask(async (client) => {
-      const lines = await findOpened(client, name, restore);
-      if (lines.length === 0) return;
-      await sendLists(client, lines, { deploy: undefined, noteStep: () => {} });
-      for (const { name } of lines) remote.madePrivate.add(name);
-    });
+    const steps = await context.ask((client) => findOpened(client, name, restore));
+    if (steps.length > 0) await sendAll(context, steps, { mode: "whole", report: context });
+    for (const { name } of steps) context.madePrivate.add(name);
   }
 }
 
-/** Finds the files that would become public when this `_headers` is replaced. Returns lines that make them private. */
+/** Finds the files that would become public when this `_headers` is replaced. Returns steps that make them private. */
 async function findOpened(
   client: RingClient,
   name: string,
   { backed, readersOf }: Restore,
-): Promise<readonly ListedFile[]> {
+): Promise<readonly Step[]> {
   const { body } = await client.get(name);
   const chunks = await Array.fromAsync(body, (chunk) => Buffer.from(chunk));
   const headers = new SiteHeaders(decodeRules(Buffer.concat(chunks)));
@@ -52,9 +49,5 @@ async function findOpened(
   return records.filter(({ name }) =>
     !known.has(name) && headers.protectionOf(`/${name.slice(folder.length)}`) !== undefined &&
     readersOf({ name }) === undefined && !closed.some((place) => isWithin(name, place))
-  ).map((record) => {
-    const line = lineOfRecord(record);
-    const more = withFacts(line.more, { acl: "private", aclFrom: record.name });
-    return { ...line, replaces: record.stamp, more };
-  });
+  ).map((record) => factsChangeOf(record, { acl: "private", aclFrom: record.name }));
 }

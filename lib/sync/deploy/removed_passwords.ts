@@ -1,6 +1,4 @@
 /** Removed passwords: finds the files that become public because an upload replaces or deletes a `_headers`. */
-import { findRecord, readFile } from "../../cli/client/list.ts";
-import { commonName } from "../../cli/client/place.ts";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import type { Remote } from "../../client/remote.ts";
@@ -12,8 +10,10 @@ import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { headersName, isHeadersFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isWithin } from "../folder/private_list.ts";
+import { commonName } from "../places.ts";
 import { findPublic } from "../public_places.ts";
 import type { Report } from "../report.ts";
+import { findRecord, readFile } from "../ring_files.ts";
 import { countText, namesText } from "../words.ts";
 
 /** Files `_headers`, by their names. */

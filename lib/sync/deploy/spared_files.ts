@@ -7,7 +7,6 @@
  *
  * The privacy of a whole ring spares nothing: its site is private, too.
  */
-import { findRecord, readFile } from "../../cli/client/list.ts";
 import type { ClientAction } from "../../cli/flags/client_actions.ts";
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
@@ -19,6 +18,7 @@ import { foldersOf } from "../../protocol/records/name.ts";
 import { originOf, putByOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Report } from "../report.ts";
+import { findRecord, readFile } from "../ring_files.ts";
 import { countText, namesText, shellWord } from "../words.ts";
 
 /** The longest `ring delete` that is printed, in characters. */

@@ -2,9 +2,9 @@
  * Holds back the deletions that `ring undo` could not take back, as the servers lack the room for their versions. Nobody
  * watches a mirror, so it cannot ask: the files stay in the ring until a person deletes them there.
  */
-import { canUndo, commonName } from "../../cli/client/place.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { LocalError } from "../local_error.ts";
+import { canUndo, commonName } from "../places.ts";
 import { countText, shellWord, sizeText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import type { Entry, RingStep } from "./plan.ts";

@@ -8,7 +8,6 @@
  *    that no site may have, such as passwords, and somebody may have opened the folder, or replaced the ring.
  */
 import { basename, resolve } from "node:path";
-import { areInBucket, urlOf } from "../../cli/client/place.ts";
 import type { ClientAction } from "../../cli/flags/client_actions.ts";
 import { printLine } from "../../cli/output.ts";
 import type { RingClient } from "../../client/client.ts";
@@ -18,6 +17,7 @@ import { markerLine } from "../../protocol/own_files/marker.ts";
 import { isOwnFile, nameError, printable, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
+import { areInBucket, urlOf } from "../places.ts";
 import { findPrivateAbove, findPublic } from "../public_places.ts";
 import type { Report } from "../report.ts";
 import { assertHasSecret, assertKeepsPrivate } from "../send/private_places.ts";

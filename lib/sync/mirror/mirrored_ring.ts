@@ -4,7 +4,6 @@
  * It waits for changes at one server (WATCH). At the start, and when it may have missed some, it compares the list of all
  * files with the state. It uses the names of the folder: without the prefix, and with composed accents.
  */
-import { areInBucket } from "../../cli/client/place.ts";
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
@@ -12,6 +11,7 @@ import { nameError } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import type { Clock } from "../clock.ts";
+import { areInBucket } from "../places.ts";
 import type { Alarm } from "./alarm.ts";
 import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
 import { findNewest } from "./ring_versions.ts";

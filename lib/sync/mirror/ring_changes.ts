@@ -340,7 +340,12 @@ export class RingChanges {
       if ((await client.status()).packs === undefined) return steps;
       const stepOf = new Map<UploadTask, Put>(steps.map((step) => {
         const size = contents.get(step.name)?.facts.size ?? 0;
-        return [{ path: tree.pathOf(step.name), name: ring.nameInRing(step.name), size }, step];
+        return [{
+          type: "upload",
+          path: tree.pathOf(step.name),
+          name: ring.nameInRing(step.name),
+          size,
+        }, step];
       }));
       const left = await putPacks(client, [...stepOf.keys()], {
         limit: new UploadLimit(),

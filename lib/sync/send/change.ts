@@ -3,22 +3,17 @@
  *
  * The ring cannot do it for files in buckets, and while a server of an older version is in the ring.
  */
-import { areInBucket, commonName } from "../../cli/client/place.ts";
-import { isFolderName } from "../../cli/flags/ring_names.ts";
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { ChangedError, RefusedError, RingError } from "../../client/ring_error.ts";
 import { listedFilesMax } from "../../protocol/change_list.ts";
 import { orderChanges } from "../../protocol/change_order.ts";
-import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
+import { areInBucket } from "../places.ts";
 import type { Report } from "../report.ts";
-import { countText, namesText } from "../words.ts";
-
-/** How often a command compares files at most, while others change them or deploy their folder at the same time. */
-const comparisonsMax = 10;
+import { countText } from "../words.ts";
 
 /** A file to change. */
 export interface FileChange {
@@ -37,39 +32,6 @@ export interface ChangeReports<Change> {
   readonly report: Report;
   readonly done: (change: Change, answer: Changed) => void;
   readonly fail: (change: Change, error: unknown) => void;
-}
-
-/**
- * Calls `change`, which looks at files and then changes them. If somebody else has changed them meanwhile, or deployed
- * their folder, calls it again.
- */
-export async function compareAndChange<Result>(
-  report: Report,
-  change: () => Promise<Result>,
-): Promise<Result> {
-  for (let comparisons = 1;; comparisons++) {
-    try {
-      return await change();
-    } catch (error) {
-      if (!(error instanceof ChangedError) || comparisons === comparisonsMax) throw error;
-      const names = namesText(error.changed);
-      report.note(`Somebody else has changed files in the meantime${names}: comparing again`);
-    }
-  }
-}
-
-/**
- * The deploy that a change of whole folders is: the ring refuses it if somebody else has deployed them since this call.
- * So call this before you list them. Returns `undefined` if all `names` are those of files.
- */
-export async function deployOf(
-  client: RingClient,
-  names: readonly string[],
-): Promise<Deploy | undefined> {
-  if (!names.some(isFolderName)) return undefined;
-  const { deployed } = await client.status();
-  const folder = commonName(names.map((name) => name === "/" ? "" : name));
-  return { folder, ...optional("since", deployed) };
 }
 
 /** The deletion of a file, if it is still the same. */
@@ -266,3 +228,4 @@ export async function changeInTurn<Change extends FileChange>(
   const files = countText(left, ["file stays as it is", "files stay as they are"]);
   report.note(`Because of these errors, ${files}. Run the command again`);
 }
+export { compareAndChange } from "./compare_again.ts";

@@ -4,12 +4,14 @@
  * The first packs are small, and later ones grow while the ring answers quickly. On a slow link a large pack would take
  * longer than the time after which a server sends it again, and make the link slower.
  */
-import type { UploadTask } from "../../cli/client/put.ts";
 import type { KeptFile, RingClient, SmallFile } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import type { UploadLimit } from "../../client/upload_limit.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
 import { readSmallFile } from "../folder/read_file.ts";
-import type { UploadLimit } from "../../client/upload_limit.ts";
+import type { Upload as UploadStep } from "./step.ts";
+
+type Upload = Omit<UploadStep, "type">;
 
 /** How many packs are sent at the same time at most, over one connection. */
 const packsMax = 8;
@@ -22,11 +24,11 @@ const quickMs = 250;
 
 /** A small file that was read. */
 interface ReadFile extends SmallFile {
-  readonly task: UploadTask;
+  readonly task: Upload;
 }
 
 /** Whether a file may be sent with others. */
-export function isSmall({ source, size }: UploadTask): boolean {
+export function isSmall({ source, size }: Upload): boolean {
   return source === undefined && size <= inlineBytesMax;
 }
 
@@ -36,13 +38,13 @@ export function isSmall({ source, size }: UploadTask): boolean {
  */
 export async function putPacks(
   client: RingClient,
-  tasks: readonly UploadTask[],
+  tasks: readonly Upload[],
   { limit, done }: {
     readonly limit: UploadLimit;
-    readonly done: (task: UploadTask, kept: KeptFile & { readonly size: number }) => void;
+    readonly done: (task: Upload, kept: KeptFile & { readonly size: number }) => void;
   },
-): Promise<readonly UploadTask[]> {
-  const sent = new Set<UploadTask>();
+): Promise<readonly Upload[]> {
+  const sent = new Set<Upload>();
   const queue = new SmallFiles(tasks.filter(isSmall));
   let [bytesMax, isRefused] = [bytesAtFirst, false];
   const work = async () => {
@@ -85,11 +87,11 @@ function bytesIn(files: readonly SmallFile[]): number {
 
 /** Reads small files when they are sent. Leaves out those that cannot be read, or have grown too large. */
 class SmallFiles {
-  readonly #tasks: Iterator<UploadTask, unknown>;
+  readonly #tasks: Iterator<Upload, unknown>;
   /** A file that was read, but did not fit into the last pack. */
   #read: ReadFile | undefined;
 
-  constructor(tasks: readonly UploadTask[]) {
+  constructor(tasks: readonly Upload[]) {
     this.#tasks = tasks.values();
   }
 

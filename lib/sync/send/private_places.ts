@@ -6,7 +6,7 @@ import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Readers, StatusAnswer } from "../../ring/request.ts";
-import type { LocalFiles } from "../folder/local_files.ts";
+import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { isWithin, privateListName } from "../folder/private_list.ts";
 import { LocalError } from "../local_error.ts";
 
@@ -98,6 +98,16 @@ export async function closeFolders(
   if (folders.length === 0) return;
   await remote.ask((client) => client.change(folders));
   for (const { name } of folders) remote.madePrivate.add(placeOf(name) ?? name);
+}
+
+/** The error for a private file that only a single PUT could upload. */
+export function cannotHide({ path }: Pick<LocalFile, "path">): LocalError {
+  return new LocalError(
+    `Cannot put ${
+      quoteText(path)
+    }: it is private by the list in ${privateListName}, and everybody could read it in ` +
+      "this folder of a bucket",
+  );
 }
 
 function isAmong(name: string, places: readonly string[]): boolean {

@@ -1,13 +1,13 @@
 /** Uploads one file with a PUT of its own. Many small files travel in packs instead: see `packs.ts`. */
-import type { UploadTask } from "../../cli/client/put.ts";
 import type { RingClient } from "../../client/client.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import type { FileAnswer, Readers } from "../../ring/request.ts";
+import type { FileAnswer } from "../../ring/request.ts";
 import type { KnownFiles } from "../folder/known_files.ts";
-import { BucketHash, hashFile, openFile } from "../folder/read_file.ts";
+import { BucketHash, hashFile, openFile, type UploadSource } from "../folder/read_file.ts";
 import { localFailure } from "../local_error.ts";
 import { counted, type Progress } from "../report.ts";
+import type { Upload } from "./step.ts";
 
 /**
  * The least size of a file that is hashed before its upload, in bytes: the ring may have it from a command that was
@@ -15,50 +15,77 @@ import { counted, type Progress } from "../report.ts";
  */
 const keptBytesMin = 1024 * 1024;
 
+/** A file has changed since its step was planned. */
+export class FileChangedError extends Error {
+  override readonly name = "FileChangedError";
+}
+
 /**
- * Uploads a file; with `beside`, to the staging area. `known` records the tag that a bucket gives the file.
+ * Uploads a file; with `beside`, to the staging area. `tags` gets the tag that a bucket gives the file.
  *
- * @throws {LocalError} if the file cannot be read.
+ * @throws {FileChangedError} if it does not have the expected content.
+ * @throws {LocalError} if it cannot be read.
  * @throws {RingError} if the ring refuses it, or does not answer.
  */
 export async function putFile(
   client: RingClient,
-  { task, progress, beside, known, readers }: {
-    readonly task: UploadTask;
-    readonly progress: Progress;
-    readonly beside: boolean;
-    readonly known: KnownFiles | undefined;
-    readonly readers?: Readers | undefined;
-  },
-): Promise<{ answer: FileAnswer; size: number }> {
-  const { name, path } = task;
+  step: Upload,
+  options: PutFileOptions,
+): Promise<FileAnswer & { readonly size: number }> {
+  const { name, path, expected } = step;
+  const isUnchanged = () => expected?.isUnchanged() ?? true;
   try {
-    using source = task.source ?? await openFile(path);
-    const { size, modified } = source;
-    if (beside && size >= keptBytesMin) {
-      const answer = await client.keep(name, await hashFile(path));
-      if (answer !== undefined) {
-        progress.add(size);
-        return { answer: { ...answer, ...optional("modified", modified) }, size };
+    using source = step.source ?? await openFile(path);
+    if (isUnchanged()) {
+      const answer = await putSource(client, { ...step, source }, options);
+      if (expected === undefined || answer.sha256 === expected.sha256) {
+        options.progress.addFile();
+        return { ...answer, size: source.size };
       }
     }
-    const md5 = known && new BucketHash(size);
-    if (source.body instanceof Uint8Array) md5?.update(source.body);
-    const body = source.body instanceof Uint8Array
-      ? source.body
-      : hashed(counted(source.body, progress), md5);
-    const answer = await client.put(name, {
-      ...{ size, body },
-      ...optional("modified", modified),
-      ...(beside ? { beside } : optional("replaces", task.replaces)),
-      ...(!beside && optional("readers", readers)),
-    });
-    if (source.body instanceof Uint8Array) progress.add(size);
-    if (md5 && answer.etag !== undefined) known.noteTag(md5.digest(), answer.etag);
-    return { answer, size };
   } catch (cause) {
-    throw localFailure(cause, `read ${quoteText(path)}`);
+    if (isUnchanged()) throw localFailure(cause, `read ${quoteText(path)}`);
   }
+  throw new FileChangedError(name);
+}
+
+interface PutFileOptions {
+  readonly progress: Progress;
+  readonly beside?: boolean;
+  readonly tags?: KnownFiles | undefined;
+}
+
+async function putSource(
+  client: RingClient,
+  step: Upload & { readonly source: UploadSource },
+  { progress, beside = false, tags }: PutFileOptions,
+): Promise<FileAnswer> {
+  const { name, path, expected, mirrored, source: { size, modified, body: bytes } } = step;
+  if (beside && size >= keptBytesMin) {
+    const answer = await client.keep(name, expected?.sha256 ?? await hashFile(path));
+    if (answer !== undefined) {
+      progress.add(size);
+      return { ...answer, ...optional("modified", modified) };
+    }
+  }
+  const md5 = tags && new BucketHash(size);
+  if (bytes instanceof Uint8Array) md5?.update(bytes);
+  const answer = await client.put(name, {
+    size,
+    body: bytes instanceof Uint8Array ? bytes : hashed(counted(bytes, progress), md5),
+    ...optional("modified", modified),
+    ...(mirrored && { mirrored: true }),
+    ...(beside ? { beside } : {
+      ...optional("replaces", step.replaces),
+      ...optional("readers", step.readers),
+      ...optional("source", step.renamedFrom),
+      ...optional("before", step.before),
+      ...optional("series", mirrored?.series),
+    }),
+  });
+  if (bytes instanceof Uint8Array) progress.add(size);
+  if (md5 && answer.etag !== undefined) tags.noteTag(md5.digest(), answer.etag);
+  return answer;
 }
 
 /** Passes on chunks, and hashes them if a bucket gets them. */

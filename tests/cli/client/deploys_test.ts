@@ -6,7 +6,7 @@ import { moveFolder } from "../../../lib/cli/client/move_command.ts";
 import { restoreFiles } from "../../../lib/cli/client/restore.ts";
 import { RingClient } from "../../../lib/client/client.ts";
 import { ChangedError } from "../../../lib/client/ring_error.ts";
-import { compareAndChange } from "../../../lib/sync/send/change.ts";
+import { compareAndChange } from "../../../lib/sync/send/compare_again.ts";
 import { eventually } from "../../eventually.ts";
 import { testWithNet } from "../../permission.ts";
 import { Ring } from "../../server/ring.ts";

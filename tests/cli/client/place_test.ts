@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
-import { canUndo, commonName, urlOf } from "../../../lib/cli/client/place.ts";
 import { previewUrls } from "../../../lib/cli/client/publish.ts";
 import type { SiteAddress } from "../../../lib/ring/request.ts";
+import { canUndo, commonName, urlOf } from "../../../lib/sync/places.ts";
 
 const names: [string[], string][] = [
   [["css/a.css"], "css/a.css"],

@@ -1,11 +1,11 @@
 import { assertEquals } from "@std/assert";
-import type { UploadTask } from "../../../lib/cli/client/put.ts";
 import type { KeptFile, RingClient, SmallFile } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { UploadLimit } from "../../../lib/client/upload_limit.ts";
 import { packedBytesMax, packedFilesMax } from "../../../lib/ring/file_record.ts";
 import { sha256Of } from "../../../lib/storage/body.ts";
 import { bytesAfter, bytesAtFirst, putPacks } from "../../../lib/sync/send/packs.ts";
+import type { Upload } from "../../../lib/sync/send/step.ts";
 import { needs } from "../../permission.ts";
 
 /** Uploads files with these sizes. `refuse` returns why the server refuses a pack. */
@@ -26,10 +26,10 @@ async function putAll(
     );
   };
   try {
-    const tasks = await Promise.all(sizes.map(async (size, index): Promise<UploadTask> => {
+    const tasks = await Promise.all(sizes.map(async (size, index): Promise<Upload> => {
       const path = `${directory}/${index}`;
       await Deno.writeFile(path, new Uint8Array(size));
-      return { path, name: `${index}`, size };
+      return { type: "upload", path, name: `${index}`, size };
     }));
     const client = { closed: false, putPack } as unknown as RingClient;
     const done: string[] = [];

@@ -1,0 +1,39 @@
+/** Keeps a command from overwriting what others change while it plans: the ring refuses its steps, and it plans again. */
+import { ChangedError } from "../../client/ring_error.ts";
+import { optional } from "../../protocol/field.ts";
+import type { Deploy, StatusAnswer } from "../../ring/request.ts";
+import { commonName } from "../places.ts";
+import type { Report } from "../report.ts";
+import { namesText } from "../words.ts";
+
+/** How often a command compares files at most, while others change them or deploy their folder at the same time. */
+const comparisonsMax = 10;
+
+/**
+ * Calls `change`, which looks at files and then changes them. If somebody else has changed them meanwhile, or deployed
+ * their folder, calls it again.
+ */
+export async function compareAndChange<Result>(
+  report: Report,
+  change: () => Promise<Result>,
+): Promise<Result> {
+  for (let comparisons = 1;; comparisons++) {
+    try {
+      return await change();
+    } catch (error) {
+      if (!(error instanceof ChangedError) || comparisons === comparisonsMax) throw error;
+      const names = namesText(error.changed);
+      report.note(`Somebody else has changed files in the meantime${names}: comparing again`);
+    }
+  }
+}
+
+/**
+ * The deploy that a change of whole folders is: the ring refuses it if somebody else has deployed them since `status`.
+ * So get the status before you list them, from the same server. Returns `undefined` if all `names` are those of files.
+ */
+export function deployOf({ deployed }: StatusAnswer, names: readonly string[]): Deploy | undefined {
+  if (!names.some((name) => name.endsWith("/"))) return undefined;
+  const folder = commonName(names.map((name) => name === "/" ? "" : name));
+  return { folder, ...optional("since", deployed) };
+}

@@ -1,0 +1,503 @@
+/**
+ * Carries out steps in the ring, for all commands. There are two routes:
+ *
+ * - A list. The contents go to the staging area first: small ones in packs, and large ones only if the ring does not keep
+ *   them from an earlier try. Then one CHANGE changes all files at one moment.
+ * - One by one, in an order in which no page is without the files that it uses (`orderChanges`). This is the only route
+ *   for files in buckets, and while a server of an older version is in the ring.
+ */
+import type { RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
+import { ChangedError, RefusedError, RingError } from "../../client/ring_error.ts";
+import { UploadLimit, uploadsMax } from "../../client/upload_limit.ts";
+import { listedFilesMax, type PreviewFacts } from "../../protocol/change_list.ts";
+import { orderChanges } from "../../protocol/change_order.ts";
+import { optional } from "../../protocol/field.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
+import type { KnownFiles } from "../folder/known_files.ts";
+import { LocalError } from "../local_error.ts";
+import { areInBucket } from "../places.ts";
+import { noProgress, type Progress, type Report } from "../report.ts";
+import { moveFile } from "./move_file.ts";
+import { isSmall, putPacks } from "./packs.ts";
+import { cannotHide, noPrivateParts, type PrivateParts } from "./private_places.ts";
+import { putFile } from "./put_file.ts";
+import {
+  type Copy,
+  hasOldName,
+  isDeletion,
+  isUpload,
+  linesOf,
+  type Staged,
+  type Step,
+  type Upload,
+} from "./step.ts";
+
+/** With fewer small files than this, a PUT for each is quick enough, and the route one by one makes no packs. */
+const packedFilesMin = 2 * uploadsMax;
+
+/** How the steps depend on each other. Where no list is possible, all modes go one by one. */
+export type Mode =
+  /** All at one moment. If the ring fails or refuses a file, nothing changes. A file that cannot be read is left out. */
+  | "whole"
+  /** At one moment, without the files that the ring refuses. A single plain upload is one PUT. */
+  | "together"
+  /** Each file by itself. */
+  | "alone";
+
+/** Options of {@linkcode send}. */
+export interface SendOptions {
+  readonly mode: Mode;
+  readonly report: Report;
+  /** The status that the plan has seen. Without it, the ring is asked if that is needed. */
+  readonly status?: StatusAnswer | undefined;
+  /** Present if the steps change whole folders (`deployOf`). */
+  readonly deploy?: Deploy | undefined;
+  /** The files that have to be private. */
+  readonly privateParts?: PrivateParts;
+  /** Whether the user has saved a file of this name since the plan was made: then it is not deleted. */
+  readonly isBack?: (name: string) => boolean;
+  /** Present if the files go to a bucket: gets their entity tags. */
+  readonly tags?: KnownFiles | undefined;
+  readonly showsProgress?: boolean;
+}
+
+/** The answer of the ring to a step. */
+export interface Changed extends Pick<FileAnswer, "copies" | "stamp" | "sha256" | "size"> {
+  /** For an upload: 201 if the file is new, 200 if it has replaced one, 412 if somebody else has put the same. */
+  readonly status?: number;
+  /** For an upload: whether its PUT or its list has replaced a file. */
+  readonly hasReplaced?: boolean;
+}
+
+/** The result of a step. */
+export type Result =
+  | { readonly type: "done"; readonly step: Step; readonly answer: Changed }
+  | { readonly type: "failed"; readonly step: Step; readonly error: unknown }
+  /** It was not tried, because the ring has failed before it was its turn. */
+  | { readonly type: "left"; readonly step: Step };
+
+/** The ring has refused a list because of this file. The list is sent again without it, unless the caller stops. */
+export class LeftOutError extends RingError {
+  constructor(readonly file: string, readonly reason: string) {
+    super("conflict", `${quoteText(file)} stays as it is: ${reason}`);
+  }
+}
+
+/**
+ * Carries out steps, and yields the result of each.
+ *
+ * @throws {ChangedError} if somebody else has deployed the folder of `deploy` meanwhile, or changed a file of a whole change.
+ * @throws {RingError} if no server can be reached, or the ring refuses a list as a whole.
+ */
+export function send(
+  remote: Remote,
+  steps: readonly Step[],
+  options: SendOptions,
+): AsyncGenerator<Result, void, void> {
+  return new Sender(remote, options).send(steps);
+}
+
+/** Like {@linkcode send}, but throws the first error of a step. */
+export async function sendAll(
+  remote: Remote,
+  steps: readonly Step[],
+  options: SendOptions,
+): Promise<void> {
+  for await (const result of send(remote, steps, options)) {
+    if (result.type === "failed") throw result.error;
+  }
+}
+
+/**
+ * Like a whole change, but the ring only keeps the list, and changes no file yet. At the end, yields the hash of the
+ * list.
+ */
+export function sendPreview(
+  remote: Remote,
+  steps: readonly Step[],
+  { facts, ...options }: Omit<SendOptions, "mode" | "deploy"> & { readonly facts: PreviewFacts },
+): AsyncGenerator<Result | { readonly type: "kept"; readonly sha256: string }, void, void> {
+  return new Sender(remote, { ...options, mode: "whole" }).preview(steps, facts);
+}
+
+/** Whether the ring can change these files at one moment. */
+export function canChange(
+  { changes, mounts }: StatusAnswer,
+  files: readonly { readonly name: string }[],
+): boolean {
+  return changes === true && !areInBucket(files, mounts);
+}
+
+/** Whether the ring caused an error, not one file: other files would fail too, and the command may succeed later. */
+export function isOfRing(error: unknown): boolean {
+  return error instanceof RingError && error.kind !== "conflict";
+}
+
+/** Whether a deletion has failed only because somebody else was quicker. */
+export function isGone({ step, error }: Result & { readonly type: "failed" }): boolean {
+  return isDeletion(step) && error instanceof RingError && error.kind === "notFound";
+}
+
+/** One call of {@linkcode send}. */
+class Sender {
+  readonly #remote: Remote;
+  readonly #options: SendOptions;
+  readonly #private: PrivateParts;
+  readonly #limit = new UploadLimit();
+  readonly #staged = new Map<Step, Staged>();
+  #status: StatusAnswer | undefined;
+
+  constructor(remote: Remote, options: SendOptions) {
+    this.#remote = remote;
+    this.#options = options;
+    this.#private = options.privateParts ?? noPrivateParts;
+    this.#status = options.status;
+  }
+
+  async *send(steps: readonly Step[]): AsyncGenerator<Result, void, void> {
+    using _ = this.#remote.keepConnection();
+    const { mode, report } = this.#options;
+    if (mode === "alone" || (mode === "together" && this.#isQuickAlone(steps))) {
+      return yield* this.#oneByOne(steps);
+    }
+    const { changes, mounts } = this.#status ??= await this.#remote.status();
+    const isInBucket = (step: Step) =>
+      areInBucket(step.type === "move" ? [step, step.from] : [step], mounts);
+    const inBucket = steps.filter(isInBucket);
+    if (inBucket.length > 0 && (mode === "whole" || inBucket.length === steps.length)) {
+      return yield* this.#oneByOne(steps);
+    }
+    if (changes === undefined) {
+      report.remark(
+        "A server of an older version is in the ring, so the files are changed one after the other",
+      );
+      return yield* this.#oneByOne(steps);
+    }
+    const ready = yield* this.#stage(steps.filter((step) => !isInBucket(step)));
+    let { deploy } = this.#options;
+    for (const list of listsOf(ready ?? [])) {
+      if (mode === "whole") yield* await this.#change(list, deploy);
+      else yield* this.#changeMost(list, deploy);
+      deploy = undefined;
+    }
+    yield* this.#oneByOne(inBucket);
+  }
+
+  async *preview(steps: readonly Step[], facts: PreviewFacts): ReturnType<typeof sendPreview> {
+    const ready = yield* this.#stage(steps);
+    if (ready === undefined) return;
+    const lines = [...this.#private.folders, ...this.#linesOf(ready)];
+    const { sha256 } = await this.#remote.ask((client) => client.change(lines, { preview: facts }));
+    for (const step of ready) {
+      yield { type: "done", step, answer: optional("size", this.#staged.get(step)?.size) };
+    }
+    if (sha256 !== undefined) yield { type: "kept", sha256 };
+  }
+
+  /** Whether there is nothing to do, or only an upload that a PUT can express. So a save in a mirror is one message. */
+  #isQuickAlone([first, second]: readonly Step[]): boolean {
+    return first === undefined ||
+      (second === undefined && isUpload(first) && first.fields === undefined &&
+        !hasOldName(first) &&
+        this.#private === noPrivateParts);
+  }
+
+  /** Uploads contents to the staging area. Returns the steps for the list; `undefined` if a whole change has failed. */
+  async *#stage(steps: readonly Step[]): AsyncGenerator<Result, readonly Step[] | undefined, void> {
+    const isWhole = this.#options.mode === "whole";
+    const uploads = steps.filter(isUpload);
+    const failed = new Set<Step>();
+    const act = async (client: RingClient, step: Upload): Promise<Result | undefined> => {
+      try {
+        const { sha256, contentType, modified, isNew, size } = await putFile(client, step, {
+          progress,
+          beside: true,
+        });
+        const described = {
+          ...optional("contentType", contentType),
+          ...optional("modified", modified),
+        };
+        this.#staged.set(step, {
+          size,
+          ...optional("sha256", sha256),
+          ...optional("isNew", isNew),
+          ...described,
+        });
+        return undefined;
+      } catch (error) {
+        // A whole change cannot succeed then, so the other files are not sent.
+        if (isWhole && error instanceof RingError && error.kind === "forbidden") throw error;
+        return { type: "failed", step, error };
+      }
+    };
+    const others = () => steps.filter((step) => !failed.has(step));
+    const progress = this.#beginProgress(uploads);
+    let hasRingFailed = false;
+    try {
+      await this.#stagePacks(uploads, progress);
+      const rest = uploads.filter((step) => !this.#staged.has(step));
+      for await (const result of this.#remote.each(rest, { act, sizeOf, limit: this.#limit })) {
+        if (result?.type !== "failed") continue;
+        failed.add(result.step);
+        hasRingFailed ||= isOfRing(result.error);
+        yield result;
+      }
+    } catch (error) {
+      yield* others().map(leave);
+      throw error;
+    } finally {
+      progress.clear();
+    }
+    if (!isWhole || !hasRingFailed) return this.#withoutBack(others());
+    yield* others().map(leave);
+    return undefined;
+  }
+
+  /** Uploads small files to the staging area together, if the ring supports that. */
+  async #stagePacks(uploads: readonly Upload[], progress: Progress): Promise<void> {
+    if (uploads.filter(isSmall).length < 2) return;
+    await this.#remote.ask(async (client) => {
+      try {
+        this.#status ??= await client.status();
+      } catch (error) {
+        // The PUTs report it if the ring still fails.
+        if (!(error instanceof RingError)) throw error;
+      }
+      if (this.#status?.packs === undefined) return;
+      await putPacks(client, uploads, {
+        limit: this.#limit,
+        done: (task, staged) => {
+          const step = task as Upload;
+          // The PUT of a file that has changed reports that.
+          if (step.expected !== undefined && step.expected.sha256 !== staged.sha256) return;
+          this.#staged.set(step, staged);
+          progress.addFile();
+          progress.add(staged.size);
+        },
+      });
+    });
+  }
+
+  #linesOf(steps: readonly Step[]): readonly ListedFile[] {
+    return steps.flatMap((step) => {
+      const [line, ...old] = linesOf(step, this.#staged.get(step));
+      if (line === undefined) return [];
+      return [isDeletion(step) ? line : this.#private.protect(line), ...old];
+    });
+  }
+
+  /** Sends one list. */
+  async #change(steps: readonly Step[], deploy?: Deploy): Promise<readonly Result[]> {
+    const lines = this.#linesOf(steps);
+    const { copies, stamp, replaced = 0, refused = [] } = await this.#remote.ask((client) =>
+      client.change(lines, { deploy })
+    );
+    const gone = new Set(refused.map(({ item }) => item.normalize()));
+    const changed = { ...optional("copies", copies), ...optional("stamp", stamp) };
+    return steps.map((step): Result => {
+      if (gone.size > 0 && gone.has(step.name.normalize())) {
+        const error = new RingError("notFound", `${step.name} was deleted already`);
+        return { type: "failed", step, error };
+      }
+      const staged = this.#staged.get(step);
+      if (staged === undefined) return { type: "done", step, answer: changed };
+      const status = staged.isNew || step.replaces === "" ? 201 : 200;
+      return {
+        type: "done",
+        step,
+        answer: { ...staged, ...changed, status, hasReplaced: replaced > 0 },
+      };
+    });
+  }
+
+  /** Sends a list again and again, each time without the files that the ring has refused. */
+  async *#changeMost(steps: readonly Step[], deploy?: Deploy): AsyncGenerator<Result, void, void> {
+    for (let rest = steps; rest.length > 0;) {
+      let reasons: ReadonlyMap<string, string>;
+      try {
+        return yield* await this.#change(rest, deploy);
+      } catch (error) {
+        if (deploy && error instanceof ChangedError && error.changed.length === 0) throw error;
+        reasons = reasonsIn(error, this.#linesOf(rest));
+        const isRefused = error instanceof RingError &&
+          (error.kind === "conflict" || error.kind === "forbidden");
+        if (reasons.size === 0 && !isRefused) throw error;
+      }
+      const left: Step[] = [];
+      for (const step of rest) {
+        const { name = "" } = this.#linesOf([step]).find(({ name }) =>
+          reasons.has(name.normalize())
+        ) ?? {};
+        const reason = reasons.get(name.normalize());
+        if (reason === undefined) left.push(step);
+        else yield { type: "failed", step, error: new LeftOutError(name, reason) };
+      }
+      // The server does not always say which file it has refused.
+      if (left.length === rest.length) return yield* this.#oneByOne(rest);
+      rest = left;
+    }
+  }
+
+  /** Changes each file by itself. If the ring fails, leaves the later turns, so that a site stays consistent. */
+  async *#oneByOne(steps: readonly Step[]): AsyncGenerator<Result, void, void> {
+    const turns = [...orderChanges(steps, isDeletion)];
+    try {
+      for (let hasRingFailed = false; !hasRingFailed && turns.length > 0;) {
+        for await (const result of this.#changeTurn(this.#withoutBack(turns.shift() ?? []))) {
+          hasRingFailed ||= stopsLaterTurns(result);
+          yield result;
+        }
+      }
+    } catch (error) {
+      yield* turns.flat().map(leave);
+      throw error;
+    }
+    yield* turns.flat().map(leave);
+  }
+
+  /** Changes files in any order, several at the same time. */
+  async *#changeTurn(steps: readonly Step[]): AsyncGenerator<Result, void, void> {
+    const packed = await this.#tryPacks(steps);
+    yield* packed;
+    const done = new Set(packed.map(({ step }) => step));
+    const rest = steps.filter((step) => !done.has(step));
+    const progress = this.#beginProgress(rest.filter(isUpload));
+    const act = (client: RingClient, step: Step) =>
+      this.#changeAlone(client, { step, progress }).then(
+        (answer): Result => ({ type: "done", step, answer }),
+        (error): Result => ({ type: "failed", step, error }),
+      );
+    try {
+      yield* this.#remote.each(rest, { act, sizeOf, limit: this.#limit });
+    } finally {
+      progress.clear();
+    }
+  }
+
+  /**
+   * Puts many small files with packs and one list, which is faster than a PUT for each. If the ring refuses the list,
+   * returns nothing: one by one, each file gets its own error.
+   */
+  async #tryPacks(steps: readonly Step[]): Promise<readonly Result[]> {
+    const { mode, tags } = this.#options;
+    const small = steps.filter(isUpload).filter((step) =>
+      isSmall(step) && !this.#private.isPrivate(step.name) && step.renamedFrom === undefined
+    );
+    // With "together", a list was refused already, or is not possible.
+    if (small.length < packedFilesMin || mode === "together" || tags !== undefined) return [];
+    const progress = this.#beginProgress(small);
+    await this.#stagePacks(small, progress).finally(() => progress.clear());
+    // Older servers do not say which files are new. The answer to a single PUT does.
+    const packed = small.filter((step) => this.#staged.get(step)?.isNew !== undefined);
+    const results: (readonly Result[])[] = [];
+    try {
+      for (const list of listsOf(packed)) results.push(await this.#change(list));
+    } catch (error) {
+      if (!(error instanceof RingError)) throw error;
+    }
+    return results.flat();
+  }
+
+  async #changeAlone(
+    client: RingClient,
+    { step, progress }: { readonly step: Step; readonly progress: Progress },
+  ): Promise<Changed> {
+    switch (step.type) {
+      case "delete":
+        return await client.delete(step.name, optional("replaces", step.replaces));
+      case "restore":
+        return await client.restore(step.version, { replaces: step.replaces });
+      case "move":
+        return await moveFile({ remote: this.#remote, client, record: step.from, name: step.name });
+      case "copy":
+        return await this.#listAlone(client, step);
+      case "upload": {
+        if (hasOldName(step) || this.#private.isPrivate(step.name)) {
+          return await this.#listAlone(client, step);
+        }
+        const { readers } = this.#private.protect(step);
+        const answer = await putFile(client, { ...step, ...optional("readers", readers) }, {
+          progress,
+          tags: this.#options.tags,
+        });
+        return { ...answer, hasReplaced: answer.status === 200 };
+      }
+    }
+  }
+
+  /** Sends a list of its own for a step that no other request can express. */
+  async #listAlone(client: RingClient, step: Upload | Copy): Promise<Changed> {
+    const isReady = step.type === "copy" || this.#staged.has(step);
+    if (isReady && this.#status !== undefined && canChange(this.#status, [step])) {
+      return await client.change(this.#linesOf([step]));
+    }
+    if (isUpload(step) && this.#private.isPrivate(step.name)) throw cannotHide(step);
+    throw new LocalError(
+      `Cannot change ${
+        quoteText(step.name)
+      } while a server of an older version is in the ring: update it`,
+    );
+  }
+
+  #withoutBack(steps: readonly Step[]): readonly Step[] {
+    const { isBack } = this.#options;
+    return steps.filter((step) => !(isDeletion(step) && isBack?.(step.name)));
+  }
+
+  #beginProgress(uploads: readonly Upload[]): Progress {
+    const { report, showsProgress } = this.#options;
+    if (!showsProgress || uploads.length === 0) return noProgress;
+    const totalBytes = uploads.reduce((sum, { size }) => sum + size, 0);
+    return report.progress("put", { totalBytes, totalFiles: uploads.length });
+  }
+}
+
+function leave(step: Step): Result {
+  return { type: "left", step };
+}
+
+function sizeOf(step: Step): number {
+  return step.type === "move" ? step.from.size : isUpload(step) ? step.size : 0;
+}
+
+/** Whether the steps of later turns have to wait. A key that may not delete one file may still delete others. */
+function stopsLaterTurns(result: Result): boolean {
+  if (result.type !== "failed" || !(result.error instanceof RingError)) return false;
+  if (isUpload(result.step)) return isOfRing(result.error);
+  return ["unavailable", "unknown", "failed"].includes(result.error.kind);
+}
+
+/** Divides steps into lists that are short enough, in an order in which no page is without the files that it uses. */
+function listsOf(steps: readonly Step[]): readonly (readonly Step[])[] {
+  const stepsMax = Math.floor(listedFilesMax / (steps.some(hasOldName) ? 2 : 1));
+  const ordered = steps.length > stepsMax ? orderChanges(steps, isDeletion).flat() : steps;
+  return Array.from(
+    { length: Math.ceil(steps.length / stepsMax) },
+    (_, index) => ordered.slice(index * stepsMax, (index + 1) * stepsMax),
+  );
+}
+
+/** Why files cannot be changed, by their names: the reasons because of which a change was not made. */
+function reasonsIn(error: unknown, lines: readonly ListedFile[]): ReadonlyMap<string, string> {
+  if (error instanceof RefusedError) {
+    return new Map(error.refused.map(({ item, error }) => [
+      item.normalize(),
+      error.charAt(0).toLowerCase() + error.slice(1),
+    ]));
+  }
+  if (!(error instanceof ChangedError)) return new Map();
+  const created = new Set(
+    lines.flatMap(({ name, replaces }) => replaces === "" ? [name.normalize()] : []),
+  );
+  return new Map(error.changed.map((changed) => {
+    const name = changed.normalize();
+    return [
+      name,
+      created.has(name)
+        ? "there is another file of this name"
+        : "somebody else has changed it in the meantime",
+    ];
+  }));
+}
