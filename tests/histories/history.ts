@@ -11,6 +11,8 @@
  *    files, and after the last one, they ask for all names.
  * 6. The rules (`rules.ts`) compare all this. The first step with a finding ends the history.
  *
+ * In a history with mirrors, three machines take steps of their own between these (`mirrors/`), and nobody tries the doors.
+ *
  * To save time, the requests of 3 and 5 need no socket (`web_service.ts`), and the product takes `shortcuts.ts`.
  *
  * A seed fixes the choices, but not the order of events within a server, its IDs or the time of day. So a history
@@ -23,6 +25,9 @@ import { tryBrowsers } from "./browsers.ts";
 import { resetClock, skip, withDeadline } from "./clock.ts";
 import { type Sightings, tryDoors } from "./doors.ts";
 import { followLinks } from "./links.ts";
+import { chooseMirrorSetup, MirrorDice } from "./mirrors/dice.ts";
+import { Machines } from "./mirrors/machines.ts";
+import { machineKinds, planBesideMirrors } from "./mirrors/steps.ts";
 import { type Intent, Model } from "./model.ts";
 import { contentsIn, passwordIn } from "./names.ts";
 import { type Person, visitors } from "./people.ts";
@@ -48,14 +53,17 @@ const guestsMax = 2;
 const choicesMax = 1000;
 
 /** Plays the history of a seed. */
-export async function playSeed({ seed, steps, isQuick }: Seeded): Promise<Played> {
-  const random = new Random(`history ${seed}`);
-  const setup = chooseSetup(random);
+export async function playSeed({ seed, steps, isQuick, hasMirrors }: Seeded): Promise<Played> {
+  const random = new Random(`${hasMirrors ? "mirrors" : "history"} ${seed}`);
+  const setup = hasMirrors ? chooseMirrorSetup(random) : chooseSetup(random);
   await using history = await History.start(setup);
-  const dice = new Dice(random, history.model, setup);
+  const { model, machines } = history;
+  const dice = machines === undefined
+    ? new Dice(random, model, setup)
+    : new MirrorDice(random, { model, setup, machines, steps });
   for (let tries = 0; history.length < steps && history.holds && tries < choicesMax; tries++) {
     dice.id = history.length + 1;
-    const step = chooseStep(dice);
+    const step = dice instanceof MirrorDice ? dice.chooseStep() : chooseStep(dice);
     if (step !== undefined) {
       await history.play(step, dice.id === steps ? "all" : isQuick ? "none" : "touched");
     }
@@ -125,6 +133,7 @@ function dueKind(dice: Dice): string | undefined {
 /** One history, from the start of its servers to their end. */
 class History implements AsyncDisposable {
   readonly model: Model;
+  readonly machines: Machines | undefined;
   readonly #setup: Setup;
   readonly #ring: Ring;
   readonly #store: Server | undefined;
@@ -145,6 +154,8 @@ class History implements AsyncDisposable {
     this.model = new Model({ isPrivate: setup.isPrivate === true });
     this.#setup = setup;
     [this.#ring, this.#store, this.#resources] = [parts.ring, parts.store, parts.resources];
+    this.machines = setup.mirrors &&
+      this.#resources.use(new Machines(setup.mirrors, { ...parts, transcript: this.#transcript }));
   }
 
   /** Starts the servers in a new folder, which also becomes the current folder and the home of the commands. */
@@ -193,14 +204,24 @@ class History implements AsyncDisposable {
     const server = this.#ring.at(step.at ?? 0);
     const person = step.by === undefined ? server.owner : this.model.guests.get(step.by);
     const kind = kinds.get(step.do);
-    if (kind === undefined) throw new Error(`There is no kind of step "${step.do}"`);
+    if (kind === undefined && !machineKinds.has(step.do)) {
+      throw new Error(`There is no kind of step "${step.do}"`);
+    }
     if (person === undefined) return;
-    const plan = kind.plan(step, this.#sceneFor(step, { server, person }));
+    const { machines } = this;
+    const scene = this.#sceneFor(step, { server, person });
+    const plan = machines
+      ? planBesideMirrors(step, { ...scene, machines })
+      : kind?.plan(step, scene);
     if (plan === undefined) return;
     this.#steps.push(step);
     try {
-      const running = this.#run(step, { plan, person, doors });
-      this.#findings = check(await withDeadline("the step ends", running));
+      for (let part = 0; part === 0 || (this.holds && plan.continues?.()); part++) {
+        // Later steps can refer to each part, as to 7.001.
+        const id = step.id + part / 1000;
+        const running = this.#run(step, { id, plan, person, doors: machines ? "none" : doors });
+        this.#findings = check(await withDeadline("the step ends", running));
+      }
     } catch (error) {
       const text = error instanceof Error ? error.stack ?? error.message : String(error);
       const crashes = this.#ring.servers.flatMap((server) => server.crashes);
@@ -221,7 +242,7 @@ class History implements AsyncDisposable {
   /** Carries out a plan, lets the model follow, and collects the evidence. */
   async #run(
     step: Step,
-    { plan, person, doors }: { plan: Plan; person: Person; doors: Doors },
+    { id, plan, person, doors }: { id: number; plan: Plan; person: Person; doors: Doors },
   ): Promise<Evidence> {
     const { model } = this;
     const [before, filesBefore] = [this.#view, model.files];
@@ -239,7 +260,7 @@ class History implements AsyncDisposable {
     }
     const [after = before] = views.values();
     this.#view = after;
-    const { writes = [], otherWrites = [] } = plan;
+    const { writes = [], otherWrites = [], isByMirror = false } = plan;
     const isClosed = this.#ring.takeFlaggedStart() && !model.privacy.isPrivate;
     const closing: Intent = isClosed ? { privacy: RingPrivacy.closed, mayClose: true } : {};
     const done: Intent = { ...result.isOk ? plan : { writes, otherWrites }, ...closing };
@@ -258,14 +279,14 @@ class History implements AsyncDisposable {
     for (const [id, past] of continued) model.steps.set(id, { ...past, command: undefined });
     const isOneCommand = commands.size === 1 && changed.length > 0 && writes.length > 0 &&
       !plan.otherWrites && !plan.purges && continued.length === 0;
-    model.steps.set(step.id, {
+    model.steps.set(id, {
       ...{ time, before: filesBefore, after: model.files, viewBefore: before },
-      ...{ do: step.do, isByOwner: person.name === "owner" },
+      ...{ do: isByMirror ? "mirror" : step.do, isByOwner: person.name === "owner" },
       command: isOneCommand ? [...commands][0] : undefined,
     });
     const hasNewRule = (done.privacy ?? done.opens ?? done.closes ?? done.purges) !== undefined ||
       before.privateFolders.symmetricDifference(after.privateFolders).size > 0;
-    if (changed.length > 0 || hasNewRule) model.lastChange = step.id;
+    if (changed.length > 0 || hasNewRule) model.lastChange = id;
     const names = this.#knownNames.filter((name) =>
       doors === "all" || plan.affectsAll || model.privacy !== privacyBefore ||
       changed.includes(name) || name === done.purges ||
@@ -294,6 +315,7 @@ class History implements AsyncDisposable {
       },
       ...{ sent: [...sent, ...read], listed: [...listed, ...heard] },
       wrongLinks,
+      mirrors: this.machines?.follow({ before, after, isByMirror }),
       visits: await tryBrowsers(this.#ring.live, model),
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),
     };

@@ -3,6 +3,7 @@
  * explains how. The exit code is 1 if a history does not hold.
  */
 import { parseArgs } from "@std/cli";
+import { mirrorBugs } from "./mirrors/planted_bugs.ts";
 import { type PlantedBug, plantedBugs } from "./planted_bugs.ts";
 import { formatPlayed, Player } from "./players.ts";
 import type { Played } from "./script.ts";
@@ -13,6 +14,7 @@ deno task histories [FLAGS]
   --seeds N        how many histories to play (100; with --seed, one)
   --seed FIRST     the seed of the first one (1)
   --steps N        the steps of each (30)
+  --mirrors        let three machines run mirrors; with --planted, plant only their bugs
   --jobs N         how many are played at a time (one more than there are cores)
   --quick          try the doors only after the last step; until then, only a GET of each file
   --shrink N       shrink the first history of at most so many kinds of findings (5)
@@ -30,6 +32,7 @@ interface Options {
   readonly shrinks: number;
   readonly isQuick: boolean;
   readonly isVerbose: boolean;
+  readonly hasMirrors: boolean;
 }
 
 /** How often a long run says how far it is, in milliseconds. */
@@ -40,7 +43,7 @@ if (import.meta.main) Deno.exit(await main(Deno.args));
 async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "steps", "jobs", "shrink", "replay", "planted"],
-    boolean: ["quick", "verbose", "help"],
+    boolean: ["quick", "mirrors", "verbose", "help"],
   });
   const seedsDefault = flags.planted !== undefined ? 500 : flags.seed === undefined ? 100 : 1;
   const numbers = {
@@ -55,7 +58,12 @@ async function main(args: readonly string[]): Promise<number> {
     console.log(usage);
     return flags.help ? 0 : 2;
   }
-  const options = { ...numbers, isQuick: !!flags.quick, isVerbose: !!flags.verbose };
+  const options = {
+    ...numbers,
+    isQuick: !!flags.quick,
+    isVerbose: !!flags.verbose,
+    hasMirrors: !!flags.mirrors,
+  };
   const holds = flags.replay !== undefined
     ? await replayFile(String(flags.replay))
     : flags.planted !== undefined
@@ -74,7 +82,9 @@ async function replayFile(path: string): Promise<boolean> {
 
 /** Plays histories with each planted bug whose name has this text, until its rule fails. Returns whether all are found. */
 async function huntBugs(text: string, options: Options): Promise<boolean> {
-  const chosen = plantedBugs.filter(({ name }) => name.includes(text));
+  const chosen = (options.hasMirrors ? mirrorBugs : plantedBugs).filter(({ name }) =>
+    name.includes(text)
+  );
   const waiting = chosen.values();
   let found = 0;
   await Promise.all(Array.from({ length: options.jobs }, async () => {
@@ -90,12 +100,14 @@ async function huntBugs(text: string, options: Options): Promise<boolean> {
 
 /** Says which seed finds a bug, and with how few steps; `undefined` if none does. */
 async function hunt(
-  { name, rule }: PlantedBug,
+  bug: PlantedBug,
   { first, seeds, steps, shrinks, isQuick, isVerbose }: Options,
 ): Promise<string | undefined> {
+  const { name, rule } = bug;
+  const hasMirrors = mirrorBugs.includes(bug);
   await using player = new Player({ bug: name });
   for (let seed = first; seed < first + seeds; seed++) {
-    let { played } = await player.run({ type: "seed", seed, steps, isQuick });
+    let { played } = await player.run({ type: "seed", seed, steps, isQuick, hasMirrors });
     const findings = played.findings.filter((finding) => finding.rule === rule);
     if (findings.length === 0) continue;
     if (shrinks > 0) {
@@ -113,7 +125,7 @@ async function hunt(
 
 /** Plays random histories, and shrinks some that fail. Returns whether all hold. */
 async function playSeeds(
-  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose }: Options,
+  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose, hasMirrors }: Options,
 ): Promise<boolean> {
   const began = performance.now();
   const waiting = Array.from({ length: seeds }, (_, index) => first + index).values();
@@ -125,7 +137,13 @@ async function playSeeds(
     await using player = new Player();
     let spentMs = 0;
     for (const seed of waiting) {
-      const { played, cpuMs } = await player.run({ type: "seed", seed, steps, isQuick });
+      const { played, cpuMs } = await player.run({
+        type: "seed",
+        seed,
+        steps,
+        isQuick,
+        hasMirrors,
+      });
       spentMs = cpuMs;
       all.push(played);
       if (performance.now() > progressAt) {

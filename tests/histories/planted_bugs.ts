@@ -3,6 +3,7 @@
  * a release had. `deno task histories --planted` plays random histories until each is found.
  */
 import type { Mutant } from "../simulator/mutants/mutant.ts";
+import { mirrorBugs } from "./mirrors/planted_bugs.ts";
 import type { RuleName } from "./rules.ts";
 
 /** A patch, and the rule that has to find it. */
@@ -224,4 +225,5 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: " && !this.#hasEnded(session);",
     replace: ";",
   },
+  ...mirrorBugs,
 ];

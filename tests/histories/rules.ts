@@ -8,6 +8,7 @@ import type { Result } from "./actor.ts";
 import type { BrowserVisit } from "./browsers.ts";
 import type { Sent, Sightings } from "./doors.ts";
 import { wrongGuestFiles } from "./guest_files.ts";
+import type { MirrorFindings } from "./mirrors/machines.ts";
 import type { Intent, Model, Version, Write } from "./model.ts";
 import {
   asset,
@@ -38,6 +39,8 @@ export interface Evidence extends Sightings {
   readonly views: ReadonlyMap<string, View>;
   /** The findings of the model of links. */
   readonly wrongLinks: readonly string[];
+  /** The findings of the model of mirrors, if the history has machines. */
+  readonly mirrors: MirrorFindings | undefined;
   readonly visits: readonly BrowserVisit[];
   readonly crashes: readonly string[];
 }
@@ -178,8 +181,14 @@ export const rules = {
     yield* leaksTo(evidence, ({ name }) => name === "owner");
   },
 
+  /** No saved content disappears unless a person who had it has replaced or deleted it (`mirrors/machines.ts`). */
+  saves: ({ mirrors }: Evidence) => mirrors?.lost ?? [],
+
+  /** A mirror says that it is equal with the ring only when that is true. */
+  equal: ({ mirrors }: Evidence) => mirrors?.unequal ?? [],
+
   /** No answer has status 500, no command ends with an internal error, and no server stops by itself. */
-  crash: ({ crashes }: Evidence) => crashes,
+  crash: ({ crashes, mirrors }: Evidence) => [...crashes, ...mirrors?.crashes ?? []],
 } satisfies Record<string, (evidence: Evidence) => Iterable<string>>;
 
 /** The name of a rule. */

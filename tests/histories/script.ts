@@ -13,6 +13,8 @@ export interface Setup {
   readonly hasMount?: true;
   /** `--max-bytes`, so that versions are dropped and some writes are refused */
   readonly hasLittleRoom?: true;
+  /** Three machines mirror a private folder, a public one, or the whole ring (`mirrors/`). */
+  readonly mirrors?: "private" | "public" | "whole";
 }
 
 /** One step. Its other fields depend on its kind (`steps/`). */
@@ -40,6 +42,8 @@ export interface Seeded {
    * with a GET of each file.
    */
   readonly isQuick?: boolean;
+  /** Whether machines run mirrors. Then the seed has another history. */
+  readonly hasMirrors?: boolean;
 }
 
 /** A rule that does not hold. */

@@ -41,7 +41,11 @@ export interface Plan extends Intent {
   readonly listener?: Person;
   /** The file that the step asks for. The contents in its result count as sent through a door. */
   readonly reads?: { readonly person: Person; readonly name: string };
+  /** Whether mirrors make its changes of the ring, if there are any. */
+  readonly isByMirror?: true;
   run(): Promise<Result>;
+  /** Whether it has only done a part. Then the model follows, the rules are checked, and it is run again. */
+  continues?(): boolean;
 }
 
 /** The field of the steps that a guest can take, too. */

@@ -1,0 +1,148 @@
+/** A machine: a folder, a network that may fail, a clock of its own, and a mirror that may be running. */
+import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
+import type { Secret } from "../../../lib/protocol/wire/secret.ts";
+import type { ClientRequest } from "../../../lib/ring/request.ts";
+import type { Content } from "../names.ts";
+import { Folder } from "./folder.ts";
+import { type Host, MirrorProcess } from "./mirror_process.ts";
+import { type Fate, WatchedDisk } from "./watched_disk.ts";
+
+/** The files of the ring that mirrors have, by their names in the folders. */
+export type RingFiles = ReadonlyMap<string, { readonly content: Content; readonly stamp: string }>;
+
+/** The ring, as machines know it. */
+export interface MirroredRing {
+  /** The flags of `ring mirror`. */
+  readonly flags: readonly string[];
+  readonly addresses: readonly string[];
+  readonly secret: Secret;
+  /** It is another object whenever the ring may have changed. */
+  readonly files: RingFiles;
+}
+
+/** How a mirror spends some time. */
+export interface Stretch {
+  readonly ms: number;
+  /** Whether the changes of the ring do not reach it yet. */
+  readonly isDeaf?: true;
+  /** The fate of the events for its own changes of the folder. */
+  readonly events?: Fate;
+}
+
+/** A mirror that takes more turns in one stretch goes in circles. */
+const turnsMax = 1000;
+
+/** One of the machines of a history. */
+export class Machine implements Host {
+  readonly folder: Folder;
+  readonly disk: WatchedDisk;
+  now = 0;
+  isOnline = true;
+  handleAnswer: (request: ClientRequest) => void = () => {};
+  readonly #ring: MirroredRing;
+  #mirror: MirrorProcess | undefined;
+  /** How much of the output was taken. */
+  #takenLength = 0;
+  #heard: RingFiles = new Map();
+  /** The names that the person has changed since the start of the mirror, without a prompt event. */
+  readonly #untold = new Set<string>();
+
+  constructor(readonly name: string, ring: MirroredRing) {
+    this.#ring = ring;
+    this.folder = new Folder(`${Deno.cwd()}/${name}`);
+    this.disk = new WatchedDisk(this.folder.root);
+  }
+
+  get watchFs() {
+    return this.disk.watchFs;
+  }
+
+  get hasNews(): boolean {
+    return this.#heard !== this.#ring.files;
+  }
+
+  hear(): void {
+    this.#heard = this.#ring.files;
+  }
+
+  get isRunning(): boolean {
+    return this.#mirror?.hasEnded === false;
+  }
+
+  /** All that the last mirror has printed. */
+  get output(): string {
+    return this.#mirror?.output ?? "";
+  }
+
+  /** The lines that the mirror has printed since the last call. */
+  takeLines(): string[] {
+    const text = this.output.slice(this.#takenLength);
+    this.#takenLength = this.output.length;
+    return text.split("\n").filter(Boolean);
+  }
+
+  /** Starts the mirror. It prefers the server with this number. */
+  async start(at: number): Promise<void> {
+    const { flags, addresses: all, secret } = this.#ring;
+    const addresses = [...new Set([...all.slice(at % all.length), ...all])];
+    this.#untold.clear();
+    this.#takenLength = 0;
+    this.#mirror = new MirrorProcess(this);
+    await this.#mirror.start([this.name, ...flags], { addresses, secret });
+  }
+
+  /** Ends the mirror. One that is killed leaves its state as it is. */
+  async stop({ isKilled = false } = {}): Promise<void> {
+    const state = isKilled ? this.folder.copy({ onlyState: true }) : new Map();
+    await this.#mirror?.stop();
+    this.folder.overwrite(state);
+  }
+
+  /** Lets the person change the folder. */
+  change(act: (folder: Folder) => void, fate: Fate): void {
+    const before = this.folder.files;
+    act(this.folder);
+    const after = this.folder.files;
+    const saved = [...before.keys(), ...after.keys()]
+      .filter((name) => before.get(name) !== after.get(name));
+    this.disk.report({ now: this.now, fate, saved });
+    if (fate === "late" || fate === "never") { for (const name of saved) this.#untold.add(name); }
+  }
+
+  /** Lets time pass, and yields after each turn of the mirror. */
+  async *run({ ms, isDeaf, events }: Stretch): AsyncGenerator<void, void, void> {
+    const end = this.now + ms;
+    for (let count = 0; this.#mirror?.hasEnded === false && this.now <= end;) {
+      await this.disk.deliver(this.now);
+      if (await this.#mirror.takeTurn({ isDeaf: isDeaf === true })) {
+        if (++count > turnsMax) throw new Error(`The mirror of ${this.name} does not come to rest`);
+        this.disk.report({ now: ++this.now, fate: events });
+        yield;
+      } else this.now = Math.min(this.#mirror.nextAt, this.disk.nextAt, end + 1);
+    }
+  }
+
+  /**
+   * Describes how the files that take part differ from the ring. Unless the mirror has had time to find everything, leaves
+   * out the changes of which nobody has told it.
+   */
+  *differences({ hasRested }: { readonly hasRested: boolean }): Generator<string> {
+    const [here, there] = [this.folder.files, this.#ring.files];
+    const names = [...new Set([...here.keys(), ...there.keys()])];
+    for (const name of names) {
+      const [content, file] = [here.get(name), there.get(name)];
+      if (content === file?.content || this.folder.isIgnored(name)) continue;
+      const isUntold = this.#untold.has(name) || this.#heard.get(name)?.stamp !== file?.stamp;
+      if (isUntold && !hasRested) continue;
+      const isLocalCopy = file === undefined && isConflictCopy(name) &&
+        !this.#ring.flags.includes("--private");
+      // A file and a folder of the same name stay apart, and the mirror says so.
+      const clashes = this.folder.typeOf(name) === "folder" ||
+        names.some((other) => name.startsWith(`${other}/`) || other.startsWith(`${name}/`));
+      if (isLocalCopy || (clashes && hasRested)) continue;
+      yield `${name} has ${content ?? "nothing"} there, and ${
+        file?.content ?? "nothing"
+      } in the ring`;
+    }
+  }
+}

@@ -1,0 +1,211 @@
+/**
+ * The model of mirrors: three machines whose people save, rename and delete files in real folders. It does not say what a
+ * mirror has to do, only what must never happen:
+ *
+ * 1. A saved content disappears, although no person has replaced or deleted it. Each save has a new content. It has to be
+ *    a file in the ring or in a folder: a version is not enough, as it ends.
+ * 2. A mirror says that it is equal with the ring, and is not. After a rest, that also holds for what it has said earlier.
+ *
+ * One mirror runs at a time, in virtual time (`mirror_process.ts`), with the events that the history chooses
+ * (`watched_disk.ts`).
+ */
+import { isOwnFile } from "../../../lib/protocol/records/name.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { replaceMethod } from "../../server/double.ts";
+import { type Content, contentOf, isWithin } from "../names.ts";
+import type { Setup } from "../script.ts";
+import type { Ring } from "../servers.ts";
+import { changedNames, type View } from "../view.ts";
+import type { Copy, Folder } from "./folder.ts";
+import { Machine, type MirroredRing, type RingFiles, type Stretch } from "./machine.ts";
+import { MirrorProcess } from "./mirror_process.ts";
+import type { Fate } from "./watched_disk.ts";
+
+export const machineNames = ["laptop", "desktop", "nas"] as const;
+
+export type MachineName = (typeof machineNames)[number];
+
+/** The folder of the ring that is mirrored, unless the whole ring is. */
+export const mirroredFolder = "aaa/";
+
+/** After this time a mirror has found every change, also without an event, and has tried again after a failure. */
+const restMs = 130_000;
+
+/** How often each mirror may rest until no other one changes the ring any more. */
+const roundsMax = 12;
+
+/** The findings of the model of mirrors. */
+export interface MirrorFindings {
+  readonly lost: readonly string[];
+  readonly unequal: readonly string[];
+  readonly crashes: readonly string[];
+}
+
+/** The machines of one history. */
+export class Machines implements MirroredRing, AsyncDisposable {
+  readonly all: readonly Machine[];
+  /** The folder of the ring that they mirror. */
+  readonly prefix: string;
+  readonly flags: readonly string[];
+  files: RingFiles = new Map();
+  /** The copies of folders, by the IDs of the steps that have made them. */
+  readonly copies = new Map<number, Copy>();
+  /** The names in the ring for which a mirror has put the loser of a conflict among the older versions. */
+  readonly withLosers = new Set<string>();
+  readonly #ring: Ring;
+  readonly #transcript: string[];
+  readonly #intercepted = new DisposableStack();
+  /** The contents that were saved, and that no person has replaced or deleted, with the places where they were saved. */
+  readonly #saved = new Map<Content, string>();
+  readonly #unequal: string[] = [];
+  readonly #crashes: string[] = [];
+
+  constructor(
+    mirrors: NonNullable<Setup["mirrors"]>,
+    { ring, transcript }: { readonly ring: Ring; readonly transcript: string[] },
+  ) {
+    [this.#ring, this.#transcript] = [ring, transcript];
+    this.prefix = mirrors === "whole" ? "" : mirroredFolder;
+    this.flags = ["--from", this.prefix || "/", ...mirrors === "private" ? ["--private"] : []];
+    this.all = machineNames.map((name) => new Machine(name, this));
+    this.#intercepted.use(MirrorProcess.intercept());
+    for (const name of ["statSync", "lstatSync"] as const) {
+      this.#intercepted.use(replaceMethod(Deno, name, (stat) => (path) => {
+        const info = stat(path);
+        const machine = this.all.find(({ folder }) => String(path).startsWith(`${folder.root}/`));
+        if (machine !== undefined && info.isFile) info.ctime = machine.disk.changeTimeOf(info.ino);
+        return info;
+      }));
+    }
+  }
+
+  get addresses(): readonly string[] {
+    return this.#ring.servers.map(({ address }) => address);
+  }
+
+  get secret(): Secret {
+    return new Secret(this.#ring.at(0).owner.login?.password ?? "");
+  }
+
+  get(name: MachineName): Machine {
+    return this.all[machineNames.indexOf(name)] as Machine;
+  }
+
+  /** Lets a person change a folder. The contents that this removes from it may disappear everywhere, unless `isKept`. */
+  change(
+    machine: Machine,
+    { act, events, isKept = () => false }: {
+      readonly act: (folder: Folder) => void;
+      readonly events: Fate;
+      readonly isKept?: (name: string, content: Content) => boolean;
+    },
+  ): void {
+    const before = machine.folder.files;
+    machine.change(act, events);
+    const after = machine.folder.files;
+    const countIn = (files: typeof before, content: Content) =>
+      [...files.values()].filter((other) => other === content).length;
+    for (const [name, content] of before) {
+      const isRemoved = after.get(name) !== content &&
+        countIn(after, content) < countIn(before, content);
+      if (isRemoved && !isKept(name, content)) this.#saved.delete(content);
+    }
+  }
+
+  /** Notes that a person has saved a new content. */
+  noteSaved(content: Content, place: string): void {
+    this.#saved.set(content, place);
+  }
+
+  async start(machine: Machine): Promise<void> {
+    this.#transcript.push(`ring mirror ${machine.name} ${this.flags.join(" ")} &`);
+    await machine.start(this.all.indexOf(machine));
+    this.#takeLines(machine);
+  }
+
+  /** Lets time pass on one machine. Yields whenever its mirror has changed the ring, so that the model can follow. */
+  async *run(machine: Machine, stretch: Stretch): AsyncGenerator<void, void, void> {
+    for await (const _ of machine.run(stretch)) {
+      const files = this.#readRing();
+      const hasChanged = [...files.keys(), ...this.files.keys()]
+        .some((name) => files.get(name)?.stamp !== this.files.get(name)?.stamp);
+      if (hasChanged) this.files = files;
+      this.#takeLines(machine);
+      if (hasChanged) yield;
+    }
+  }
+
+  /** Lets the mirrors run until none of them has anything to do. Yields as {@linkcode run} does. */
+  async *rest(): AsyncGenerator<void, void, void> {
+    const machines = this.all.filter(({ isOnline }) => isOnline);
+    const rested = new Set<Machine>();
+    for (let round = 0; rested.size < machines.length; round++) {
+      if (round === roundsMax) throw new Error("The mirrors do not stop changing the ring");
+      for (const machine of machines) {
+        if (rested.has(machine)) continue;
+        rested.add(machine);
+        for await (const _ of this.run(machine, { ms: restMs })) yield rested.clear();
+      }
+    }
+    for (const machine of machines) {
+      // A private mirror says so if somebody has opened its folder.
+      if (!machine.isRunning || machine.output.includes("Nothing is uploaded")) continue;
+      for (const text of machine.differences({ hasRested: true })) {
+        this.#unequal.push(`${machine.name} is at rest, but ${text}`);
+      }
+    }
+  }
+
+  /** Follows a step. If it is no mirror's, a person has made its changes of the ring. */
+  follow(
+    { before, after, isByMirror }: { before: View; after: View; isByMirror: boolean },
+  ): MirrorFindings {
+    if (!isByMirror) {
+      const names = changedNames(before, after)
+        .filter((name) => before.files.get(name)?.content !== after.files.get(name)?.content);
+      for (const name of names) this.#saved.delete(before.files.get(name)?.content ?? "");
+      for (const [name, { content }] of after.files) {
+        if (names.includes(name)) this.#saved.set(content, `${name} in the ring`);
+      }
+      this.files = this.#readRing();
+    }
+    for (const { name, stamp } of after.stored) {
+      const isKnown = before.stored.some((other) => other.name === name && other.stamp === stamp);
+      if (!isKnown && after.files.get(name)?.stamp !== stamp) this.withLosers.add(name);
+    }
+    const kept = new Set([
+      ...after.files.values().map(({ content }) => content),
+      ...this.all.flatMap(({ folder }) => [...folder.files.values()]),
+    ]);
+    const lost = [...this.#saved].filter(([content]) => !kept.has(content))
+      .map(([content, place]) => `${content}, which was saved as ${place}, is no file any more`);
+    return { lost, unequal: this.#unequal.splice(0), crashes: this.#crashes.splice(0) };
+  }
+
+  /** Adds the output of a mirror to the transcript, and checks it. */
+  #takeLines(machine: Machine): void {
+    for (const line of machine.takeLines()) {
+      this.#transcript.push(`#   ${machine.name}> ${line}`);
+      if (line.includes("internal error")) this.#crashes.push(line);
+      if (!line.endsWith("equal with the ring")) continue;
+      for (const text of machine.differences({ hasRested: false })) {
+        this.#unequal.push(`${machine.name} says that it is equal, but ${text}`);
+      }
+    }
+  }
+
+  #readRing(): RingFiles {
+    const records = this.#ring.at(0).store.scan({ limit: 1000, tombstones: false })
+      .filter(({ name }) => isWithin(name, this.prefix) && !isOwnFile(name));
+    return new Map(
+      records.map((
+        { name, sha256, stamp },
+      ) => [name.slice(this.prefix.length), { content: contentOf(sha256), stamp }]),
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    using _ = this.#intercepted;
+    for (const machine of this.all) await machine.stop();
+  }
+}

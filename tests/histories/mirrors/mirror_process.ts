@@ -1,0 +1,231 @@
+/**
+ * One run of `ring mirror` in this process, which moves only when it is given a turn.
+ *
+ * A mirror has two loops: one works and sleeps, and one waits for the changes of the ring (WATCH). Here both wait until
+ * {@linkcode MirrorProcess.takeTurn} wakes one of them, and the turn ends when both wait again. Its clock stands still
+ * meanwhile. So neither the speed of the computer nor another mirror changes what it does.
+ */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { Buffer } from "node:buffer";
+import { ClientContext } from "../../../lib/cli/client/client_context.ts";
+import { describeFailure } from "../../../lib/cli/failure.ts";
+import { parseClientCommand, shortCommandFlags } from "../../../lib/cli/flags/client_flags.ts";
+import { mirrorFolder } from "../../../lib/cli/mirror/mirror_command.ts";
+import { RingClient } from "../../../lib/client/client.ts";
+import { Pipeline } from "../../../lib/client/pipeline.ts";
+import { RingError } from "../../../lib/client/ring_error.ts";
+import type { Secret } from "../../../lib/protocol/wire/secret.ts";
+import type { ClientRequest } from "../../../lib/ring/request.ts";
+import { ChangeFeed } from "../../../lib/server/port/change_feed.ts";
+import type { Clock } from "../../../lib/sync/clock.ts";
+import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
+import { MirroredRing } from "../../../lib/sync/mirror/mirrored_ring.ts";
+import { replaceMethod } from "../../server/double.ts";
+
+/** The machine on which a mirror runs. */
+export interface Host {
+  /** Its monotonic time, in milliseconds. */
+  readonly now: number;
+  readonly isOnline: boolean;
+  /** Whether the ring may have changed since the last call of `hear`. */
+  readonly hasNews: boolean;
+  /** Notes that the mirror knows all changes of the ring. */
+  hear(): void;
+  /** Gets each request when its answer has arrived, and may change the folder or end the network then. */
+  handleAnswer(request: ClientRequest): void;
+  readonly watchFs: WatchFs;
+}
+
+/** A loop that waits for its turn. */
+interface Wait {
+  /** The connection of a WATCH; absent in a sleep. */
+  readonly pipeline?: Pipeline;
+  readonly until: number;
+  readonly signal?: AbortSignal | undefined;
+  readonly resume: () => void;
+}
+
+/** The mirror whose code is running. */
+const current = new AsyncLocalStorage<MirrorProcess>();
+
+const networkDown = "the network is down";
+
+/** A mirror, from its start to its end. */
+export class MirrorProcess {
+  /** All that it has printed, on stdout and stderr. */
+  output = "";
+  hasEnded = false;
+  readonly #host: Host;
+  readonly #end = new AbortController();
+  readonly #waits = new Set<Wait>();
+  /** How many of its loops are running. */
+  #busyCount = 0;
+  #idle = Promise.withResolvers<void>();
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** Connects the output and the requests of mirrors with their processes, until the result is disposed of. */
+  static intercept(): Disposable {
+    const stack = new DisposableStack();
+    stack.use(replaceMethod(Deno.stdout, "writeSync", (write) => (bytes) => {
+      const mirror = current.getStore();
+      if (mirror === undefined) return write(bytes);
+      mirror.output += Buffer.from(bytes).toString();
+      return bytes.length;
+    }));
+    stack.use(replaceMethod(console, "error", (print) => (...parts) => {
+      const mirror = current.getStore();
+      if (mirror === undefined) print(...parts);
+      else mirror.output += `${parts.join(" ")}\n`;
+    }));
+    stack.use(replaceMethod(RingClient, "connect", (connect) => (address, options) => {
+      const mirror = current.getStore();
+      if (mirror === undefined || mirror.#host.isOnline) return connect(address, options);
+      return Promise.reject(new RingError("unavailable", `Cannot reach a server: ${networkDown}`));
+    }));
+    stack.use(
+      replaceMethod(Pipeline.prototype, "ask", (ask) =>
+        function (this: Pipeline, request, upload) {
+          const [mirror, send] = [current.getStore(), () => ask.call(this, request, upload)];
+          return mirror === undefined ? send() : mirror.#ask(request, { pipeline: this, send });
+        }),
+    );
+    stack.use(
+      replaceMethod(
+        MirroredRing.prototype,
+        "follow",
+        (follow) =>
+          function (this: MirroredRing, signal, ...rest) {
+            const [mirror, run] = [current.getStore(), () => follow.call(this, signal, ...rest)];
+            return mirror === undefined ? run() : mirror.#follow(run, signal);
+          },
+      ),
+    );
+    // A closed feed answers at once. The waiting has happened before the request was sent.
+    stack.use(
+      replaceMethod(
+        ChangeFeed.prototype,
+        "watch",
+        (watch) =>
+          function (this: ChangeFeed, ...request) {
+            this.close();
+            return watch.apply(this, request);
+          },
+      ),
+    );
+    return stack;
+  }
+
+  /** Starts `ring mirror` with these words, and waits for the end of its first turn. */
+  async start(
+    words: readonly string[],
+    ring: { readonly addresses: readonly string[]; readonly secret: Secret },
+  ): Promise<void> {
+    const command = parseClientCommand(words, undefined, shortCommandFlags("mirror"));
+    if (command.type !== "ask" || command.action.type !== "mirror") throw new TypeError(`${words}`);
+    const { action } = command;
+    const clock: Clock = {
+      now: () => this.#host.now,
+      // No file is younger than a second, however fast the steps follow each other.
+      date: () => Date.now() + 1000 + this.#host.now,
+      sleep: (ms, signal) => this.#wait({ until: this.#host.now + ms, signal }),
+    };
+    const options = { signal: this.#end.signal, clock, watchFs: this.#host.watchFs };
+    void current.run(this, () =>
+      this.#runLoop(async () => {
+        try {
+          await mirrorFolder(new ClientContext({ ...command, ...ring }), action, options);
+        } catch (error) {
+          if (error !== this.#end.signal.reason) {
+            this.output += `${describeFailure(error).message}\n`;
+          }
+        }
+        this.hasEnded = true;
+      }));
+    await this.#idle.promise;
+  }
+
+  /** Ends it as Ctrl-C does. */
+  async stop(): Promise<void> {
+    this.#end.abort();
+    for (const wait of this.#waits) this.#resume(wait);
+    if (this.#busyCount > 0) await this.#idle.promise;
+  }
+
+  /** The time at which its next sleep ends. */
+  get nextAt(): number {
+    return Math.min(...this.#waits.values().map(({ until }) => until));
+  }
+
+  /** Lets one loop run until it waits again, if one is due. With `isDeaf`, a WATCH gets no answer. */
+  async takeTurn({ isDeaf }: { readonly isDeaf: boolean }): Promise<boolean> {
+    const { now, isOnline, hasNews } = this.#host;
+    const waits = [...this.#waits];
+    const due =
+      waits.find(({ pipeline }) =>
+        pipeline !== undefined && !isDeaf && (hasNews || !isOnline || pipeline.closed)
+      ) ?? waits.find(({ until, signal }) => until <= now || signal?.aborted);
+    if (due === undefined) return false;
+    this.#resume(due);
+    await this.#idle.promise;
+    return true;
+  }
+
+  async #ask(
+    request: ClientRequest,
+    { pipeline, send }: { pipeline: Pipeline; send: () => ReturnType<Pipeline["ask"]> },
+  ): ReturnType<Pipeline["ask"]> {
+    const host = this.#host;
+    const isWatch = request.type === "WATCH";
+    if (isWatch && request.after !== "") await this.#wait({ pipeline, until: Infinity });
+    if (!host.isOnline) pipeline.close(networkDown);
+    const answer = await send();
+    if (answer.type === "WATCH" && (answer.files.length === 0 || answer.digest)) host.hear();
+    host.handleAnswer(request);
+    if (host.isOnline) return answer;
+    pipeline.close(networkDown);
+    throw new RingError("unknown", `Cannot get the answer: ${networkDown}`);
+  }
+
+  /** Runs the loop that waits for the ring. It needs no turn to end, as the other loop waits for that. */
+  #follow(run: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    signal.addEventListener("abort", () => {
+      for (const wait of this.#waits) {
+        if (wait.pipeline || wait.signal === signal) this.#resume(wait);
+      }
+    });
+    return this.#runLoop(run);
+  }
+
+  async #runLoop(run: () => Promise<void>): Promise<void> {
+    this.#addBusy(1);
+    try {
+      await run();
+    } finally {
+      this.#addBusy(-1);
+    }
+  }
+
+  #wait(wait: Omit<Wait, "resume">): Promise<void> {
+    if (this.#end.signal.aborted) return Promise.resolve();
+    const { promise, resolve: resume } = Promise.withResolvers<void>();
+    this.#waits.add({ ...wait, resume });
+    this.#addBusy(-1);
+    return promise;
+  }
+
+  #resume(wait: Wait): void {
+    this.#waits.delete(wait);
+    this.#addBusy(1);
+    wait.resume();
+  }
+
+  #addBusy(count: 1 | -1): void {
+    if (this.#busyCount === 0) this.#idle = Promise.withResolvers();
+    this.#busyCount += count;
+    if (this.#busyCount < 0) throw new Error("The mirror has a loop that histories do not know");
+    if (this.#busyCount === 0) this.#idle.resolve();
+  }
+}

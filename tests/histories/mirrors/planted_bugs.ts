@@ -1,0 +1,62 @@
+/** The planted bugs that only histories with mirrors find. */
+import type { PlantedBug } from "../planted_bugs.ts";
+
+/** Bugs of the mirror. */
+export const mirrorBugs: readonly PlantedBug[] = [
+  {
+    name: "a mirror keeps no copy of its own file that loses a conflict",
+    rule: "saves",
+    file: "lib/sync/mirror/plan.ts",
+    find: "record: there, keep: true }",
+    replace: "record: there }",
+  },
+  {
+    name: "a mirror keeps the ring's file that loses a conflict only as a version",
+    rule: "saves",
+    file: "lib/sync/mirror/plan.ts",
+    find: "{ ...put, loser: there }",
+    replace: "put",
+  },
+  {
+    name: "a mirror deletes the files that an incomplete copy of its folder lacks",
+    rule: "saves",
+    file: "lib/sync/mirror/doubted_files.ts",
+    find: "const isCopy = ",
+    replace: "const isCopy = false && ",
+  },
+  {
+    name: "a mirror misses that its folder is restored from a backup while it runs",
+    rule: "saves",
+    file: "lib/sync/mirror/seal.ts",
+    find: "return this.#read() === this.#facts;",
+    replace: "return true;",
+  },
+  {
+    name: "a mirror deletes the files that were removed while they were ignored",
+    rule: "saves",
+    file: "lib/sync/mirror/doubted_files.ts",
+    find: "rules !== this.#seen.rules",
+    replace: "false",
+  },
+  {
+    name: "a mirror takes back a save that keeps the size and the date of the file",
+    rule: "saves",
+    file: "lib/sync/mirror/state.ts",
+    find: " && a.changed === b.changed",
+    replace: "",
+  },
+  {
+    name: "a mirror takes back a save that comes during a download",
+    rule: "saves",
+    file: "lib/sync/mirror/folder_writer.ts",
+    find: "if (!this.#tree.isUnchanged(name, replaces)) return undefined;",
+    replace: "",
+  },
+  {
+    name: "a mirror says that it is equal while saves wait",
+    rule: "equal",
+    file: "lib/sync/mirror/mirror.ts",
+    find: "const isEqual = folder.changed.size + ",
+    replace: "const isEqual = ",
+  },
+];
