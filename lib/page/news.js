@@ -211,7 +211,8 @@ export function describeTest() {
     tone: "calm",
     title: "This is a test: messages of the ring arrive here",
     why: [
-      "You get one when a server stops or returns, when a disk is full, and when a certificate expires soon.",
+      "You get one when a server stops or returns, when a disk is full, when a certificate expires soon, ",
+      "and when a mirror finds a conflict or deletes many files.",
     ],
   };
 }

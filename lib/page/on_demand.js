@@ -5,6 +5,7 @@
 export { Download } from "./download.js";
 export { takeInbox } from "./inbox_dialog.js";
 export { showLogins } from "./logins.js";
+export { MirrorsView } from "./mirrors_view.js";
 export { Notifications } from "./notifications.js";
 export { showPhoneCode } from "./phone.js";
 export { withPhotoDate } from "./photo_dates.js";

@@ -152,6 +152,8 @@ const picture = new Circle(find("picture", HTMLElement), {
 const serversView = new ServersView();
 /** @type {import("./server_panel.js").ServerPanel | undefined} absent until {@linkcode loadServerParts} is done */
 let serverPanel;
+/** @type {import("./mirrors_view.js").MirrorsView | undefined} the same */
+let mirrorsView;
 const circles = [picture, state.circle, serversView.circle];
 const hops = new Hops((travel) => {
   for (const circle of circles) circle.add(travel);
@@ -225,10 +227,11 @@ ring.start();
 receiveShared();
 if (readStored(notificationsKey) !== undefined) loadServerParts();
 
-/** Loads the panel of a server and the notifications, which people who came for their files do not need. */
+/** Loads the panel of a server, the mirrors and the notifications, which people who came for their files do not need. */
 async function loadServerParts() {
   try {
-    const { Notifications, ServerPanel } = await loadOnDemand();
+    const { MirrorsView, Notifications, ServerPanel } = await loadOnDemand();
+    mirrorsView ??= new MirrorsView();
     serverPanel ??= new ServerPanel(panel, (text) => toast.show(text));
     if (canNotify()) notifications ??= new Notifications((text) => toast.show(text));
     showRing();
@@ -333,6 +336,7 @@ function showRing() {
   const { part, rest } = readRoute();
   if (part === "servers") {
     serversView.show(servers, rest);
+    mirrorsView?.show(ring.status);
     showInvitation(ring);
     const chosen = servers.find(({ address }) => address === rest);
     if (chosen !== undefined) serverPanel?.show(chosen);

@@ -54,6 +54,7 @@ import { stampMillis } from "./units.js";
  * @property {string} [user] the name of the key that this user has logged in with; absent for the ring's secret
  * @property {{ read: readonly string[], write: readonly string[], add: readonly string[] }} [rights] the folders of this
  *   key
+ * @property {string} [mirrorDigest] present if the ring has a list of mirrors
  * @property {boolean} [isLink] whether this key is that of a link
  * @property {boolean} [isPrivate] whether nobody can read files without a login
  * @property {number} [certifiedFrom] since when its certificate is valid, in milliseconds since 1970

@@ -202,15 +202,24 @@ export class RecordTotals {
   /** Adds or subtracts a record, and returns its hash. */
   #count(record: FileRecord | undefined, sign: 1 | -1): bigint {
     if (record === undefined) return 0n;
-    const { name, stamp, sha256, size, deleted } = record;
+    const { stamp, size, deleted } = record;
     if (!deleted) {
       this.files += sign;
       this.bytes += sign * size;
     }
     this.highestStamp = higherStamp(this.highestStamp, stamp);
-    // The hash leaves out `modified` and `more`: older servers drop these fields, so their digests would always differ.
-    return BigInt(`0x${hash("sha256", `${name}\0${stamp}\0${sha256}`, "hex")}`);
+    return hashRecord(record);
   }
+}
+
+/** Leaves out `modified` and `more`: older servers drop these fields, so their digests would always differ. */
+function hashRecord({ name, stamp, sha256 }: FileRecord): bigint {
+  return BigInt(`0x${hash("sha256", `${name}\0${stamp}\0${sha256}`, "hex")}`);
+}
+
+/** The digest that a store would have without one of its records. */
+export function digestWithout(digest: string, record: FileRecord): string {
+  return (BigInt(`0x${digest}`) ^ hashRecord(record)).toString(16).padStart(digest.length, "0");
 }
 
 /**

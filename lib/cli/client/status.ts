@@ -1,7 +1,10 @@
-/** `ring status`: shows the servers of the ring, and how much the connected server stores. */
+/** `ring status`: shows the servers of the ring, how much the connected server stores, and the mirrors. */
+import { describeEvent, describeMirror, describeStuck, nameMirror } from "../../page/mirrors.js";
+import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { dayOf } from "../../protocol/wire/credentials.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { countText, sizeText } from "../../sync/words.ts";
+import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { exitCode } from "../errors.ts";
 import { widthOf } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
@@ -9,13 +12,18 @@ import type { ClientContext, Outcome } from "./client_context.ts";
 /** How many digits of an ID are shown. They are enough for `--forget`. */
 const idDigits = 8;
 
+/** How many events of mirrors are shown. `--json` has all. */
+const eventsShownMax = 5;
+
 /** Prints the status. The servers are in the order of the ring, beginning with the connected one. */
 export function showStatus(context: ClientContext): Promise<Outcome> {
   return context.ask(async (client) => {
     const answer = await client.status();
-    for (const line of statusLines(answer)) context.print(line);
-    const { type: _type, status: _status, ...json } = answer;
-    return { exitCode: exitCode.done, json: { command: "status", ...json } };
+    const list = await readMirrorList(client, answer);
+    for (const line of [...statusLines(answer), ...mirrorLines(list)]) context.print(line);
+    const { type: _type, status: _status, mirrorDigest: _digest, ...json } = answer;
+    const mirrors = { mirroredFolders: list.mirrors, mirrorEvents: list.events };
+    return { exitCode: exitCode.done, json: { command: "status", ...json, ...mirrors } };
   });
 }
 
@@ -39,6 +47,20 @@ export function statusLines(answer: StatusAnswer): string[] {
       : [`https    its certificate is valid to ${dayOf(new Date(certifiedUntil))}`]),
     `version  ${version}`,
   ];
+}
+
+/** A line for each mirror, with its stuck files below it; and the latest events. */
+function mirrorLines({ mirrors, events }: MirrorList): string[] {
+  const lines = [
+    ...mirrors.flatMap((mirror) => [
+      `mirror   ${nameMirror(mirror)}:${mirror.path} of ${mirror.folder || "/"}: ${
+        describeMirror(mirror)
+      }`,
+      ...describeStuck(mirror).map((line) => `  stuck  ${line}`),
+    ]),
+    ...events.slice(0, eventsShownMax).map(describeEvent),
+  ];
+  return lines.length === 0 ? [] : ["", ...lines];
 }
 
 /** A table of the servers. It has a column for web addresses if there are any. */

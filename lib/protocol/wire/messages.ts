@@ -62,6 +62,7 @@ import {
   textThat,
   textUpTo,
 } from "../field.ts";
+import { readMirrorReport } from "../own_files/mirror_list.ts";
 import { publishedMax } from "../own_files/privacy.ts";
 import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
@@ -383,7 +384,9 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
   ["LIST", readList],
   [
     "WATCH",
-    objectOf({ type: oneOf(["WATCH"]), prefix: textUpTo(nameBytesMax), after: textUpTo(64) }),
+    objectOf({ type: oneOf(["WATCH"]), prefix: textUpTo(nameBytesMax), after: textUpTo(64) }, {
+      mirror: readMirrorReport,
+    }),
   ],
   ["STATUS", objectOf({ type: oneOf(["STATUS"]) })],
   ["LEAVE", objectOf({ type: oneOf(["LEAVE"]) }, { safely: readTrue })],
@@ -504,7 +507,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
     "WATCH",
     objectOf(
       { type: oneOf(["WATCH"]), status: oneOf([200]), files: readRecords, next: textUpTo(64) },
-      { missed: readTrue, digest: readDigest },
+      { missed: readTrue, digest: readDigest, mirrorDigest: readDigest },
     ),
   ],
   [
@@ -538,6 +541,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
       packs: readTrue,
       deployed: emptyOr(readStamp),
       mounts: readMounts,
+      mirrorDigest: readDigest,
     }),
   ],
   ["LEAVE", objectOf({ type: oneOf(["LEAVE"]), status: readStatus }, memberOptions)],

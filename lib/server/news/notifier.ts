@@ -5,12 +5,15 @@
  * them in a file that every server has, so no message is repeated after a restart, or by the next server. The file also
  * lists the servers that have the flag.
  *
+ * The events of mirrors are in the list of mirrors, which also notes that they were sent.
+ *
  * Each server sends a test message to a new webhook when it starts. So a wrong URL is noticed at once, and not when
  * something breaks.
  */
 import { createHash } from "node:crypto";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
+import { describeForWebhook } from "../../page/mirrors.js";
 import {
   describeEnding,
   describeNews,
@@ -28,6 +31,7 @@ import type { ListedMember } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { every } from "../../shared_timer.ts";
 import { Resources } from "../../web/dav/resources.ts";
+import { MirrorFile } from "../../web/status/mirror_file.ts";
 import { postMessage } from "./webhook.ts";
 
 /** The webhook, and when to send news to it. */
@@ -55,6 +59,12 @@ const saveAgainMs = 60_000;
  * certificate, and one message is enough.
  */
 const certificateMs = 60_000;
+
+/**
+ * The times for events of mirrors, in milliseconds: the shortest pause between two messages, the greatest age, and the
+ * delay between two servers. The first server may be of an older version, which sends none.
+ */
+const eventMs = { pause: 30_000, ageMax: 24 * 3_600_000, turn: 60_000 };
 
 /** How many certificates are remembered. */
 const certificatesMax = 100;
@@ -93,6 +103,7 @@ export interface NotifierOptions {
 export class Notifier {
   readonly #options: NotifierOptions;
   readonly #resources: Resources;
+  readonly #mirrors: MirrorFile;
   readonly #watch: NewsWatch;
   readonly #abort = new AbortController();
   readonly #begunAt: number;
@@ -107,10 +118,14 @@ export class Notifier {
   #sendAt = -Infinity;
   /** Whether the webhook has accepted the test message, or the last attempt has failed. */
   #isTested = false;
+  /** The events of mirrors that this server has sent, as the ring may be unable to store that; and when to send more. */
+  #sentEvents: readonly string[] = [];
+  #eventsAt = -Infinity;
 
   constructor(options: NotifierOptions) {
     this.#options = options;
     this.#resources = new Resources(options.backend);
+    this.#mirrors = new MirrorFile(options.backend);
     this.#watch = new NewsWatch(options.notify);
     this.#begunAt = this.#now();
   }
@@ -175,7 +190,7 @@ export class Notifier {
       ...(news === undefined ? [] : describeNews(news, Date.now())),
       ...(ending === undefined ? [] : [ending.state]),
     ];
-    if (states.length === 0) this.#failures = 0;
+    if (states.length === 0) await this.#sendEvents(notify, rank);
     else if (await this.#send(notify, states) === "later") return;
     if (told === notices.told && ending === undefined) return;
     const certificates = [...notices.certificates, ...(ending === undefined ? [] : [ending.key])];
@@ -184,6 +199,29 @@ export class Notifier {
       ...(told === notices.told ? {} : { told }),
       ...(ending === undefined ? {} : { certificates: certificates.slice(-certificatesMax) }),
     });
+  }
+
+  /** Sends the events of mirrors that no server has sent yet. */
+  async #sendEvents(notify: NotifyOptions, rank: number): Promise<void> {
+    const { events } = await this.#mirrors.read();
+    const due = events.filter(({ id, at, isTold }) => {
+      const ageMs = Math.max(0, Date.now() - at);
+      return !isTold && !this.#sentEvents.includes(id) && ageMs >= rank * eventMs.turn &&
+        ageMs <= eventMs.ageMax;
+    });
+    if (due.length === 0) this.#failures = 0;
+    if (due.length === 0 || this.#now() < this.#eventsAt) return;
+    if (await this.#send(notify, due.map(describeForWebhook)) === "later") return;
+    this.#eventsAt = this.#now() + (notify.settleMs ?? eventMs.pause);
+    const ids = events.filter((event) => due.includes(event) || this.#sentEvents.includes(event.id))
+      .map(({ id }) => id);
+    this.#sentEvents = ids;
+    await this.#mirrors.change((list) => ({
+      ...list,
+      events: list.events.map((event) =>
+        ids.includes(event.id) ? { ...event, isTold: true } : event
+      ),
+    }));
   }
 
   /** Sends a test message. If the webhook does not accept it, the next start of this server tries again. */

@@ -9,7 +9,12 @@ import { searchedForms } from "../../files/file_request.ts";
 import type { Activity, RingEvent } from "../../load/activity.ts";
 import { isOwnFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { type ClientRequest, type WatchAnswer, watchMsMax } from "../../ring/request.ts";
+import {
+  type ClientRequest,
+  type StatusAnswer,
+  type WatchAnswer,
+  watchMsMax,
+} from "../../ring/request.ts";
 import { randomId } from "../../storage/store.ts";
 
 /** How many names of changed files are remembered for clients that wait for changes. */
@@ -24,27 +29,29 @@ const idleMsMax = 60_000;
 /** How long changes are collected before they are sent, in milliseconds: many files often change together. */
 const collectMs = 5;
 
+/** The digests of all files on a server. */
+export type Digests = Pick<StatusAnswer, "digest" | "mirrorDigest">;
+
 /** The latest changes of one server. */
 export class ChangeFeed {
   readonly #activity: Activity;
-  readonly #readDigest: () => string;
+  readonly #readDigests: () => Digests;
   /** Cursors begin with this, so that those of other servers and earlier runs are recognized. */
   readonly #id = randomId().slice(0, 16);
   #names: string[] = [];
   /** How many names came before the first in `#names`. */
   #dropped = 0;
-  /** The digest of all files after the last batch of changes, and whether a batch is being reported. */
-  #digest: string | undefined;
+  /** The digests of all files after the last batch of changes, and whether a batch is being reported. */
+  #digests: Digests | undefined;
   #isInBatch = false;
   #askedAt = 0;
   #unsubscribe: (() => void) | undefined;
   #changed = Promise.withResolvers<void>();
   #isClosed = false;
 
-  /** `readDigest` returns the digest of all files on this server. */
-  constructor(activity: Activity, readDigest: () => string) {
+  constructor(activity: Activity, readDigests: () => Digests) {
     this.#activity = activity;
-    this.#readDigest = readDigest;
+    this.#readDigests = readDigests;
   }
 
   /** Answers a WATCH with the newest records of the files that have changed. `files` has those that the client may see. */
@@ -88,8 +95,7 @@ export class ChangeFeed {
 
   #answer(files: readonly FileRecord[], place: number): WatchAnswer {
     const answer = { type: "WATCH", status: 200, files, next: `${this.#id}-${place}` } as const;
-    const digest = place === this.#end && !this.#isInBatch ? this.#digest : undefined;
-    return digest === undefined ? answer : { ...answer, digest };
+    return place === this.#end && !this.#isInBatch ? { ...answer, ...this.#digests } : answer;
   }
 
   async #waitForChange(): Promise<void> {
@@ -120,7 +126,7 @@ export class ChangeFeed {
 
   #endBatch(): void {
     this.#isInBatch = false;
-    this.#digest = this.#readDigest();
+    this.#digests = this.#readDigests();
     this.#changed.resolve();
     this.#changed = Promise.withResolvers();
   }
@@ -132,6 +138,6 @@ export class ChangeFeed {
     // Older cursors become invalid.
     this.#dropped = this.#end + 1;
     this.#names = [];
-    this.#digest = undefined;
+    this.#digests = undefined;
   }
 }

@@ -72,6 +72,9 @@ import type { TlsAcceptor } from "./tls_acceptor.ts";
 /** How long a connection may be silent, in milliseconds. */
 const sessionIdleMs = 300_000;
 
+/** The same for a mirror, which sends its next WATCH at once. Its machine may be asleep. */
+const mirrorIdleMs = 30_000;
+
 /**
  * After an error, the server still reads up to this many bytes from the client, for this many milliseconds. Closing at
  * once could reset the connection before the client has read the error.
@@ -132,7 +135,7 @@ export class Session {
 
   /** Serves the connection until it ends. Never rejects. */
   async run(): Promise<void> {
-    const { connection, driver, remote, refusals } = this.#options;
+    const { connection, driver, backend, remote, refusals } = this.#options;
     try {
       if (await this.#prove() === "guest") await this.#tellSecret();
       else await this.#serve();
@@ -146,6 +149,7 @@ export class Session {
       log.debug(() => `lost the connection from ${remote}: ${String(error)}`);
     } finally {
       driver.closeLink(this.#link);
+      backend.mirrors.handleEnd(this);
       connection.close();
     }
   }
@@ -153,7 +157,9 @@ export class Session {
   /** Whether the handshake has taken too long, or the connection has been idle for too long. */
   get isSilent(): boolean {
     if (this.#provenBy > 0) return performance.now() > this.#provenBy;
-    return !this.isBusy && this.#options.connection.idleMs > sessionIdleMs;
+    const { backend, connection } = this.#options;
+    const idleMsMax = backend.mirrors.has(this) ? mirrorIdleMs : sessionIdleMs;
+    return !this.isBusy && connection.idleMs > idleMsMax;
   }
 
   /** Whether no valid message has come yet. */
@@ -283,6 +289,7 @@ export class Session {
           answerOf(backend.listPage(message, files).then((page) => scrub.lost.addTo(page))),
         );
       case "WATCH":
+        this.#noteMirror(message);
         return await this.#answers.add(answerOf(backend.feed.watch(message, files)));
       case "STATUS":
         return await this.#answers.add({ answer: files.status() });
@@ -323,6 +330,14 @@ export class Session {
       default:
         return this.#passToCore(message);
     }
+  }
+
+  /** Passes on the report of a mirror. Guests with a link are not listed. */
+  #noteMirror({ mirror, prefix: folder }: Extract<ClientRequest, { type: "WATCH" }>): void {
+    const { key } = this.#access;
+    if (mirror === undefined || key?.isLink) return;
+    const reporter = { session: this, client: this.#client, key: key?.name, folder };
+    this.#options.backend.mirrors.handleReport(mirror, reporter);
   }
 
   #passToCore(message: MemberMessage): void {

@@ -45,7 +45,7 @@ const s3Reads = [...operations.keys()].flatMap((operation): Read[] => {
 
 const pagePaths = [
   ...["", "health", "ready", "status.json", "locks.json", "metrics", "log.json"],
-  ...["previews.json", "shares.json", "logins.json", "login", "lab", "preview/"],
+  ...["previews.json", "shares.json", "mirrors.json", "logins.json", "login", "lab", "preview/"],
 ];
 
 const reads = {

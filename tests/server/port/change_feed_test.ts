@@ -67,7 +67,7 @@ testWithNet(
 );
 
 Deno.test("a client learns that it has missed changes, and a server that stops does not wait", async () => {
-  const feed = new ChangeFeed(new Activity(), () => "");
+  const feed = new ChangeFeed(new Activity(), () => ({ digest: "" }));
   const watch = (after: string) =>
     feed.watch({ type: "WATCH", prefix: "", after }, { look: () => undefined });
   const { next } = await watch("");

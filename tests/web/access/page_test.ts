@@ -61,6 +61,7 @@ const rows: readonly Row[] = [
   ["-- bps- ---- AW--S- - -", "widget", `GET /_ring/at/${halfPast}/team/`],
   ["-- bps- ---- AWRDS- - -", 404, `GET /_ring/at/${now}/_ring/keys/_ring/writer`],
   ["-- bps- ---- ------ - -", 200, "GET /_ring/previews.json"],
+  ["-- bps- ---- ------ - -", 200, "GET /_ring/mirrors.json"],
 
   [
     "-- bps- ---- AW--S- - -",

@@ -1,0 +1,93 @@
+/** Describes mirrors and their events in words: for the page, `ring status`, and `--notify`. */
+import { formatCount, formatPast } from "./units.js";
+
+/** @typedef {import("../protocol/own_files/mirror_list.ts").ListedMirror} ListedMirror */
+/** @typedef {import("../protocol/own_files/mirror_list.ts").ListedEvent} ListedEvent */
+
+/**
+ * The machine of a mirror, and its key.
+ *
+ * @param {Pick<ListedMirror, "machine" | "key">} mirror
+ */
+export function nameMirror({ machine, key }) {
+  return key === undefined ? machine : `${machine} (key ${key})`;
+}
+
+/**
+ * For example `up to date`, or `last seen today at 07:43`.
+ *
+ * @param {ListedMirror} mirror
+ */
+export function describeMirror({ state, waiting, stuckCount, seenAt }) {
+  const counts = [
+    ...(waiting === 0 ? [] : [`${formatCount(waiting, "file")} to transfer`]),
+    ...(stuckCount === 0 ? [] : [`${stuckCount.toLocaleString("en")} stuck`]),
+  ];
+  switch (state) {
+    case "current":
+      return "up to date";
+    case "behind":
+    case "stuck":
+      return ["behind", ...counts].join(", ");
+    case "away":
+      return [`last seen ${formatPast(seenAt)}`, ...counts].join(", ");
+  }
+}
+
+/**
+ * A line for each stuck file.
+ *
+ * @param {ListedMirror} mirror
+ */
+export function describeStuck({ stuck, stuckCount }) {
+  const lines = stuck.map(({ name, reason }) =>
+    reason.includes(name) ? reason : `${name}: ${reason}`
+  );
+  const more = stuckCount - stuck.length;
+  return more > 0 ? [...lines, `and ${more.toLocaleString("en")} more`] : lines;
+}
+
+/**
+ * An event with its time and the name of its first file, for the owner.
+ *
+ * @param {ListedEvent} event
+ */
+export function describeEvent(event) {
+  const { title, advice } = wordsOf(event);
+  const more = event.count > 1 ? " and others" : "";
+  return `${title} ${formatPast(event.at)}: ${event.name}${more}. ${advice}`;
+}
+
+/**
+ * An event for a webhook. It names no file and no folder: others may read these messages.
+ *
+ * @param {ListedEvent} event
+ * @returns {import("./state.js").State}
+ */
+export function describeForWebhook(event) {
+  const { title, advice } = wordsOf(event);
+  return { tone: "late", title, why: [`${advice}. For the names: `, { code: "ring status" }] };
+}
+
+/** @param {ListedEvent} event */
+function wordsOf(event) {
+  const mirror = `The mirror on ${nameMirror(event)}`;
+  const files = formatCount(event.count, "file");
+  switch (event.type) {
+    case "conflict":
+      return {
+        title: `${mirror} found ${formatCount(event.count, "conflict")}`,
+        advice: 'The other change is a file beside the newer one, with "conflict" in its name',
+      };
+    case "deletion":
+      return {
+        title: `${mirror} deleted ${files}`,
+        advice: `To take this back: ring undo ${event.command ?? "ID"}`,
+      };
+    case "exposure":
+      return {
+        title: `${mirror} may have made ${files} public`,
+        advice: "A private file is gone, and a similar one is new. To close it: ring private NAME",
+      };
+  }
+}

@@ -1,0 +1,59 @@
+/** Shows the mirrors below the servers, to users with the ring's secret. */
+import { element, find } from "./element.js";
+import { describeEvent, describeMirror, describeStuck, nameMirror } from "./mirrors.js";
+import { readJson } from "./read_json.js";
+
+/** How often the list is read while it is shown, in milliseconds. */
+const readMs = 3000;
+
+/** The list of mirrors. It is hidden while it is empty. */
+export class MirrorsView {
+  #root = find("mirrors", HTMLElement);
+  #readAt = -Infinity;
+  /** The text that is shown. The same text is not rendered again, so that it stays selected. */
+  #shown = "";
+
+  /**
+   * Reads the list, unless it was read a moment ago.
+   *
+   * @param {import("./ring.js").OwnStatus} [status]
+   */
+  async show({ mirrorDigest, needsLogin, rights } = {}) {
+    if (mirrorDigest === undefined || needsLogin || rights !== undefined) return this.#render([]);
+    if (document.hidden || performance.now() - this.#readAt < readMs) return;
+    this.#readAt = performance.now();
+    /** @type {import("../protocol/own_files/mirror_list.ts").MirrorList | undefined} */
+    const list = await readJson("mirrors.json");
+    const { mirrors = [], events = [] } = list ?? {};
+    this.#render([
+      ...mirrors.toSorted((a, b) => (a.machine + a.path).localeCompare(b.machine + b.path))
+        .map(mirrorItem),
+      ...events.map((event) => element("li", { class: "soft" }, describeEvent(event))),
+    ]);
+  }
+
+  /** @param {readonly HTMLElement[]} items */
+  #render(items) {
+    const text = items.map((item) => item.textContent).join("\n");
+    if (text === this.#shown) return;
+    this.#shown = text;
+    this.#root.hidden = items.length === 0;
+    this.#root.replaceChildren(
+      element("h2", {}, "Mirrors"),
+      element("ul", { class: "card", "aria-label": "Mirrors" }, ...items),
+    );
+  }
+}
+
+/** @param {import("./mirrors.js").ListedMirror} mirror */
+function mirrorItem(mirror) {
+  const { path, folder, state } = mirror;
+  return element(
+    "li",
+    {},
+    element("b", {}, nameMirror(mirror)),
+    ` ${path} ↔ ${folder || "/"} `,
+    element("span", { class: `mirror-${state}` }, describeMirror(mirror)),
+    ...describeStuck(mirror).map((line) => element("p", { class: "soft" }, line)),
+  );
+}

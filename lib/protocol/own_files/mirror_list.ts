@@ -1,0 +1,170 @@
+/**
+ * The list of mirrors: one of the ring's own files, so it has no versions, and only the secret opens it.
+ *
+ * 1. A mirror sends a report with its WATCH when its state has changed. It sends no heartbeats: its connection shows that
+ *    it runs.
+ * 2. Its server writes the report into the list (`lib/server/news/mirror_keeper.ts`), and notes when the connection ends.
+ * 3. `ring status` and the page show the list, and `--notify` sends its news.
+ */
+import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
+import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
+import {
+  listOf,
+  objectOf,
+  oneOf,
+  readCount,
+  readDate,
+  readId,
+  readLabel,
+  readTrue,
+  textUpTo,
+} from "../field.ts";
+import { isLongerThan, noticeFolder } from "../records/name.ts";
+import { ProtocolError } from "../wire/protocol_error.ts";
+
+export const mirrorListName = `${noticeFolder}mirrors.json`;
+
+/** The most mirrors in the list. Those with a key are dropped first, and then those that were seen longest ago. */
+export const mirrorsMax = 100;
+
+/** The most events in the list, and in one report. */
+export const mirrorEventsMax = 20;
+
+/** The most stuck files that a report names. */
+export const stuckNamedMax = 10;
+
+/** The longest name, path or reason in a report, in bytes. */
+const textBytesMax = 400;
+
+const dayMs = 24 * 60 * 60 * 1000;
+
+/** How long the list keeps a mirror that is away, and an event, in milliseconds. */
+const keptMs = { mirror: 30 * dayMs, event: 7 * dayMs };
+
+/** The origin of a report. */
+interface Source {
+  readonly machine: string;
+  readonly path: string;
+  /** The name of the mirror's key; absent if it has the ring's secret. */
+  readonly key?: string;
+}
+
+/** A mirror with its last report. */
+export interface ListedMirror
+  extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount"> {
+  /** The folder of the ring: empty for all files, or with a slash at its end. */
+  readonly folder: string;
+  readonly state: MirrorReport["state"] | "away";
+  /** The server that it is connected to; absent if it is away. */
+  readonly server?: MemberId;
+  /** When a server has last noted that it runs, in milliseconds since 1970. */
+  readonly seenAt: number;
+}
+
+/** An event of a mirror. */
+export interface ListedEvent extends Source, MirrorEvent {
+  /** In milliseconds since 1970. */
+  readonly at: number;
+  /** Present, and true, if it was sent to the webhook. */
+  readonly isTold?: true;
+}
+
+/** The content of the file. The newest event is the first. */
+export interface MirrorList {
+  readonly mirrors: readonly ListedMirror[];
+  readonly events: readonly ListedEvent[];
+}
+
+const readText = textUpTo(textBytesMax);
+const states = ["current", "behind", "stuck"] as const;
+const reported = {
+  waiting: readCount,
+  stuck: listOf(objectOf({ name: readText, reason: readText }), stuckNamedMax),
+  stuckCount: readCount,
+};
+const event = {
+  id: readLabel,
+  type: oneOf(["conflict", "deletion", "exposure"]),
+  count: readCount,
+  name: readText,
+};
+const source = { machine: readText, path: readText };
+
+/** Decodes the report in a WATCH. */
+export const readMirrorReport = objectOf({
+  ...{ path: readText, state: oneOf(states), ...reported },
+  events: listOf(objectOf(event, { command: readLabel }), mirrorEventsMax),
+}, { machine: readText });
+
+const readMirror = objectOf(
+  { ...source, folder: readText, state: oneOf([...states, "away"]), ...reported, seenAt: readDate },
+  { key: readText, server: readId },
+);
+
+const readEvent = objectOf(
+  { ...source, ...event, at: readDate },
+  { key: readText, command: readLabel, isTold: readTrue },
+);
+
+const readList = objectOf({
+  version: oneOf([1]),
+  mirrors: listOf(readMirror, mirrorsMax),
+  events: listOf(readEvent, mirrorEventsMax),
+});
+
+/** Shortens a text so that a report can have it. Keeps its start, which has the folders of a name, and its end. */
+export function fitText(text: string): string {
+  const whole = text.toWellFormed();
+  if (!isLongerThan(whole, textBytesMax)) return whole;
+  for (let half = textBytesMax / 2;; half--) {
+    const short = `${whole.slice(0, half)}…${whole.slice(-half)}`.toWellFormed();
+    if (!isLongerThan(short, textBytesMax)) return short;
+  }
+}
+
+/** Decodes the file. A missing or damaged one, or one of a later version, is empty. */
+export function decodeMirrorList(text: string | undefined): MirrorList {
+  try {
+    const { mirrors, events } = readList(JSON.parse(text ?? ""), "the list of mirrors");
+    return { mirrors, events };
+  } catch (error) {
+    if (!(error instanceof SyntaxError || error instanceof ProtocolError)) throw error;
+    return { mirrors: [], events: [] };
+  }
+}
+
+export function encodeMirrorList(list: MirrorList): string {
+  return `${JSON.stringify({ version: 1, ...list })}\n`;
+}
+
+/** A mirror whose connection has ended. */
+export function asAway({ server: _, ...mirror }: ListedMirror): ListedMirror {
+  return { ...mirror, state: "away" };
+}
+
+/**
+ * The list as it is at the time `now`, within its limits. The mirrors of dead servers are away. A mirror that is away is
+ * dropped when a later one has its machine and its path.
+ */
+export function currentList(
+  list: MirrorList,
+  { members, now }: { readonly members: readonly Member[]; readonly now: number },
+): MirrorList {
+  const live = new Set(members.filter(isLive).map(({ id }) => id));
+  const isAway = ({ state }: ListedMirror) => state === "away";
+  const seen = new Set<string>();
+  const mirrors = list.mirrors
+    .map((mirror) => live.has(mirror.server ?? "") ? mirror : asAway(mirror))
+    .sort((a, b) =>
+      Number(a.key !== undefined) - Number(b.key !== undefined) ||
+      Number(isAway(a)) - Number(isAway(b)) || b.seenAt - a.seenAt
+    )
+    .filter((mirror) => {
+      const source = JSON.stringify([mirror.machine, mirror.path, mirror.key]);
+      const isOver = seen.has(source) || now - mirror.seenAt > keptMs.mirror;
+      seen.add(source);
+      return !(isAway(mirror) && isOver);
+    });
+  const events = list.events.filter(({ at }) => now - at <= keptMs.event);
+  return { mirrors: mirrors.slice(0, mirrorsMax), events: events.slice(0, mirrorEventsMax) };
+}

@@ -1,0 +1,164 @@
+/**
+ * Keeps the mirrors that are connected to this server in the ring's list (`lib/protocol/own_files/mirror_list.ts`).
+ *
+ * It compares them with the list each second, and writes only if they differ. So the list becomes right again after a
+ * restart, and after servers were apart.
+ */
+import type { Backend } from "../../files/server_backend.ts";
+import { logger } from "../../log.ts";
+import { optional } from "../../protocol/field.ts";
+import {
+  asAway,
+  currentList,
+  fitText,
+  type ListedEvent,
+  type ListedMirror,
+  mirrorEventsMax,
+  mirrorsMax,
+} from "../../protocol/own_files/mirror_list.ts";
+import type { MemberId } from "../../ring/membership/member.ts";
+import type { MirrorReport } from "../../ring/request.ts";
+import { every } from "../../shared_timer.ts";
+import { MirrorFile } from "../../web/status/mirror_file.ts";
+
+/** How often to compare, in milliseconds. */
+const lookMs = 1000;
+
+/** The most writes between two looks: mirrors cannot keep the ring busy. */
+const writesMax = 3;
+
+/** How many looks are skipped after a write has failed, as on a full disk. */
+const skippedLooks = 30;
+
+/** The date of a mirror that runs is renewed after this time, in milliseconds. It counts if its server dies. */
+const renewMs = 3_600_000;
+
+const log = logger("server");
+
+/** The client that has sent a report. */
+export interface Reporter {
+  /** Identifies its connection. */
+  readonly session: object;
+  /** Its IP address. */
+  readonly client: string;
+  readonly key: string | undefined;
+  readonly folder: string;
+}
+
+/** The mirrors of one server. */
+export class MirrorKeeper {
+  readonly #backend: Backend;
+  readonly #self: MemberId;
+  readonly #file: MirrorFile;
+  readonly #connected = new Map<object, ListedMirror>();
+  /** The mirrors that have left, and the events, until they are stored. The newest are the first. */
+  #left: readonly ListedMirror[] = [];
+  #events: readonly ListedEvent[] = [];
+  #writesLeft = writesMax;
+  #looksToSkip = 0;
+  #working: Promise<void> | undefined;
+  #hasChanged = false;
+  #stop: (() => void) | undefined;
+
+  constructor(backend: Backend, self: MemberId) {
+    this.#backend = backend;
+    this.#self = self;
+    this.#file = new MirrorFile(backend);
+  }
+
+  start(): void {
+    this.#stop = every(lookMs, () => this.#look());
+  }
+
+  async close(): Promise<void> {
+    this.#stop?.();
+    this.#stop = undefined;
+    await this.#working;
+  }
+
+  /** Whether a connection is that of a mirror. */
+  has(session: object): boolean {
+    return this.#connected.has(session);
+  }
+
+  handleReport(
+    { events, ...report }: MirrorReport,
+    { session, client, key, folder }: Reporter,
+  ): void {
+    const now = Date.now();
+    const source = {
+      machine: report.machine ?? client,
+      path: report.path,
+      ...optional("key", key),
+    };
+    const mirror = { ...report, ...source, folder: fitText(folder), seenAt: now };
+    this.#connected.set(session, { ...mirror, server: this.#self });
+    const fresh = events.map((event) => ({ ...event, ...source, at: now })).reverse();
+    this.#events = withEvents(this.#events, fresh).slice(0, mirrorEventsMax);
+    this.#save();
+  }
+
+  /** Handles the end of a connection. */
+  handleEnd(session: object): void {
+    const mirror = this.#connected.get(session);
+    if (mirror === undefined) return;
+    this.#connected.delete(session);
+    this.#left = [asAway({ ...mirror, seenAt: Date.now() }), ...this.#left].slice(0, mirrorsMax);
+    this.#save();
+  }
+
+  #look(): void {
+    if (this.#looksToSkip > 0) return void this.#looksToSkip--;
+    this.#writesLeft = writesMax;
+    const now = Date.now();
+    for (const [session, mirror] of this.#connected) {
+      if (Math.abs(now - mirror.seenAt) < renewMs) continue;
+      this.#connected.set(session, { ...mirror, seenAt: now });
+    }
+    this.#save();
+  }
+
+  #save(): void {
+    const { isCurrent, isStopping } = this.#backend;
+    if (this.#stop === undefined || !isCurrent || isStopping || this.#writesLeft === 0) return;
+    this.#hasChanged = this.#working !== undefined;
+    this.#working ??= this.#write()
+      .catch((error) => {
+        log.debug(() => `Cannot store the list of mirrors: ${String(error)}`);
+        [this.#writesLeft, this.#looksToSkip] = [0, skippedLooks];
+      })
+      .finally(() => {
+        this.#working = undefined;
+        if (this.#hasChanged) this.#save();
+      });
+  }
+
+  async #write(): Promise<void> {
+    const isOwn = ({ server }: ListedMirror) => server === this.#self;
+    const listed = (await this.#file.read()).mirrors.filter(isOwn);
+    const [connected, left, events] = [[...this.#connected.values()], this.#left, this.#events];
+    if (left.length + events.length === 0 && summaryOf(listed) === summaryOf(connected)) return;
+    this.#writesLeft--;
+    await this.#file.change((list) => {
+      const others = list.mirrors.map((mirror) => isOwn(mirror) ? asAway(mirror) : mirror);
+      return currentList(
+        { mirrors: [...connected, ...left, ...others], events: withEvents(list.events, events) },
+        { members: this.#backend.status().members, now: Date.now() },
+      );
+    });
+    this.#left = this.#left.filter((mirror) => !left.includes(mirror));
+    this.#events = this.#events.filter((event) => !events.includes(event));
+  }
+}
+
+/** Adds newer events. A mirror repeats an event until a server has answered. */
+function withEvents(known: readonly ListedEvent[], fresh: readonly ListedEvent[]): ListedEvent[] {
+  return [...fresh.filter(({ id }) => known.every((event) => event.id !== id)), ...known];
+}
+
+/** A text that is equal for the same reports, in any order. */
+function summaryOf(mirrors: readonly ListedMirror[]): string {
+  return mirrors.map(({ machine, path, state, waiting, stuck, stuckCount, seenAt }) =>
+    JSON.stringify([machine, path, state, waiting, stuck, stuckCount, seenAt])
+  ).sort().join();
+}

@@ -1,0 +1,30 @@
+/** Reads the list of mirrors from a server of any version. */
+import { Buffer } from "node:buffer";
+import type { RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
+import {
+  currentList,
+  decodeMirrorList,
+  type MirrorList,
+  mirrorListName,
+} from "../../protocol/own_files/mirror_list.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+
+/** The list is empty for a client with a key, and at a server that lacks files: that would wait for the others. */
+export async function readMirrorList(
+  client: RingClient,
+  { id, members }: StatusAnswer,
+): Promise<MirrorList> {
+  const none = { mirrors: [], events: [] };
+  const hasAllFiles = members.some((member) => member.id === id && member.status === "alive");
+  if (!hasAllFiles || client.secret?.user !== undefined) return none;
+  try {
+    const { body } = await client.get(mirrorListName);
+    const text = Buffer.concat(await Array.fromAsync(body)).toString();
+    return currentList(decodeMirrorList(text), { members, now: Date.now() });
+  } catch (error) {
+    // The status of the servers matters most when they cannot serve files.
+    if (error instanceof RingError) return none;
+    throw error;
+  }
+}

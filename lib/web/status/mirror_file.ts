@@ -1,0 +1,71 @@
+/** Reads and changes the list of mirrors (`lib/protocol/own_files/mirror_list.ts`) at a server. */
+import type { Backend } from "../../files/server_backend.ts";
+import {
+  currentList,
+  decodeMirrorList,
+  encodeMirrorList,
+  type MirrorList,
+  mirrorListName,
+} from "../../protocol/own_files/mirror_list.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+import { ResourceError, Resources } from "../dav/resources.ts";
+import { jsonReply, type Reply } from "../http/reply.ts";
+
+export const mirrorsPath = "_ring/mirrors.json";
+
+/** The list of one ring. Both methods throw a {@linkcode ResourceError} if the ring cannot read or store it. */
+export class MirrorFile {
+  readonly #backend: Backend;
+  readonly #resources: Resources;
+  #read: { readonly stamp: Stamp; readonly list: MirrorList } | undefined;
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+    this.#resources = new Resources(backend);
+  }
+
+  /** The list as it is stored here. Reads the file only if it has changed. */
+  async read(): Promise<MirrorList> {
+    const stamp = this.#backend.look(mirrorListName)?.stamp;
+    if (stamp === undefined) return { mirrors: [], events: [] };
+    if (this.#read?.stamp !== stamp) {
+      this.#read = { stamp, list: decodeMirrorList(await this.#resources.text(mirrorListName)) };
+    }
+    return this.#read.list;
+  }
+
+  /** Changes the list. Calls `change` again if another server has changed it meanwhile. */
+  change(change: (list: MirrorList) => MirrorList): Promise<void> {
+    return this.#resources.change(
+      mirrorListName,
+      (text) => encodeMirrorList(change(decodeMirrorList(text))),
+    );
+  }
+}
+
+/**
+ * Answers a GET of {@linkcode mirrorsPath}, from a client that may write all files. In a ring without a secret that is
+ * everybody, and `isHidden` tells which names need a password.
+ */
+export async function listMirrors(
+  backend: Backend,
+  isHidden: (name: string) => boolean,
+): Promise<Reply> {
+  try {
+    const list = await new MirrorFile(backend).read();
+    const { mirrors, events } = currentList(list, {
+      members: backend.status().members,
+      now: Date.now(),
+    });
+    return jsonReply({
+      mirrors: mirrors.filter(({ folder }) => !isHidden(folder)).map((mirror) => ({
+        ...mirror,
+        stuck: mirror.stuck.filter(({ name }) => !isHidden(mirror.folder + name)),
+      })),
+      events: events.filter(({ name }) => !isHidden(name)),
+    });
+  } catch (error) {
+    if (!(error instanceof ResourceError)) throw error;
+    return { status: error.status, detail: error.message };
+  }
+}
