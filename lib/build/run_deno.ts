@@ -64,9 +64,9 @@ export interface BundleOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The commands that a client leaves out, as `main.ts` imports them. */
+/** The commands that a client leaves out, as `lib/cli/commands.ts` imports them. */
 const serverModules = ["server/server", "server/lab", "server/upgrade", "grade/grade"]
-  .map((command) => `./lib/cli/${command}_command.ts`);
+  .map((command) => `./${command}_command.ts`);
 
 /**
  * The folder of a module outside the project, such as `../../home/ada/.cache/deno/npm/registry.npmjs.org/`. A bundle names

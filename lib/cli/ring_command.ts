@@ -1,79 +1,17 @@
 /** `ring` itself: its help, its version, and the short commands of the client, such as `ring put`. */
 import config from "../../deno.json" with { type: "json" };
 import { Secret } from "../protocol/wire/secret.ts";
+import { commands } from "./commands.ts";
 import { type ExitCode, exitCode, UsageError } from "./errors.ts";
 import { reportFailure } from "./failure.ts";
 import { actionFlags, fileActions, ringActions } from "./flags/client_actions.ts";
-import { clientFlags, shortCommandFlags } from "./flags/client_flags.ts";
+import { shortCommandFlags } from "./flags/client_flags.ts";
 import { helpText, twoColumns } from "./flags/help.ts";
 import { assertNoLongDashes, type Flag, helpFlag, nearestFlag } from "./flags/parse_flags.ts";
 import { printLine, printText } from "./output.ts";
 
 /** The version of this program, for example `0.1.0`. */
 export const version: string = config.version;
-
-/** The commands besides those of the client, with the words of other programs for them. */
-export const commands = [
-  {
-    name: "server",
-    synonyms: ["serve", "start", "run", "up"],
-    help: "start the first server of a ring, or add one more",
-  },
-  {
-    name: "invite",
-    synonyms: ["token"],
-    help: "print an invitation for another machine",
-  },
-  {
-    name: "login",
-    synonyms: ["signin", "web", "browser"],
-    help: "print a link that opens the ring's page in your browser, logged in",
-  },
-  {
-    name: "key",
-    synonyms: ["user", "account", "password", "grant"],
-    help: "give people and programs access to some folders only",
-  },
-  {
-    name: "private",
-    synonyms: ["close", "protect", "hide"],
-    help: "let only people with the secret, or a key, read a folder; or list what is private",
-  },
-  { name: "public", synonyms: ["open"], help: "let everybody read a private folder again" },
-  {
-    name: "mount",
-    synonyms: ["bucket", "s3"],
-    help: "keep the files of a folder in a bucket of another store",
-  },
-  {
-    name: "unmount",
-    synonyms: ["umount"],
-    help: "remove a mounted folder from the ring; its files stay in the bucket",
-  },
-  {
-    name: "move",
-    synonyms: ["mv", "rename"],
-    help: "move the files of a folder to another one, for example into a bucket",
-  },
-  {
-    name: "service",
-    synonyms: ["systemd", "install"],
-    help: "print a systemd unit, which starts a server when the machine boots",
-  },
-  {
-    name: "upgrade",
-    synonyms: ["update"],
-    help: "install a new version on a server; if it fails, restore the old one",
-  },
-  { name: "secret", help: "print a new secret for a ring, for --secret-file" },
-  { name: "lab", help: "break and repair a simulated ring in your browser" },
-  {
-    name: "grade",
-    synonyms: ["homework"],
-    help: "test a ring that a student has written, in any language",
-  },
-  { name: "client", help: "the commands below as flags: ring client --put index.html" },
-];
 
 const ringHelp = `\
 ring: web servers that each have a copy of every file
@@ -133,40 +71,9 @@ export async function runRing(args: readonly string[]): Promise<ExitCode> {
 
 /** The help on a command; that of `ring` itself if the command has none. Imports only that command. */
 export async function helpOn(command: string): Promise<string> {
-  switch (command) {
-    case "server":
-      return helpText((await import("./flags/server_flags.ts")).serverFlags);
-    case "client":
-      return helpText(clientFlags);
-    case "invite":
-      return helpText((await import("./client/invite_command.ts")).inviteFlags);
-    case "login":
-      return helpText((await import("./client/login_command.ts")).loginFlags);
-    case "key":
-      return (await import("./client/key_command.ts")).keyHelp;
-    case "private":
-      return helpText((await import("./client/private_command.ts")).privateFlags);
-    case "public":
-      return helpText((await import("./client/private_command.ts")).publicFlags);
-    case "mount":
-      return helpText((await import("./client/mount_command.ts")).mountFlags);
-    case "unmount":
-      return helpText((await import("./client/mount_command.ts")).unmountFlags);
-    case "move":
-      return helpText((await import("./client/move_command.ts")).moveFlags);
-    case "service":
-      return (await import("./server/service_command.ts")).serviceHelp;
-    case "upgrade":
-      return helpText((await import("./flags/upgrade_flags.ts")).upgradeFlags);
-    case "lab":
-      return helpText((await import("./flags/lab_flags.ts")).labFlags);
-    case "grade":
-      return helpText((await import("./flags/grade_flags.ts")).gradeFlags);
-    default: {
-      const short = shortCommandFlags(command);
-      return short === undefined ? ringHelp : helpText(short);
-    }
-  }
+  const manual = await commands.find(({ name }) => name === command)?.manual?.() ??
+    shortCommandFlags(command) ?? ringHelp;
+  return typeof manual === "string" ? manual : helpText(manual);
 }
 
 const helpWords = ["--help", "-help", "-h", "help"];

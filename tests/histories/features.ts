@@ -4,8 +4,8 @@
  */
 import { globSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { commands } from "../../lib/cli/commands.ts";
 import { actionFlags } from "../../lib/cli/flags/client_actions.ts";
-import { commands } from "../../lib/cli/ring_command.ts";
 import { davAllow } from "../../lib/web/dav/dav.ts";
 import { operations } from "../../lib/web/s3/operations.ts";
 

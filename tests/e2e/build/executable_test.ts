@@ -5,13 +5,13 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { BuildError } from "../../../lib/build/run_deno.ts";
 import {
   buildExecutable,
   buildSelfExtracting,
   compileArguments,
 } from "../../../lib/build/executable.ts";
 import { netHosts, runtimeFlags } from "../../../lib/build/permissions.ts";
+import { BuildError } from "../../../lib/build/run_deno.ts";
 import { needs } from "../../permission.ts";
 import { ringBundle } from "../ring_bundle.ts";
 
@@ -289,10 +289,10 @@ Deno.test(
     const program = await Deno.readTextFile(ringBundle("client"));
     const imported = [...program.matchAll(/\bimport\("([^"]+)"\)/g)].map(([, path]) => path);
     assertEquals(imported.sort(), [
-      "./lib/cli/grade/grade_command.ts",
-      "./lib/cli/server/lab_command.ts",
-      "./lib/cli/server/server_command.ts",
-      "./lib/cli/server/upgrade_command.ts",
+      "./grade/grade_command.ts",
+      "./server/lab_command.ts",
+      "./server/server_command.ts",
+      "./server/upgrade_command.ts",
     ]);
   },
 );
