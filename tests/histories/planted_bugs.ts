@@ -92,8 +92,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a full server lets no other one undo in its place",
     rule: "undo",
-    file: "lib/web/site.ts",
-    find: "const standIn = mayAsk ? this.#findStandIn?.() : undefined;",
+    file: "lib/web/ring_routes.ts",
+    find: "const standIn = mayAsk ? this.#parts.findStandIn?.() : undefined;",
     replace: "const standIn = undefined;",
   },
   {
@@ -150,7 +150,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "the events of the page name private files",
     rule: "privacy",
-    file: "lib/web/site.ts",
+    file: "lib/web/handlers.ts",
     find: "isHidden: (name) => rules.isProtected(name),",
     replace: "",
   },

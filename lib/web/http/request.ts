@@ -423,3 +423,8 @@ function openBody(request: WebRequest): IncomingMessage {
   if (request instanceof IncomingMessage) return request;
   throw new TypeError("This request has no body");
 }
+
+/** The name of a file, or that of a folder with a slash at its end. */
+export function targetName(target: FileTarget): string {
+  return target.type === "file" ? target.name : target.prefix;
+}

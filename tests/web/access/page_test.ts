@@ -101,6 +101,7 @@ Deno.test({
     const folder = new URL("../../../lib/web/", import.meta.url);
     const sources = [
       "site.ts",
+      "ring_routes.ts",
       "previews.ts",
       "page.ts",
       "status/past.ts",

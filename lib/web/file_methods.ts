@@ -1,0 +1,167 @@
+/** The methods of files: chooses the handler of a request that the client may make, and applies `--append-only`. */
+import type { SiteRules } from "../files/access/site_rules.ts";
+import { folderOf } from "../files/folder.ts";
+import type { Authorization } from "./auth/authorization.ts";
+import { davAllow, davMethods } from "./dav/dav.ts";
+import { isJson } from "./dav/locks.ts";
+import { etagInSite } from "./files/conditional.ts";
+import type { Reads } from "./files/reads.ts";
+import { deleteFile, putFile } from "./files/writes.ts";
+import type { Handlers, HandlersByKey } from "./handlers.ts";
+import { preflightFields } from "./http/cors.ts";
+import { refuseMethod, type Reply, withFields } from "./http/reply.ts";
+import { allow, isRestic, type PlacedTarget, targetName, type WebRequest } from "./http/request.ts";
+import { adaptToRestic, hasBlob, resticLock } from "./restic.ts";
+import { appendOnlyRefusal } from "./status/actions.ts";
+import type { Side, WebOptions } from "./web_options.ts";
+
+/** Answers the requests for the files and folders of one site. */
+export class FileMethods {
+  readonly #options: WebOptions;
+  readonly #authorization: Authorization;
+  readonly #handlers: HandlersByKey;
+  readonly #rules: SiteRules;
+
+  constructor(options: WebOptions, { authorization, handlers, rules }: {
+    readonly authorization: Authorization;
+    readonly handlers: HandlersByKey;
+    readonly rules: SiteRules;
+  }) {
+    this.#options = options;
+    this.#authorization = authorization;
+    this.#handlers = handlers;
+    this.#rules = rules;
+  }
+
+  /** Answers a request with any method but OPTIONS. `reads` has the published files, or those of a preview. */
+  handle(
+    request: WebRequest,
+    target: PlacedTarget,
+    reads: Reads,
+  ): Reply | Promise<Reply> {
+    const { isAppendOnly = false, dav } = this.#options;
+    const problem = isAppendOnly ? appendOnlyProblem(request, target) : undefined;
+    if (problem !== undefined) return problem;
+    const mayBeRestic = dav !== false && (target.type === "folder" || isRestic(request));
+    const { passwords } = reads;
+    const adapted = mayBeRestic
+      ? adaptToRestic(passwords.filesFor(request), request, target)
+      : undefined;
+    if (adapted === undefined) return this.#replyToMethod(request, target, reads);
+    return adapted.then(async (found) => {
+      if (!("type" in found)) return found;
+      // A pack is stored under another name than restic asks for. That name may have passwords, too.
+      const refusal = await passwords.refusalOf(request, targetName(found));
+      return refusal ?? this.#replyToMethod(request, found, reads);
+    });
+  }
+
+  #replyToMethod(
+    request: WebRequest,
+    target: PlacedTarget,
+    reads: Reads,
+  ): Reply | Promise<Reply> {
+    const method = this.#options.dav === false ? request.method : meantMethod(request);
+    if (method === "GET" || method === "HEAD") return reads.handle(request, target);
+    const { files, dav } = this.#handlers.of(this.#authorization.keyOf(request));
+    switch (method) {
+      case "PUT":
+        return target.type === "folder" ? folderName : this.#put(request, target, { files, dav });
+      case "DELETE":
+        if (target.type === "file") {
+          return dav?.deleteFile(request, target) ?? deleteFile(files, request, target.name);
+        }
+        return dav?.handle(request, target) ?? folderName;
+      default:
+        return dav !== undefined && davMethods.has(method)
+          ? dav.handle(request, target)
+          : refuseMethod(request, this.allow);
+    }
+  }
+
+  async #put(
+    request: WebRequest,
+    target: PlacedTarget & { type: "file" },
+    { files, dav }: Pick<Handlers, "files" | "dav">,
+  ): Promise<Reply> {
+    const { name } = target;
+    const { isAppendOnly } = this.#options;
+    const { fileBytesMax = this.#options.fileBytesMax } = folderOf(files, name);
+    if (isAppendOnly && request.method === "POST" && hasBlob(files, name)) {
+      return { status: 200 };
+    }
+    const reply = await putFile(files, request, {
+      ...{ name, fileBytesMax },
+      lockProblem: () => dav?.locks.refusalOf(request, target),
+    });
+    const etag = reply.headers?.["ETag"];
+    if (etag === undefined) return reply;
+    return withFields(reply, { "ETag": await etagInSite(this.#rules, { ...target, etag }) });
+  }
+
+  /** The methods that files support. */
+  get allow(): string {
+    if (this.#options.dav === false) return allow;
+    return this.#options.isAppendOnly ? appendOnlyAllow : davAllow;
+  }
+
+  /** Answers OPTIONS, which needs no permission. */
+  replyToOptions({ headers }: WebRequest, side: Side): Reply {
+    const isPreflight = this.#options.cors !== undefined && side !== "ring" &&
+      headers["access-control-request-method"] !== undefined;
+    return {
+      headers: {
+        "Allow": this.allow,
+        ...this.#options.dav !== false && {
+          "DAV": this.#options.isAppendOnly ? "1, 3" : "1, 2, 3",
+          // Microsoft Office opens documents read-only without this field.
+          "MS-Author-Via": "DAV",
+        },
+        ...isPreflight && { ...preflightFields, "Access-Control-Allow-Methods": this.allow },
+      },
+    };
+  }
+}
+
+/** A folder exists while there are files in it. It cannot be put or deleted like a file. */
+const folderName: Reply = {
+  status: 409,
+  detail: "A name that ends with a slash is the name of a folder, not of a file",
+};
+
+/** The method that a client means: Terraform and restic send files with POST. */
+function meantMethod(request: WebRequest): string | undefined {
+  const { method } = request;
+  return method === "POST" && (isRestic(request) || isJson(request)) ? "PUT" : method;
+}
+
+/** Methods that change nothing, and those that can only add a file or a folder. */
+const readingMethods: ReadonlySet<string | undefined> = new Set([
+  "GET",
+  "HEAD",
+  "OPTIONS",
+  "PROPFIND",
+]);
+const addingMethods: ReadonlySet<string | undefined> = new Set(["PUT", "POST", "MKCOL"]);
+
+/** The methods with `--append-only` and WebDAV. There are no locks. */
+const appendOnlyAllow = "GET, HEAD, PUT, OPTIONS, PROPFIND, MKCOL";
+
+/**
+ * Why `--append-only` forbids a request; `undefined` if it does not. Adds a condition to writes, so that they cannot
+ * replace a file. So malware on a client cannot destroy the client's backups.
+ */
+function appendOnlyProblem(
+  { method, headers }: WebRequest,
+  target: PlacedTarget,
+): Reply | undefined {
+  if (readingMethods.has(method)) return undefined;
+  if (addingMethods.has(method)) {
+    headers["if-none-match"] = "*";
+    return undefined;
+  }
+  if (method === "DELETE" && target.type === "file" && resticLock.test(target.name)) {
+    return undefined;
+  }
+  return appendOnlyRefusal;
+}

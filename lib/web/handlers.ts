@@ -1,0 +1,83 @@
+/** The handlers of a site, by the key of the client. Those of a key have only the files that the key may use. */
+import type { Key } from "../files/access/key.ts";
+import { keyFiles } from "../files/access/key_files.ts";
+import type { Backend } from "../files/server_backend.ts";
+import { Admission } from "../load/admission.ts";
+import type { Authorization } from "./auth/authorization.ts";
+import { Dav } from "./dav/dav.ts";
+import type { EmptiedFolders } from "./dav/resources.ts";
+import type { Reads } from "./files/reads.ts";
+import { Control } from "./status/control.ts";
+import { listenersMax } from "./status/event_stream.ts";
+import type { WebOptions } from "./web_options.ts";
+
+/** The handlers for all clients that may use the same files. */
+export interface Handlers {
+  readonly files: Backend;
+  /** Absent without WebDAV. */
+  readonly dav: Dav | undefined;
+  readonly control: Control;
+}
+
+/** Makes the handlers of each key when they are first needed. */
+export class HandlersByKey {
+  /** For clients without the ring's secret, and without a key. */
+  readonly openControl: Control;
+  readonly #backend: Backend;
+  readonly #options: WebOptions;
+  readonly #authorization: Authorization;
+  readonly #reads: Reads;
+  // Limits that hold for all clients together, whatever keys they have.
+  readonly #listeners: Admission;
+  readonly #emptied: EmptiedFolders = new Map();
+  /** For clients without a key. */
+  readonly #handlers: Handlers;
+  readonly #handlersOfKeys = new WeakMap<Key, Handlers>();
+
+  constructor(backend: Backend, { options, authorization, reads }: {
+    readonly options: WebOptions;
+    readonly authorization: Authorization;
+    readonly reads: Reads;
+  }) {
+    this.#backend = backend;
+    this.#options = options;
+    this.#authorization = authorization;
+    this.#reads = reads;
+    const { listenersPerAddressMax: perAddressMax } = options;
+    this.#listeners = new Admission({ connectionsMax: listenersMax, perAddressMax });
+    this.#handlers = this.#makeHandlers();
+    const { passwords, rules } = reads;
+    this.openControl = new Control(passwords.openFiles, {
+      ...{ ...options, listeners: this.#listeners, isForVisitors: true },
+      isHidden: (name) => rules.isProtected(name),
+      searchHere: (query) => passwords.searchOpenFiles(query),
+    });
+  }
+
+  #makeHandlers(key?: Key): Handlers {
+    const options = {
+      ...{ ...this.#options, listeners: this.#listeners },
+      ...{ authorization: this.#authorization, key },
+      ...key && { secret: key.secret, takesInvitations: false },
+    };
+    const files = key === undefined ? this.#backend : keyFiles(this.#backend, key);
+    const dav = options.dav === false ? undefined : new Dav(files, this.#reads, this.#emptied);
+    return {
+      ...{ files, dav },
+      control: new Control(files, {
+        ...options,
+        isHidden: (name) => key !== undefined && !key.mayRead(name),
+        key,
+        searchHere: (query) => files.search(query),
+      }),
+    };
+  }
+
+  /** The handlers for the clients with a key, or for those without one. */
+  of(key: Key | undefined): Handlers {
+    if (key === undefined) return this.#handlers;
+    const handlers = this.#handlersOfKeys.get(key) ?? this.#makeHandlers(key);
+    this.#handlersOfKeys.set(key, handlers);
+    return handlers;
+  }
+}
