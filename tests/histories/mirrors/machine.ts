@@ -109,16 +109,25 @@ export class Machine implements Host {
     if (fate === "late" || fate === "never") { for (const name of saved) this.#untold.add(name); }
   }
 
-  /** Lets time pass, and yields after each turn of the mirror. */
+  /** Lets time pass, and yields after each turn in which the mirror has sent or printed something. */
   async *run({ ms, isDeaf, events }: Stretch): AsyncGenerator<void, void, void> {
-    const end = this.now + ms;
-    for (let count = 0; this.#mirror?.hasEnded === false && this.now <= end;) {
+    const [mirror, end] = [this.#mirror, this.now + ms];
+    for (let count = 0, activeAt = this.now; mirror?.hasEnded === false;) {
       await this.disk.deliver(this.now);
-      if (await this.#mirror.takeTurn({ isDeaf: isDeaf === true })) {
-        if (++count > turnsMax) throw new Error(`The mirror of ${this.name} does not come to rest`);
-        this.disk.report({ now: ++this.now, fate: events });
-        yield;
-      } else this.now = Math.min(this.#mirror.nextAt, this.disk.nextAt, end + 1);
+      const turn = await mirror.takeTurn({ isDeaf: isDeaf === true });
+      if (turn === "none") {
+        if (this.now >= end) return;
+        // An idle mirror wakes later and later, as after a suspension: most turns would only cost time.
+        const wakesAt = Math.max(mirror.nextAt, this.now + 2 * (this.now - activeAt));
+        this.now = Math.min(wakesAt, this.disk.nextAt, end);
+        continue;
+      }
+      if (++count > turnsMax) throw new Error(`The mirror of ${this.name} does not come to rest`);
+      this.now++;
+      if (turn === "idle") continue;
+      activeAt = this.now;
+      this.disk.report({ now: this.now, fate: events });
+      yield;
     }
   }
 

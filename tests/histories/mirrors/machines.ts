@@ -72,7 +72,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
     for (const name of ["statSync", "lstatSync"] as const) {
       this.#intercepted.use(replaceMethod(Deno, name, (stat) => (path) => {
         const info = stat(path);
-        const machine = this.all.find(({ folder }) => String(path).startsWith(`${folder.root}/`));
+        const machine = this.all.find(({ folder }) => String(path).startsWith(folder.root));
         if (machine !== undefined && info.isFile) info.ctime = machine.disk.changeTimeOf(info.ino);
         return info;
       }));
@@ -173,11 +173,14 @@ export class Machines implements MirroredRing, AsyncDisposable {
       const isKnown = before.stored.some((other) => other.name === name && other.stamp === stamp);
       if (!isKnown && after.files.get(name)?.stamp !== stamp) this.withLosers.add(name);
     }
-    const kept = new Set([
-      ...after.files.values().map(({ content }) => content),
-      ...this.all.flatMap(({ folder }) => [...folder.files.values()]),
-    ]);
-    const lost = [...this.#saved].filter(([content]) => !kept.has(content))
+    const missing = new Map(this.#saved);
+    for (const { content } of after.files.values()) missing.delete(content);
+    for (const { folder } of this.all) {
+      if (missing.size > 0) {
+        for (const content of folder.files.values()) missing.delete(content);
+      }
+    }
+    const lost = [...missing]
       .map(([content, place]) => `${content}, which was saved as ${place}, is no file any more`);
     return { lost, unequal: this.#unequal.splice(0), crashes: this.#crashes.splice(0) };
   }

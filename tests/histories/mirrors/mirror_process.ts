@@ -60,6 +60,7 @@ export class MirrorProcess {
   readonly #waits = new Set<Wait>();
   /** How many of its loops are running. */
   #busyCount = 0;
+  #requestCount = 0;
   #idle = Promise.withResolvers<void>();
 
   constructor(host: Host) {
@@ -159,18 +160,22 @@ export class MirrorProcess {
     return Math.min(...this.#waits.values().map(({ until }) => until));
   }
 
-  /** Lets one loop run until it waits again, if one is due. With `isDeaf`, a WATCH gets no answer. */
-  async takeTurn({ isDeaf }: { readonly isDeaf: boolean }): Promise<boolean> {
+  /**
+   * Lets one loop run until it waits again, if one is due. An active turn has sent a request or printed a line.
+   * With `isDeaf`, a WATCH gets no answer.
+   */
+  async takeTurn({ isDeaf }: { readonly isDeaf: boolean }): Promise<"none" | "idle" | "active"> {
     const { now, isOnline, hasNews } = this.#host;
     const waits = [...this.#waits];
     const due =
       waits.find(({ pipeline }) =>
         pipeline !== undefined && !isDeaf && (hasNews || !isOnline || pipeline.closed)
       ) ?? waits.find(({ until, signal }) => until <= now || signal?.aborted);
-    if (due === undefined) return false;
+    if (due === undefined) return "none";
+    const before = this.#requestCount + this.output.length;
     this.#resume(due);
     await this.#idle.promise;
-    return true;
+    return this.#requestCount + this.output.length > before ? "active" : "idle";
   }
 
   async #ask(
@@ -181,6 +186,7 @@ export class MirrorProcess {
     const isWatch = request.type === "WATCH";
     if (isWatch && request.after !== "") await this.#wait({ pipeline, until: Infinity });
     if (!host.isOnline) pipeline.close(networkDown);
+    this.#requestCount++;
     const answer = await send();
     if (answer.type === "WATCH" && (answer.files.length === 0 || answer.digest)) host.hear();
     host.handleAnswer(request);
