@@ -1,7 +1,8 @@
 /**
  * The tree of files in the folder of a mirror: tells what is under a name, without leaving the folder or its disk.
  *
- * All names are those of the ring. The folder may encode their accents in another way, as on a Mac.
+ * All names are those of the ring. The folder may encode their accents in another way, as on a Mac. If it has one
+ * name in two encodings, these are twins. Neither counts: either could replace the other, or seem to delete its files.
  */
 import { isMissing, localFailure } from "../local_error.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
@@ -27,6 +28,7 @@ export const obstacles = {
   belowLink: "a part of its path is a link or a file here",
   otherDisk: "another disk is mounted at its place",
   spelling: "the disk takes its name for that of another file",
+  twin: "two names here differ only by the encoding of an accent; rename one of them",
 } as const;
 
 export type Obstacle = keyof typeof obstacles;
@@ -39,7 +41,11 @@ export interface DiskTraits {
 
 /** The files below one folder. */
 export class LocalTree {
+  /** The names that the folder had in two encodings at the last look. */
+  readonly twins = new Set<string>();
   readonly #device: number;
+  /** All other encodings of the last part of a name that were seen. */
+  readonly #spellings = new Map<string, Set<string>>();
   /** The last parts of the names that are encoded in another way here. */
   readonly #spelled = new Map<string, string>();
   /** The folders that were found since {@linkcode refresh}. */
@@ -68,9 +74,12 @@ export class LocalTree {
     if (parent !== "" && !this.#folders.has(parent)) {
       const { type } = this.look(parent);
       if (type !== "folder") {
+        if (type !== "twin") this.twins.delete(name);
         return { type: type === "file" ? "absent" : type === "link" ? "belowLink" : type };
       }
     }
+    if (this.#spellings.has(name)) this.#chooseSpelling(name);
+    if (this.twins.has(name)) return { type: "twin" };
     const path = this.pathOf(name);
     try {
       const info = Deno.lstatSync(path);
@@ -144,9 +153,29 @@ export class LocalTree {
   #nameIn(prefix: string, part: string): string {
     const composed = part.normalize();
     const name = prefix + composed;
-    if (composed !== part) this.#spelled.set(name, part);
-    else if (this.#spelled.has(name) && !exists(this.pathOf(name))) this.#spelled.delete(name);
+    if (composed !== part) this.#spellings.getOrInsert(name, new Set()).add(part);
+    if (this.#spellings.has(name)) this.#chooseSpelling(name);
     return name;
+  }
+
+  /** Finds out in which encodings the folder has a name. A Mac finds the same file under all of them. */
+  #chooseSpelling(name: string): void {
+    const folder = this.pathOf(parentOf(name));
+    const parts = [...this.#spellings.get(name) ?? [], name.slice(name.lastIndexOf("/") + 1)];
+    const found = parts.flatMap((part) => {
+      try {
+        return [{ part, inode: Deno.lstatSync(`${folder}/${part}`).ino }];
+      } catch {
+        return []; // `look` reports other errors than a missing file
+      }
+    });
+    const [first] = found;
+    if (found.some(({ inode }) => inode !== first?.inode)) {
+      this.twins.add(name);
+      return this.refresh();
+    }
+    this.twins.delete(name);
+    if (first !== undefined) this.#spelled.set(name, first.part);
   }
 }
 
