@@ -1,4 +1,5 @@
 /** The error of an invalid command line, and the exit codes. */
+import { interruptedExitCode } from "../sync/local_error.ts";
 
 /** The command line is not valid. The message is one sentence, and the exit code is 2. */
 export class UsageError extends Error {
@@ -20,8 +21,8 @@ export const exitCode = {
   notFound: 3,
   /** No server answered, or the ring cannot do it now. */
   unavailable: 5,
-  /** A signal stopped the command: 128 plus the number of SIGINT, as in shells. */
-  interrupted: 130,
+  /** A signal stopped the command. */
+  interrupted: interruptedExitCode,
 } as const;
 
 /** One of {@linkcode exitCode}. */

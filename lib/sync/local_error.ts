@@ -43,3 +43,6 @@ function systemReason(cause: unknown): string | undefined {
 export function isMissing(error: unknown): boolean {
   return error instanceof Deno.errors.NotFound || error instanceof Deno.errors.NotADirectory;
 }
+
+/** The exit code of a command that a signal has stopped: 128 plus the number of SIGINT, as in shells. */
+export const interruptedExitCode = 130;

@@ -2,7 +2,7 @@
 import { basename } from "node:path";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { printable, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
 import { type Clock, systemClock } from "../../sync/clock.ts";
@@ -20,7 +20,6 @@ import { MirroredFolder } from "../../sync/mirror/mirrored_folder.ts";
 import { MirroredNames } from "../../sync/mirror/mirrored_names.ts";
 import {
   assertSamePlace,
-  type MirrorAction,
   type MirroredPlace,
   notePlace,
   placeIn,
@@ -35,7 +34,12 @@ import { numberText, sizeText } from "../../sync/words.ts";
 import type { ClientContext, Outcome } from "../client/client_context.ts";
 import { thisMachine } from "../client/find_ring.ts";
 import { exitCode } from "../errors.ts";
-import { isServerFolder } from "../server/server_folder.ts";
+import type { ClientAction } from "../flags/client_actions.ts";
+import { printLine } from "../output.ts";
+import { findServerFolders, isServerFolder } from "../server/server_folder.ts";
+
+/** The command `ring mirror`. */
+type MirrorAction = ClientAction & { type: "mirror" };
 
 /** How long another server may take to say which version it has, in milliseconds. */
 const connectMsMax = 2000;
@@ -152,7 +156,26 @@ async function prepareRing(
   status ??= await (waits ? waitForRing(context, { signal, clock }) : reachRing(context));
   const check = { path, prefix: before?.prefix ?? "", state, status, acceptsNewRing };
   const isNew = await context.ask((client) => checkRing(client, check)) === "new";
-  return await preparePlace(context, action, { before, status, isNew });
+  const canAsk = !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();
+  return await preparePlace(context, action, {
+    before,
+    status,
+    isNew,
+    ...(canAsk && { askPrivate }),
+  });
+}
+
+/**
+ * Asks at the terminal. Every answer but a clear no is the private one.
+ *
+ * @throws {LocalError} after Ctrl-C or Ctrl-D.
+ */
+function askPrivate(prefix: string): boolean {
+  printLine(`Yes: mirror the private folder ${printable(prefix)} of the ring, as --private does.`);
+  printLine("No: mirror the whole ring, and add these files to its web site.");
+  const answer = prompt("Keep these files private? [Y/n]");
+  if (answer === null) throw new LocalError("Nothing was mirrored, as there was no answer");
+  return !/^no?$/i.test(answer.trim());
 }
 
 /** Tries to reach the ring until it answers: a laptop starts its mirror before it has a network. */
@@ -273,7 +296,9 @@ async function openMirror(
     new MirroredFolder({ tree, selection, state, notes, alarm, clock, watchFs }),
   );
   const writer = new FolderWriter(tree, clock);
-  const bodies = new LocalBodies(root, { data });
+  const bodies = new LocalBodies(root, {
+    servers: data === undefined ? findServerFolders() : [data],
+  });
   if (bodies.sharesBlocks) {
     context.remark("Large files share their blocks with the server on this disk");
   }

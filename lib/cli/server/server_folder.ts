@@ -141,3 +141,16 @@ export function saveSettings(
   if (ip !== undefined) writePrivateFile(`${folder}/ip`, `${ip.includes(":") ? `[${ip}]` : ip}\n`);
   writePrivateFile(secretPathIn(folder), `${secret.reveal()}\n`);
 }
+
+/** The default folders of servers: in the current folder, and those of the service. */
+export function findServerFolders(): readonly string[] {
+  return [".", serviceFolderOf()].flatMap((root) => {
+    try {
+      return portsWithData(root).map((port) => `${root}/${folderOf(port)}`);
+    } catch (error) {
+      // The server belongs to another user.
+      if (error instanceof LocalError) return [];
+      throw error;
+    }
+  });
+}

@@ -7,7 +7,6 @@
  *
  * The privacy of a whole ring spares nothing: its site is private, too.
  */
-import type { ClientAction } from "../../cli/flags/client_actions.ts";
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -91,7 +90,7 @@ export function reportSpared(
   report: Report,
   { spared, action: { folder, prefix, all }, files, listed }: {
     readonly spared: readonly FileRecord[];
-    readonly action: ClientAction & { type: "sync" };
+    readonly action: { readonly folder: string; readonly prefix: string; readonly all: boolean };
     readonly files: readonly { readonly name: string }[];
     readonly listed: readonly FileRecord[];
   },

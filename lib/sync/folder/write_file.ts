@@ -1,9 +1,8 @@
 /** Writes local files. A file is written under a temporary name and then renamed, so it is never incomplete. */
 import { randomBytes } from "node:crypto";
 import { basename, dirname, join } from "node:path";
-import { exitCode } from "../../cli/errors.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import { LocalError, localFailure } from "../local_error.ts";
+import { interruptedExitCode, LocalError, localFailure } from "../local_error.ts";
 import { writeAll } from "./read_file.ts";
 
 /** The modes of a private file, and of the folder that is created for it: only the owner has access. */
@@ -66,7 +65,7 @@ async function replaceFile(path: string, body: AsyncIterable<Uint8Array>): Promi
   const temporary = join(dirname(path), `.ring-${randomBytes(8).toString("hex")}.part`);
   const interrupt = () => {
     removeIfExists(temporary);
-    Deno.exit(exitCode.interrupted);
+    Deno.exit(interruptedExitCode);
   };
   const signals = ["SIGINT", "SIGTERM"] as const;
   for (const signal of signals) Deno.addSignalListener(signal, interrupt);

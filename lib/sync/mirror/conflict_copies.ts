@@ -6,7 +6,6 @@
  * any new file. Other mirrors leave it out (`excluded_names.ts`), so that no site shows it.
  */
 import { basename, extname } from "node:path";
-import { hostName } from "../../cli/server/host_name.ts";
 import type { RingClient } from "../../client/client.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
@@ -14,6 +13,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { hashFile, openFile } from "../folder/read_file.ts";
+import { hostName } from "../host_name.ts";
 import { LocalError } from "../local_error.ts";
 import { dateText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";

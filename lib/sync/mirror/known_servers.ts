@@ -5,9 +5,9 @@
  * A ring has no ID, so the state remembers its servers. If all of them were replaced meanwhile, or the state is older than
  * this check, the ring is recognized by a version of a file that the folder has had.
  */
-import type { JoinedRing } from "../../cli/client/find_ring.ts";
 import type { RingClient } from "../../client/client.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import type { Address } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
@@ -40,10 +40,10 @@ export function serversOf(client: RingClient, { members }: StatusAnswer): KnownS
 }
 
 /** The ring with these servers among those that the user has joined, the last one first. */
-export function findJoined(
-  joined: readonly JoinedRing[],
+export function findJoined<Joined extends { readonly addresses: readonly Address[] }>(
+  joined: readonly Joined[],
   known: KnownServers | undefined,
-): JoinedRing | undefined {
+): Joined | undefined {
   return joined.find(({ addresses }) => addresses.some((one) => known?.addresses.includes(one)));
 }
 

@@ -11,7 +11,6 @@
  */
 import process from "node:process";
 import { dirname } from "node:path";
-import { folderOf, portsWithData, serviceFolderOf } from "../../cli/server/server_folder.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { syncDirectory } from "../../storage/data_directory.ts";
 import { randomId } from "../../storage/store.ts";
@@ -35,9 +34,9 @@ export class LocalBodies {
   readonly #sharing: readonly string[];
   readonly #queue = new TaskQueue(1);
 
-  /** `data` is the folder of a server; without it, the default folders of servers are used. */
-  constructor(root: string, { data }: { data: string | undefined }) {
-    const folders = (data === undefined ? findServers() : [data])
+  /** `servers` are the data folders of the servers on this machine. */
+  constructor(root: string, { servers }: { readonly servers: readonly string[] }) {
+    const folders = servers
       .map((folder) => `${folder}/bodies`).filter(isReadable);
     const disk = sharingDiskOf(root);
     this.#sharing = folders.filter((folder) =>
@@ -113,19 +112,6 @@ export async function copyChecked(
     if (!isWhole && exists(path)) Deno.removeSync(path);
   }
   return isWhole;
-}
-
-/** The default folders of servers: in the current folder, and those of the service. */
-function findServers(): readonly string[] {
-  return [".", serviceFolderOf()].flatMap((root) => {
-    try {
-      return portsWithData(root).map((port) => `${root}/${folderOf(port)}`);
-    } catch (error) {
-      // The server belongs to another user.
-      if (error instanceof LocalError) return [];
-      throw error;
-    }
-  });
 }
 
 /** A text that is the same for all folders of a disk that shares blocks; `undefined` for other disks. */

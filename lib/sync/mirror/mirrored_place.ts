@@ -8,13 +8,11 @@
  *    that no site may have, such as passwords, and somebody may have opened the folder, or replaced the ring.
  */
 import { basename, resolve } from "node:path";
-import type { ClientAction } from "../../cli/flags/client_actions.ts";
-import { printLine } from "../../cli/output.ts";
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
-import { isOwnFile, nameError, printable, quoteText } from "../../protocol/records/name.ts";
+import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
 import { areInBucket, urlOf } from "../places.ts";
@@ -32,8 +30,14 @@ export interface MirroredPlace {
   readonly isPrivate: boolean;
 }
 
-/** The command `ring mirror`. */
-export type MirrorAction = ClientAction & { type: "mirror" };
+/** The place that the user asks for. */
+export interface WantedPlace {
+  /** The local folder. */
+  readonly folder: string;
+  /** The folder of the ring, with a slash at its end. */
+  readonly from?: string;
+  readonly isPrivate: boolean;
+}
 
 /** The place that the state has; `undefined` before the first start. */
 export function placeIn(state: MirrorState): MirroredPlace | undefined {
@@ -56,7 +60,7 @@ export function notePlace(state: MirrorState, { prefix, isPrivate }: MirroredPla
  * @throws {LocalError} if the folder is the mirror of another place.
  */
 export function choosePlace(
-  { folder, from, isPrivate: isAsked }: Pick<MirrorAction, "folder" | "from" | "isPrivate">,
+  { folder, from, isPrivate: isAsked }: WantedPlace,
   { before, wantsPrivate = () => false }: {
     readonly before: MirroredPlace | undefined;
     readonly wantsPrivate?: (prefix: string) => boolean;
@@ -100,18 +104,20 @@ export function assertSamePlace(
  * @throws {LocalError} if it cannot be mirrored, or cannot be private.
  */
 export async function preparePlace(
-  context: Remote & Report & { readonly json: boolean },
-  action: MirrorAction,
-  { before, status, isNew }: {
+  context: Remote & Report,
+  action: WantedPlace & { readonly dryRun: boolean },
+  { before, status, isNew, askPrivate }: {
     readonly before: MirroredPlace | undefined;
     readonly status: StatusAnswer;
     readonly isNew: boolean;
+    /** Asks the user whether to mirror this private folder. Absent if nobody can answer. */
+    readonly askPrivate?: (prefix: string) => boolean;
   },
 ): Promise<MirroredPlace> {
   const { folder, dryRun } = action;
   const hasSecret = (await context.connectOptions()).secret !== undefined;
-  const canAsk = hasSecret && !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();
-  const place = choosePlace(action, { before, wantsPrivate: (name) => canAsk && askPrivate(name) });
+  const wantsPrivate = (name: string) => hasSecret && askPrivate?.(name) === true;
+  const place = choosePlace(action, { before, wantsPrivate });
   const { prefix, isPrivate } = place;
   if (areInBucket([{ name: prefix }], status.mounts)) {
     throw new LocalError(
@@ -143,19 +149,6 @@ export async function preparePlace(
     }
   });
   return place;
-}
-
-/**
- * Asks at the terminal. Every answer but a clear no is the private one.
- *
- * @throws {LocalError} after Ctrl-C or Ctrl-D.
- */
-function askPrivate(prefix: string): boolean {
-  printLine(`Yes: mirror the private folder ${printable(prefix)} of the ring, as --private does.`);
-  printLine("No: mirror the whole ring, and add these files to its web site.");
-  const answer = prompt("Keep these files private? [Y/n]");
-  if (answer === null) throw new LocalError("Nothing was mirrored, as there was no answer");
-  return !/^no?$/i.test(answer.trim());
 }
 
 /**
