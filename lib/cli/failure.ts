@@ -140,4 +140,3 @@ function findCause<T extends Error>(
   }
   return undefined;
 }
-export { isOfRing } from "../sync/send/send.ts";

@@ -19,7 +19,7 @@ testAsOwner("the requests of a sync of two files share their connections", async
   owner.save({ "site/a.css": "a", "site/b.css": "b" });
   using wire = new Wire();
   await owner.run("sync ~/site/");
-  assertEquals(wire.messages.join(" "), "STATUS LIST LIST STATUS PACK CHANGE");
+  assertEquals(wire.messages.join(" "), "STATUS LIST LIST PACK CHANGE");
   // It is one, unless a busy machine lets the connection wait.
   assert(wire.connections < 3, `${wire.connections} connections`);
 });

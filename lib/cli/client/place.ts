@@ -106,4 +106,3 @@ async function findLost(client: RingClient, command: string): Promise<readonly s
     throw error;
   }
 }
-export { areInBucket };

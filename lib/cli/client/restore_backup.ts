@@ -31,11 +31,13 @@ import { hashFile } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { areInBucket } from "../../sync/places.ts";
 import { findRecord } from "../../sync/ring_files.ts";
+import { sendAll } from "../../sync/send/send.ts";
+import { stepOfLine, type Upload } from "../../sync/send/step.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { showPlace } from "./place.ts";
-import { Uploads } from "./put.ts";
+import { Uploads } from "./uploads.ts";
 
 /** How many of the ring's own files are stored at the same time. */
 const ownAtOnce = 64;
@@ -79,19 +81,15 @@ export async function restoreBackup(
   const readersOf = await readBackupReaders(folder, backed);
   const mayClose = name === "/" && secret !== undefined && secret.user === undefined;
   const privacy = planRestoredPrivacy(backed, { status, mayClose });
-  const tasks = chosen.files.map((file) => {
+  const files = chosen.files.filter(({ path }) => !damaged.has(join(folder, path)));
+  const taskOf = (file: BackedFile) => {
     const { name, path, size, contentType, modified, more } = file;
     const facts = { contentType, modified, ...optional("more", more) };
-    const task = { name, path: join(folder, path), size, replaces: chosen.replacedBy(name), facts };
-    if (dryRun) return task;
-    const kept = {
-      more: withFacts(more, { restores: {} }),
-      ...optional("readers", privacy.readersOf(file) ?? readersOf(file)),
-    };
-    return { ...task, facts: { ...facts, ...kept } };
-  }).filter(({ path }) => !damaged.has(path));
+    return { name, path: join(folder, path), size, replaces: chosen.replacedBy(name), facts };
+  };
+  const tasks = files.map(taskOf);
   const same = chosen.all.length - chosen.files.length;
-  const uploads = new Uploads(context, { areWhole: true });
+  const uploads = new Uploads(context);
   uploads.noteFound({
     ...{ files: [], wrong: [], skipped: [], excluded: [] },
     ...{ failures, places: chosen.places },
@@ -122,10 +120,20 @@ export async function restoreBackup(
     replaces: chosen.replacedBy(name),
   }));
   const closing = [...privacy.lines, ...lines];
-  if (closing.length > 0) await context.ask((client) => client.change(closing));
+  await sendAll(context, closing.map(stepOfLine), { mode: "whole", status, report: context });
   if (privacy.remark !== undefined) context.remark(privacy.remark);
   await keepProtected(context, { backed, restored: tasks, readersOf });
-  await uploads.change(tasks.map((task) => ({ type: "upload", ...task })), { path: folder });
+  const steps = files.map((file): Upload => {
+    const { facts, ...task } = taskOf(file);
+    const fields = { ...facts, more: withFacts(file.more, { restores: {} }) };
+    return {
+      type: "upload",
+      ...task,
+      fields,
+      ...optional("readers", privacy.readersOf(file) ?? readersOf(file)),
+    };
+  });
+  await uploads.change(steps, { path: folder, mode: "whole", status });
   if (!uploads.canRetry) await context.ask((client) => putOwn(client, others));
   const outcome = conclude((putCount) =>
     `${folder}: ${numberText(putCount)} restored, ${numberText(same)} unchanged`

@@ -1,17 +1,14 @@
 /** The effect of a deploy on who can read what, where that could surprise. */
-import { isUpload, type PlannedStep } from "../../cli/client/put.ts";
 import type { Remote } from "../../client/remote.ts";
-import { lineOfRecord } from "../../protocol/change_list.ts";
-import { withFacts } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
 import type { Report } from "../report.ts";
+import { factsChangeOf, isUpload, type Step } from "../send/step.ts";
 import { type GivenPath, reportBesidePrivate } from "./beside_private.ts";
 import { OldPasswords, reportOpened } from "./removed_passwords.ts";
 
 /** A deploy that is planned. */
 interface PlannedDeploy {
-  readonly steps: readonly PlannedStep[];
+  readonly steps: readonly Step[];
   /** The files that it spares (`spared_files.ts`). */
   readonly spared: readonly FileRecord[];
   /** Whether all its files change at one moment. */
@@ -24,7 +21,7 @@ interface PlannedDeploy {
 /** The changes of readers that a deploy causes. */
 export interface DeployReaders {
   /** Makes spared files private that lose their password: they are no part of the site that is opened. */
-  readonly lines: readonly ListedFile[];
+  readonly steps: readonly Step[];
   /** Tells the user about files that become public, and returns them for `--json`. */
   report(options: { readonly isDone: boolean }): Promise<Readonly<Record<string, unknown>>>;
 }
@@ -41,7 +38,8 @@ export async function planReaders(
   const closed = spared.filter(({ name }) => canClose && opened.has(name.normalize()));
   for (const { name } of closed) opened.delete(name.normalize());
   return {
-    lines: closed.map(closingLine),
+    // With `aclFrom`, an undo of the deploy takes the permission back.
+    steps: closed.map((record) => factsChangeOf(record, { acl: "private", aclFrom: "" })),
     async report({ isDone }) {
       for (const { name } of isDone ? closed : []) context.madePrivate.add(name);
       const names = steps.filter(isUpload).map(({ name }) => name);
@@ -51,11 +49,4 @@ export async function planReaders(
       };
     },
   };
-}
-
-/** With `aclFrom`, an undo of the deploy takes the permission back. */
-function closingLine(record: FileRecord): ListedFile {
-  const line = lineOfRecord(record);
-  const more = withFacts(line.more, { acl: "private", aclFrom: "" });
-  return { ...line, replaces: record.stamp, more };
 }

@@ -3,7 +3,6 @@
  * and then all files change at one moment.
  */
 import { extname } from "node:path";
-import type { UploadTask } from "../../cli/client/put.ts";
 import type { KeptFile, RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -25,6 +24,7 @@ import {
   type FileChange,
 } from "../send/change.ts";
 import { putPacks } from "../send/packs.ts";
+import type { Upload } from "../send/step.ts";
 import { closeFolders, planPrivate, type PrivateParts } from "../send/private_places.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
@@ -338,7 +338,7 @@ export class RingChanges {
     const { tree, ring } = this.#parts;
     return await remote.ask(async (client) => {
       if ((await client.status()).packs === undefined) return steps;
-      const stepOf = new Map<UploadTask, Put>(steps.map((step) => {
+      const stepOf = new Map<Upload, Put>(steps.map((step) => {
         const size = contents.get(step.name)?.facts.size ?? 0;
         return [{
           type: "upload",

@@ -228,4 +228,3 @@ export async function changeInTurn<Change extends FileChange>(
   const files = countText(left, ["file stays as it is", "files stay as they are"]);
   report.note(`Because of these errors, ${files}. Run the command again`);
 }
-export { compareAndChange } from "./compare_again.ts";

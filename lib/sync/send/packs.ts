@@ -9,9 +9,7 @@ import { RingError } from "../../client/ring_error.ts";
 import type { UploadLimit } from "../../client/upload_limit.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
 import { readSmallFile } from "../folder/read_file.ts";
-import type { Upload as UploadStep } from "./step.ts";
-
-type Upload = Omit<UploadStep, "type">;
+import type { Upload } from "./step.ts";
 
 /** How many packs are sent at the same time at most, over one connection. */
 const packsMax = 8;

@@ -8,7 +8,9 @@ import { quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Readers, StatusAnswer } from "../../ring/request.ts";
 import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { isWithin, privateListName } from "../folder/private_list.ts";
+import { readPasswords } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
+import { isUpload, type Step } from "./step.ts";
 
 /** How an upload keeps its private parts private. */
 export interface PrivateParts {
@@ -68,6 +70,20 @@ export async function planPrivate(
       else if (!isAmong(place, [...known])) alone.push(place);
     }
     return { folders, isPrivate, protect };
+  });
+}
+
+/** Limits the readers of uploads to those that the `_headers` among the local `files` let in. */
+export function withPasswords(
+  steps: readonly Step[],
+  { files, isInBucket }: { readonly files: readonly LocalFile[]; readonly isInBucket: boolean },
+): readonly Step[] {
+  // A `_headers` that the ring has already is in force, but one in a bucket is not.
+  const uploaded = new Set(steps.filter(isUpload).map(({ name }) => name));
+  const readersOf = readPasswords(files.filter(({ name }) => isInBucket || uploaded.has(name)));
+  return steps.map((step) => {
+    const readers = isUpload(step) && step.readers === undefined ? readersOf(step.name) : undefined;
+    return readers === undefined ? step : { ...step, readers };
   });
 }
 

@@ -111,14 +111,14 @@ export async function sendAll(
 }
 
 /**
- * Like a whole change, but the ring only keeps the list, and changes no file yet. At the end, yields the hash of the
- * list.
+ * Like a whole change, but the ring only keeps the list, and changes no file yet. Returns the hash of the list, unless
+ * the ring has failed.
  */
 export function sendPreview(
   remote: Remote,
   steps: readonly Step[],
   { facts, ...options }: Omit<SendOptions, "mode" | "deploy"> & { readonly facts: PreviewFacts },
-): AsyncGenerator<Result | { readonly type: "kept"; readonly sha256: string }, void, void> {
+): AsyncGenerator<Result, string | undefined, void> {
   return new Sender(remote, { ...options, mode: "whole" }).preview(steps, facts);
 }
 
@@ -187,13 +187,13 @@ class Sender {
 
   async *preview(steps: readonly Step[], facts: PreviewFacts): ReturnType<typeof sendPreview> {
     const ready = yield* this.#stage(steps);
-    if (ready === undefined) return;
+    if (ready === undefined) return undefined;
     const lines = [...this.#private.folders, ...this.#linesOf(ready)];
     const { sha256 } = await this.#remote.ask((client) => client.change(lines, { preview: facts }));
     for (const step of ready) {
       yield { type: "done", step, answer: optional("size", this.#staged.get(step)?.size) };
     }
-    if (sha256 !== undefined) yield { type: "kept", sha256 };
+    return sha256;
   }
 
   /** Whether there is nothing to do, or only an upload that a PUT can express. So a save in a mirror is one message. */
@@ -268,8 +268,7 @@ class Sender {
       if (this.#status?.packs === undefined) return;
       await putPacks(client, uploads, {
         limit: this.#limit,
-        done: (task, staged) => {
-          const step = task as Upload;
+        done: (step, staged) => {
           // The PUT of a file that has changed reports that.
           if (step.expected !== undefined && step.expected.sha256 !== staged.sha256) return;
           this.#staged.set(step, staged);

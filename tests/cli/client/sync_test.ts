@@ -1,13 +1,8 @@
 import { assertEquals } from "@std/assert";
-import { isDeletion } from "../../../lib/cli/client/put.ts";
-import {
-  describeMissing,
-  isDrastic,
-  planSync,
-  restBefore,
-  type SyncSides,
-} from "../../../lib/cli/client/sync.ts";
+import { describeMissing, isDrastic, restBefore } from "../../../lib/cli/client/sync.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
+import { planSync, type SyncSides } from "../../../lib/sync/plan.ts";
+import { isDeletion } from "../../../lib/sync/send/step.ts";
 
 /** The names in a folder and in a ring. `name=` stands for a file with other bytes in the ring. */
 function sides(folder: string, ring: string, kept = ""): SyncSides {

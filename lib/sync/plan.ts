@@ -1,0 +1,63 @@
+/** The plan of `ring sync`: the steps that make a folder of the ring equal to a local one. */
+import { orderChanges } from "../protocol/change_order.ts";
+import { withFacts } from "../protocol/records/facts.ts";
+import type { FileRecord } from "../ring/file_record.ts";
+import type { LocalFile } from "./folder/local_files.ts";
+import { type Deletion, deletionOf, isDeletion, type Upload } from "./send/step.ts";
+
+/** The facts of each file that a deploy uploads. */
+const deployedFields = { more: withFacts(undefined, { putBy: "sync" }) };
+
+/** The two sides of a sync. */
+export interface SyncSides {
+  /** The files of the folder, under their names in the ring. */
+  readonly files: readonly LocalFile[];
+  /** The files of the ring in the same place. */
+  readonly records: readonly FileRecord[];
+  /** Whether a local file is equal to the file in the ring. */
+  readonly isSame: (file: LocalFile, record: FileRecord) => boolean | Promise<boolean>;
+  /** Whether a file stays in the ring although the folder does not have it. */
+  readonly isKept: (name: string) => boolean;
+}
+
+/** The steps of a sync. Each changes a file of the ring only if it is still the one that was compared. */
+export interface SyncPlan {
+  readonly steps: readonly (Upload | Deletion)[];
+  /** The files of the ring that the steps delete. */
+  readonly deleted: readonly FileRecord[];
+  /** How many files are equal on both sides. */
+  readonly sameCount: number;
+}
+
+/** Compares a folder with the ring. */
+export async function planSync(
+  { files, records, isSame, isKept }: SyncSides,
+): Promise<SyncPlan> {
+  // The ring treats names as equal whose accents are encoded differently.
+  const known = new Map(records.map((record) => [record.name.normalize(), record]));
+  const differing: Upload[] = [];
+  for (const file of files) {
+    const record = known.get(file.name.normalize());
+    if (record !== undefined && await isSame(file, record)) continue;
+    differing.push({
+      type: "upload",
+      ...file,
+      replaces: record?.stamp ?? "",
+      fields: deployedFields,
+    });
+  }
+  const deleted = findMissing({ files, records, isKept });
+  return {
+    steps: orderChanges([...differing, ...deleted.map(deletionOf)], isDeletion).flat(),
+    deleted,
+    sameCount: files.length - differing.length,
+  };
+}
+
+/** The files of the ring that the folder lacks, and that no rule keeps. */
+export function findMissing(
+  { files, records, isKept }: Omit<SyncSides, "isSame">,
+): readonly FileRecord[] {
+  const names = new Set(files.map(({ name }) => name.normalize()));
+  return records.filter(({ name }) => !names.has(name.normalize()) && !isKept(name));
+}
