@@ -386,6 +386,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
     "WATCH",
     objectOf({ type: oneOf(["WATCH"]), prefix: textUpTo(nameBytesMax), after: textUpTo(64) }, {
       mirror: readMirrorReport,
+      markers: readTrue,
     }),
   ],
   ["STATUS", objectOf({ type: oneOf(["STATUS"]) })],

@@ -7,6 +7,7 @@
  */
 import { searchedForms } from "../../files/file_request.ts";
 import type { Activity, RingEvent } from "../../load/activity.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isOwnFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import {
@@ -56,7 +57,7 @@ export class ChangeFeed {
 
   /** Answers a WATCH with the newest records of the files that have changed. `files` has those that the client may see. */
   async watch(
-    { prefix, after }: Extract<ClientRequest, { type: "WATCH" }>,
+    { prefix, after, markers }: Extract<ClientRequest, { type: "WATCH" }>,
     files: { look(name: string): FileRecord | undefined },
   ): Promise<WatchAnswer> {
     this.#unsubscribe ??= this.#activity.subscribe((event) => this.#handleEvent(event));
@@ -73,7 +74,8 @@ export class ChangeFeed {
     const names = this.#names.slice(start, start + answeredNamesMax);
     const prefixes = searchedForms(prefix);
     const found = [...new Set(names)]
-      .filter((name) => prefixes.some((form) => name.startsWith(form)))
+      .filter((name) => markers || !isOwnFile(name))
+      .filter((name) => prefixes.some((form) => placeOf(name)?.startsWith(form)))
       .flatMap((name) => files.look(name) ?? []);
     return this.#answer(found, place + names.length);
   }
@@ -117,7 +119,7 @@ export class ChangeFeed {
     // A store reports all files of a batch at once, and writes the next batch later: so the digest is that of these files.
     if (!this.#isInBatch) queueMicrotask(() => this.#endBatch());
     this.#isInBatch = true;
-    if (isOwnFile(event.record.name)) return;
+    if (placeOf(event.record.name) === undefined) return;
     this.#names.push(event.record.name);
     if (this.#names.length <= watchedNamesMax) return;
     this.#dropped += watchedNamesMax / 2;

@@ -7,6 +7,7 @@ import type { Key } from "../../files/access/key.ts";
 import { keyFiles } from "../../files/access/key_files.ts";
 import type { Refused } from "../../files/change.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { Incoming } from "../../protocol/wire/messages.ts";
 import { purgedFolder } from "../../ring/file_record.ts";
@@ -59,6 +60,7 @@ function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
         .find((refusal) => refusal !== undefined);
     case "PUT":
     case "DELETE":
+      return refuseFile(key, changedFolder(message) ?? message.item, "write");
     case "KEEP":
       return refuseFile(key, message.item, "write");
     case "VERSIONS": {
@@ -74,6 +76,15 @@ function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
       if (key.mayWrite("")) return undefined;
   }
   return refused(key.refuse("do this: it needs the ring's secret").detail);
+}
+
+/** The folder that a write only makes or removes, as MKCOL and DELETE of WebDAV do. */
+function changedFolder(write: Extract<Incoming, { type: "PUT" | "DELETE" }>): string | undefined {
+  const place = placeOf(write.item);
+  const isPlain = write.type === "DELETE" ||
+    (write.size === 0 && write.replaces === "" &&
+      (write.beside ?? write.before ?? write.source ?? write.readers) === undefined);
+  return isPlain && place?.endsWith("/") ? place : undefined;
 }
 
 function refuseFile(key: Key, name: string, intent: "read" | "write"): ClientAnswer | undefined {

@@ -11,6 +11,7 @@ import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
+import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Entry } from "./plan.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
@@ -77,7 +78,9 @@ export class DoubtedFiles {
           "copy that file, too, or create an empty one",
       );
     }
-    for (const name of isCopy || rules !== this.#seen.rules ? folder.changed.keys() : []) {
+    const isDoubted = isCopy || rules !== this.#seen.rules;
+    if (isDoubted) doubtFolders(this.#parts);
+    for (const name of isDoubted ? folder.changed.keys() : []) {
       const synced = state.findFile(name);
       if (synced === undefined) continue;
       const size = this.#factsOf(name)?.size;

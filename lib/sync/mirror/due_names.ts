@@ -9,6 +9,7 @@ import { hashFile } from "../folder/read_file.ts";
 import { isMissing } from "../local_error.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { withDatabaseLogs } from "./database_logs.ts";
+import { makeRoom } from "./empty_folders.ts";
 import { type FoundFile } from "./local_tree.ts";
 import { type Entry, heldMin } from "./plan.ts";
 import { type FileFacts, isSameFile, type SyncedFile } from "./state.ts";
@@ -124,6 +125,14 @@ export class DueNames {
     return { ...found, entries: withoutDeletions(entries, gone), nextMs, leftCount: Infinity };
   }
 
+  /** Whether files of the folder are about to be sent or deleted. Those that may take long do not count. */
+  get isBusy(): boolean {
+    const { folder, clock } = this.#parts;
+    const isSlow = (name: string) =>
+      folder.isWriting(name) || this.apart.has(name) || this.#books.isPostponed(name, clock.now());
+    return folder.hasEvents || !folder.changed.keys().every(isSlow);
+  }
+
   async #examine(name: string, now: number): Promise<Examined> {
     const { tree, selection, folder, ring, state, notes, clock } = this.#parts;
     if (ring.isInBucket(name) || selection.reasonForFile(name) !== undefined) {
@@ -182,6 +191,8 @@ export class DueNames {
     // The files in the folder may be about to be deleted.
     else if (found.type === "folder" && state.names(name).some((file) => ring.changed.has(file))) {
       return { type: "waits", ms: restMs.added };
+    } else if (found.type === "folder" && now < Infinity && makeRoom(name, this.#parts)) {
+      return { type: "waits", ms: 0 };
     } else this.#books.noteObstacle(name, found.type);
     return skipped;
   }

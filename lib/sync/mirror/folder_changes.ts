@@ -6,6 +6,7 @@ import { hashFile, openFile } from "../folder/read_file.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
+import { removeEmptied } from "./empty_folders.ts";
 import { exists } from "./local_tree.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
 import { conflictText } from "./ring_changes.ts";
@@ -30,6 +31,7 @@ export class FolderChanges {
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");
     const sources = new Set(gets.map(({ from }) => from));
+    const isAlone = erasures.length === 1;
     const done = { get: 0, erase: 0 };
     const attempt = async (step: FolderStep, change: () => boolean | Promise<boolean>) => {
       try {
@@ -44,13 +46,15 @@ export class FolderChanges {
       erasures,
       ({ name }) => sources.has(name) ? "last" : "first",
     );
-    for (const step of first) await attempt(step, () => this.#erase(step, contents));
+    for (const step of first) await attempt(step, () => this.#erase(step, { contents, isAlone }));
     await inParallel(
       remote,
       gets,
       (client, step) => attempt(step, () => this.#get(client, step, contents)),
     );
-    for (const step of last) await attempt(step, () => this.#erase(step, contents));
+    for (const step of last) {
+      await attempt(step, () => this.#erase(step, { contents, isAlone: false }));
+    }
     if (done.get + done.erase > 1) {
       report.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);
     }
@@ -129,13 +133,16 @@ export class FolderChanges {
     }
   }
 
-  #erase({ name, record }: Erase, contents: Contents): true {
+  #erase(
+    { name, record }: Erase,
+    { contents, isAlone }: { contents: Contents; isAlone: boolean },
+  ): true {
     const { report, tree, writer } = this.#parts;
     const facts = contents.get(name)?.facts;
     const isErased = tree.look(name).type !== "file" ||
       (facts !== undefined && writer.erase(record, { name, facts }));
     if (!isErased) throw new FileChangedError(name);
-    writer.removeEmptyFolders(name);
+    removeEmptied({ name, record, isAlone }, this.#parts);
     this.#books.noteEqual(name, record);
     report.printFile(`deleted ${name}`);
     return true;

@@ -171,15 +171,14 @@ export class FolderWriter {
     return true;
   }
 
-  /** Removes the folders that a file was in, if they are empty. */
-  removeEmptyFolders(name: string): void {
-    for (const folder of foldersOf(name).reverse()) {
-      if (this.#tree.look(folder).type !== "folder") continue;
-      try {
-        Deno.removeSync(this.#tree.pathOf(folder));
-      } catch {
-        return; // it is not empty
-      }
+  /** Removes a folder if it is empty. Returns whether it has. */
+  removeFolder(name: string): boolean {
+    try {
+      // Without the slash, a file that has just taken its place would be removed.
+      Deno.removeSync(`${this.#tree.pathOf(name)}/`);
+      return true;
+    } catch {
+      return false; // it is not empty
     }
   }
 

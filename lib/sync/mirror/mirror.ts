@@ -7,11 +7,14 @@
  * 4. `ring_changes.ts` and `folder_changes.ts` carry out each step, if both sides are still as the plan expects. Otherwise
  *    the name is planned again.
  * 5. `state.ts` remembers what both sides have in common then.
+ *
+ * `empty_folders.ts` does all this for folders without files.
  */
 import { countText, namesText } from "../words.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
 import { apartBytesMin, type Due, DueNames, togetherMin } from "./due_names.ts";
+import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { LastingDeletions } from "./lasting_deletions.ts";
 import { withOlderVersions } from "./lost_state.ts";
@@ -108,6 +111,8 @@ export class Mirror {
   async compare(): Promise<Plan> {
     await this.#parts.selection.refresh();
     await this.#parts.folder.findChanges();
+    // Otherwise a doubt would change the state.
+    this.#parts.folder.changedFolders.clear();
     this.#doubted.collect();
     return await this.#plan(await this.#names.collect(Infinity));
   }
@@ -131,6 +136,7 @@ export class Mirror {
     ring.lost.clear();
     await folder.findChanges();
     this.#doubted.collect();
+    await receiveFolders(this.#parts);
     const now = clock.now();
     if (folder.changed.size < togetherMin) this.#togetherSince = now;
     const leftMs = togetherRestMs - folder.restMs(now);
@@ -146,9 +152,10 @@ export class Mirror {
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
     this.#doubted.settle();
+    const foldersMs = await sendFolders(this.#parts, this.#names);
     const isEqual = folder.changed.size + ring.changed.size + this.#names.apart.size === 0 &&
-      ring.isReady;
-    if (!isEqual) return Math.min(due.nextMs, lookMs.busy);
+      folder.changedFolders.size + ring.markers.size === 0 && ring.isReady;
+    if (!isEqual) return Math.min(due.nextMs, foldersMs, lookMs.busy);
     state.noteFact("restored", "");
     state.noteFact("digest", ring.digest);
     if (!this.#isEqualTold && ring.isConnected) this.#tellEqual();
@@ -211,6 +218,7 @@ export class Mirror {
       }
     }
     if (plan.held.length > 0) this.#bringBack(plan.held);
+    await prepareFolders(plan.ring, this.#parts);
     // Moved files are quick, and belong to one change with their deletions.
     const isApart = (step: RingStep | FolderStep) => {
       if (step.type === "get") return step.from === undefined && step.record.size > apartBytesMin;
@@ -269,6 +277,7 @@ export class Mirror {
       }. Perhaps nobody has deleted them, so they come back`
       : `All ${files} of ${path} were gone, and come back`;
     report.note(`${what} from the ring; to delete them, use ring delete`);
+    doubtFolders(this.#parts);
     for (const name of names) {
       const record = ring.find(name);
       state.forget(name);

@@ -2,6 +2,7 @@
  * The folder of a mirror: notices which files may have changed. The system reports most changes. A scan compares all files
  * with the state: at the start, and whenever the watcher (`../folder/folder_watcher.ts`) asks for it.
  */
+import { foldersOf } from "../../protocol/records/name.ts";
 import { Turns } from "../../turn.ts";
 import type { Clock } from "../clock.ts";
 import type { FolderEvent, WatchFs } from "../folder/folder_events.ts";
@@ -50,7 +51,7 @@ interface Touch {
 /** One search for changes. */
 interface Search {
   readonly told: readonly Reason[];
-  /** The files that were found. */
+  /** The files that were found, and the folders with a slash at their ends. */
   readonly seen: Set<string>;
   /** The names that the search has added to the changed ones. */
   readonly added: string[];
@@ -62,6 +63,8 @@ interface Search {
 export class MirroredFolder implements Disposable {
   /** The names that may differ from the state, and when that was noticed, by the monotonic clock. */
   readonly changed = new Map<string, number>();
+  /** The folders that may be empty, filled or gone, and when that was noticed: see `empty_folders.ts`. */
+  readonly changedFolders = new Map<string, number>();
   /** Files that were saved, and may have their old facts: on FAT, dates are whole seconds. */
   readonly doubted = new Set<string>();
   readonly #options: MirroredFolderOptions;
@@ -102,9 +105,14 @@ export class MirroredFolder implements Disposable {
     await this.#watcher?.watch();
   }
 
-  /** Notes that a folder has got a file of the ring. A hidden folder takes part from then on. */
+  /** Notes that a folder has a file of the ring. A hidden folder takes part from then on. */
   noteFilled(folder: string): void {
-    this.#watcher?.include(this.#options.tree.pathOf(folder));
+    const { tree, state, clock } = this.#options;
+    this.#watcher?.include(tree.pathOf(folder));
+    for (const name of folder === "" ? [] : foldersOf(`${folder}/`)) {
+      const synced = state.findFolder(name);
+      if (synced?.isOwn || synced?.stamp === "") this.changedFolders.set(name, clock.now());
+    }
   }
 
   /** Notes that the state changes: earlier backups of the folder have another one. */
@@ -207,7 +215,7 @@ export class MirroredFolder implements Disposable {
     return search.added.map((name) => tree.pathOf(name));
   }
 
-  /** Adds the files of the state below a folder that a search has not found. */
+  /** Adds the files and folders of the state below a folder that a search has not found. */
   #addMissing(folder: string, { at, search }: { at: number; search: Search }): void {
     const { state, selection } = this.#options;
     for (const name of state.names(folder)) {
@@ -215,6 +223,12 @@ export class MirroredFolder implements Disposable {
       if (selection.reasonForFile(name) !== undefined) continue;
       this.changed.set(name, at);
       search.added.push(name);
+    }
+    for (const name of state.folders(folder)) {
+      const isKnown = search.seen.has(`${name}/`) || this.changedFolders.has(name);
+      if (!isKnown && selection.reasonForFolder(name) === undefined) {
+        this.changedFolders.set(name, at);
+      }
     }
   }
 
@@ -248,7 +262,7 @@ export class MirroredFolder implements Disposable {
   /** Adds the files below a folder that differ from the state. */
   async #walk(folder: string, { at, search }: { at: number; search: Search }): Promise<void> {
     await search.turns.share();
-    const { tree, selection, notes } = this.#options;
+    const { tree, selection, state, notes } = this.#options;
     try {
       const type = folder === "" ? "folder" : tree.look(folder).type;
       if (type === "otherDisk") notes.note(`Left out ${folder}/: it is on another disk`);
@@ -256,6 +270,11 @@ export class MirroredFolder implements Disposable {
       const entries = tree.list(folder);
       for (const { name } of entries) selection.noteName(name);
       if (folder !== "" && !this.#takesPart(`${folder}/`, search)) return;
+      search.seen.add(`${folder}/`);
+      const isEmpty = folder !== "" && entries.every(({ name }) => selection.isLitter(name));
+      if (isEmpty && !this.changedFolders.has(folder) && state.findFolder(folder) === undefined) {
+        this.changedFolders.set(folder, at);
+      }
       for (const { name, isDirectory } of entries) {
         if (search.seen.has(name) || !this.#takesPart(isDirectory ? `${name}/` : name, search)) {
           continue;

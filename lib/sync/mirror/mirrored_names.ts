@@ -83,6 +83,11 @@ export class MirroredNames {
     return isOnlyIfNew(reason) && this.#state.hasFolder(name) ? undefined : reason;
   }
 
+  /** Whether a system or an editor has left a file, such as `.DS_Store`. A folder with only such files is empty. */
+  isLitter(name: string): boolean {
+    return this.reasonForFile(name) === "system";
+  }
+
   /** The outermost part of a name that is left out, if the user may miss it. That of a folder ends in a slash. */
   findMissed(name: string): string | undefined {
     const parts = [...foldersOf(name).map((folder) => `${folder}/`), name];

@@ -7,7 +7,7 @@
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
-import { nameError } from "../../protocol/records/name.ts";
+import { markerFolder, nameError } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import type { Clock } from "../clock.ts";
@@ -34,6 +34,8 @@ export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
 export class MirroredRing {
   /** The newest records that differ from the state. */
   readonly changed = new Map<string, FileRecord>();
+  /** The newest markers that differ from the state, by the names of their folders. */
+  readonly markers = new Map<string, Pick<FileRecord, "stamp" | "deleted">>();
   /** The names that the ring has lost, so that the folder has to send them again. */
   readonly lost = new Set<string>();
   readonly #remote: Remote;
@@ -145,7 +147,7 @@ export class MirroredRing {
           this.#isConnected = true;
           waitMs = retryMsMin;
           while (!end.aborted) {
-            const answer = await client.watch(this.#prefix, next);
+            const answer = await client.watch(this.#prefix, next, { markers: true });
             next = answer.next;
             for (const record of answer.files) this.#note(record);
             if (answer.missed) await this.compare(client);
@@ -192,9 +194,10 @@ export class MirroredRing {
     this.#mounts = mounts;
     const live = members.filter(({ status }) => status === "alive");
     this.#remote.useServers([client.address, ...live.map(({ address }) => address)]);
-    if (digest !== this.#state.fact("digest")) {
-      await this.#compareAll(client, { isWhole: live.length === members.length });
-    }
+    const isWhole = live.length === members.length;
+    if (digest !== this.#state.fact("digest")) await this.#compareAll(client, { isWhole });
+    // An older server does not report markers, and an older mirror has not read them: the digest does not tell.
+    if (!dryRun) await this.#compareMarkers(client, { isWhole });
     this.#digest = digest;
     this.#isCompared = true;
     this.#alarm.ring();
@@ -220,6 +223,35 @@ export class MirroredRing {
         this.changed.set(name, { ...newest, deleted: true });
       } else this.#forget(name);
     }
+  }
+
+  async #compareMarkers(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {
+    const state = this.#state;
+    const lost = new Map(
+      state.folders().map((name) => [name, state.findFolder(name)?.stamp ?? ""]),
+    );
+    const records = await Array.fromAsync(
+      client.list(markerFolder + this.#prefix, { tombstones: true }),
+    );
+    for (const record of records) {
+      const name = this.#folderOf(record);
+      if (record.stamp >= (lost.get(name) ?? "")) lost.delete(name);
+    }
+    // The ring was restored from a backup, or is a new one. The next scan finds the empty folders.
+    for (const [name, stamp] of isWhole ? lost : []) if (stamp !== "") state.forgetFolder(name);
+    for (const record of records) this.#noteMarker(record);
+  }
+
+  /** The name of the folder of a marker; empty for the folder of the mirror itself. */
+  #folderOf({ name }: FileRecord): string {
+    return this.localName({ name: name.slice(markerFolder.length) });
+  }
+
+  #noteMarker(record: FileRecord): void {
+    const name = this.#folderOf(record);
+    const { stamp = "" } = this.markers.get(name) ?? this.#state.findFolder(name) ?? {};
+    const isNew = record.stamp > stamp && (stamp !== "" || !record.deleted);
+    if (isNew && nameError(name) === undefined) this.markers.set(name, record);
   }
 
   /** Forgets that both sides had a file: the ring has lost it. */
@@ -258,6 +290,7 @@ export class MirroredRing {
   }
 
   #note(record: FileRecord): void {
+    if (record.name.startsWith(markerFolder)) return this.#noteMarker(record);
     const name = this.localName(record);
     if (name === "" || nameError(name) !== undefined) return;
     const known = this.changed.get(name) ?? this.#state.find(name);

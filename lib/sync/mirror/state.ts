@@ -40,6 +40,14 @@ interface SyncedDeletion {
   readonly stamp: Stamp;
 }
 
+/** A folder that is here, and does not depend on its files: see `empty_folders.ts`. */
+export interface SyncedFolder {
+  /** The stamp of its marker; empty if it has none. */
+  readonly stamp: Stamp;
+  /** Whether this mirror has put the marker. */
+  readonly isOwn: boolean;
+}
+
 /** The facts about a whole mirror. */
 type FactName =
   /** The digest of the ring. */
@@ -74,6 +82,8 @@ export class MirrorState {
   readonly #putSeries: StatementSync;
   readonly #delete: StatementSync;
   readonly #deleteSeries: StatementSync;
+  readonly #getFolder: StatementSync;
+  readonly #listFolders: StatementSync;
   /** `undefined` stands for a name that was forgotten. */
   readonly #unsaved = new Map<string, SyncedFile | SyncedDeletion | undefined>();
   #fileCount: number;
@@ -96,6 +106,7 @@ export class MirrorState {
       CREATE TABLE IF NOT EXISTS series (
         name TEXT PRIMARY KEY, stamp TEXT, after_stamp TEXT, first_write TEXT
       ) WITHOUT ROWID;
+      CREATE TABLE IF NOT EXISTS folders (name TEXT PRIMARY KEY, stamp TEXT, own INTEGER) WITHOUT ROWID;
       CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT);`);
     if (database.prepare("PRAGMA table_info(files)").all().every(({ name }) => name !== "own")) {
       database.exec(`
@@ -114,6 +125,10 @@ export class MirrorState {
     this.#delete = database.prepare("DELETE FROM files WHERE name = ?");
     this.#putSeries = database.prepare("REPLACE INTO series VALUES (?, ?, ?, ?)");
     this.#deleteSeries = database.prepare("DELETE FROM series WHERE name = ?");
+    this.#getFolder = database.prepare("SELECT stamp, own FROM folders WHERE name = ?");
+    this.#listFolders = database.prepare(
+      "SELECT name FROM folders WHERE name >= ? AND name < ? ORDER BY name",
+    );
     const counted = database.prepare("SELECT count(*) AS count FROM files WHERE sha256 != ''");
     this.#fileCount = Number(counted.get()?.count);
   }
@@ -139,8 +154,7 @@ export class MirrorState {
   /** The names of the files that both sides have, in no order; with `folder`, only of those below it. */
   *names(folder = ""): Generator<string, void, void> {
     const prefix = folder && `${folder}/`;
-    // "0" is the character after the slash.
-    const end = folder === "" ? "\u{10ffff}".repeat(2) : `${folder}0`;
+    const end = endOf(folder);
     for (let after: string | undefined = prefix; after !== undefined;) {
       const page: string[] = this.#page.all(after, end, pageNames).map(({ name }) => String(name));
       yield* page.filter((name) => !this.#unsaved.has(name));
@@ -175,6 +189,27 @@ export class MirrorState {
     if (this.findFile(name) !== undefined) this.#fileCount--;
     if (synced?.sha256 !== undefined) this.#fileCount++;
     this.#unsaved.set(name, synced);
+  }
+
+  findFolder(name: string): SyncedFolder | undefined {
+    const row = this.#getFolder.get(name);
+    return row && { stamp: String(row.stamp), isOwn: row.own === 1 };
+  }
+
+  /** The noted folders, outer ones first; with `folder`, only that one and those below it. */
+  folders(folder = ""): readonly string[] {
+    return this.#listFolders.all(folder, endOf(folder)).map(({ name }) => String(name))
+      .filter((name) => folder === "" || `${name}/`.startsWith(`${folder}/`));
+  }
+
+  /** Notes a folder. Unlike a file, it is saved at once. */
+  noteFolder(name: string, { stamp, isOwn }: SyncedFolder): void {
+    this.#database.prepare("REPLACE INTO folders VALUES (?, ?, ?)").run(name, stamp, Number(isOwn));
+  }
+
+  forgetFolder(name: string): void {
+    if (this.findFolder(name) === undefined) return;
+    this.#database.prepare("DELETE FROM folders WHERE name = ?").run(name);
   }
 
   /** Reads a fact about the whole folder; empty if it is not known. */
@@ -218,6 +253,11 @@ export class MirrorState {
   close(): void {
     this.#database.close();
   }
+}
+
+/** A text that is sorted after all names below a folder. "0" is the character after the slash. */
+function endOf(folder: string): string {
+  return folder === "" ? "\u{10ffff}".repeat(2) : `${folder}0`;
 }
 
 function encodeRow(synced: SyncedFile | SyncedDeletion): readonly (string | number)[] {

@@ -63,6 +63,12 @@ testWithNet(
       ["docs/b.txt", true],
     ]);
     assertEquals(await Array.fromAsync(watcher.list()), []);
+    // Older mirrors would save a marker as a file.
+    const { next } = await watcher.watch("", "");
+    await putText(writer, "_ring/folders/docs/empty", "");
+    const asked = [["", {}], ["docs/", { markers: true }], ["other/", { markers: true }]] as const;
+    const answers = await Promise.all(asked.map(([at, more]) => watcher.watch(at, next, more)));
+    assertEquals(answers.map(namesIn), ["", "_ring/folders/docs/empty", ""]);
   },
 );
 

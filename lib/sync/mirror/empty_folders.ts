@@ -1,0 +1,302 @@
+/**
+ * Mirrors folders without files. In the ring, a folder exists while it has files or a marker
+ * (`lib/protocol/own_files/marker.ts`). The state has the stamp of each marker whose folder is here.
+ *
+ * | change                                          | result                                                       |
+ * | ----------------------------------------------- | ------------------------------------------------------------ |
+ * | a folder here is empty, or is about to be       | it gets a marker                                             |
+ * | a folder here is deleted                        | its marker is deleted                                        |
+ * | a folder that this mirror has marked gets files | its marker is deleted: `ring sync` and older mirrors cannot  |
+ * | the ring has a new marker                       | the folder is made                                           |
+ * | a marker or a last file is deleted in the ring  | the folder is removed, unless only that file was deleted     |
+ *
+ * In the last case the folder stays without a marker, as does one that the ring refuses: its stamp is empty.
+ */
+import type { RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { markerNameOf } from "../../protocol/own_files/marker.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { foldersOf, isOwnFile, nameError } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import { Turns } from "../../turn.ts";
+import { isWithin } from "../folder/private_list.ts";
+import { LocalError } from "../local_error.ts";
+import type { MirrorParts } from "./bookkeeping.ts";
+import { parentOf } from "./local_tree.ts";
+import { keepPrivate } from "./mirrored_place.ts";
+import type { RingStep } from "./plan.ts";
+
+/** How long a folder must be empty, or gone, before the ring is changed, in milliseconds. */
+const restMs = { mark: 500, filled: 500, gone: 2000 };
+
+/** The state of a folder that stays here, and has no marker. */
+const onlyHere = { stamp: "", isOwn: false };
+
+/** The change that a folder needs in the ring. */
+type Need = keyof typeof restMs;
+
+/** Makes and removes folders as their markers have changed. Call this before the files of the ring are planned. */
+export async function receiveFolders(parts: MirrorParts): Promise<void> {
+  const { ring, state, tree, writer, notes, report } = parts;
+  if (ring.markers.size === 0) return;
+  const awaited = awaitedFolders(parts);
+  const turns = new Turns();
+  // Inner folders come first.
+  for (const [name, marker] of [...ring.markers].sort(([a], [b]) => b.length - a.length)) {
+    await turns.share();
+    try {
+      if (!takesPart(name, parts)) state.forgetFolder(name);
+      else if (marker.deleted) {
+        state.forgetFolder(name);
+        const isRemovable = !awaited.has(name) && tree.look(name).type === "folder";
+        if (isRemovable && removeUpwards(name, parts)) report.printFile(`deleted ${name}/`);
+      } else if (marker.stamp > (state.findFolder(name)?.stamp ?? "")) {
+        const isNew = tree.look(name).type !== "folder";
+        // A file in the way may be about to be deleted.
+        if (isNew && foldersOf(`${name}/`).some((file) => ring.changed.has(file))) continue;
+        if (writer.makeFolders(`${name}/`) === undefined) {
+          if (isNew) await writer.syncFolder(parentOf(name));
+          state.noteFolder(name, { stamp: marker.stamp, isOwn: false });
+          if (isNew) report.printFile(`got ${name}/`);
+        }
+      }
+    } catch (error) {
+      notes.noteFailure(name, error);
+    }
+    if (ring.markers.get(name) === marker) ring.markers.delete(name);
+  }
+}
+
+/**
+ * Removes the folders of a file that was deleted in the ring, if they are empty and were deleted with it. `isAlone` tells
+ * that no other file was deleted: `ring delete FILE` and S3 do not say what they mean.
+ */
+export function removeEmptied(
+  { name, record, isAlone }: { name: string; record: FileRecord; isAlone: boolean },
+  parts: MirrorParts,
+): void {
+  const removes = factOf(record, "removes");
+  // A mirror marks the folders that stay.
+  const isByMirror = factOf(record, "series") !== undefined;
+  removeUpwards(parentOf(name), parts, (folder) => {
+    if (removes === undefined) return isAlone && !isByMirror;
+    return removes === 0 || removes > foldersOf(parts.ring.nameInRing(`${folder}/`)).length;
+  });
+}
+
+/** Removes a folder and those above it while they are empty, have no marker, and need not stay. Returns whether it is gone. */
+function removeUpwards(
+  name: string,
+  parts: MirrorParts,
+  stays = (_folder: string) => false,
+): boolean {
+  const { state, tree, writer } = parts;
+  for (let folder = name; folder !== ""; folder = parentOf(folder)) {
+    if (tree.look(folder).type !== "folder") continue;
+    if (state.findFolder(folder)?.stamp) return folder !== name;
+    if (!stays(folder) && writer.removeFolder(folder)) state.forgetFolder(folder);
+    else {
+      if (isEmpty(folder, parts)) state.noteFolder(folder, onlyHere);
+      return folder !== name;
+    }
+  }
+  return true;
+}
+
+/** Removes the empty folders that are only here, and in the place of a file of the ring. Returns whether that is free. */
+export function makeRoom(name: string, parts: MirrorParts): boolean {
+  const { state, tree } = parts;
+  for (const folder of state.folders(name).toReversed()) removeUpwards(folder, parts);
+  return tree.look(name).type === "absent";
+}
+
+/** Lets the marked folders come back that are missing: perhaps nobody has deleted them. */
+export function doubtFolders({ state, ring, folder }: MirrorParts): void {
+  for (const name of folder.changedFolders.keys()) {
+    const { stamp = "" } = state.findFolder(name) ?? {};
+    if (stamp === "") continue;
+    state.forgetFolder(name);
+    if (!ring.markers.has(name)) ring.markers.set(name, { stamp });
+  }
+}
+
+/**
+ * Prepares the ring for some steps. Marks the folders that they empty, so that other mirrors keep these. Deletes the markers
+ * that are in the place of their files.
+ */
+export async function prepareFolders(
+  steps: readonly RingStep[],
+  parts: MirrorParts,
+): Promise<void> {
+  const { state, folder } = parts;
+  const removed = steps.filter(({ type }) => type === "remove").map(({ name }) => name);
+  const replaced = folder.changedFolders.size === 0 ? [] : steps
+    .flatMap(({ type, name }) => type === "put" ? state.folders(name) : []);
+  await mark(findEmptied(removed, parts), parts);
+  await unmark(replaced, parts);
+}
+
+/**
+ * Changes the markers of the folders that have changed here. Files that are on their way come first: a
+ * renamed private folder is private only with them. Returns the milliseconds until more is due.
+ */
+export async function sendFolders(
+  parts: MirrorParts,
+  files: { readonly isBusy: boolean },
+): Promise<number> {
+  const { folder, clock, report } = parts;
+  if (folder.changedFolders.size === 0 || files.isBusy) return Infinity;
+  const [now, awaited, turns] = [clock.now(), awaitedFolders(parts), new Turns()];
+  const due: Record<Need, string[]> = { mark: [], filled: [], gone: [] };
+  const handled: [string, number][] = [];
+  let nextMs = Infinity;
+  for (const [name, at] of folder.changedFolders) {
+    await turns.share();
+    const need = findNeed(name, parts);
+    if (need !== undefined && now < at + restMs[need]) {
+      nextMs = Math.min(nextMs, at + restMs[need] - now);
+    } else {
+      if (need !== undefined && (need !== "mark" || !awaited.has(name))) due[need].push(name);
+      handled.push([name, at]);
+    }
+  }
+  // The disk may have been taken away meanwhile.
+  if (!folder.isThere) return 0;
+  await mark([...new Set([...due.mark, ...findEmptied(due.gone, parts)])], parts);
+  await unmark(due.filled, parts);
+  for (const name of await unmark(due.gone, parts)) {
+    report.printFile(`deleted ${name}/ in the ring`);
+  }
+  for (const [name, at] of handled) {
+    if (folder.changedFolders.get(name) === at) folder.changedFolders.delete(name);
+  }
+  return nextMs;
+}
+
+function findNeed(name: string, parts: MirrorParts): Need | undefined {
+  const { tree, state, ring } = parts;
+  if (!takesPart(name, parts) || ring.markers.has(name)) return undefined;
+  const synced = state.findFolder(name);
+  try {
+    const { type } = tree.look(name);
+    if (type === "absent" || type === "file" || type === "spelling") return synced && "gone";
+    if (type !== "folder") return undefined;
+    if (state.hasFolder(name)) return synced?.isOwn || synced?.stamp === "" ? "filled" : undefined;
+    return synced === undefined && isEmpty(name, parts) ? "mark" : undefined;
+  } catch (error) {
+    // The search for files has reported it.
+    if (error instanceof LocalError) return undefined;
+    throw error;
+  }
+}
+
+/** The nearest folders above some deleted names that are still here, if they are empty and have no marker. */
+function findEmptied(names: readonly string[], parts: MirrorParts): readonly string[] {
+  const { tree, state } = parts;
+  const above = [...new Set(names.map(parentOf))].flatMap((parent) =>
+    foldersOf(`${parent}/`).findLast((name) => name !== "" && tree.look(name).type === "folder") ??
+      []
+  );
+  return [...new Set(above)].filter((name) =>
+    takesPart(name, parts) && !state.findFolder(name)?.stamp && isEmpty(name, parts)
+  );
+}
+
+async function mark(names: readonly string[], parts: MirrorParts): Promise<void> {
+  const { remote, selection, ring, state, report, place } = parts;
+  if (names.length === 0) return;
+  // Even the name of a folder may be private. The first file closes a listed folder, or reports an opened one.
+  if (place.isPrivate && !await remote.ask((client) => keepPrivate(client, place.prefix))) return;
+  const { places } = place.isPrivate
+    ? { places: [] }
+    : await selection.findListed(names.map((name) => `${name}/`));
+  const isListed = (name: string) =>
+    places.some((place) => isWithin(ring.nameInRing(`${name}/`), place));
+  await changeEach(names.filter((name) => !isListed(name)), parts, async (client, name) => {
+    try {
+      const empty = { size: 0, body: new Uint8Array(), replaces: "" };
+      const { stamp = "", status } = await client.put(markerOf(name, parts), empty);
+      state.noteFolder(name, { stamp, isOwn: status !== 412 });
+      report.printFile(`put ${name}/`);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      state.noteFolder(name, onlyHere);
+      parts.notes.note(
+        `The empty folder ${name}/ stays only here: ${refusalTexts[error.kind] ?? error.message}`,
+      );
+    }
+  });
+}
+
+const refusalTexts: Partial<Record<RingError["kind"], string>> = {
+  forbidden: "the key may not write it, or the server has an older version",
+  conflict: "the ring has a file in its place",
+};
+
+/** Deletes the markers of some folders. Returns the names whose markers were deleted. */
+async function unmark(names: readonly string[], parts: MirrorParts): Promise<readonly string[]> {
+  const { state, remote } = parts;
+  const deleted: string[] = [];
+  for (const name of names) if (state.findFolder(name)?.stamp === "") state.forgetFolder(name);
+  const marked = names.filter((name) => state.findFolder(name) !== undefined);
+  if (marked.length === 0) return deleted;
+  // An older server would show the next files of a private folder whose marker is deleted.
+  const { changes, keepsPrivate } = await remote.ask((client) => client.status());
+  await changeEach(marked, parts, async (client, name) => {
+    const { stamp = "", isOwn = false } = state.findFolder(name) ?? {};
+    if (!isOwn && !(changes && keepsPrivate)) return;
+    try {
+      await client.delete(markerOf(name, parts), { replaces: stamp });
+      deleted.push(name);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      // Otherwise somebody has changed the marker, which the ring reports.
+      if (error.kind !== "conflict" && error.kind !== "notFound") {
+        return parts.notes.note(
+          `The folder ${name}/ stays in the ring: ${refusalTexts[error.kind] ?? error.message}`,
+        );
+      }
+    }
+    state.forgetFolder(name);
+  });
+  return deleted;
+}
+
+async function changeEach(
+  names: readonly string[],
+  { remote, ring, path }: MirrorParts,
+  act: (client: RingClient, name: string) => Promise<void>,
+): Promise<void> {
+  ring.noteOwnChange();
+  await Array.fromAsync(remote.another(`mirror ${path}`).each(names, { act }));
+}
+
+/** Whether a request has failed for another reason than a server that is away. */
+function isRefusal(error: unknown): error is RingError {
+  return error instanceof RingError && error.kind !== "unavailable" && error.kind !== "unknown";
+}
+
+/** The folders into which files of the ring are about to come. */
+function awaitedFolders({ ring }: MirrorParts): ReadonlySet<string> {
+  return new Set(ring.changed.keys().filter((name) => ring.hasNew(name)).flatMap(foldersOf));
+}
+
+function takesPart(name: string, parts: MirrorParts): boolean {
+  const { selection, ring } = parts;
+  return selection.reasonForFolder(name) === undefined && !ring.isInBucket(`${name}/`) &&
+    !isOwnFile(ring.nameInRing(`${name}/`)) && nameError(markerOf(name, parts)) === undefined;
+}
+
+function isEmpty(name: string, { tree, selection }: MirrorParts): boolean {
+  try {
+    return tree.list(name).every((entry) => selection.isLitter(entry.name));
+  } catch (error) {
+    // The search for files has reported it.
+    if (error instanceof LocalError) return false;
+    throw error;
+  }
+}
+
+function markerOf(name: string, { ring }: MirrorParts): string {
+  return markerNameOf(ring.nameInRing(`${name}/`));
+}

@@ -1,0 +1,164 @@
+/** Mirrors have the same folders, also without files. */
+import { assertEquals, assertRejects } from "@std/assert";
+import { RingError } from "../../../lib/client/ring_error.ts";
+import { markerFolder } from "../../../lib/protocol/records/name.ts";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { eventually } from "../../eventually.ts";
+
+/** All files and folders in a local folder, without hidden ones. */
+function treeOf(path: string, prefix = ""): string[] {
+  return [...Deno.readDirSync(path)].filter(({ name }) => !name.startsWith(".")).flatMap(
+    (entry) => {
+      const name = prefix + entry.name;
+      return entry.isDirectory
+        ? [`${name}/`, ...treeOf(`${path}/${entry.name}`, `${name}/`)]
+        : name;
+    },
+  ).sort();
+}
+
+async function markersOf(owner: Owner): Promise<string[]> {
+  const records = await owner.context().ask((client) => Array.fromAsync(client.list(markerFolder)));
+  return records.map(({ name }) => name.slice(markerFolder.length));
+}
+
+function makeFolders(owner: Owner, ...names: readonly string[]): void {
+  for (const name of names) Deno.mkdirSync(owner.path(name), { recursive: true });
+}
+
+/** Waits until a local folder has exactly these files and folders. */
+function untilTree(owner: Owner, folder: string, expected: readonly string[]) {
+  return eventually(() => {
+    try {
+      return treeOf(owner.path(folder)).join() === expected.join();
+    } catch (error) {
+      if (error instanceof Deno.errors.NotFound) return false;
+      throw error;
+    }
+  }, { what: `${folder} has ${expected}` });
+}
+
+testAsOwner("running mirrors make, empty, rename, replace and delete folders", async (owner) => {
+  owner.save({ "a/inbox/scan.pdf": "1", "a/old/x.txt": "2", "a/keep.txt": "3", "a/more.txt": "4" });
+  makeFolders(owner, "a/empty/inner", "a/becomes-file", "a/parent/child");
+  await using _a = await owner.mirror("~/a --private --from docs/");
+  await using _b = await owner.mirror("~/b --private --from docs/");
+  assertEquals(treeOf(owner.path("b")), treeOf(owner.path("a")));
+  using inbox = Deno.openSync(owner.path("b/inbox"));
+  Deno.renameSync(owner.path("a/inbox/scan.pdf"), owner.path("a/scan.pdf"));
+  Deno.renameSync(owner.path("a/empty"), owner.path("a/renamed"));
+  owner.save({ "a/old": undefined, "a/parent/child": undefined, "a/becomes-file": undefined });
+  owner.save({ "a/becomes-file": "5" });
+  const expected = treeOf(owner.path("a"));
+  await untilTree(owner, "b", expected);
+  assertEquals(treeOf(owner.path("a")), expected);
+  assertEquals(inbox.statSync().nlink !== 0, true, "the emptied folder was removed for a moment");
+  assertEquals(await markersOf(owner), ["docs", "docs/inbox", "docs/parent", "docs/renamed/inner"]);
+});
+
+testAsOwner("a folder with files has no marker, which older mirrors would leave", async (owner) => {
+  makeFolders(owner, "a/new");
+  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/b");
+  assertEquals(await markersOf(owner), ["new"]);
+  owner.save({ "a/new/x.txt": "1" });
+  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/b");
+  assertEquals([await markersOf(owner), treeOf(owner.path("b"))], [[], ["new/", "new/x.txt"]]);
+});
+
+testAsOwner("a folder stays if only its file is deleted in the ring", async (owner) => {
+  owner.save({
+    "a/one/x": "1",
+    "a/dav/x": "2",
+    "a/two/x": "3",
+    "a/mac/x": "4",
+    "a/mac/.DS_Store": "",
+  });
+  await owner.mirrorOnce("~/a");
+  await owner.run("delete one/x");
+  await owner.mirrorOnce("~/a");
+  await owner.run("delete two/ mac/");
+  assertEquals(await owner.send({ method: "DELETE", target: "/dav/x" }), 204);
+  assertEquals(await owner.send({ method: "MKCOL", target: "/made/" }), 201);
+  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a");
+  assertEquals(treeOf(owner.path("a")), ["dav/", "mac/", "made/", "one/"]);
+  assertEquals(await markersOf(owner), ["made"]);
+  owner.save({ file: "5" });
+  await owner.run("put ~/file --as one");
+  assertEquals(await owner.send({ method: "DELETE", target: "/made/" }), 204);
+  await owner.mirrorOnce("~/a");
+  assertEquals(treeOf(owner.path("a")), ["dav/", "mac/", "one"]);
+});
+
+testAsOwner("a laptop can have only some folders, and get the others later", async (owner) => {
+  const all = { "a/work/plan.txt": "1", "a/videos/film.mp4": "2", "a/top.txt": "3" };
+  owner.save({ ...all, "b/.ringignore": "/*\n!/work/\n" });
+  makeFolders(owner, "a/videos/empty", "a/work/empty");
+  await owner.mirrorOnce("~/a --private --from docs/");
+  const mirror = async (rules: string) => {
+    owner.save({ "b/.ringignore": rules });
+    await owner.mirrorOnce("~/b --private --from docs/");
+    return treeOf(owner.path("b"));
+  };
+  const work = ["work/", "work/empty/", "work/plan.txt"];
+  assertEquals(await mirror("/*\n!/work/\n"), work);
+  assertEquals(await mirror(""), treeOf(owner.path("a")));
+  owner.save({ "b/videos": undefined });
+  assertEquals(await mirror("/videos/\n"), ["top.txt", ...work]);
+  assertEquals(await mirror(""), treeOf(owner.path("a")));
+  assertEquals(await markersOf(owner), ["docs", "docs/videos/empty", "docs/work/empty"]);
+});
+
+testAsOwner("no name of a folder is sent that is left out or private", async (owner) => {
+  owner.save({ "a/.ringignore": "*.log\ndrafts/\n", "a/logs/a.log": "1", "a/index.html": "2" });
+  makeFolders(owner, "a/drafts/empty", "a/.hidden", "a/.git/refs", "a/shown");
+  owner.save({ "secret.txt": "3" });
+  await owner.run("put ~/secret.txt --as payroll/secret.txt");
+  await owner.mark("payroll/");
+  await owner.run("get payroll/ -o ~/a/copy");
+  owner.save({ "a/copy/secret.txt": undefined });
+  makeFolders(owner, "a/copy/dismissals");
+  await owner.mirrorOnce("~/a --from site/");
+  assertEquals(await markersOf(owner), ["payroll", "site/shown"]);
+});
+
+testAsOwner("a private folder stays private when a mirror deletes or renames it", async (owner) => {
+  owner.save({ "a/pay/x.txt": "1", "a/index.html": "2" });
+  makeFolders(owner, "a/pay/empty");
+  await owner.mirrorOnce("~/a");
+  await owner.mark("pay/");
+  await owner.mirrorOnce("~/a");
+  Deno.renameSync(owner.path("a/pay"), owner.path("a/wages"));
+  await owner.mirrorOnce("~/a");
+  assertEquals(await markersOf(owner), ["wages", "wages/empty"]);
+  owner.save({ "a/pay/y.txt": "3", "a/wages/z.txt": "4" });
+  await owner.mirrorOnce("~/a");
+  await owner.assertFiles({
+    public: ["index.html"],
+    private: ["pay/y.txt", "wages/x.txt", "wages/z.txt"],
+  });
+});
+
+testAsOwner("a key makes and deletes only the folders that it may write", async (owner) => {
+  makeFolders(owner, "all/docs/kept", "all/ada/old");
+  await owner.mirrorOnce("~/all");
+  owner.logIn(await owner.addKey({ name: "ada", write: ["ada/"], read: ["docs/"] }));
+  await owner.mirrorOnce("~/a");
+  owner.save({ "a/docs/kept": undefined, "a/ada/old": undefined });
+  makeFolders(owner, "a/ada/new", "a/docs/new");
+  const output = await owner.mirrorOnce("~/a");
+  assertEquals(output.match(/\S+ stays [^:]*/g), [
+    "docs/new/ stays only here",
+    "docs/kept/ stays in the ring",
+  ]);
+  const content = { size: 1, body: new Uint8Array(1), replaces: "" };
+  await assertRejects(
+    () => owner.context().ask((client) => client.put(`${markerFolder}ada/x`, content)),
+    RingError,
+    "may not",
+  );
+  owner.logIn();
+  assertEquals(await markersOf(owner), ["ada/new", "docs/kept"]);
+});
