@@ -6,13 +6,15 @@
  */
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { putByOf } from "../../protocol/records/origin.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
+import type { Source } from "../backend.ts";
 import type { Backend } from "../server_backend.ts";
 import { isTooLong, type Write } from "./permission.ts";
 
 /** The line of a write, with the fact of the file that it replaces, or else of the file that it copies. */
 export function withPutBy(
-  backend: Pick<Backend, "look">,
+  backend: Pick<Backend, "look" | "past">,
   { line, here, sources: [source] }: Write,
 ): ListedFile {
   const given = factOf(line, "putBy");
@@ -20,8 +22,19 @@ export function withPutBy(
   const before = putByOf(here);
   const isRestored = factOf(line, "restores") !== undefined;
   if (isRestored && (given !== undefined || before === "sync")) return line;
-  const putBy = before ?? given ?? (source && putByOf(backend.look(source.name)));
+  const putBy = before ?? given ?? (source && putByOf(recordOf(backend, source)));
   if (putBy === given) return line;
   const more = withFacts(line.more, { putBy });
   return isTooLong({ more }) ? line : { ...line, more };
+}
+
+/** The record of a file that is copied, which may be an older version. */
+function recordOf(
+  backend: Pick<Backend, "look" | "past">,
+  { name, stamp }: Source,
+): FileRecord | undefined {
+  const here = backend.look(name);
+  return stamp === undefined || here?.stamp === stamp
+    ? here
+    : backend.past.versions(name).find((version) => version.stamp === stamp);
 }
