@@ -61,9 +61,8 @@ function withGuestMark(
   const kept = opens ? { ...line, more: withFacts(line.more, { acl: undefined }) } : line;
   const hasContent = !isOwnFile(name) || name.startsWith(keyFolder) || name.startsWith(partFolder);
   if (!hasContent || isFromGuest(line)) return kept;
-  return needsMark(backend, line, { isGuest, sources })
-    ? { ...kept, more: withFacts(kept.more, { guest: true }) }
-    : kept;
+  const guest = needsMark(backend, line, { isGuest, sources });
+  return guest || isGuest ? { ...kept, more: withFacts(kept.more, { guest }) } : kept;
 }
 
 /** Adds the mark to those lines of a change whose content is a guest's. */
@@ -113,6 +112,7 @@ function isOlderGuestVersion(backend: MarkingBackend, name: string, stamp: Stamp
   const version = versions.find((record) => record.stamp === stamp);
   const { by = "" } = originOf(version ?? {});
   if (version === undefined || keyNameError(by) !== undefined) return false;
+  if (factOf(version, "guest") === false) return false;
   const link = findLink(backend, by);
   // The link may have ended after a later version got the mark.
   return (link !== undefined && link.since < stamp) ||

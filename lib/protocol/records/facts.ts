@@ -83,8 +83,11 @@ export interface Facts {
    * `undoes` the command that it takes back. A line of a backup has neither.
    */
   readonly restores?: { readonly stamp?: Stamp; readonly undoes?: string } | undefined;
-  /** Whether a guest has written the content, with a link. It stays with the content, which is only data. */
-  readonly guest?: true | undefined;
+  /**
+   * Whether a guest has written the content, with a link. It stays with the content, which is only data. `false` tells a
+   * link's upload of the owner's content from a write at an older server, which marks nothing.
+   */
+  readonly guest?: boolean | undefined;
   /**
    * Only in a deletion: the depth of the folder that the client has removed, 1 for one at the top; or 0 if it has removed
    * only this file (`lib/files/place_end.ts`).
@@ -149,7 +152,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     staysPrivate: readTrue,
     was: objectOf({}, { private: readCount, password: readTrue }),
     restores: objectOf({}, { stamp: readStamp, undoes: readCommand }),
-    guest: readTrue,
+    guest: readBoolean,
     removes: readCount,
     etag: readText,
     headers: (value) => textsIn(value, (name) => storedFieldNames.has(name)),

@@ -11,8 +11,7 @@ import { SiteRules } from "../../files/access/site_rules.ts";
 import { handleFor } from "../../load/client_changes.ts";
 import { logger } from "../../log.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
-import { withFacts } from "../../protocol/records/facts.ts";
-import { isFromGuest } from "../../protocol/records/guest_files.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { accessFolder, isHeadersFile, isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -80,7 +79,8 @@ export class OlderGuestFiles {
     for (const folder of [...link.write, ...link.add ?? []]) {
       for await (const records of this.#pagesIn(folder.normalize())) {
         const files = records.filter((record) =>
-          record.stamp > link.since && originOf(record).by === by && !isFromGuest(record) &&
+          record.stamp > link.since && originOf(record).by === by &&
+          factOf(record, "guest") === undefined &&
           !isOwnFile(record.name)
         );
         await this.#mark(files, by);
