@@ -1,13 +1,12 @@
 /** `ring invite`: prints an invitation, with which a server or a client joins the ring. */
 import { LocalError } from "../../sync/local_error.ts";
 import { assertNoKey } from "../credential_files.ts";
-import { type ExitCode, exitCode } from "../errors.ts";
+import type { ExitCode } from "../errors.ts";
 import { isLoopback } from "../flags/flag_value.ts";
 import type { FlagTable } from "../flags/parse_flags.ts";
 import { makeInvitation } from "../invitation.ts";
-import { printLine, printNote } from "../output.ts";
-import { runCommand } from "../run_command.ts";
-import { findKnownRing, ringFlags } from "./known_ring.ts";
+import { printLine } from "../output.ts";
+import { ringFlags, runAtRing } from "./known_ring.ts";
 
 /** How long an invitation can be valid, in milliseconds. */
 const validMs = { min: 60_000, max: 30 * 86_400_000 };
@@ -42,8 +41,7 @@ can be used several times until it expires. To end it earlier, change the ring's
 
 /** Runs `ring invite` with the arguments that follow these words; returns the exit code. */
 export function runInvite(args: readonly string[]): Promise<ExitCode> {
-  return runCommand(args, inviteFlags, async (given) => {
-    const context = findKnownRing(given, { isForServer: true });
+  return runAtRing(args, { ...inviteFlags, isForServer: true }, async (context, given) => {
     const { secret } = await context.connectOptions();
     if (secret === undefined) {
       throw new LocalError(
@@ -55,15 +53,17 @@ export function runInvite(args: readonly string[]): Promise<ExitCode> {
     assertNoKey(secret, "invite");
     // The server knows the address at which others reach it, and checks the secret.
     const { address } = await context.ask((client) => client.status());
-    printLine(
-      makeInvitation(secret, { address, validMs: given.value("for")?.milliseconds(validMs) }),
-    );
-    if (Deno.stdout.isTerminal()) {
-      printNote("Use it on another machine: ring server --join INVITATION, or ring join");
+    const invitation = makeInvitation(secret, {
+      address,
+      validMs: given.value("for")?.milliseconds(validMs),
+    });
+    if (!context.json) printLine(invitation);
+    if (!context.json && Deno.stdout.isTerminal()) {
+      context.remark("Use it on another machine: ring server --join INVITATION, or ring join");
     }
     if (isLoopback(address)) {
-      printNote(`Only this machine can use it, as the server listens on ${address}`);
+      context.remark(`Only this machine can use it, as the server listens on ${address}`);
     }
-    return exitCode.done;
+    return { invitation };
   });
 }

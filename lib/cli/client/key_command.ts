@@ -1,7 +1,6 @@
 /** `ring key`: makes, lists and removes keys, which give access to some folders (`lib/protocol/own_files/access_key.ts`). */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { configureLog } from "../../log.ts";
 import {
   type AccessKey,
   createKey,
@@ -11,26 +10,21 @@ import {
   passwordOf,
 } from "../../protocol/own_files/access_key.ts";
 import { decodeLinkNote, linkNoteOf } from "../../protocol/own_files/link_note.ts";
-import { accessFolder, printable } from "../../protocol/records/name.ts";
+import { accessFolder } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { findPublic } from "../../sync/public_places.ts";
 import { findRecord } from "../../sync/ring_files.ts";
 import { dateText, sizeText } from "../../sync/words.ts";
 import { assertNoKey } from "../credential_files.ts";
-import { type ExitCode, exitCode, UsageError } from "../errors.ts";
-import { reportFailure } from "../failure.ts";
+import { type ExitCode, UsageError } from "../errors.ts";
+import { asksFor, reportFailure } from "../failure.ts";
 import { helpText } from "../flags/help.ts";
-import {
-  type Flag,
-  type FlagTable,
-  type GivenFlags,
-  nearestFlag,
-  parseFlags,
-} from "../flags/parse_flags.ts";
+import { type Flag, type FlagTable, type GivenFlags, nearestFlag } from "../flags/parse_flags.ts";
 import { readRingFolders } from "../flags/ring_names.ts";
-import { printLine, printNote, printText } from "../output.ts";
-import { findKnownRing, ringFlags } from "./known_ring.ts";
+import { printLine } from "../output.ts";
+import type { ClientContext } from "./client_context.ts";
+import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
 
 const folderFlags: readonly Flag[] = [
   {
@@ -51,7 +45,11 @@ interface KeyCommand extends Flag {
   readonly synonyms: readonly string[];
   readonly usage: string;
   readonly flags: readonly Flag[];
-  readonly run: (client: RingClient, given: GivenFlags) => Promise<void>;
+  readonly run: (
+    client: RingClient,
+    context: ClientContext,
+    given: GivenFlags,
+  ) => Promise<RingResult>;
 }
 
 const keyCommands: readonly KeyCommand[] = [
@@ -111,31 +109,24 @@ function tableOf(command: KeyCommand): FlagTable {
 }
 
 /** The flags of each of the commands. The help on the first one is that on all. */
-export const keyFlags: readonly FlagTable[] = keyCommands.map(tableOf);
+const keyFlags: readonly FlagTable[] = keyCommands.map(tableOf);
 
 /** The help on `ring key`. */
 export const keyHelp: string = keyFlags[0] === undefined ? "" : helpText(keyFlags[0]);
 
 /** Runs `ring key` with the arguments that follow these words; returns the exit code. */
 export async function runKey([word = "", ...args]: readonly string[]): Promise<ExitCode> {
-  try {
-    const command = keyCommands.find(({ name }) => name === word);
-    const given = command && parseFlags(args, tableOf(command));
-    if (["--help", "-help", "-h", "help"].includes(word) || given?.has("help")) {
-      await printText(keyHelp);
-      return exitCode.done;
-    }
-    if (command === undefined || given === undefined) throw unknownCommand(word);
+  if (["--help", "-help", "-h", "help"].includes(word)) return await runKey(["add", "--help"]);
+  const command = keyCommands.find(({ name }) => name === word);
+  if (command === undefined) {
+    return reportFailure(unknownCommand(word), { json: asksFor([word, ...args], "json") });
+  }
+  return await runAtRing(args, tableOf(command), async (context, given) => {
     // Reports errors in the arguments before it connects.
     if (command.name === "add") keyIn(given);
-    configureLog({ verbose: false, format: "text", quiet: true });
-    const context = findKnownRing(given);
     assertNoKey((await context.connectOptions()).secret, `${command.name} keys`);
-    await context.ask((client) => command.run(client, given));
-    return exitCode.done;
-  } catch (error) {
-    return reportFailure(error);
-  }
+    return await context.ask((client) => command.run(client, context, given));
+  });
 }
 
 function unknownCommand(word: string): UsageError {
@@ -162,7 +153,11 @@ function keyIn(given: GivenFlags): Omit<AccessKey, "nonce"> {
   return { name, write, read };
 }
 
-async function addKey(client: RingClient, given: GivenFlags): Promise<void> {
+async function addKey(
+  client: RingClient,
+  context: ClientContext,
+  given: GivenFlags,
+): Promise<RingResult> {
   const { secret } = client;
   if (secret === undefined) {
     throw new LocalError(
@@ -172,32 +167,40 @@ async function addKey(client: RingClient, given: GivenFlags): Promise<void> {
   }
   const { key, body } = createKey(keyIn(given));
   await client.put(keyFileOf(key.name), { size: body.length, body, modified: Date.now() });
-  printLine(`name ${key.name}`);
   const password = passwordOf(secret, key);
-  printLine(`password ${password}`);
+  // `--quiet` does not hide the password, as nothing shows it again.
+  if (!context.json) printLine(`name ${key.name}\npassword ${password}`);
   for (const folder of await findPublic(client, key.read)) {
-    printNote(printable(
+    context.note(
       `/${folder} is public: everybody who can reach a server can read it without this key. ` +
         `To change that: ring private ${folder || "/"}`,
-    ));
+    );
   }
-  if (Deno.stdout.isTerminal()) {
-    printNote("The password is not shown again: to get another one, add the key again");
-    printNote(
+  if (!context.json && Deno.stdout.isTerminal()) {
+    context.remark("The password is not shown again: to get another one, add the key again");
+    context.remark(
       `For commands such as ring sync, type on another machine: ring join ${client.address}/${password}`,
     );
   }
+  return { name: key.name, password };
 }
 
-async function listKeys(client: RingClient): Promise<void> {
+async function listKeys(client: RingClient, context: ClientContext): Promise<RingResult> {
   const records = await Array.fromAsync(client.list(accessFolder));
-  for (const record of records) printLine(printable(await describeKey(client, record)));
-  if (records.length === 0) printNote("There are no keys; `ring key add` makes one");
+  const keys = [];
+  for (const record of records) {
+    const name = record.name.slice(accessFolder.length);
+    const made = new Date(modifiedAt(record, Date.now()));
+    const rights = await describeRights(client, record);
+    context.print([dateText(made), name, ...rights].join("  "));
+    keys.push({ name, made, rights });
+  }
+  if (records.length === 0) context.remark("There are no keys; `ring key add` makes one");
+  return { keys };
 }
 
-async function describeKey(client: RingClient, record: FileRecord): Promise<string> {
+async function describeRights(client: RingClient, record: FileRecord): Promise<readonly string[]> {
   const name = record.name.slice(accessFolder.length);
-  const date = dateText(new Date(modifiedAt(record, Date.now())));
   const { body } = await client.get(record.name);
   const text = await new Response(ReadableStream.from(body)).text();
   const key = decodeKey(name, text);
@@ -211,7 +214,7 @@ async function describeKey(client: RingClient, record: FileRecord): Promise<stri
   ];
   const hasEnded = key?.isLink && await hasLostPlace(client, { name, stamp: record.stamp });
   if (hasEnded) rights.push("ended: renamed or deleted");
-  return [date, name, ...rights].join("  ");
+  return rights;
 }
 
 /** Whether the servers have noted that the file or the folder of a link is gone. */
@@ -225,7 +228,11 @@ async function hasLostPlace(
   return decodeLinkNote(text, stamp)?.ended !== undefined;
 }
 
-async function removeKey(client: RingClient, given: GivenFlags): Promise<void> {
+async function removeKey(
+  client: RingClient,
+  context: ClientContext,
+  given: GivenFlags,
+): Promise<RingResult> {
   const name = given.value("remove")?.text ?? "";
   const error = keyNameError(name);
   if (error !== undefined) throw new UsageError(error, "ring key");
@@ -237,5 +244,6 @@ async function removeKey(client: RingClient, given: GivenFlags): Promise<void> {
       cause: error,
     });
   }
-  printLine(`removed ${name}`);
+  context.print(`removed ${name}`);
+  return { name };
 }

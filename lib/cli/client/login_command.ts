@@ -9,23 +9,27 @@ import {
   separatePageFile,
   type StoredLogin,
 } from "../../protocol/own_files/login_files.ts";
-import { accessFolder, printable, quoteText } from "../../protocol/records/name.ts";
+import { accessFolder, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { dateText } from "../../sync/words.ts";
 import { makeLoginUrl } from "../../web/auth/token.ts";
 import { assertNoKey } from "../credential_files.ts";
-import { type ExitCode, exitCode, UsageError } from "../errors.ts";
+import { type ExitCode, UsageError } from "../errors.ts";
 import type { Flag, FlagTable, GivenFlags } from "../flags/parse_flags.ts";
-import { printLine, printNote } from "../output.ts";
-import { runCommand } from "../run_command.ts";
-import { findKnownRing, ringFlags } from "./known_ring.ts";
+import { printLine } from "../output.ts";
+import type { ClientContext } from "./client_context.ts";
+import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
 
 const isIpAddress = /^[\d.]+$|^\[/;
 
 /** A word that can follow `ring login`. */
 interface LoginCommand extends Flag {
-  readonly run: (client: RingClient, given: GivenFlags) => Promise<void>;
+  readonly run: (
+    client: RingClient,
+    context: ClientContext,
+    given: GivenFlags,
+  ) => Promise<RingResult>;
 }
 
 const loginCommands: readonly LoginCommand[] = [
@@ -66,22 +70,19 @@ can do everything that the ring's secret allows.
 /** Runs `ring login` with the arguments that follow these words; returns the exit code. */
 export function runLogin(args: readonly string[]): Promise<ExitCode> {
   const stem = loginCommands.find(({ name }) => name === args[0]);
-  if (stem === undefined) return runCommand(args, loginFlags, printLink);
+  if (stem === undefined) return runAtRing(args, loginFlags, printLink);
   const command = `ring login ${stem.name}`;
-  return runCommand(args.slice(1), { ...loginFlags, command, stem }, async (given) => {
-    const context = findKnownRing(given);
+  return runAtRing(args.slice(1), { ...loginFlags, command, stem }, async (context, given) => {
     const { secret } = await context.connectOptions();
     if (secret === undefined) {
       throw new LocalError("This ring has no secret, so its page needs no login");
     }
     assertNoKey(secret, `use ${command}`);
-    await context.ask((client) => stem.run(client, given));
-    return exitCode.done;
+    return await context.ask((client) => stem.run(client, context, given));
   });
 }
 
-async function printLink(given: GivenFlags): Promise<ExitCode> {
-  const context = findKnownRing(given);
+async function printLink(context: ClientContext): Promise<RingResult> {
   const { secret } = await context.connectOptions();
   const status = await context.ask((client) => client.status());
   const { address } = status;
@@ -89,20 +90,21 @@ async function printLink(given: GivenFlags): Promise<ExitCode> {
   if (web === undefined) {
     throw new LocalError(`Cannot log in, as the server ${address} has no page (--no-http)`);
   }
-  if (secret === undefined) printNote("This ring has no secret: its page needs no login");
+  if (secret === undefined) context.remark("This ring has no secret: its page needs no login");
   const makeUrl = () =>
     secret === undefined ? `${new URL("_ring/", web)}` : makeLoginUrl(secret, web);
+  if (context.json) return { url: makeUrl() };
   printLine(makeUrl());
   if (Deno.stdout.isTerminal()) {
     const { renderUnicodeCompact } = await import("uqr");
     // Another link, as each works once.
     printLine(`\n${renderUnicodeCompact(makeUrl(), { border: 2 })}`);
-    printNote("Scan the code to open the page on your phone");
+    context.remark("Scan the code to open the page on your phone");
   }
-  return exitCode.done;
+  return {};
 }
 
-async function listLogins(client: RingClient): Promise<void> {
+async function listLogins(client: RingClient, context: ClientContext): Promise<RingResult> {
   const stored: StoredLogin[] = [];
   for (const { name } of await Array.fromAsync(client.list(loginFolder))) {
     const file = await unlessMissing(client.get(name));
@@ -113,50 +115,67 @@ async function listLogins(client: RingClient): Promise<void> {
   const logins = currentLogins(stored, (name) => keys.includes(accessFolder + name));
   for (const { id, since, browser, client, user } of logins) {
     const key = user === undefined ? [] : [`key ${user}`];
-    printLine(printable([id, dateText(new Date(since)), client, browser, ...key].join("  ")));
+    context.print([id, dateText(new Date(since)), client, browser, ...key].join("  "));
   }
   if (logins.length === 0) {
-    printNote("No login is stored; `ring key list` shows the links of guests");
+    context.remark("No login is stored; `ring key list` shows the links of guests");
   }
   // The page's own origin accepts no session of an older version.
   if ((await client.status()).page === undefined) {
-    printNote(
+    context.remark(
       "Logins at servers of an older version are not listed, and last up to a week. " +
         "When all servers are updated, `ring login separate` ends them",
     );
   }
+  return {
+    logins: logins.map(({ id, since, browser, client, user: key }) => ({
+      id,
+      since: new Date(since),
+      client,
+      browser,
+      key,
+    })),
+  };
 }
 
-async function endLogin(client: RingClient, given: GivenFlags): Promise<void> {
+async function endLogin(
+  client: RingClient,
+  context: ClientContext,
+  given: GivenFlags,
+): Promise<RingResult> {
   const id = given.value("end")?.text ?? "";
   const unknown = `There is no login ${quoteText(id)}; \`ring login list\` shows them`;
   if (!isLoginId(id)) throw new UsageError(unknown, "ring login");
   if (await unlessMissing(client.delete(loginFolder + id)) === undefined) {
     throw new RingError("notFound", unknown);
   }
-  printLine(`ended ${id}`);
+  context.print(`ended ${id}`);
+  return { id };
 }
 
-async function separatePage(client: RingClient): Promise<void> {
+async function separatePage(client: RingClient, context: ClientContext): Promise<RingResult> {
   await client.put(separatePageFile, { size: 0, body: new Uint8Array(), modified: Date.now() });
   const { page } = await client.status();
   if (page === undefined) {
-    return printNote(
+    context.remark(
       "The ring has stored this, but this server is of an older version, or has no page",
     );
+    return {};
   }
-  printNote(
+  context.remark(
     "The page has a port of its own, and the site's scripts cannot use its logins. Log in again with " +
       "`ring login`; guests open their links again, and have to reach that port",
   );
+  return { page };
 }
 
-async function sharePage(client: RingClient): Promise<void> {
+async function sharePage(client: RingClient, context: ClientContext): Promise<RingResult> {
   await unlessMissing(client.delete(separatePageFile));
-  printNote(
+  context.remark(
     "The page is served with the site, so every script of the site can use your login. " +
       "Log in again with `ring login`; `ring login separate` takes this back",
   );
+  return {};
 }
 
 /** The answer to a request; `undefined` if there is no such file. */

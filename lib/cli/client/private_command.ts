@@ -6,7 +6,7 @@ import { markerLine } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
-import { foldersOf, printable, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isWithin } from "../../sync/folder/private_list.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -17,13 +17,11 @@ import { assertHasSecret, assertKeepsPrivate } from "../../sync/send/private_pla
 import { sendAll } from "../../sync/send/send.ts";
 import { factsChangeOf, type Step, stepOfLine } from "../../sync/send/step.ts";
 import { namesText, numberText } from "../../sync/words.ts";
-import { type ExitCode, exitCode } from "../errors.ts";
+import type { ExitCode } from "../errors.ts";
 import type { FlagTable } from "../flags/parse_flags.ts";
 import { isFolderName, readNames } from "../flags/ring_names.ts";
-import { printLine, printNote } from "../output.ts";
-import { runCommand } from "../run_command.ts";
 import type { ClientContext } from "./client_context.ts";
-import { findKnownRing, ringFlags } from "./known_ring.ts";
+import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
 import { type Opening, planOpening, reportOpening } from "./opened_files.ts";
 import {
   type AccessChange,
@@ -76,26 +74,26 @@ such as .env, *.kdbx and private keys.
 
 /** Runs `ring private` with the arguments that follow these words; returns the exit code. */
 export function runPrivate(args: readonly string[]): Promise<ExitCode> {
-  return runCommand(args, privateFlags, async (given) => {
+  return runAtRing(args, privateFlags, async (context, given) => {
     const value = given.value("private");
     const names = value === undefined ? [] : readNames(value);
-    const context = findKnownRing(given);
-    if (names.length === 0) await context.ask(listPrivate);
-    else await setAcl(context, names, "private");
-    return exitCode.done;
+    if (names.length === 0) return await context.ask((client) => listPrivate(client, context));
+    await setAcl(context, names, "private");
+    return { names };
   });
 }
 
 /** Runs `ring public` with the arguments that follow these words; returns the exit code. */
 export function runPublic(args: readonly string[]): Promise<ExitCode> {
-  return runCommand(args, publicFlags, async (given) => {
+  return runAtRing(args, publicFlags, async (context, given) => {
     const value = given.value("public");
-    await setAcl(findKnownRing(given), value === undefined ? [] : readNames(value), "public-read");
-    return exitCode.done;
+    const names = value === undefined ? [] : readNames(value);
+    await setAcl(context, names, "public-read");
+    return { names };
   });
 }
 
-async function listPrivate(client: RingClient): Promise<void> {
+async function listPrivate(client: RingClient, context: ClientContext): Promise<RingResult> {
   const status = await client.status();
   const folders = await listPrivateFolders(client);
   const isInPrivate = (name: string) => foldersOf(name).some((path) => folders.has(`${path}/`));
@@ -113,14 +111,17 @@ async function listPrivate(client: RingClient): Promise<void> {
       places.set(file.name, isException ? "public " : "private");
     }
   }
-  if (status.isPrivate && status.withPrivateFlag !== undefined) printLine("private  /");
-  for (const place of [...places.keys()].sort()) {
-    printLine(printable(`${places.get(place)}  ${place}`));
-  }
-  for (const sentence of describePrivacy(status)) printNote(sentence);
+  if (status.isPrivate && status.withPrivateFlag !== undefined) context.print("private  /");
+  const names = [...places.keys()].sort();
+  for (const name of names) context.print(`${places.get(name)}  ${name}`);
+  for (const sentence of describePrivacy(status)) context.note(sentence);
   if (!status.isPrivate && places.size === 0) {
-    printNote("Nothing is private by itself: `ring private photos/` makes a folder private");
+    context.remark("Nothing is private by itself: `ring private photos/` makes a folder private");
   }
+  return {
+    isRingPrivate: status.isPrivate === true,
+    places: names.map((name) => ({ name, isPrivate: places.get(name) === "private" })),
+  };
 }
 
 /**

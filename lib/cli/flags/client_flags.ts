@@ -92,7 +92,8 @@ export const connectionFlags: readonly Flag<ClientOptions>[] = withVariables([
   },
 ]);
 
-const outputFlags: readonly Flag<ClientOptions>[] = [
+/** The flags that choose what a command prints. */
+export const outputFlags: readonly Flag<ClientOptions>[] = [
   {
     name: "json",
     help: "print the result, or the error, as one JSON object on stdout",
