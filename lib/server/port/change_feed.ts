@@ -33,10 +33,17 @@ const collectMs = 5;
 /** The digests of all files on a server. */
 export type Digests = Pick<StatusAnswer, "digest" | "mirrorDigest">;
 
+/** The store of a server, as its feed uses it. */
+export interface FedStore {
+  readDigests(): Digests;
+  /** Whether it has a file or a tombstone of this name. */
+  hasRecord(name: string): boolean;
+}
+
 /** The latest changes of one server. */
 export class ChangeFeed {
   readonly #activity: Activity;
-  readonly #readDigests: () => Digests;
+  readonly #store: FedStore;
   /** Cursors begin with this, so that those of other servers and earlier runs are recognized. */
   readonly #id = randomId().slice(0, 16);
   #names: string[] = [];
@@ -50,9 +57,9 @@ export class ChangeFeed {
   #changed = Promise.withResolvers<void>();
   #isClosed = false;
 
-  constructor(activity: Activity, readDigests: () => Digests) {
+  constructor(activity: Activity, store: FedStore) {
     this.#activity = activity;
-    this.#readDigests = readDigests;
+    this.#store = store;
   }
 
   /** Answers a WATCH with the newest records of the files that have changed. `files` has those that the client may see. */
@@ -73,10 +80,13 @@ export class ChangeFeed {
     const start = place - this.#dropped;
     const names = this.#names.slice(start, start + answeredNamesMax);
     const prefixes = searchedForms(prefix);
-    const found = [...new Set(names)]
+    const changed = [...new Set(names)]
       .filter((name) => markers || !isOwnFile(name))
-      .filter((name) => prefixes.some((form) => placeOf(name)?.startsWith(form)))
-      .flatMap((name) => files.look(name) ?? []);
+      .filter((name) => prefixes.some((form) => placeOf(name)?.startsWith(form)));
+    const found = changed.flatMap((name) => files.look(name) ?? []);
+    // After `ring gc`, no tombstone can tell the client that a file was deleted.
+    const isDropped = (name: string) => !this.#store.hasRecord(name);
+    if (found.length < changed.length && changed.some(isDropped)) return this.#missed();
     return this.#answer(found, place + names.length);
   }
 
@@ -128,7 +138,7 @@ export class ChangeFeed {
 
   #endBatch(): void {
     this.#isInBatch = false;
-    this.#digests = this.#readDigests();
+    this.#digests = this.#store.readDigests();
     this.#changed.resolve();
     this.#changed = Promise.withResolvers();
   }

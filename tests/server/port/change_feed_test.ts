@@ -72,8 +72,22 @@ testWithNet(
   },
 );
 
+testWithNet("a client has missed a deletion whose tombstone is dropped already", async () => {
+  await using ring = await Ring.start();
+  const client = await connect(ring);
+  using _ = { [Symbol.dispose]: () => client.close() };
+  await putText(client, "a.txt", "a");
+  const { next } = await client.watch("", "");
+  await client.delete("a.txt");
+  assertEquals(await client.collect(), 1);
+  assertEquals((await client.watch("", next)).missed, true);
+});
+
 Deno.test("a client learns that it has missed changes, and a server that stops does not wait", async () => {
-  const feed = new ChangeFeed(new Activity(), () => ({ digest: "" }));
+  const feed = new ChangeFeed(new Activity(), {
+    readDigests: () => ({ digest: "" }),
+    hasRecord: () => true,
+  });
   const watch = (after: string) =>
     feed.watch({ type: "WATCH", prefix: "", after }, { look: () => undefined });
   const { next } = await watch("");
