@@ -18,6 +18,11 @@ export const stateFolder = ".ring/";
 
 export const ignoreFile = ".ringignore";
 
+/** The content of a file with these bytes. */
+export function contentIn(bytes: Uint8Array): Content {
+  return contentOf(hash("sha256", bytes, "hex"));
+}
+
 /** A folder. Its names have composed accents, whatever the disk has. */
 export class Folder {
   constructor(readonly root: string) {
@@ -27,10 +32,9 @@ export class Folder {
   /** The contents of the person's files, by their names. */
   get files(): ReadonlyMap<string, Content> {
     const paths = this.#paths("").filter((path) => path !== ignoreFile);
-    return new Map(paths.map((path) => {
-      const sha256 = hash("sha256", Deno.readFileSync(this.#at(path)), "hex");
-      return [path.normalize(), contentOf(sha256)];
-    }));
+    return new Map(
+      paths.map((path) => [path.normalize(), contentIn(Deno.readFileSync(this.#at(path)))]),
+    );
   }
 
   /** The lines of `.ringignore`: folders, and files at the top. */

@@ -3,7 +3,7 @@ import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts"
 import type { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ClientRequest } from "../../../lib/ring/request.ts";
 import type { Content } from "../names.ts";
-import { Folder } from "./folder.ts";
+import { Folder, stateFolder } from "./folder.ts";
 import { type Host, MirrorProcess } from "./mirror_process.ts";
 import { type Fate, WatchedDisk } from "./watched_disk.ts";
 
@@ -39,6 +39,11 @@ export class Machine implements Host {
   now = 0;
   isOnline = true;
   handleAnswer: (request: ClientRequest) => void = () => {};
+  /**
+   * The files that the person has had, and that are missing or cut off although nobody has deleted them. A new file of such
+   * a name replaces the old one: no mirror could tell it from an edit.
+   */
+  readonly lacking = new Map<string, Content>();
   readonly #ring: MirroredRing;
   #mirror: MirrorProcess | undefined;
   /** How much of the output was taken. */
@@ -67,6 +72,13 @@ export class Machine implements Host {
 
   get isRunning(): boolean {
     return this.#mirror?.hasEnded === false;
+  }
+
+  /** Whether its mirror runs, and has not said that it waits: for its disk, or until its folder is private again. */
+  get isWorking(): boolean {
+    const hasState = this.folder.typeOf(stateFolder) !== undefined;
+    const waits = hasState ? /Nothing is uploaded/ : /Nothing is uploaded|is gone/;
+    return this.isRunning && !waits.test(this.output);
   }
 
   /** All that the last mirror has printed. */

@@ -57,6 +57,8 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly #intercepted = new DisposableStack();
   /** The contents that were saved, and that no person has replaced or deleted, with the places where they were saved. */
   readonly #saved = new Map<Content, string>();
+  /** The contents that people have removed from folders since all mirrors have rested. That may still reach the ring. */
+  readonly #released = new Set<Content>();
   readonly #unequal: string[] = [];
   readonly #crashes: string[] = [];
 
@@ -101,6 +103,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
     },
   ): void {
     const before = machine.folder.files;
+    const lacked = [...machine.lacking];
     machine.change(act, events);
     const after = machine.folder.files;
     const countIn = (files: typeof before, content: Content) =>
@@ -108,8 +111,17 @@ export class Machines implements MirroredRing, AsyncDisposable {
     for (const [name, content] of before) {
       const isRemoved = after.get(name) !== content &&
         countIn(after, content) < countIn(before, content);
-      if (isRemoved && !isKept(name, content)) this.#saved.delete(content);
+      if (isRemoved && isKept(name, content)) machine.lacking.set(name, content);
+      else if (isRemoved) this.#release(content);
     }
+    for (const [name, content] of lacked) {
+      if (after.get(name) !== before.get(name) && after.has(name)) this.#release(content);
+    }
+  }
+
+  #release(content: Content): void {
+    this.#saved.delete(content);
+    this.#released.add(content);
   }
 
   /** Notes that a person has saved a new content. */
@@ -147,9 +159,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
         for await (const _ of this.run(machine, { ms: restMs })) yield rested.clear();
       }
     }
-    for (const machine of machines) {
-      // A private mirror says so if somebody has opened its folder.
-      if (!machine.isRunning || machine.output.includes("Nothing is uploaded")) continue;
+    const working = machines.filter(({ isWorking }) => isWorking);
+    if (working.length === this.all.length) this.#released.clear();
+    for (const machine of working) {
       for (const text of machine.differences({ hasRested: true })) {
         this.#unequal.push(`${machine.name} is at rest, but ${text}`);
       }
@@ -165,7 +177,8 @@ export class Machines implements MirroredRing, AsyncDisposable {
         .filter((name) => before.files.get(name)?.content !== after.files.get(name)?.content);
       for (const name of names) this.#saved.delete(before.files.get(name)?.content ?? "");
       for (const [name, { content }] of after.files) {
-        if (names.includes(name)) this.#saved.set(content, `${name} in the ring`);
+        if (!names.includes(name) || this.#released.has(content)) continue;
+        this.#saved.set(content, `${name} in the ring`);
       }
       this.files = this.#readRing();
     }

@@ -18,7 +18,7 @@ import type { Step } from "../script.ts";
 import { kinds } from "../steps/kinds.ts";
 import type { Plan, Scene } from "../steps/step.ts";
 import type { MirrorDice } from "./dice.ts";
-import { ignoreFile, stateFolder } from "./folder.ts";
+import { contentIn, ignoreFile, stateFolder } from "./folder.ts";
 import type { Machine, Stretch } from "./machine.ts";
 import type { MachineName, Machines } from "./machines.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -255,6 +255,9 @@ const restoreFolder: MachineKind<Restore> = {
     return locally(() => {
       say(scene, step, command + damage);
       machines.change(machine, { act, events, isKept });
+      for (const [path, file] of whole) {
+        if (copy.get(path) !== file) machine.lacking.set(path.normalize(), contentIn(file.bytes));
+      }
     });
   },
 };
