@@ -1,54 +1,22 @@
-/**
- * Carries out the changes of the ring. Several are one change: first the contents are uploaded that the ring does not have,
- * and then all files change at one moment.
- */
-import { extname } from "node:path";
-import type { KeptFile, RingClient } from "../../client/client.ts";
-import type { Remote } from "../../client/remote.ts";
+/** Passes the changes of the ring to `send`, and notes their results. Files that change together are one command. */
+import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { UploadLimit } from "../../client/upload_limit.ts";
-import { optional } from "../../protocol/field.ts";
-import { storedContentType } from "../../protocol/records/content_type.ts";
-import { withFacts } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { factsBesideOrigin, originOf } from "../../protocol/records/origin.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
+import { originOf } from "../../protocol/records/origin.ts";
 import { LocalError } from "../local_error.ts";
 import { reportPrivate } from "../report.ts";
-import {
-  type Changed,
-  changeFiles,
-  changeInTurn,
-  deletionOf,
-  type FileChange,
-} from "../send/change.ts";
-import { putPacks } from "../send/packs.ts";
-import type { Upload } from "../send/step.ts";
-import { closeFolders, planPrivate, type PrivateParts } from "../send/private_places.ts";
+import { closeFolders, planPrivate } from "../send/private_places.ts";
+import { type Changed, send, type SendOptions } from "../send/send.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
-import { FileChangedError, inParallel, upload } from "./transfers.ts";
+import { stepsToSend } from "./ring_steps.ts";
+import { FileChangedError, inParallel } from "./transfers.ts";
 
 /** The log shows this for a change that has won over another one. */
 export const conflictText = ": conflict in ";
-
-/** A change of the ring, and the steps that it carries out. */
-interface PlannedChange extends FileChange {
-  readonly steps: readonly RingStep[];
-}
-
-/** One command in the log of the ring, while it is carried out. */
-interface Command {
-  readonly remote: Remote;
-  readonly contents: Contents;
-  readonly privateParts: PrivateParts;
-  /** The errors of the files that could not be changed. */
-  readonly failed: Map<string, unknown>;
-}
 
 /** Changes the ring as the folder has changed. */
 export class RingChanges {
@@ -95,10 +63,10 @@ export class RingChanges {
   async putRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
     const { remote, ring } = this.#parts;
     const puts = steps.filter((step) => step.type === "put");
-    const hidden: Put[] = [];
-    await inParallel(remote, puts.filter(({ oldName }) => oldName), async (client, step) => {
-      if (!await isPlain(client, ring.nameInRing(step.oldName ?? ""))) hidden.push(step);
-    });
+    const act = async (client: RingClient, step: Put) =>
+      await isPlain(client, ring.nameInRing(step.oldName ?? "")) ? [] : [step];
+    const renamed = puts.filter(({ oldName }) => oldName);
+    const hidden = (await Array.fromAsync(remote.each(renamed, { act }))).flat();
     if (hidden.length === 0) return false;
     // Moves come first: a renamed private folder becomes private itself only if it has no other files yet.
     const moves = puts.filter(({ from }) => from !== undefined);
@@ -115,12 +83,12 @@ export class RingChanges {
     contents: Contents,
     { areRenamed = false } = {},
   ): Promise<void> {
-    const [first, second] = steps;
-    if (first === undefined) return;
-    const { path, report, place: { prefix, isPrivate } } = this.#parts;
+    if (steps.length === 0) return;
+    const { path, report, tree, ring, place: { prefix, isPrivate } } = this.#parts;
     const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
     const names = conflicts.map(({ name }) => name).join(", ");
     const remote = this.#parts.remote.another(`mirror ${path}${names && conflictText}${names}`);
+    using _ = remote.keepConnection();
     const puts = steps.filter(({ type }) => type === "put").map(({ name }) => name);
     if (
       isPrivate && puts.length > 0 && !await remote.ask((client) => keepPrivate(client, prefix))
@@ -131,31 +99,27 @@ export class RingChanges {
     const listed = await this.#parts.selection.findListed(puts);
     const privateParts = await planPrivate(remote, listed);
     await closeFolders(remote, privateParts);
-    const command = { remote, contents, privateParts, failed: new Map<string, unknown>() };
+    const sent = await stepsToSend(steps, { remote, tree, ring, contents });
+    const options: SendOptions = areRenamed
+      ? { mode: "alone", report }
+      : { mode: "together", report, privateParts };
+    const failed = new Map<string, unknown>();
     const count = { put: 0, remove: 0 };
-    const done = ({ steps }: PlannedChange, answer: Changed) => {
-      for (const step of steps) {
-        count[step.type]++;
-        this.#noteChanged(step, { answer, contents });
+    for await (const result of send(remote, [...sent.keys()], options)) {
+      // The next plan has these steps again.
+      if (result.type === "left") continue;
+      for (const step of sent.get(result.step) ?? []) {
+        if (result.type === "failed") failed.set(step.name, result.error);
+        else if (result.answer.status === 412) {
+          // Somebody else has put the same content meanwhile. The record is no write of this folder.
+          failed.set(step.name, new RingError("conflict", `${step.name} was changed in the ring`));
+        } else {
+          count[step.type]++;
+          this.#noteChanged(step, { answer: result.answer, contents });
+        }
+        if (areRenamed && step.type === "put") this.#finishRenamed(step, failed);
       }
-    };
-    const fail = ({ steps }: PlannedChange, error: unknown) => {
-      for (const { name } of steps) command.failed.set(name, error);
-    };
-    // Only the list of a change can name facts, or a content that the ring has.
-    const needsList = first.type === "remove" || first.isExecutable || first.from !== undefined ||
-      listed.places.length > 0;
-    if (areRenamed) {
-      const changes = steps.map((step) => this.#changeOf(step, contents));
-      await changeInTurn(remote, changes, { done, fail, report });
-      for (const step of steps) if (step.type === "put") this.#finishRenamed(step, command);
-    } else if (second === undefined && !needsList) {
-      const change = this.#changeOf(first, contents);
-      await remote.ask(change.alone).then(
-        (answer) => done(change, answer),
-        (error) => fail(change, error),
-      );
-    } else await changeFiles(remote, await this.#prepare(steps, command), { done, fail, report });
+    }
     reportPrivate(remote, report);
     if (count.put + count.remove > 1) {
       report.print(
@@ -163,11 +127,11 @@ export class RingChanges {
           `to take this back: ring undo ${remote.commandId}`,
       );
     }
-    await this.#reconsider(steps, command.failed);
+    await this.#reconsider(steps, failed);
   }
 
   /** Handles the result of the PUT of a renamed file. */
-  #finishRenamed({ name, oldName = name, isExecutable }: Put, { failed }: Command): void {
+  #finishRenamed({ name, oldName = name, isExecutable }: Put, failed: Map<string, unknown>): void {
     // The old name waits, too, so that the next plan still finds it.
     if (failed.has(name)) return void failed.set(oldName, failed.get(name));
     const { state } = this.#parts;
@@ -221,142 +185,6 @@ export class RingChanges {
       if (isAsExpected) this.#books.postpone(name, failed.get(name));
     }
   }
-
-  /** The change for one step. That of a put has no lines yet. */
-  #changeOf(step: RingStep, contents: Contents): PlannedChange {
-    const { name, replaces, series } = step;
-    const item = this.#parts.ring.nameInRing(name);
-    if (step.type === "remove") {
-      const record = { name: item, stamp: replaces, sha256: "", size: 0, contentType: "" };
-      return { ...deletionOf(record), lines: [this.#lineOfRemoval(step)], steps: [step] };
-    }
-    const source = step.oldName && this.#parts.ring.nameInRing(step.oldName);
-    const options = { replaces, series, ...optional("source", source) };
-    return {
-      ...{ name: item, lines: [], steps: [step] },
-      alone: (client) => upload(client, this.#parts, { name, contents, options }),
-    };
-  }
-
-  #lineOfRemoval({ name, replaces, series }: RingStep): ListedFile {
-    return {
-      name: this.#parts.ring.nameInRing(name),
-      replaces,
-      more: withFacts(undefined, { series }),
-    };
-  }
-
-  /** Makes the changes for some steps, and uploads the contents that the ring does not have. */
-  async #prepare(steps: readonly RingStep[], command: Command): Promise<readonly PlannedChange[]> {
-    const { remote, contents, privateParts } = command;
-    const puts = steps.filter((step) => step.type === "put");
-    const removals = new Map(
-      steps.filter((step) => step.type === "remove").map((step) => [step.name, step]),
-    );
-    const sources = await this.#findSources(puts, remote);
-    // The ring accepts only contents that a client with a key has sent.
-    const hasKey = (await remote.connectOptions()).secret?.user !== undefined;
-    const staged = await this.#stage(puts.filter((step) => hasKey || !sources.has(step)), command);
-    const moves: PlannedChange[] = [];
-    const others: PlannedChange[] = [];
-    for (const step of puts) {
-      const change = this.#changeOf(step, contents);
-      const source = sources.get(step);
-      const removal = removals.get(step.from ?? "");
-      // A moved file keeps its old name until it has the new one.
-      removals.delete(step.from ?? "");
-      const file = source === undefined ? staged.get(step) : renamed(source, change.name);
-      const size = contents.get(step.name)?.facts.size;
-      if (file === undefined || size === undefined || command.failed.has(step.name)) continue;
-      const plain = lineOf(step, { ...file, name: change.name, size });
-      const line = privateParts.protect(plain);
-      // A single PUT can neither move a file, nor make it private.
-      const never = () => Promise.reject(new FileChangedError(step.name));
-      if (removal === undefined) {
-        others.push({ ...change, lines: [line], ...(line !== plain && { alone: never }) });
-      } else {
-        // With `moved`, the ring keeps a private file private.
-        const old = this.#lineOfRemoval(removal);
-        const lines = [line, source === undefined ? old : { ...old, moved: true as const }];
-        moves.push({ name: change.name, lines, alone: never, steps: [step, removal] });
-      }
-    }
-    const deletions = removals.values().map((step) => this.#changeOf(step, contents));
-    return [...moves, ...others, ...deletions];
-  }
-
-  /** Reads the records of the files whose contents get another name, or another executable bit. */
-  async #findSources(
-    steps: readonly Put[],
-    remote: Remote,
-  ): Promise<ReadonlyMap<Put, FileRecord>> {
-    const sources = new Map<Put, FileRecord>();
-    const wanted = steps.filter(({ from }) => from !== undefined);
-    await inParallel(remote, wanted, async (client, step) => {
-      const name = this.#parts.ring.nameInRing(step.from ?? "");
-      const { value: record } = await client.list(name).next();
-      const isSame = record?.name.normalize() === name && record.sha256 === step.sha256;
-      if (isSame) sources.set(step, record);
-    });
-    return sources;
-  }
-
-  /** Uploads contents to the staging area of the ring. */
-  async #stage(
-    steps: readonly Put[],
-    { remote, contents, failed }: Command,
-  ): Promise<ReadonlyMap<Put, Described>> {
-    const staged = new Map<Put, Described>();
-    const left = await this.#stagePacks(steps, { remote, contents }, (step, kept) => {
-      if (kept.sha256 === step.sha256) staged.set(step, kept);
-      else failed.set(step.name, new FileChangedError(step.name));
-    });
-    await inParallel(remote, left, async (client, step) => {
-      const { name } = step;
-      try {
-        const options = { beside: true };
-        const { contentType, modified } = await upload(client, this.#parts, {
-          name,
-          contents,
-          options,
-        });
-        staged.set(step, { contentType, modified });
-      } catch (error) {
-        failed.set(name, error);
-      }
-    });
-    return staged;
-  }
-
-  /** Uploads small files together, if the ring supports that, and calls `done` for each. Returns the others. */
-  async #stagePacks(
-    steps: readonly Put[],
-    { remote, contents }: Pick<Command, "remote" | "contents">,
-    done: (step: Put, kept: KeptFile) => void,
-  ): Promise<readonly Put[]> {
-    if (steps.length < 2) return steps;
-    const { tree, ring } = this.#parts;
-    return await remote.ask(async (client) => {
-      if ((await client.status()).packs === undefined) return steps;
-      const stepOf = new Map<Upload, Put>(steps.map((step) => {
-        const size = contents.get(step.name)?.facts.size ?? 0;
-        return [{
-          type: "upload",
-          path: tree.pathOf(step.name),
-          name: ring.nameInRing(step.name),
-          size,
-        }, step];
-      }));
-      const left = await putPacks(client, [...stepOf.keys()], {
-        limit: new UploadLimit(),
-        done: (task, kept) => {
-          const step = stepOf.get(task);
-          if (step !== undefined) done(step, kept);
-        },
-      });
-      return left.flatMap((task) => stepOf.get(task) ?? []);
-    });
-  }
 }
 
 /** Whether the ring has a file of this name that everybody may read, and that is no guest's. */
@@ -365,31 +193,4 @@ async function isPlain(client: RingClient, name: string): Promise<boolean> {
   const { value: record } = await client.list(name, { places }).next();
   return record?.name.normalize() === name && !isFromGuest(record) &&
     !places.values().some((place) => name.startsWith(place.normalize()));
-}
-
-/** The fields of a file that the ring has found out, or has stored before. */
-interface Described {
-  readonly contentType?: string | undefined;
-  readonly modified?: number | undefined;
-  readonly more?: string | undefined;
-}
-
-/** The fields of a file of the ring under another name. */
-function renamed(record: FileRecord, name: string): Described {
-  const contentType = extname(name) === extname(record.name)
-    ? record.contentType
-    : storedContentType(name, { isUtf8: record.contentType.endsWith("utf-8") });
-  return { contentType, modified: record.modified, more: factsBesideOrigin(record) };
-}
-
-/** The line for a put in the list of a change. */
-function lineOf(
-  { sha256, replaces, series, isExecutable }: Put,
-  { name, size, contentType, modified, more }: Described & { name: string; size: number },
-): ListedFile {
-  const facts = withFacts(more, { executable: isExecutable || undefined, putBy: "mirror", series });
-  return {
-    ...{ name, replaces, sha256, size, more: facts },
-    ...{ ...optional("contentType", contentType), ...optional("modified", modified) },
-  };
 }

@@ -6,6 +6,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { FileAnswer } from "../../ring/request.ts";
 import { openFile, writeAll } from "../folder/read_file.ts";
+import { FileChangedError } from "../send/put_file.ts";
 import { localFailure } from "../local_error.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { exists } from "./local_tree.ts";
@@ -16,10 +17,7 @@ const syncedBytesMin = 1024 * 1024;
 /** How many bytes are written at a time. With encryption, 16 KiB arrive at a time, and each write needs another thread. */
 const writtenBytes = 1024 * 1024;
 
-/** A file has changed while it was transferred: it is planned again. */
-export class FileChangedError extends Error {
-  override readonly name = "FileChangedError";
-}
+export { FileChangedError };
 
 /**
  * Uploads a file of the folder.

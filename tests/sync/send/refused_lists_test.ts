@@ -1,11 +1,10 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ClientContext } from "../../../lib/cli/client/client_context.ts";
-import type { RingClient } from "../../../lib/client/client.ts";
 import { ChangedError, RefusedError, RingError } from "../../../lib/client/ring_error.ts";
 import { listedFilesMax } from "../../../lib/protocol/change_list.ts";
 import { changeName } from "../../../lib/ring/file_record.ts";
 import type { FileAnswer, ListedFile } from "../../../lib/ring/request.ts";
-import { changeFiles, type FileChange, sendLists } from "../../../lib/sync/send/change.ts";
+import { LeftOutError, type Mode, type Result, send } from "../../../lib/sync/send/send.ts";
 
 /** A fake ring in which others have changed some files, and which refuses others. */
 class FakeRing {
@@ -20,6 +19,10 @@ class FakeRing {
 
   close(): void {}
 
+  delete(name: string): Promise<FileAnswer> {
+    return Promise.reject(new RingError("conflict", `${name} is refused alone`));
+  }
+
   status(): Promise<{ readonly changes: true }> {
     return Promise.resolve({ changes: true });
   }
@@ -33,32 +36,27 @@ class FakeRing {
   }
 }
 
-/** Deletes files. Returns the messages about those that stay. */
-async function deleteAll(
+/** Sends the deletions of files. */
+function sendDeletions(
   ring: FakeRing,
   names: readonly string[],
-  isWhole = false,
-): Promise<readonly string[]> {
+  mode: Mode,
+): AsyncIterable<Result> {
   const context = Object.assign(
     new ClientContext({ addresses: [], timeoutMs: 1, json: true, quiet: true, verbose: false }),
     {
       connect: () => Promise.resolve(ring),
     },
   );
-  const messages: string[] = [];
-  const changes = names.map((name): FileChange => ({
-    ...{ name, lines: [{ name }] },
-    alone: () => Promise.reject(new RingError("conflict", `${name} is refused alone`)),
-  }));
-  await changeFiles(context, changes, {
-    isWhole,
-    report: context,
-    done: () => {},
-    fail: (_, error) => {
-      if (error instanceof Error) messages.push(error.message);
-    },
-  });
-  return messages;
+  return send(context, names.map((name) => ({ type: "delete", name })), { mode, report: context });
+}
+
+/** Deletes as many files as possible. Returns the messages about those that stay. */
+async function deleteAll(ring: FakeRing, names: readonly string[]): Promise<readonly string[]> {
+  const results = await Array.fromAsync(sendDeletions(ring, names, "together"));
+  return results.flatMap((result) =>
+    result.type === "failed" && result.error instanceof Error ? [result.error.message] : []
+  );
 }
 
 /** Others have changed these files. */
@@ -94,9 +92,24 @@ Deno.test("if a server of an older version names no file, they are changed one b
   assertEquals(ring.made, []);
 });
 
-Deno.test("a change that has to be whole names the file in its way, and changes nothing", async () => {
+Deno.test("a whole change changes nothing if others have changed one of its files", async () => {
   const ring = changedBy("b");
-  await assertRejects(() => deleteAll(ring, ["a", "b"], true), RingError, 'because of "b"');
+  await assertRejects(
+    () => Array.fromAsync(sendDeletions(ring, ["a", "b"], "whole")),
+    ChangedError,
+  );
+  assertEquals(ring.made, []);
+});
+
+Deno.test("nothing changes if the caller stops at a file that is left out, as ring move does", async () => {
+  const ring = changedBy("b");
+  for await (const result of sendDeletions(ring, ["a", "b"], "together")) {
+    assertEquals(
+      result.type === "failed" && result.error instanceof LeftOutError && result.error.file,
+      "b",
+    );
+    break;
+  }
   assertEquals(ring.made, []);
 });
 
@@ -107,15 +120,12 @@ Deno.test("a change that is too long has several steps, and tells which of them 
       ? new RingError("unavailable", "the server is gone")
       : undefined
   );
-  const steps: number[] = [];
-  await assertRejects(
-    () =>
-      sendLists(ring as unknown as RingClient, names.map((name) => ({ name })), {
-        deploy: undefined,
-        noteStep: (changed) => steps.push(changed),
-      }),
-    RingError,
-  );
-  assertEquals(steps, [listedFilesMax, 2 * listedFilesMax]);
+  let doneCount = 0;
+  await assertRejects(async () => {
+    for await (const { type } of sendDeletions(ring, names, "whole")) {
+      if (type === "done") doneCount++;
+    }
+  }, RingError);
+  assertEquals(doneCount, 2 * listedFilesMax);
   assertEquals(ring.made.flat().length, 2 * listedFilesMax);
 });
