@@ -56,5 +56,8 @@ Deno.test("histories of the whole product hold", permissions, async (test) => {
     await test.step(`seed ${seed}`, async () => {
       assertHolds((await player.run({ type: "seed", seed, steps: 30 })).played);
     });
+    await test.step(`seed ${seed} with mirrors`, async () => {
+      assertHolds((await player.run({ type: "seed", seed, steps: 30, hasMirrors: true })).played);
+    });
   }
 });
