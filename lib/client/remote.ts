@@ -135,11 +135,16 @@ export class Remote {
   }
 
   /**
-   * Connects to the first address that answers, and prefers this one from then on.
+   * Returns a connection, which the caller has to close. A new one goes to the first address that answers, and this
+   * address is preferred from then on.
    *
    * @throws {RingError} `unavailable` if none does; the message is about the first address.
    */
   async connect(): Promise<RingClient> {
+    return this.#takeKept() ?? await this.#open();
+  }
+
+  async #open(): Promise<RingClient> {
     const { addresses, isJoined, hintFor } = this.#options;
     const options = await this.connectOptions();
     const [first] = addresses;
@@ -185,7 +190,7 @@ export class Remote {
   /** Calls `request` with a connection that nobody else uses meanwhile. It has to read all answers, or throw. */
   async ask<T>(request: (client: RingClient) => Promise<T>): Promise<T> {
     const command = this.#command;
-    const client = this.#takeKept() ?? await this.connect();
+    const client = await this.connect();
     let isKept = false;
     try {
       const result = await request(client);

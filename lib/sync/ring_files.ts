@@ -1,6 +1,8 @@
 /** Reads single files of the ring. */
 import { Buffer } from "node:buffer";
 import type { RingClient } from "../client/client.ts";
+import { keyFolder } from "../protocol/records/name.ts";
+import { hiddenNameOf, objectAbout } from "../protocol/s3/object_key.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 
 /** The record of the file with exactly this name. */
@@ -17,5 +19,25 @@ export async function findRecord(
 /** Downloads a small file into memory. */
 export async function readFile(client: RingClient, name: string): Promise<Buffer> {
   const { body } = await client.get(name);
+  return await bytesOf(body);
+}
+
+/** Reads a small body into memory. */
+export async function bytesOf(body: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  // The source may use the memory of a chunk again.
   return Buffer.concat(await Array.fromAsync(body, (chunk) => Buffer.from(chunk)));
+}
+
+/** How many objects in these folders are hidden by older servers (`lib/server/buckets/hidden_objects.ts`). */
+export async function countHidden(client: RingClient, names: readonly string[]): Promise<number> {
+  let count = 0;
+  for (const name of names) {
+    if (!name.endsWith("/") || client.closed) continue;
+    const end = name.indexOf("/");
+    const prefix = end === 0
+      ? keyFolder
+      : hiddenNameOf({ bucket: name.slice(0, end), key: name.slice(end + 1) });
+    for await (const { name } of client.list(prefix)) if (objectAbout(name) !== undefined) count++;
+  }
+  return count;
 }

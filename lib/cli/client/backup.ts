@@ -9,13 +9,12 @@
  *
  * Not in a backup: files in buckets, keys, mounts, locks, previews, and older versions.
  */
-import { Buffer } from "node:buffer";
 import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import { emptySha256, inlineBytesMax } from "../../ring/file_record.ts";
+import { emptySha256 } from "../../ring/file_record.ts";
 import { diskError } from "../../storage/disk_error.ts";
 import { StoreFullError } from "../../storage/store.ts";
 import { type BackedFile, readBackupList, writeBackupList } from "../../sync/backup/backup_list.ts";
@@ -29,17 +28,17 @@ import {
 import { type DiskRules, findDiskRules, pathOn } from "../../sync/folder/disk_paths.ts";
 import { writePrivateList } from "../../sync/folder/private_list.ts";
 import { hashFile } from "../../sync/folder/read_file.ts";
-import { saveFile } from "../../sync/folder/write_file.ts";
+import { removeAtInterrupt } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
-import { counted, type Progress } from "../../sync/report.ts";
+import { currentVersion, receive } from "../../sync/receive.ts";
+import type { Progress } from "../../sync/report.ts";
 import { findRecord } from "../../sync/ring_files.ts";
 import { countText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
-import { describeFailure, type Failure, failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { isDrasticDeletion } from "./delete.ts";
-import { pipelined } from "./get.ts";
+import { Tally } from "./tally.ts";
 
 /** A file is saved under this name in the folder of the backup until it is complete. */
 const partName = ".ring-0.part";
@@ -104,14 +103,14 @@ class Backup {
   readonly #folder: string;
   /** The files as they will be in the list, by their names. */
   readonly #files = new Map<string, BackedFile>();
-  readonly #got: Record<string, unknown>[] = [];
-  readonly #failures: Failure[] = [];
+  readonly #tally: Tally;
   #deleted: readonly string[] = [];
   #bytes = 0;
 
   constructor(context: ClientContext, folder: string) {
     this.#context = context;
     this.#folder = folder;
+    this.#tally = new Tally(context);
   }
 
   async update({ yes }: { readonly yes: boolean }): Promise<void> {
@@ -232,7 +231,7 @@ class Backup {
         const changed = await this.#receive(files, progress);
         if (rounds === roundsMax) {
           for (const { name } of changed) {
-            this.#fail(name, new LocalError(`${quoteText(name)} changes all the time`));
+            this.#tally.fail({ name }, new LocalError(`${quoteText(name)} changes all the time`));
           }
           return;
         }
@@ -243,69 +242,41 @@ class Backup {
     }
   }
 
-  /** Gets files, if necessary from several servers. Returns those that have another content than expected. */
-  async #receive(
-    files: readonly BackedFile[],
-    progress: Progress,
-  ): Promise<readonly BackedFile[]> {
-    const left = new Map(files.map((file) => [file.name, file]));
+  /** Gets files. Returns those that have another content than expected. */
+  async #receive(files: readonly BackedFile[], progress: Progress): Promise<readonly BackedFile[]> {
+    const part = join(this.#folder, partName);
+    using _ = removeAtInterrupt(() => part);
     const changed: BackedFile[] = [];
-    while (left.size > 0) {
-      const { size } = left;
-      let lost: unknown;
-      await this.#context.ask(async (client) => {
-        for await (
-          const { file: { name }, download } of pipelined(client, { files: [...left.values()] })
-        ) {
-          const file = left.get(name);
-          if (file === undefined) continue;
-          try {
-            const { answer: { sha256 }, body } = await download;
-            const saved = await this.#save(file, counted(body, progress));
-            if (sha256 === file.sha256) this.#note(saved);
-            else changed.push({ ...saved, sha256 });
-            progress.addFile();
-          } catch (error) {
-            if (error instanceof RingError && client.closed) {
-              lost = error;
-              return;
-            }
-            if (error instanceof RingError && error.kind === "notFound") this.#forget(file);
-            else this.#fail(name, error);
-          }
-          left.delete(name);
-          // A file that could not be saved closes the connection.
-          if (client.closed) return;
-        }
-      });
-      // If the connection has ended after some files, another server may have the others.
-      if (left.size === size) throw lost;
+    const options = { request: currentVersion, temporaryPath: () => part, progress };
+    for await (const result of receive(this.#context, files, options)) {
+      const { file } = result;
+      try {
+        if (result.type === "failed") throw result.error;
+        // One of the ring's own files is only text in the list.
+        const saved = file.text === undefined
+          ? file
+          : { ...file, text: new TextDecoder().decode(Deno.readFileSync(part)) };
+        if (file.text === undefined) this.#place(part, file);
+        const { sha256 } = result.answer;
+        if (sha256 === file.sha256) this.#note(saved);
+        else changed.push({ ...saved, sha256 });
+      } catch (error) {
+        if (error instanceof RingError && error.kind === "notFound") this.#forget(file);
+        else this.#failToSave(file, error);
+      }
     }
     return changed;
   }
 
-  /** Saves one file; one of the ring's own is only text in the list. */
-  async #save(file: BackedFile, body: AsyncIterable<Uint8Array>): Promise<BackedFile> {
-    if (file.text !== undefined) {
-      return { ...file, text: new TextDecoder().decode(await bytesOf(body)) };
+  /** Reports a file that was not saved. If the disk is full, throws: no other file is tried. */
+  #failToSave({ name, path }: BackedFile, error: unknown): void {
+    if (!(error instanceof RingError) && diskError("write", error) instanceof StoreFullError) {
+      throw new LocalError(
+        `The disk with ${quoteText(this.#folder)} is full. Make room, and run the command ` +
+          "again: it goes on where it has stopped",
+      );
     }
-    const part = join(this.#folder, partName);
-    try {
-      // For thousands of files the synchronous call takes a third of the time.
-      if (file.size <= inlineBytesMax) Deno.writeFileSync(part, await bytesOf(body));
-      else await saveFile(part, body);
-      this.#place(part, file);
-      return file;
-    } catch (error) {
-      const { cause } = error instanceof LocalError ? error : { cause: error };
-      if (diskError("write", cause) instanceof StoreFullError) {
-        throw new FullError(
-          `The disk with ${quoteText(this.#folder)} is full. Make room, and run the command ` +
-            "again: it goes on where it has stopped",
-        );
-      }
-      throw localFailure(error, `write ${quoteText(join(this.#folder, file.path))}`);
-    }
+    this.#tally.fail({ name }, localFailure(error, `write ${quoteText(join(this.#folder, path))}`));
   }
 
   /** Looks up files that others have changed. Returns those that have to be fetched again. */
@@ -337,7 +308,7 @@ class Backup {
     const { name, path, size, sha256, text } = file;
     if (text !== undefined) return;
     this.#bytes += size;
-    this.#got.push({ name, path, size, sha256 });
+    this.#tally.files.push({ name, path, size, sha256 });
     this.#context.printFile(`got ${name} ${sizeText(size)}`);
   }
 
@@ -345,14 +316,6 @@ class Backup {
   #forget({ name, path, text }: BackedFile): void {
     this.#files.delete(name);
     if (text === undefined) this.#remove(path);
-  }
-
-  #fail(name: string, error: unknown): void {
-    if (error instanceof FullError) throw error;
-    const failure = describeFailure(error);
-    this.#failures.push(failure);
-    this.#got.push({ name, error: failureJson(failure) });
-    this.#context.note(failure.message);
   }
 
   /** Removes a file, and the folders that are empty then. */
@@ -385,7 +348,7 @@ class Backup {
       } catch (error) {
         // A file of the same name is in the way: the list still has the folder.
         if (!(error instanceof Deno.errors.AlreadyExists)) {
-          this.#fail(name, localFailure(error, `create the folder ${quoteText(path)}`));
+          this.#tally.fail({ name }, localFailure(error, `create the folder ${quoteText(path)}`));
         }
       }
     }
@@ -397,8 +360,7 @@ class Backup {
 
   /** Prints the last line, and returns the result. `folder` is where the backup is now. */
   conclude(folder: string): Outcome {
-    const failed = this.#failures.length;
-    const got = this.#got.length - failed;
+    const { failures: { length: failed }, doneCount: got } = this.#tally;
     const all = this.#files.values().filter(({ text }) => text === undefined).toArray().length;
     const same = all - got - failed;
     const counts = [
@@ -410,19 +372,9 @@ class Backup {
     this.#context.print(`${folder}: ${counts.join(", ")}`);
     return {
       exitCode: failed === 0 ? exitCode.done : exitCode.failed,
-      json: { command: "backup", folder, files: this.#got, deleted: this.#deleted, same },
+      json: { command: "backup", folder, files: this.#tally.files, deleted: this.#deleted, same },
     };
   }
-}
-
-/** The disk with the backup is full: no other file is tried. */
-class FullError extends LocalError {}
-
-async function bytesOf(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
-  // The source may use the memory of a chunk again.
-  for await (const chunk of body) chunks.push(Buffer.from(chunk));
-  return Buffer.concat(chunks);
 }
 
 function statOf(path: string): Deno.FileInfo | undefined {

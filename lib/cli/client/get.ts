@@ -2,16 +2,22 @@
 import { dirname, join } from "node:path";
 import type { Download, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { keyFolder, quoteText } from "../../protocol/records/name.ts";
-import { hiddenNameOf, objectAbout } from "../../protocol/s3/object_key.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
 import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
-import { findOutput, saveFile } from "../../sync/folder/write_file.ts";
+import {
+  findOutput,
+  findTarget,
+  partPathBeside,
+  removeAtInterrupt,
+  saveFile,
+} from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
+import { currentVersion, receive } from "../../sync/receive.ts";
 import { counted } from "../../sync/report.ts";
+import { countHidden } from "../../sync/ring_files.ts";
 import { countText, sizeText } from "../../sync/words.ts";
 import { exitCode, UsageError } from "../errors.ts";
-import { describeFailure, exitCodeOf, type Failure, failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { formatTime } from "../flags/past_time.ts";
 import { isFolderName } from "../flags/ring_names.ts";
@@ -19,9 +25,7 @@ import { writeOutput } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { resolveTime } from "./history.ts";
 import { expandNames, isPrivate, type RemoteFile } from "./list.ts";
-
-/** How many files are requested before the first of them has been received. */
-const pipelinedMax = 16;
+import { Tally } from "./tally.ts";
 
 /** Writes one file to stdout, or saves it. */
 export function getFile(
@@ -89,126 +93,111 @@ async function getPast(
 }
 
 /** Saves several files, or all files in folders. If one fails, reports it and goes on. */
-export function getFiles(
+export async function getFiles(
   context: ClientContext,
   { names, folder, at }: ClientAction & { type: "getFiles" },
 ): Promise<Outcome> {
-  return context.ask(async (client) => {
+  const tally = new Tally(context);
+  const places = new Set<string>();
+  const { time, found, hidden } = await context.ask(async (client) => {
     const time = at === undefined ? undefined : await resolveTime(client, at);
     if (time !== undefined) context.print(`as of ${formatTime(time)}`);
-    const places = new Set<string>();
-    const got: Record<string, unknown>[] = [];
-    const failures: Failure[] = [];
-    const fail = ({ name }: { readonly name: string }, error: unknown) => {
-      const failure = describeFailure(error);
-      failures.push(failure);
-      got.push({ name, error: failureJson(failure) });
-      context.note(failure.message);
-    };
-    const found = await expandNames(client, names, { at: time, places, fail });
-    const count = found.length + failures.length;
-    assertPathsDiffer(found);
-    await makeFolder(folder);
-    const disk = await findDiskRules(folder);
-    const files = separatePaths(found, { disk });
-    const moved = new Map(files.map(({ path }, index) => [found[index]?.path, path]));
-    // First: if the command is interrupted, the files that have arrived are in the list.
-    await writePrivateList(folder, {
-      places: [...places].map((place) => moved.get(place) ?? pathOn(disk, place)),
-      got: files.map(({ path }) => path),
-      from: names.length === 1 ? names.find(isFolderName)?.replace(/^\/$/, "") : undefined,
+    const found = await expandNames(client, names, {
+      at: time,
+      places,
+      fail: (file, error) => tally.fail(file, error),
     });
-    const totalBytes = files.reduce((sum, { record }) => sum + (record?.size ?? 0), 0);
-    const progress = context.progress("get", { totalBytes, totalFiles: files.length });
-    let bytes = 0;
-    for await (const { file: { name, path }, download } of pipelined(client, { files, time })) {
+    return { time, found, hidden: time === undefined ? await countHidden(client, names) : 0 };
+  });
+  const count = found.length + tally.failures.length;
+  assertPathsDiffer(found);
+  await makeFolder(folder);
+  const disk = await findDiskRules(folder);
+  const files = separatePaths(found, { disk });
+  const moved = new Map(files.map(({ path }, index) => [found[index]?.path, path]));
+  // First: if the command is interrupted, the files that have arrived are in the list.
+  await writePrivateList(folder, {
+    places: [...places].map((place) => moved.get(place) ?? pathOn(disk, place)),
+    got: files.map(({ path }) => path),
+    from: names.length === 1 ? names.find(isFolderName)?.replace(/^\/$/, "") : undefined,
+  });
+  const bytes = await saveFiles(context, files, { folder, time, tally });
+  const left = count - tally.files.length;
+  if (left > 0) {
+    const missing = countText(left, ["file is", "files are"]);
+    context.note(`The connection has ended, and ${missing} missing: run the command again`);
+  }
+  if (hidden > 0) {
+    context.note(
+      `${countText(hidden, ["object of S3 is", "objects of S3 are"])} left out: no file can have ` +
+        "their keys, and an older server has stored them. When all servers of the ring have a " +
+        "newer version, run the command again",
+    );
+  }
+  context.print(
+    `${countText(tally.doneCount, ["file", "files"])}, ${sizeText(bytes)}, in ${folder}`,
+  );
+  if (places.size > 0) {
+    context.print(
+      `some are private: ${join(folder, privateListName)} keeps them so for \`ring put\``,
+    );
+  }
+  return { exitCode: tally.exitCodeFor(count), json: { command: "get", files: tally.files } };
+}
+
+/** Saves files in a folder, as they were at `time` if that is given, until the ring fails. Returns their bytes. */
+async function saveFiles(
+  context: ClientContext,
+  files: readonly RemoteFile[],
+  { folder, time, tally }: {
+    readonly folder: string;
+    readonly time: number | undefined;
+    readonly tally: Tally;
+  },
+): Promise<number> {
+  const totalBytes = files.reduce((sum, { record }) => sum + (record?.size ?? 0), 0);
+  const progress = context.progress("get", { totalBytes, totalFiles: files.length });
+  /** The file that is being received. */
+  let target = { path: "", replace: true, part: "" };
+  using _ = removeAtInterrupt(() => target.part || undefined);
+  const results = receive(context, files, {
+    progress,
+    request: time === undefined ? currentVersion : (client, file) => getPast(client, file, time),
+    async temporaryPath({ path }) {
+      await makeFolder(dirname(join(folder, path)));
+      const found = await findTarget(join(folder, path));
+      target = { ...found, part: partPathBeside(found.replace ? found.path : join(folder, path)) };
+      return target.part;
+    },
+  });
+  let [bytes, count] = [0, 0];
+  try {
+    for await (const result of results) {
+      const { name, path } = result.file;
       const output = join(folder, path);
+      count++;
       try {
-        const { answer: { size, sha256, modified }, body } = await download;
-        try {
-          await makeFolder(dirname(output));
-          await saveFile(output, counted(body, progress));
-          // With the same date, a later sync sees at once that the file has not changed.
-          if (modified !== undefined) await Deno.utime(output, new Date(), new Date(modified));
-        } finally {
-          // The next responses arrive only after this one has been read to its end.
-          for await (const _ of body) continue;
-        }
+        if (result.type === "failed") throw result.error;
+        const { size, sha256, modified } = result.answer;
+        // With the same date, a later sync sees at once that the file has not changed.
+        if (modified !== undefined) Deno.utimeSync(result.path, new Date(), new Date(modified));
+        if (target.replace) Deno.renameSync(result.path, target.path);
+        else await saveFile(output, (await Deno.open(result.path)).readable);
         bytes += size;
-        got.push({ name, output, size, sha256 });
-        progress.addFile();
+        tally.files.push({ name, output, size, sha256 });
         context.printFile(`got ${name} ${sizeText(size)}, in ${output}`);
       } catch (error) {
-        fail({ name }, error);
-        if (client.closed) break;
+        tally.fail({ name }, localFailure(error, `write ${quoteText(output)}`));
       }
     }
+  } catch (error) {
+    const { name } = files[count] ?? {};
+    if (!(error instanceof RingError) || name === undefined) throw error;
+    tally.fail({ name }, error);
+  } finally {
     progress.clear();
-    const left = count - got.length;
-    if (left > 0) {
-      const missing = countText(left, ["file is", "files are"]);
-      context.note(`The connection has ended, and ${missing} missing: run the command again`);
-    }
-    const hidden = time === undefined ? await countHidden(client, names) : 0;
-    if (hidden > 0) {
-      context.note(
-        `${
-          countText(hidden, ["object of S3 is", "objects of S3 are"])
-        } left out: no file can have ` +
-          "their keys, and an older server has stored them. When all servers of the ring have a " +
-          "newer version, run the command again",
-      );
-    }
-    const gotCount = countText(got.length - failures.length, ["file", "files"]);
-    context.print(`${gotCount}, ${sizeText(bytes)}, in ${folder}`);
-    if (places.size > 0) {
-      context.print(
-        `some are private: ${join(folder, privateListName)} keeps them so for \`ring put\``,
-      );
-    }
-    return {
-      exitCode: exitCodeOf(failures, count),
-      json: { command: "get", files: got },
-    };
-  });
-}
-
-/** How many objects in these folders are hidden by older servers (`lib/server/buckets/hidden_objects.ts`). */
-export async function countHidden(client: RingClient, names: readonly string[]): Promise<number> {
-  let count = 0;
-  for (const name of names) {
-    if (!name.endsWith("/") || client.closed) continue;
-    const end = name.indexOf("/");
-    const prefix = end === 0
-      ? keyFolder
-      : hiddenNameOf({ bucket: name.slice(0, end), key: name.slice(end + 1) });
-    for await (const { name } of client.list(prefix)) if (objectAbout(name) !== undefined) count++;
   }
-  return count;
-}
-
-/** Requests several files ahead, so that a distant server does not cost a round trip for each. */
-export async function* pipelined(
-  client: RingClient,
-  { files, time }: { readonly files: readonly RemoteFile[]; readonly time?: number | undefined },
-): AsyncGenerator<{ file: RemoteFile; download: Promise<Download> }> {
-  const requested: { file: RemoteFile; download: Promise<Download> }[] = [];
-  const queue = files.values();
-  for (;;) {
-    while (requested.length < pipelinedMax) {
-      const next = queue.next();
-      if (next.done) break;
-      const download = time === undefined
-        ? client.get(next.value.name)
-        : getPast(client, next.value, time);
-      // Avoids an unhandled rejection before the caller awaits it.
-      download.catch(() => {});
-      requested.push({ file: next.value, download });
-    }
-    const first = requested.shift();
-    if (first === undefined) return;
-    yield first;
-  }
+  return bytes;
 }
 
 /** Whether a name that was not found is that of a folder. */

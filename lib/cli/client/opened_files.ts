@@ -2,7 +2,6 @@
  * The files that `ring public` opens with a folder. A private folder can have all of a person's files. Those that a deploy
  * would leave out as secrets stay private, by the same change that opens the others.
  */
-import { Buffer } from "node:buffer";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
@@ -14,10 +13,11 @@ import { confidentialIn } from "../../sync/folder/excluded_files.ts";
 import { isWithin } from "../../sync/folder/private_list.ts";
 import { textBytesMax } from "../../sync/folder/read_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
+import { currentVersion, pipelined } from "../../sync/receive.ts";
+import { bytesOf } from "../../sync/ring_files.ts";
 import { factsChangeOf, type Step, stepOfLine } from "../../sync/send/step.ts";
 import { countText, numberText } from "../../sync/words.ts";
 import type { ClientContext } from "./client_context.ts";
-import { pipelined } from "./get.ts";
 
 /** How many names of a list are printed. */
 const printedMax = 50;
@@ -63,11 +63,12 @@ export async function planOpening(
     if (place === undefined) others.push(record);
     else close(record, place);
   }
-  const small = others.filter((record) => record.size <= textBytesMax && !factOf(record, "mounted"))
-    .map((record) => ({ name: record.name, path: record.name, record }));
-  for await (const { file: { name, record }, download } of pipelined(client, { files: small })) {
-    const chunks = await Array.fromAsync((await download).body, (chunk) => Buffer.from(chunk));
-    if (record && confidentialIn(Buffer.concat(chunks), name) !== undefined) close(record, name);
+  const small = others.filter((record) =>
+    record.size <= textBytesMax && !factOf(record, "mounted")
+  );
+  for (const { file, download } of pipelined(client, small, currentVersion)) {
+    const bytes = await bytesOf((await download).body);
+    if (confidentialIn(bytes, file.name) !== undefined) close(file, file.name);
   }
   const files = others.map(({ name }) => name).filter((name) => !secrets.has(name));
   return { folder, files, secrets: [...secrets.keys()], steps: [...secrets.values()] };

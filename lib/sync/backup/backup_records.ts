@@ -1,5 +1,4 @@
 /** The records of a ring that belong into a backup, and its lines for them. `ring backup` and the way back use them. */
-import { countHidden } from "../../cli/client/get.ts";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { optional } from "../../protocol/field.ts";
@@ -10,6 +9,7 @@ import { factsBesideOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { type DiskRules, separatePaths } from "../folder/disk_paths.ts";
 import { privateListName } from "../folder/private_list.ts";
+import { countHidden } from "../ring_files.ts";
 import { countText } from "../words.ts";
 import { type BackedFile, backupListName } from "./backup_list.ts";
 import { recordsOfPrivacy, unpublishedPlaces } from "./backup_privacy.ts";

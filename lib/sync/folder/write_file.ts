@@ -48,7 +48,12 @@ export async function saveFile(path: string, body: AsyncIterable<Uint8Array>): P
   else await writeFile({ path: target.path, options: { write: true } }, body);
 }
 
-async function findTarget(path: string): Promise<{ path: string; replace: boolean }> {
+/**
+ * The file that a write to `path` changes, and whether it is replaced: devices and pipes are not.
+ *
+ * @throws {LocalError} if it is a folder.
+ */
+export async function findTarget(path: string): Promise<{ path: string; replace: boolean }> {
   try {
     const info = await Deno.stat(path);
     if (info.isDirectory) throw new LocalError(`Cannot write ${quoteText(path)}: it is a folder`);
@@ -62,22 +67,36 @@ async function findTarget(path: string): Promise<{ path: string; replace: boolea
 }
 
 async function replaceFile(path: string, body: AsyncIterable<Uint8Array>): Promise<void> {
-  const temporary = join(dirname(path), `.ring-${randomBytes(8).toString("hex")}.part`);
-  const interrupt = () => {
-    removeIfExists(temporary);
-    Deno.exit(interruptedExitCode);
-  };
-  const signals = ["SIGINT", "SIGTERM"] as const;
-  for (const signal of signals) Deno.addSignalListener(signal, interrupt);
+  const temporary = partPathBeside(path);
+  using _ = removeAtInterrupt(() => temporary);
   try {
     await writeFile({ path: temporary, options: { write: true, createNew: true } }, body);
     await Deno.rename(temporary, path);
   } catch (error) {
     removeIfExists(temporary);
     throw localFailure(error, `write ${quoteText(path)}`);
-  } finally {
-    for (const signal of signals) Deno.removeSignalListener(signal, interrupt);
   }
+}
+
+/** A free path for an incomplete file that will have this path. */
+export function partPathBeside(path: string): string {
+  return join(dirname(path), `.ring-${randomBytes(8).toString("hex")}.part`);
+}
+
+/** Lets Ctrl-C remove the incomplete file before it ends the program, until the result is disposed of. */
+export function removeAtInterrupt(partPath: () => string | undefined): Disposable {
+  const interrupt = () => {
+    const path = partPath();
+    if (path !== undefined) removeIfExists(path);
+    Deno.exit(interruptedExitCode);
+  };
+  const signals = ["SIGINT", "SIGTERM"] as const;
+  for (const signal of signals) Deno.addSignalListener(signal, interrupt);
+  return {
+    [Symbol.dispose]() {
+      for (const signal of signals) Deno.removeSignalListener(signal, interrupt);
+    },
+  };
 }
 
 async function writeFile(
@@ -88,7 +107,8 @@ async function writeFile(
   for await (const chunk of body) await writeAll(file, chunk);
 }
 
-function removeIfExists(path: string): void {
+/** Deletes a file, if it is there. */
+export function removeIfExists(path: string): void {
   try {
     Deno.removeSync(path);
   } catch (error) {

@@ -1,0 +1,161 @@
+/**
+ * Downloads files, for `ring get`, `ring backup` and `ring mirror`.
+ *
+ * 1. It requests several files ahead over one connection, so that a distant server does not cost a round trip for each.
+ * 2. It writes each file under a temporary name. The caller puts the complete file in its place.
+ * 3. If the connection ends, it connects again, perhaps to another server, and goes on with the same file.
+ */
+import type { Download, RingClient } from "../client/client.ts";
+import type { Remote } from "../client/remote.ts";
+import { RingError } from "../client/ring_error.ts";
+import { inlineBytesMax } from "../ring/file_record.ts";
+import { writeAll } from "./folder/read_file.ts";
+import { removeIfExists } from "./folder/write_file.ts";
+import { counted, noProgress, type Progress } from "./report.ts";
+import { bytesOf } from "./ring_files.ts";
+
+/** How many files are requested before the first of them has been received. */
+const pipelinedMax = 16;
+
+/**
+ * How many connections may end without a file. After the second one, the file fails: it may be the reason. After the third
+ * one, the ring is the reason.
+ */
+const endingsMax = { file: 2, all: 3 };
+
+/** The size from which `syncsLarge` applies, in bytes. */
+const syncedBytesMin = 1024 * 1024;
+
+/** How many bytes are written at a time. With encryption, 16 KiB arrive at a time, and each write needs another thread. */
+const writtenBytes = 1024 * 1024;
+
+/** Sends the request for a file. */
+type Request<File> = (client: RingClient, file: File) => Promise<Download>;
+
+/** Options of {@linkcode receive}. */
+export interface ReceiveOptions<File> {
+  readonly request: Request<File>;
+  /** A free path for a file that the ring has, on the disk of its place. */
+  readonly temporaryPath: (file: File) => string | Promise<string>;
+  readonly progress?: Progress;
+  /** Whether large files are on the disk before they are passed on. A power failure may still damage a small one. */
+  readonly syncsLarge?: boolean;
+}
+
+/** The result for a file. `answer` describes the content at `path`, which may be newer than the caller expects. */
+export type Received<File> =
+  | {
+    readonly type: "done";
+    readonly file: File;
+    readonly path: string;
+    readonly answer: Download["answer"];
+  }
+  | { readonly type: "failed"; readonly file: File; readonly error: unknown };
+
+/**
+ * Downloads files, and yields them in their order. A temporary file is deleted unless the caller has moved it by the time
+ * that it asks for the next one.
+ *
+ * @throws {RingError} if no server can be reached, or connections end again and again.
+ */
+export async function* receive<File>(
+  remote: Remote,
+  files: readonly File[],
+  options: ReceiveOptions<File>,
+): AsyncGenerator<Received<File>, void, void> {
+  let [next, endings] = [0, 0];
+  while (next < files.length) {
+    const client = await remote.connect();
+    try {
+      for (const { file, download } of pipelined(client, files.slice(next), options.request)) {
+        let path: string | undefined;
+        try {
+          const { answer, body } = await download;
+          // A small file is read first: then a failure of the disk does not cost the connection.
+          const bytes = counted(body, options.progress ?? noProgress);
+          const content = answer.size <= inlineBytesMax ? await bytesOf(bytes) : bytes;
+          try {
+            path = await options.temporaryPath(file);
+            await write(path, {
+              content,
+              syncs: options.syncsLarge === true && answer.size >= syncedBytesMin,
+            });
+          } catch (error) {
+            // The next answer would wait for the rest of the body.
+            if (content === bytes && !(error instanceof RingError)) client.close();
+            throw error;
+          }
+          endings = 0;
+          options.progress?.addFile();
+          yield { type: "done", file, path, answer };
+        } catch (error) {
+          endings = error instanceof RingError && client.closed ? endings + 1 : 0;
+          if (endings === endingsMax.all) throw error;
+          if (endings > 0 && endings < endingsMax.file) break;
+          yield { type: "failed", file, error };
+        } finally {
+          if (path !== undefined) removeIfExists(path);
+        }
+        next++;
+        if (client.closed) break;
+      }
+    } finally {
+      client.close();
+    }
+  }
+}
+
+/** Requests the current version of a file. */
+export function currentVersion(
+  client: RingClient,
+  { name }: { readonly name: string },
+): Promise<Download> {
+  return client.get(name);
+}
+
+/** Requests several files ahead. The caller has to read each body before it awaits the next download. */
+export function* pipelined<File>(
+  client: RingClient,
+  files: readonly File[],
+  request: Request<File>,
+): Generator<{ file: File; download: Promise<Download> }, void, void> {
+  const requested: { file: File; download: Promise<Download> }[] = [];
+  for (const file of files) {
+    const download = request(client, file);
+    // Avoids an unhandled rejection before the caller awaits it.
+    download.catch(() => {});
+    requested.push({ file, download });
+    if (requested.length === pipelinedMax) yield* requested.splice(0, 1);
+  }
+  yield* requested;
+}
+
+async function write(
+  path: string,
+  { content, syncs }: {
+    readonly content: Uint8Array | AsyncIterable<Uint8Array>;
+    readonly syncs: boolean;
+  },
+): Promise<void> {
+  // For thousands of files the synchronous call takes a third of the time.
+  if (content instanceof Uint8Array) return Deno.writeFileSync(path, content, { createNew: true });
+  using file = await Deno.open(path, { write: true, createNew: true });
+  for await (const piece of joined(content)) await writeAll(file, piece);
+  if (syncs) await file.syncData();
+}
+
+/** Joins chunks to pieces of `writtenBytes`. All pieces use the same buffer. */
+async function* joined(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  const buffer = new Uint8Array(writtenBytes);
+  let filled = 0;
+  for await (let chunk of chunks) {
+    while (chunk.length > 0) {
+      const part = chunk.subarray(0, writtenBytes - filled);
+      buffer.set(part, filled);
+      chunk = chunk.subarray(part.length);
+      filled = (filled + part.length) % writtenBytes;
+      if (filled === 0) yield buffer;
+    }
+  }
+  yield buffer.subarray(0, filled);
+}
