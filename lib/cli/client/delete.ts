@@ -7,6 +7,7 @@ import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket, canUndo } from "../../sync/places.ts";
 import { deployOf } from "../../sync/send/compare_again.ts";
+import { deleteMarked, listMarked, type MarkedFolder } from "../../sync/send/marked_folders.ts";
 import { send, type SendOptions } from "../../sync/send/send.ts";
 import { type Deletion, deletionOf } from "../../sync/send/step.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
@@ -32,13 +33,22 @@ export async function deleteFiles(
     return await showPlace(context, { outcome, names, isGone: true });
   }
   const tally = new Tally(context);
-  const { files, status } = await context.ask(async (client) => {
+  const { files, marked, status } = await context.ask(async (client) => {
     const status = names.some(isFolderName) ? await client.status() : undefined;
-    const found = await expandNames(client, names, {
+    const marked: MarkedFolder[] = [];
+    const withFiles = new Set(names);
+    for (const folder of names.filter(isFolderName)) {
+      const found = await listMarked(client, { folder, mounts: status?.mounts });
+      for (const one of found) marked.push(one);
+      if (found.length > 0 && (await client.list(folder === "/" ? "" : folder).next()).done) {
+        withFiles.delete(folder);
+      }
+    }
+    const found = await expandNames(client, names.filter((name) => withFiles.has(name)), {
       fail: (folder, error) => tally.fail(folder, error),
     });
     // A file that is named twice is deleted once.
-    return { files: [...new Map(found.map((file) => [file.name, file])).values()], status };
+    return { files: [...new Map(found.map((file) => [file.name, file])).values()], marked, status };
   });
   if (!yes && files.length > 0 && status !== undefined) assertIntended(status, files);
   const deleted = new Set<string>();
@@ -61,6 +71,10 @@ export async function deleteFiles(
   await carryOut(removals, { mode: "together", status, deploy: status && deployOf(status, names) });
   const others = files.filter(({ record }) => record === undefined);
   await carryOut(others.map(({ name }) => ({ type: "delete", name })), { mode: "alone" });
+  if (marked.length > 0 && deleted.size === files.length) {
+    const folders = await context.ask((client) => deleteMarked(client, marked));
+    if (files.length === 0) { for (const name of folders) context.print(`deleted ${name}`); }
+  }
   return await showPlace(context, {
     outcome: {
       exitCode: tally.exitCodeFor(tally.files.length),

@@ -1,5 +1,6 @@
 /** Mirrors have the same folders, also without files. */
 import { assertEquals, assertRejects } from "@std/assert";
+import { moveFolder } from "../../../lib/cli/client/move_command.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { markerFolder } from "../../../lib/protocol/records/name.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
@@ -104,6 +105,11 @@ testAsOwner("a laptop can have only some folders, and get the others later", asy
   };
   const work = ["work/", "work/empty/", "work/plan.txt"];
   assertEquals(await mirror("/*\n!/work/\n"), work);
+  owner.save({ "a/work/2026/b.txt": "4", "c/.ringignore": "/*\n!/work/\n/work/*\n!/work/2026/\n" });
+  await owner.mirrorOnce("~/a --private --from docs/");
+  await owner.mirrorOnce("~/c --private --from docs/");
+  assertEquals(treeOf(owner.path("c")), ["work/", "work/2026/", "work/2026/b.txt"]);
+  work.splice(1, 0, "work/2026/", "work/2026/b.txt");
   assertEquals(await mirror(""), treeOf(owner.path("a")));
   owner.save({ "b/videos": undefined });
   assertEquals(await mirror("/videos/\n"), ["top.txt", ...work]);
@@ -112,6 +118,10 @@ testAsOwner("a laptop can have only some folders, and get the others later", asy
 });
 
 testAsOwner("no name of a folder is sent that is left out or private", async (owner) => {
+  owner.save({ "b/.ringignore": "/*\n!/work/\n", "b/work/.env": "4", "b/work/.git/HEAD": "5" });
+  makeFolders(owner, "b/work/.git/refs");
+  await owner.mirrorOnce("~/b");
+  assertEquals(await owner.names(), []);
   owner.save({ "a/.ringignore": "*.log\ndrafts/\n", "a/logs/a.log": "1", "a/index.html": "2" });
   makeFolders(owner, "a/drafts/empty", "a/.hidden", "a/.git/refs", "a/shown");
   owner.save({ "secret.txt": "3" });
@@ -161,4 +171,21 @@ testAsOwner("a key makes and deletes only the folders that it may write", async 
   );
   owner.logIn();
   assertEquals(await markersOf(owner), ["ada/new", "docs/kept"]);
+});
+
+testAsOwner("ring move and ring delete take the empty folders along", async (owner) => {
+  owner.save({ "a/old/x.txt": "1", "a/pay/y.txt": "2", "a/open/z.txt": "3" });
+  makeFolders(owner, "a/old/empty", "a/old-too", "a/bare", "a/pay/dismissals");
+  await owner.mirrorOnce("~/a");
+  await owner.mark("pay/");
+  await moveFolder(owner.context(), { from: "old/", to: "new/" });
+  await moveFolder(owner.context(), { from: "bare/", to: "new/bare/" });
+  // The files become private one by one, which the name of a folder cannot.
+  await moveFolder(owner.context(), { from: "pay/", to: "open/" });
+  const others = ["old-too", "pay", "pay/dismissals"];
+  assertEquals(await markersOf(owner), ["new/bare", "new/empty", ...others]);
+  assertEquals((await owner.run("delete new/")).exitCode, 0);
+  assertEquals(await markersOf(owner), others);
+  const { exitCode, output } = await owner.run("delete old-too/");
+  assertEquals([exitCode, output.split("\n")[0]], [0, "deleted old-too/"]);
 });
