@@ -23,7 +23,7 @@ import { isWithin } from "../folder/private_list.ts";
 import { LocalError } from "../local_error.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import { parentOf } from "./local_tree.ts";
-import { keepPrivate } from "./mirrored_place.ts";
+import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { RingStep } from "./plan.ts";
 
 /** How long a folder must be empty, or gone, before the ring is changed, in milliseconds. */
@@ -205,8 +205,10 @@ function findEmptied(names: readonly string[], parts: MirrorParts): readonly str
 async function mark(names: readonly string[], parts: MirrorParts): Promise<void> {
   const { remote, selection, ring, state, report, place } = parts;
   if (names.length === 0) return;
-  // Even the name of a folder may be private. The first file closes a listed folder, or reports an opened one.
-  if (place.isPrivate && !await remote.ask((client) => keepPrivate(client, place.prefix))) return;
+  // Even the name of a folder may be private. Only a file closes a listed folder.
+  if (place.isPrivate && !await remote.ask((client) => keepPrivate(client, place.prefix))) {
+    return parts.notes.note(publicText(place.prefix));
+  }
   const { places } = place.isPrivate
     ? { places: [] }
     : await selection.findListed(names.map((name) => `${name}/`));
