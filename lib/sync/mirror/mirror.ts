@@ -19,6 +19,7 @@ import { FolderChanges } from "./folder_changes.ts";
 import { LastingDeletions } from "./lasting_deletions.ts";
 import { withOlderVersions } from "./lost_state.ts";
 import { type FolderStep, type Plan, planMirror, type RingStep } from "./plan.ts";
+import { forgetRestored } from "./restored_files.ts";
 import { RingChanges } from "./ring_changes.ts";
 import { isSameFile } from "./state.ts";
 import { TaskQueue } from "./task_queue.ts";
@@ -28,7 +29,7 @@ const togetherRestMs = 300;
 const togetherMsMax = 10_000;
 
 /**
- * A file that has got an older date may come from a backup, whose `.ring` follows. The mirror waits until nothing has
+ * A file that has got an older date may come from a backup, whose other files follow. The mirror waits until nothing has
  * changed for `olderRestMs`, or for `olderMsMax`.
  */
 const olderRestMs = 1000;
@@ -148,6 +149,7 @@ export class Mirror {
     if (!folder.isThere) return 0;
     const olderMs = this.#waitForOlder(due.contents);
     if (olderMs > 0) return olderMs;
+    if (await forgetRestored(due.contents, this.#parts)) return 0;
     if (due.entries.length > 0) await this.#carryOut(due);
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();

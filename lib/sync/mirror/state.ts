@@ -61,7 +61,7 @@ type FactName =
   | "servers"
   /** When a missing file counts as deleted: see `doubted_files.ts`. */
   | "trusted"
-  /** Whether this state has replaced a lost one, and is not complete yet: see `lost_state.ts`. */
+  /** Whether files from a backup are being compared with the versions of the ring: see `lost_state.ts`. */
   | "restored";
 
 /** Whether a file is unchanged. */

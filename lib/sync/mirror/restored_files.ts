@@ -1,0 +1,158 @@
+/**
+ * Notices that the files of a folder were restored from a backup, but its state was not. They would count as saves and
+ * deletions, and take all machines back.
+ *
+ * One older file is a save: a person may want it back. {@linkcode isBackup} has the signs of a whole backup. The state
+ * then forgets the files that are older, missing, or back after their deletion, and `lost_state.ts` finds their versions.
+ */
+import type { FileRecord } from "../../ring/file_record.ts";
+import { LocalError } from "../local_error.ts";
+import { countText, namesText } from "../words.ts";
+import type { Contents, MirrorParts } from "./bookkeeping.ts";
+import { doubtFolders } from "./empty_folders.ts";
+import { findVersion } from "./ring_versions.ts";
+import type { FileFacts, SyncedFile } from "./state.ts";
+
+/** For how many older files the versions are searched. */
+const searchedMax = 100;
+
+/** Archives and FAT round the dates of files by less than this, in milliseconds. */
+const roundedMs = 2000;
+
+/** The kinds of changes of files that the state knows. A `rewritten` file has its size and its date. */
+type Change = "older" | "newer" | "rewritten" | "missing" | "undeleted";
+
+/** How many files have each kind of change. */
+export interface Signs extends Readonly<Partial<Record<Change, number>>> {
+  /** The older files that are versions in the ring. */
+  readonly versions: number;
+  /** All files of the state. */
+  readonly files: number;
+}
+
+/** Whether these changes come from a backup. */
+export function isBackup(
+  { versions, files, older = 0, newer = 0, rewritten = 0, missing = 0 }: Signs,
+): boolean {
+  // `rsync -a`, and with `--delete`.
+  if (versions > 1 || (versions > 0 && missing > 0)) return true;
+  // `cp -a` and `tar`. The versions may have ended.
+  if (older > 0 && rewritten > 0) return true;
+  // The same into an emptied folder, if files were only added since.
+  return missing > 0 && newer === 0 && rewritten > 1 && rewritten >= 0.9 * (files - missing);
+}
+
+/** Forgets the changes of a backup. `contents` are the files that are due. Returns whether there was a backup. */
+export async function forgetRestored(contents: Contents, parts: MirrorParts): Promise<boolean> {
+  const { report, path, folder, ring, state } = parts;
+  const isSign = contents.entries().some(([name, { facts }]) => {
+    const synced = state.findFile(name);
+    return synced !== undefined && ["older", "rewritten"].includes(changeOf(facts, synced) ?? "");
+  });
+  if (!isSign) return false;
+  const { older = [], newer = [], rewritten = [], missing = [], undeleted = [] } = findChanges(
+    parts,
+  );
+  const isFromBackup = isBackup({
+    ...{
+      older: older.length,
+      newer: newer.length,
+      rewritten: rewritten.length,
+      missing: missing.length,
+    },
+    ...{ files: state.fileCount, versions: await countVersions(older, { contents, parts }) },
+  });
+  if (!isFromBackup) return false;
+  const names = [...older, ...missing, ...undeleted];
+  report.note(
+    `${path} seems to be restored from a backup. ${
+      countText(names.length, ["file stays", "files stay"])
+    } as in the ring` +
+      `${namesText(names)}; to take the ring back instead, use ring restore`,
+  );
+  state.noteFact("restored", "true");
+  doubtFolders(parts);
+  for (const name of names) {
+    const record = ring.find(name);
+    if (record !== undefined) ring.changed.set(name, record);
+    state.forget(name);
+    folder.changed.set(name, -Infinity);
+  }
+  return true;
+}
+
+function changeOf(facts: FileFacts, { facts: before }: SyncedFile): Change | undefined {
+  if (facts.modified === before.modified && facts.size === before.size) {
+    return facts.changed === before.changed ? undefined : "rewritten";
+  }
+  const isRounded = facts.size === before.size && facts.modified % 1000 === 0 &&
+    facts.modified < before.modified && before.modified - facts.modified < 1000;
+  return isRounded ? "rewritten" : facts.modified < before.modified ? "older" : "newer";
+}
+
+/** The changed names by their kinds. Leaves out renamed files: only the state keeps them private. */
+function findChanges(parts: MirrorParts): Partial<Record<Change, string[]>> {
+  const { folder, selection, state } = parts;
+  const keyOf = (facts: FileFacts | undefined) => facts && `${facts.size} ${facts.modified}`;
+  const files = [...folder.changed.keys()].filter((name) =>
+    selection.reasonForFile(name) === undefined
+  )
+    .map((name) => {
+      const [facts, synced] = [factsAt(name, parts), state.findFile(name)];
+      const isDeleted = synced === undefined && state.find(name) !== undefined;
+      const change = synced === undefined
+        ? isDeleted && facts ? "undeleted" as const : undefined
+        : facts === undefined
+        ? "missing" as const
+        : changeOf(facts, synced);
+      return { name, change, key: keyOf(facts), oldKey: keyOf(synced?.facts) };
+    });
+  const others = files.filter(({ change, key, oldKey }) =>
+    change !== "undeleted" && key !== oldKey
+  );
+  const renamed = new Set(others.flatMap(({ key }) => key ?? []))
+    .intersection(new Set(others.map(({ oldKey }) => oldKey)));
+  const found: Partial<Record<Change, string[]>> = {};
+  for (const { name, change, key = "", oldKey = "" } of files) {
+    if (change !== undefined && !renamed.has(key) && !renamed.has(oldKey)) {
+      (found[change] ??= []).push(name);
+    }
+  }
+  return found;
+}
+
+/** `undefined` if there is no file, or it cannot be read. */
+function factsAt(name: string, { tree }: MirrorParts): FileFacts | undefined {
+  try {
+    const found = tree.look(name);
+    return found.type === "file" ? found.facts : undefined;
+  } catch (error) {
+    if (!(error instanceof LocalError)) throw error;
+    return undefined;
+  }
+}
+
+/** Counts the files that are versions in the ring, up to two. Large files may not be hashed yet. */
+async function countVersions(
+  names: readonly string[],
+  { contents, parts }: { contents: Contents; parts: MirrorParts },
+): Promise<number> {
+  if (names.length === 0) return 0;
+  return await parts.remote.ask(async (client) => {
+    let count = 0;
+    for (const name of names.slice(0, searchedMax)) {
+      const [content, facts, synced] = [
+        contents.get(name),
+        factsAt(name, parts),
+        parts.state.findFile(name),
+      ];
+      const isSame = ({ sha256, size, modified = 0 }: FileRecord) =>
+        sha256 !== synced?.sha256 &&
+        (content === undefined
+          ? size === facts?.size && Math.abs(modified - facts.modified) < roundedMs
+          : sha256 === content.sha256);
+      if (await findVersion(client, parts.ring.nameInRing(name), isSame) && ++count === 2) break;
+    }
+    return count;
+  });
+}
