@@ -272,9 +272,14 @@ async function openMirror(
       context.remark(`Cannot close the state of ${path}: ${error}`);
     }
   });
-  const place = await choose(state);
-  if (!dryRun) notePlace(state, place);
   const root = Deno.realPathSync(path);
+  // The folder may have been moved or copied into another mirror.
+  if (![root, ""].includes(state.fact("root"))) await assertNotNested(path);
+  const place = await choose(state);
+  if (!dryRun) {
+    notePlace(state, place);
+    state.noteFact("root", root);
+  }
   // A dry run cannot try out the disk.
   const traits = dryRun ? { ignoresCase: false, keepsModes: true } : prepareDisk(root);
   const tree = new LocalTree(root, traits);

@@ -1,5 +1,5 @@
 /**
- * Refuses a new mirror inside or around another one. Both would send the same files: one mirror could publish the private
+ * Refuses a new or moved mirror inside or around another one. Both would send the same files: one mirror could publish the private
  * files of the other, and two mirrors of one place would copy it into itself without end.
  */
 import { dirname, relative, resolve } from "node:path";
@@ -11,7 +11,7 @@ import { exists } from "./local_tree.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 
 /**
- * Checks the folders above and below a new mirror. A folder that the outer mirror ignores may be a mirror of its own.
+ * Checks the folders above and below a mirror. A folder that the outer mirror ignores may be a mirror of its own.
  *
  * @throws {LocalError} if one of them is a mirror.
  */

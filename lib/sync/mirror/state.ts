@@ -55,6 +55,8 @@ type FactName =
   /** The place: see `mirrored_place.ts`. */
   | "from"
   | "private"
+  /** The path of the folder at the last start. */
+  | "root"
   /** The version of `.ringignore`. */
   | "rules"
   /** The ring: see `known_servers.ts`. */

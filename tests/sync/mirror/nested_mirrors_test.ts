@@ -13,5 +13,7 @@ testAsOwner("a mirror is inside another one only if that ignores it", async (own
     await assertRejects(() => owner.mirror(`~/${folder}/photos`), Error, "add the line /photos/");
   }
   await owner.mirrorOnce("~/all/my/notes --private");
+  Deno.renameSync(owner.path("all/my/notes"), owner.path("all/notes"));
+  await assertRejects(() => owner.mirror("~/all/notes"), Error, "add the line /notes/");
   await owner.assertFiles({ public: ["a.txt"], private: ["docs/tax.txt"] });
 });
