@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { runAction } from "../../lib/cli/client/client_command.ts";
 import { ClientContext, type Outcome } from "../../lib/cli/client/client_context.ts";
 import { parseClientCommand, shortCommandFlags } from "../../lib/cli/flags/client_flags.ts";
-import { mirrorFolder } from "../../lib/cli/mirror/mirror_command.ts";
+import { mirrorFolder, type MirrorOptions } from "../../lib/cli/mirror/mirror_command.ts";
 import {
   type AccessKey,
   createKey,
@@ -84,11 +84,11 @@ export class Owner {
   }
 
   /** Starts `ring mirror` with these words, and waits for its first comparison. */
-  async mirror(line: string): Promise<RunningMirror> {
+  async mirror(line: string, options: MirrorOptions = {}): Promise<RunningMirror> {
     const { action, context } = this.#parse(`mirror ${line}`);
     if (action.type !== "mirror") throw new TypeError(line);
     const end = new AbortController();
-    const running = mirrorFolder(context, action, { signal: end.signal });
+    const running = mirrorFolder(context, action, { ...options, signal: end.signal });
     const says = async (text: RegExp) => {
       let hasEnded = false;
       const said = eventually(() => hasEnded || text.test(context.output), { what: `${text}` });

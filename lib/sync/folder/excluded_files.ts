@@ -36,6 +36,11 @@ export interface ExcludedFile {
   readonly reason: ExclusionReason;
 }
 
+/** Why a file is left out, such as `it is confidential`. */
+export function reasonText(reason: ExclusionReason): string {
+  return reasons[reason];
+}
+
 /** A sentence about one file, for `--json`. */
 export function exclusionSentence({ name, reason }: ExcludedFile): string {
   return `Left out ${JSON.stringify(name)}: ${reasons[reason]}`;

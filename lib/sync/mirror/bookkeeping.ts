@@ -57,9 +57,14 @@ export type Contents = ReadonlyMap<string, Content>;
 export class Bookkeeping {
   /** The hashes of files that are not equal with the ring yet: while a file waits, it is not read again. */
   readonly hashes = new Map<string, Pick<Content, "sha256" | "facts">>();
+  /** The files of the ring that a rule leaves out although the user has not chosen that, and the reasons. */
+  readonly leftInRing = new Map<string, string>();
   readonly #parts: MirrorParts;
-  /** Files that could not be transferred: since when they wait, and how long. */
-  readonly #postponed = new Map<string, { readonly at: number; readonly ms: number }>();
+  /** Files that could not be transferred: since when they wait, how long, and why. */
+  readonly #postponed = new Map<
+    string,
+    { readonly at: number; readonly ms: number; readonly reason: string }
+  >();
   /** The folders of the files that the state has not saved yet. */
   readonly #unsavedFolders = new Set<string>();
 
@@ -73,6 +78,7 @@ export class Bookkeeping {
     folder.changed.delete(name);
     this.hashes.delete(name);
     this.#postponed.delete(name);
+    this.leftInRing.delete(name);
     const isNewer = stamp !== undefined && (ring.changed.get(name)?.stamp ?? "") > stamp;
     if (!isNewer) ring.changed.delete(name);
   }
@@ -122,20 +128,33 @@ export class Bookkeeping {
 
   /** Lets a file wait that could not be transferred, so that others go on. */
   postpone(name: string, error: unknown): void {
-    this.#wait(name);
-    this.#parts.notes.noteFailure(name, error);
+    this.#wait(name, this.#parts.notes.explain(name, error));
   }
 
   /** Lets a file wait that cannot be saved in the folder. */
   noteObstacle(name: string, obstacle: Obstacle): void {
-    this.#wait(name);
-    this.#parts.notes.note(`${name} stays only in the ring: ${obstacles[obstacle]}`);
+    this.#wait(name, `${name} stays only in the ring: ${obstacles[obstacle]}`);
   }
 
-  #wait(name: string): void {
+  #wait(name: string, reason: string): void {
     const before = this.#postponed.get(name)?.ms;
     const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
-    this.#postponed.set(name, { at: this.#parts.clock.now(), ms });
+    this.#postponed.set(name, { at: this.#parts.clock.now(), ms, reason });
+    this.#parts.notes.note(reason);
+  }
+
+  /** The files that wait after a failure, and the reasons. */
+  failures(): IteratorObject<[string, string]> {
+    return this.#postponed.entries().map(([name, { reason }]) => [name, reason]);
+  }
+
+  /** Plans the files again whose wait is over, and that no side lists as changed: their obstacle may have gone. */
+  retryFailures(now: number): void {
+    const { folder, ring } = this.#parts;
+    for (const name of this.#postponed.keys()) {
+      const isListed = folder.changed.has(name) || ring.changed.has(name);
+      if (!isListed && !this.isPostponed(name, now)) this.planAgain(name);
+    }
   }
 
   /** Whether a file has to wait at this time. A change in the folder ends the wait. */

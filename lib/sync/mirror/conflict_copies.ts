@@ -127,6 +127,7 @@ export class ConflictCopies {
     }
     await writer.syncFolder(parentOf(copy));
     this.#books.planAgain(copy);
+    this.#parts.notes.noteEvent({ type: "conflict", name, count: 1 });
     return copy;
   }
 

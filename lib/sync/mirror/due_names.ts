@@ -4,13 +4,14 @@
  */
 import { foldersOf, nameError } from "../../protocol/records/name.ts";
 import { Turns } from "../../turn.ts";
-import { exclusionLines, exclusionSentence } from "../folder/excluded_files.ts";
+import { exclusionLines, exclusionSentence, reasonText } from "../folder/excluded_files.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { isMissing } from "../local_error.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { withDatabaseLogs } from "./database_logs.ts";
 import { makeRoom } from "./empty_folders.ts";
 import { type FoundFile } from "./local_tree.ts";
+import { choiceFor, type LeftOut } from "./notes.ts";
 import { type Entry, heldMin } from "./plan.ts";
 import { type FileFacts, isSameFile, type SyncedFile } from "./state.ts";
 import { TaskQueue } from "./task_queue.ts";
@@ -49,8 +50,8 @@ type Examined =
   | { readonly type: "gone"; readonly entry: Entry }
   /** The file is not complete or not hashed yet; `ms` is the time until it may be. */
   | { readonly type: "waits"; readonly ms: number; readonly facts?: FileFacts }
-  /** `missed` is the file or the folder of the ring that is left out, if the user may miss it. */
-  | { readonly type: "skipped"; readonly missed?: string | undefined };
+  /** `missed` is the file or the folder of the ring that is left out. */
+  | { readonly type: "skipped"; readonly missed?: LeftOut | undefined; readonly isLink?: boolean };
 
 const skipped = { type: "skipped" } as const;
 
@@ -74,7 +75,8 @@ export class DueNames {
     const { folder, ring, state } = this.#parts;
     const examinedAs: Record<"due" | "gone", Entry[]> = { due: [], gone: [] };
     const waiting: string[] = [];
-    const missed: string[] = [];
+    const missed: LeftOut[] = [];
+    const links: string[] = [];
     /** The sizes and dates of the files that wait. */
     const awaited = new Set<string>();
     const contents = new Map<string, Content>();
@@ -91,6 +93,7 @@ export class DueNames {
       try {
         const examined = await this.#examine(name, now);
         if (examined.type === "skipped" && examined.missed) missed.push(examined.missed);
+        if (examined.type === "skipped" && examined.isLink) links.push(name);
         if (examined.type === "gone") examinedAs.gone.push(examined.entry);
         if (examined.type === "waits") {
           nextMs = Math.min(nextMs, examined.ms);
@@ -107,6 +110,7 @@ export class DueNames {
       }
     }
     this.#parts.notes.noteNotFetched(missed);
+    this.#parts.notes.noteLinks(links);
     const { due, gone } = withDatabaseLogs(examinedAs, waiting);
     // After `mv log log.1`, a new `log` waits for `log.1`: only the state of `log` shows that `log.1` was renamed.
     const entries = awaited.size === 0 ? due : due.filter(({ name }) => {
@@ -134,12 +138,10 @@ export class DueNames {
   }
 
   async #examine(name: string, now: number): Promise<Examined> {
-    const { tree, selection, folder, ring, state, notes, clock } = this.#parts;
-    if (ring.isInBucket(name) || selection.reasonForFile(name) !== undefined) {
-      const missed = ring.hasNew(name) ? selection.findMissed(name) : undefined;
-      this.#books.settle(name);
-      return { ...skipped, missed };
-    }
+    const { tree, selection, folder, ring, state, clock } = this.#parts;
+    const leftOut = selection.findLeftOut(name);
+    if (leftOut !== undefined) return this.#leaveOut(name, leftOut);
+    if (ring.isInBucket(name)) return this.#passOver(name);
     const last = state.find(name);
     const synced = last?.sha256 === undefined ? undefined : last;
     const remote = ring.find(name);
@@ -156,16 +158,12 @@ export class DueNames {
       folder.changed.set(name, clock.now() + eventMsMax);
     }
     if (found.type === "file") {
-      const invalid = synced === undefined ? nameError(ring.nameInRing(name)) : undefined;
-      if (invalid !== undefined) {
-        notes.note(invalid);
-        this.#books.settle(name);
-        return skipped;
-      }
+      if (synced === undefined && nameError(ring.nameInRing(name))) return this.#passOver(name);
       const content = await this.#read(name, { found, synced, now });
       if ("ms" in content) return { ...content, facts: found.facts };
       const { sha256, facts, isExecutable } = content;
       if (sha256 !== synced?.sha256 && sha256 !== remote?.sha256 && this.#isSecret(name)) {
+        folder.passedOver.add(name);
         folder.changed.delete(name);
         return skipped;
       }
@@ -187,13 +185,43 @@ export class DueNames {
     }
     if (found.type === "absent") return { type: "due", entry };
     folder.changed.delete(name);
-    if (remote === undefined || remote.deleted) this.#books.settle(name);
+    // The user is told about the twin, and not about each file below it.
+    if (
+      remote === undefined || remote.deleted || (found.type === "twin" && !ring.changed.has(name))
+    ) {
+      this.#books.settle(name);
+      return { ...skipped, isLink: found.type === "link" };
+    }
     // The files in the folder may be about to be deleted.
-    else if (found.type === "folder" && state.names(name).some((file) => ring.changed.has(file))) {
+    if (found.type === "folder" && state.names(name).some((file) => ring.changed.has(file))) {
       return { type: "waits", ms: restMs.added };
     } else if (found.type === "folder" && now < Infinity && makeRoom(name, this.#parts)) {
       return { type: "waits", ms: 0 };
     } else this.#books.noteObstacle(name, found.type);
+    return skipped;
+  }
+
+  /** Skips a name that a rule leaves out. Nobody misses the files of systems and editors, or those in `.ringignore`. */
+  #leaveOut(name: string, missed: LeftOut): Examined {
+    const { ring } = this.#parts;
+    const isInRing = ring.hasNew(name) ||
+      (this.#books.leftInRing.has(name) && !ring.changed.has(name));
+    this.#books.settle(name);
+    if (!isInRing) return skipped;
+    if (missed.reason !== "ignored" && missed.reason !== "system") {
+      const why = reasonText(missed.reason);
+      this.#books.leftInRing.set(
+        name,
+        `${name} stays only in the ring: ${why}. ${choiceFor(missed.name)}`,
+      );
+    }
+    return { ...skipped, missed };
+  }
+
+  /** Skips a file that the ring cannot have. `stuck_files.ts` tells the user. */
+  #passOver(name: string): Examined {
+    this.#books.settle(name);
+    this.#parts.folder.passedOver.add(name);
     return skipped;
   }
 

@@ -7,6 +7,7 @@
  * 4. `ring_changes.ts` and `folder_changes.ts` carry out each step, if both sides are still as the plan expects. Otherwise
  *    the name is planned again.
  * 5. `state.ts` remembers what both sides have in common then.
+ * 6. `stuck_files.ts` finds what stays behind, and `reporter.ts` tells the ring.
  *
  * `empty_folders.ts` does all this for folders without files.
  */
@@ -15,13 +16,16 @@ import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bo
 import { DoubtedFiles } from "./doubted_files.ts";
 import { apartBytesMin, type Due, DueNames, togetherMin } from "./due_names.ts";
 import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
+import { ExposedFiles } from "./exposed_files.ts";
 import { FolderChanges } from "./folder_changes.ts";
 import { LastingDeletions } from "./lasting_deletions.ts";
 import { withOlderVersions } from "./lost_state.ts";
 import { type FolderStep, type Plan, planMirror, type RingStep } from "./plan.ts";
+import { Reporter } from "./reporter.ts";
 import { forgetRestored } from "./restored_files.ts";
 import { RingChanges } from "./ring_changes.ts";
 import { isSameFile } from "./state.ts";
+import { StuckFiles } from "./stuck_files.ts";
 import { TaskQueue } from "./task_queue.ts";
 
 /** Many files are changed together when nothing has changed for `togetherRestMs`, or after `togetherMsMax`. */
@@ -53,13 +57,16 @@ export class Mirror {
   readonly #lasting: LastingDeletions;
   readonly #ringChanges: RingChanges;
   readonly #folderChanges: FolderChanges;
+  readonly #exposed: ExposedFiles;
+  readonly #stuck: StuckFiles;
+  readonly #reporter: Reporter;
   readonly #apartQueue = new TaskQueue(apartAtOnceMax);
   /** The time at which many files began to change, by the monotonic clock. */
   #togetherSince = 0;
   /** The time at which files began to get older dates. */
   #olderSince = Infinity;
-  /** Whether the user was told that both sides are equal, since the start or the last failure. */
-  #isEqualTold = false;
+  /** The stuck files when the user was told that the others are equal; `undefined` at the start, and after a failure. */
+  #toldExceptions: string | undefined;
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
@@ -69,6 +76,9 @@ export class Mirror {
     this.#lasting = new LastingDeletions(parts, this.#books);
     this.#ringChanges = new RingChanges(parts, this.#books);
     this.#folderChanges = new FolderChanges(parts, this.#books);
+    this.#exposed = new ExposedFiles(parts);
+    this.#stuck = new StuckFiles(parts, this.#books);
+    this.#reporter = new Reporter(parts);
   }
 
   /** Keeps both sides equal until the folder is gone, or `signal` aborts. The process may end at any moment. */
@@ -78,12 +88,15 @@ export class Mirror {
       // The command has closed the state meanwhile.
       if (signal.aborted) return;
       notes.noteFailure(path, error);
-      this.#isEqualTold = false;
+      this.#toldExceptions = undefined;
     };
     folder.open();
     const end = new AbortController();
     signal.addEventListener("abort", () => alarm.ring(), { signal: end.signal });
-    const following = ring.follow(AbortSignal.any([end.signal, signal]), fail);
+    const following = ring.follow(AbortSignal.any([end.signal, signal]), {
+      onFailure: fail,
+      onAnswer: () => this.#reporter.report(),
+    });
     while (folder.isThere && !signal.aborted) {
       let nextMs = lookMs.busy;
       try {
@@ -95,6 +108,10 @@ export class Mirror {
         }
       } catch (error) {
         fail(error);
+        this.#reporter.noteTurn({
+          isIdle: false,
+          stuck: new Map([["", notes.explain(path, error)]]),
+        });
         nextMs = retryMs;
       }
       await alarm.sleep(nextMs);
@@ -135,6 +152,7 @@ export class Mirror {
     this.#applyRules();
     for (const name of ring.lost) this.#books.planAgain(name);
     ring.lost.clear();
+    this.#books.retryFailures(clock.now());
     await folder.findChanges();
     this.#doubted.collect();
     await receiveFolders(this.#parts);
@@ -154,14 +172,22 @@ export class Mirror {
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
     this.#doubted.settle();
+    await this.#exposed.warn();
     const foldersMs = await sendFolders(this.#parts, this.#names);
     const isEqual = folder.changed.size + ring.changed.size + this.#names.apart.size === 0 &&
       folder.changedFolders.size + ring.markers.size === 0 && ring.isReady;
+    this.#stuck.refresh(
+      due.waiting.filter((name) => folder.changed.has(name) && !this.#names.apart.has(name)),
+    );
+    const stuck = this.#stuck.reasons;
+    this.#reporter.noteTurn({ isIdle: isEqual, stuck });
+    if (stuck.keys().some((name) => folder.changed.has(name))) this.#toldExceptions = undefined;
     if (!isEqual) return Math.min(due.nextMs, foldersMs, lookMs.busy);
     state.noteFact("restored", "");
-    state.noteFact("digest", ring.digest);
-    if (!this.#isEqualTold && ring.isConnected) this.#tellEqual();
-    return writer.hasReplaced ? lookMs.busy : lookMs.atRest;
+    // The next start has to list the ring again to find the files that are left there.
+    state.noteFact("digest", this.#books.leftInRing.size === 0 ? ring.digest : "");
+    if (ring.connection !== undefined) this.#tellEqual([...stuck.keys()]);
+    return writer.hasReplaced || this.#stuck.hasUndecided ? lookMs.busy : lookMs.atRest;
   }
 
   /** The milliseconds that all changes have to wait because files have got older dates. */
@@ -184,14 +210,24 @@ export class Mirror {
     if (selection.version === state.fact("rules")) return;
     state.noteFact("digest", "");
     state.noteFact("rules", selection.version);
+    this.#books.leftInRing.clear();
     folder.noteNewRules();
     ring.requireComparison();
   }
 
-  #tellEqual(): void {
+  /** Says that nothing is left to do, unless it has said that with the same stuck files. */
+  #tellEqual(stuck: readonly string[]): void {
     const { report, path, state } = this.#parts;
-    report.print(`${path}: ${countText(state.fileCount, ["file", "files"])}, equal with the ring`);
-    this.#isEqualTold = true;
+    const exceptions = stuck.length === 0
+      ? ""
+      : `, except for ${countText(stuck.length, ["that is stuck", "that are stuck"])}${
+        namesText(stuck.toSorted())
+      }`;
+    if (exceptions === this.#toldExceptions) return;
+    this.#toldExceptions = exceptions;
+    report.print(
+      `${path}: ${countText(state.fileCount, ["file", "files"])}, equal with the ring${exceptions}`,
+    );
   }
 
   async #carryOut(due: Due): Promise<void> {
@@ -220,6 +256,7 @@ export class Mirror {
       }
     }
     if (plan.held.length > 0) this.#bringBack(plan.held);
+    await this.#exposed.noteSteps(plan.ring);
     await prepareFolders(plan.ring, this.#parts);
     // Moved files are quick, and belong to one change with their deletions.
     const isApart = (step: RingStep | FolderStep) => {

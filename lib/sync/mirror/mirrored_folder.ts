@@ -67,6 +67,8 @@ export class MirroredFolder implements Disposable {
   readonly changedFolders = new Map<string, number>();
   /** Files that were saved, and may have their old facts: on FAT, dates are whole seconds. */
   readonly doubted = new Set<string>();
+  /** The names that were skipped, and may be stuck (`stuck_files.ts`). Those of folders end in a slash. */
+  readonly passedOver = new Set<string>();
   readonly #options: MirroredFolderOptions;
   /** The names that the system has reported. */
   #touched = new Map<string, Touch>();
@@ -255,7 +257,9 @@ export class MirroredFolder implements Disposable {
         await this.#walk(name, { at, search });
       }
     } catch (error) {
-      if (selection.reasonForFile(name) === undefined) notes.noteFailure(name, error);
+      if (selection.reasonForFile(name) !== undefined) return;
+      notes.noteFailure(name, error);
+      this.passedOver.add(name);
     }
   }
 
@@ -290,6 +294,7 @@ export class MirroredFolder implements Disposable {
     } catch (error) {
       // Other folders go on.
       notes.noteFailure(folder, error);
+      this.passedOver.add(`${folder}/`);
     }
   }
 
@@ -302,6 +307,7 @@ export class MirroredFolder implements Disposable {
     if (reason === undefined) return true;
     const parent = parentOf(name.replace(/\/$/, ""));
     const isOutermost = parent === "" || selection.reasonForFolder(parent) === undefined;
+    if (isOutermost && reason === "unfinished") this.passedOver.add(name);
     if (isOutermost && told.includes(reason)) leftOut.push(name);
     return false;
   }

@@ -10,6 +10,7 @@ import { isWithin, ListedPlaces, privateListName } from "../folder/private_list.
 import { type Reason, Selection, type SelectionOptions } from "../folder/selection.ts";
 import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
+import type { LeftOut } from "./notes.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The parts and settings of {@linkcode MirroredNames}. */
@@ -88,13 +89,12 @@ export class MirroredNames {
     return this.reasonForFile(name) === "system";
   }
 
-  /** The outermost part of a name that is left out, if the user may miss it. That of a folder ends in a slash. */
-  findMissed(name: string): string | undefined {
-    const parts = [...foldersOf(name).map((folder) => `${folder}/`), name];
-    const reasons = parts.map((part) => this.#selection?.reasonForName(part));
-    const index = reasons.findIndex((reason) => reason !== undefined && !isOnlyIfNew(reason));
-    const reason = reasons[index];
-    return reason === "confidential" || reason === "versionControl" ? parts[index] : undefined;
+  /** The outermost part of a file's name that is left out; `undefined` if the file takes part. */
+  findLeftOut(name: string): LeftOut | undefined {
+    const reason = this.reasonForFile(name);
+    if (reason === undefined) return undefined;
+    const folder = foldersOf(name).find((folder) => this.#reasonFor(folder, "/") === reason);
+    return { name: folder === undefined ? name : `${folder}/`, reason };
   }
 
   /**

@@ -52,7 +52,7 @@ export class MirroredRing {
   #digest = "";
   #isCompared = false;
   #isReceiving = false;
-  #isConnected = false;
+  #connection: RingClient | undefined;
   /** Ends the connection that waits for changes. */
   #interruption = new AbortController();
 
@@ -81,9 +81,9 @@ export class MirroredRing {
     return this.#servers;
   }
 
-  /** Whether a server reports its changes. */
-  get isConnected(): boolean {
-    return this.#isConnected;
+  /** The connection over which a server reports its changes; `undefined` while there is none. */
+  get connection(): RingClient | undefined {
+    return this.#connection;
   }
 
   /** Whether the ring has a version of a file that the folder has not had. */
@@ -132,8 +132,11 @@ export class MirroredRing {
     return { ...record, sha256, size, modified, ...more };
   }
 
-  /** Follows the changes until `signal` is aborted. Reports failures to `onFailure`, and tries again. */
-  async follow(signal: AbortSignal, onFailure: (error: unknown) => void): Promise<void> {
+  /** Follows the changes until `signal` is aborted. Tries again after a failure. `onAnswer` is called at least every ten seconds. */
+  async follow(
+    signal: AbortSignal,
+    { onFailure, onAnswer }: { onFailure: (error: unknown) => void; onAnswer: () => void },
+  ): Promise<void> {
     for (let waitMs = retryMsMin; !signal.aborted;) {
       this.#interruption = new AbortController();
       const end = AbortSignal.any([signal, this.#interruption.signal]);
@@ -144,22 +147,25 @@ export class MirroredRing {
           // The cursor is older than the list, so no change is missed in between.
           let { next } = await client.watch(this.#prefix, "");
           await this.compare(client);
-          this.#isConnected = true;
+          this.#connection = client;
           waitMs = retryMsMin;
           while (!end.aborted) {
             const answer = await client.watch(this.#prefix, next, { markers: true });
             next = answer.next;
             for (const record of answer.files) this.#note(record);
             if (answer.missed) await this.compare(client);
-            else if (answer.digest !== undefined) this.#digest = answer.digest;
+            else if (answer.digest !== undefined) {
+              this.#digest = answer.mirrorDigest ?? answer.digest;
+            }
             // All files of a change have to be known before a plan, so that moved files are recognized.
             const hasNews = answer.files.length > 0 || this.#isReceiving;
             this.#isReceiving = answer.files.length > 0 && answer.digest === undefined;
             if (hasNews && !this.#isReceiving) this.#alarm.ring();
+            onAnswer();
           }
         });
       } catch (error) {
-        this.#isConnected = false;
+        this.#connection = undefined;
         // Another ring may answer next.
         this.#isCompared = false;
         if (end.aborted) continue;
@@ -179,7 +185,7 @@ export class MirroredRing {
    */
   async compare(client: RingClient, { dryRun = false } = {}): Promise<void> {
     const status = await client.status();
-    const { digest, members, mounts } = status;
+    const { mirrorDigest: digest = status.digest, members, mounts } = status;
     const [path, prefix, state] = [this.#path, this.#prefix, this.#state];
     const check = { path, prefix, state, status, acceptsNewRing: this.#acceptsNewRing };
     if (await checkRing(client, check) === "new") {

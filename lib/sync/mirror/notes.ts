@@ -1,6 +1,9 @@
 /** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
 import { basename } from "node:path";
+import type { MirrorEvent } from "../../ring/request.ts";
 import type { Clock } from "../clock.ts";
+import { ignoreFileName } from "../folder/excluded_files.ts";
+import type { Reason } from "../folder/selection.ts";
 import { localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { countText, namesText } from "../words.ts";
@@ -11,7 +14,19 @@ const againMs = 3_600_000;
 /** How many notes are remembered. */
 const notedMax = 100_000;
 
-/** Prints on stderr what a mirror cannot do. */
+/** From this number of files on, a deletion is an event. */
+const deletedMin = 10;
+
+/** An event, with the name of its first file in the folder. */
+export type NotedEvent = Omit<MirrorEvent, "id">;
+
+/** A file or a folder that is left out. The name of a folder ends in a slash. */
+export interface LeftOut {
+  readonly name: string;
+  readonly reason: Reason;
+}
+
+/** Prints on stderr what a mirror cannot do, and collects the events for its report. */
 export class Notes {
   readonly #report: Report;
   readonly #clock: Clock;
@@ -20,6 +35,7 @@ export class Notes {
   readonly #leftOut = new Set<string>();
   /** The reason for all files that are left out. */
   readonly #reason: string;
+  #events: NotedEvent[] = [];
 
   constructor(
     report: Report,
@@ -39,32 +55,88 @@ export class Notes {
     this.#report.note(text);
   }
 
-  /** Prints why a file or a folder could not be mirrored. */
+  /** Why a file or a folder could not be mirrored. */
+  explain(name: string, error: unknown): string {
+    return this.#report.explain(localFailure(error, `mirror ${name}`));
+  }
+
   noteFailure(name: string, error: unknown): void {
-    this.note(this.#report.explain(localFailure(error, `mirror ${name}`)));
+    this.note(this.explain(name, error));
   }
 
   /** Prints the names of files and folders that take no part, each of them once. Those of folders end in a slash. */
   noteLeftOut(names: readonly string[]): void {
-    this.#noteOnce(names, (count) => `Left out ${count}${this.#reason}`);
+    this.#noteOnce(names, (count) => `Left out ${count}${this.#reason}`, adviceFor);
+  }
+
+  /** Prints the names of links, pipes and devices, each of them once. */
+  noteLinks(names: readonly string[]): void {
+    this.#noteOnce(
+      names,
+      (count) => `Left out ${count}, as links and special files are not mirrored`,
+    );
   }
 
   /** Prints the names of files of the ring that the folder does not get, each of them once. */
-  noteNotFetched(names: readonly string[]): void {
-    this.#noteOnce(names, (count) => `Left ${count} in the ring${this.#reason}`);
+  noteNotFetched(files: readonly LeftOut[]): void {
+    for (const [reason, group] of Map.groupBy(files, ({ reason }) => reason)) {
+      const why = reason === "ignored"
+        ? ", ignored on this machine"
+        : reason === "system"
+        ? " of a system or an editor"
+        : this.#reason;
+      const names = group.map(({ name }) => name);
+      this.#noteOnce(
+        names,
+        (count) => `Left ${count} in the ring${why}`,
+        reason === "ignored" ? undefined : adviceFor,
+      );
+    }
   }
 
-  #noteOnce(names: readonly string[], begin: (count: string) => string): void {
+  #noteOnce(
+    names: readonly string[],
+    begin: (count: string) => string,
+    advise = (_name: string) => "",
+  ): void {
     const fresh = [...new Set(names).difference(this.#leftOut)];
     const [first] = fresh;
     if (first === undefined) return;
     for (const name of fresh) this.#leftOut.add(name);
     const count = countText(fresh.length, ["file or folder", "files or folders"]);
-    const example = `!${basename(first)}${first.endsWith("/") ? "/" : ""}`;
-    this.#report.note(
-      `${begin(count)}${
-        namesText(fresh)
-      }; to mirror one of them, name it in .ringignore: ${example}`,
-    );
+    this.#report.note(`${begin(count)}${namesText(fresh)}${advise(first)}`);
   }
+
+  /** Notes an event. Those of one type become one until they are taken. */
+  noteEvent(event: NotedEvent): void {
+    if (event.type === "deletion" && event.count < deletedMin) return;
+    const same = this.#events.find(({ type, command }) =>
+      type === event.type && command === event.command
+    );
+    const others = this.#events.filter((other) => other !== same);
+    this.#events = [
+      ...others,
+      same === undefined ? event : { ...same, count: same.count + event.count },
+    ];
+  }
+
+  /** The events since the last call. */
+  takeEvents(): readonly NotedEvent[] {
+    return this.#events.splice(0);
+  }
+}
+
+function adviceFor(name: string): string {
+  return `; to mirror one of them, name it in ${ignoreFileName}: !${lineFor(name)}`;
+}
+
+/** How the user decides about a file or a folder that a rule leaves out. */
+export function choiceFor(name: string): string {
+  return `To mirror it, add !${lineFor(name)} to ${ignoreFileName}; to leave it out, add ${
+    lineFor(name)
+  }`;
+}
+
+function lineFor(name: string): string {
+  return basename(name) + (name.endsWith("/") ? "/" : "");
 }

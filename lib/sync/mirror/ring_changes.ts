@@ -1,6 +1,7 @@
 /** Passes the changes of the ring to `send`, and notes their results. Files that change together are one command. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { optional } from "../../protocol/field.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { LocalError } from "../local_error.ts";
@@ -121,6 +122,7 @@ export class RingChanges {
       }
     }
     reportPrivate(remote, report);
+    this.#noteDeletion(steps, remote.commandId);
     if (count.put + count.remove > 1) {
       report.print(
         `${path}: ${numberText(count.put)} put, ${numberText(count.remove)} deleted in the ring; ` +
@@ -128,6 +130,24 @@ export class RingChanges {
       );
     }
     await this.#reconsider(steps, failed);
+  }
+
+  /** Notes the files that a command has deleted, and not only moved. */
+  #noteDeletion(steps: readonly RingStep[], command: string | undefined): void {
+    const { state, notes } = this.#parts;
+    const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
+    const deleted = steps.filter(({ type, name }) =>
+      type === "remove" && !moved.has(name) && !state.findFile(name)
+    );
+    const [first] = deleted;
+    if (first !== undefined) {
+      notes.noteEvent({
+        type: "deletion",
+        name: first.name,
+        count: deleted.length,
+        ...optional("command", command),
+      });
+    }
   }
 
   /** Handles the result of the PUT of a renamed file. */

@@ -15,7 +15,7 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { Pipeline } from "../../../lib/client/pipeline.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import type { Secret } from "../../../lib/protocol/wire/secret.ts";
-import type { ClientRequest } from "../../../lib/ring/request.ts";
+import type { ClientRequest, MirrorReport } from "../../../lib/ring/request.ts";
 import { ChangeFeed } from "../../../lib/server/port/change_feed.ts";
 import type { Clock } from "../../../lib/sync/clock.ts";
 import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
@@ -54,6 +54,8 @@ const networkDown = "the network is down";
 export class MirrorProcess {
   /** All that it has printed, on stdout and stderr. */
   output = "";
+  /** Its last report for `ring status`. */
+  report: MirrorReport | undefined;
   hasEnded = false;
   readonly #host: Host;
   readonly #end = new AbortController();
@@ -184,6 +186,11 @@ export class MirrorProcess {
   ): ReturnType<Pipeline["ask"]> {
     const host = this.#host;
     const isWatch = request.type === "WATCH";
+    // Nothing waits for this answer, so it would arrive at any time. A server would also store the report at any time.
+    if (isWatch && request.mirror !== undefined) {
+      if (host.isOnline) this.report = request.mirror;
+      return { type: "WATCH", status: 200, files: [], next: "" };
+    }
     if (isWatch && request.after !== "") await this.#wait({ pipeline, until: Infinity });
     if (!host.isOnline) pipeline.close(networkDown);
     this.#requestCount++;

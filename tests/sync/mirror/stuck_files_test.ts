@@ -1,6 +1,19 @@
 /** Nothing stays behind in silence. */
-import { assertEquals } from "@std/assert";
-import { testAsOwner } from "../../cli/owner.ts";
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { type Clock, systemClock } from "../../../lib/sync/clock.ts";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { eventually } from "../../eventually.ts";
+
+/** A clock that runs twenty times as fast. */
+const fast: Clock = {
+  now: () => 20 * performance.now(),
+  date: () => Date.now(),
+  sleep: (ms, signal) => systemClock.sleep(ms / 20, signal),
+};
+
+async function untilStatus(owner: Owner, text: RegExp): Promise<void> {
+  await eventually(async () => text.test((await owner.run("status")).output), { what: `${text}` });
+}
 
 const [composed, decomposed] = ["B\u00fcro", "Bu\u0308ro"];
 
@@ -10,4 +23,78 @@ testAsOwner("a name in a second encoding replaces and deletes nothing", async (o
   owner.save({ [`a/${decomposed}/b.txt`]: "second", [`a/${decomposed}.txt`]: "second" });
   const { json } = await owner.run("mirror ~/a --dry-run");
   assertEquals([json.put, json.deletedInRing], [[], []]);
+});
+
+testAsOwner("stuck files are named until the user has decided about each", async (owner) => {
+  owner.save({
+    [`a/${composed}/a.txt`]: "1",
+    [`a/${decomposed}/b.txt`]: "2",
+    "a/engine.part": "3",
+    "a/a\tb": "4",
+  });
+  Deno.utimeSync(owner.path("a/engine.part"), 1e9, 1e9);
+  Deno.symlinkSync("engine.part", owner.path("a/link"));
+  owner.save({ "a/.ringignore": "videos/\n" });
+  for (const target of ["/passwords.kdbx", "/videos/a.mp4", "/Thumbs.db"]) {
+    await owner.send({ method: "PUT", target, body: "5" });
+  }
+  {
+    await using mirror = await owner.mirror("~/a");
+    assertMatch(mirror.output, /equal with the ring, except for 4 that are stuck/);
+    for (const text of [/ignored on this machine: "videos\/"/, /Thumbs.db/, /links .* "link"/]) {
+      assertMatch(mirror.output, text);
+    }
+  }
+  await using mirror = await owner.mirror("~/a");
+  await untilStatus(owner, /: behind, 4 stuck/);
+  const { output } = await owner.run("status");
+  for (
+    const text of [
+      /Büro .* accent/,
+      /engine.part .* !engine.part/,
+      /control character/,
+      /kdbx .* confidential/,
+    ]
+  ) {
+    assertMatch(output, text);
+  }
+  assert(!/equal with the ring$/m.test(mirror.output), mirror.output);
+  Deno.renameSync(owner.path(`a/${decomposed}`), owner.path("a/mac"));
+  owner.save({ "a/a\tb": undefined, "a/.ringignore": "videos/\n!engine.part\n*.kdbx\n" });
+  await mirror.says(/3 files, equal with the ring$/m);
+  await untilStatus(owner, /: up to date\n$/);
+});
+
+testAsOwner("a file that a program keeps writing is stuck until it is closed", async (owner) => {
+  let skipped = 0;
+  await using mirror = await owner.mirror("~/a", {
+    clock: { ...systemClock, now: () => performance.now() + skipped },
+  });
+  {
+    using log = Deno.createSync(owner.path("a/app.log"));
+    await eventually(() => {
+      log.writeSync(new Uint8Array(1));
+      skipped += 500;
+      return /app.log is not sent yet/.test(mirror.output);
+    });
+  }
+  await mirror.says(/not sent yet[^]*put app.log[^]*equal with the ring$/m);
+});
+
+testAsOwner("a private file that comes back renamed and changed gets a warning", async (owner) => {
+  owner.save({ "a/hr/salary.txt": "100", "a/hr/moved.txt": "moved", "a/old.txt": "old" });
+  await owner.mark("hr/");
+  await owner.mirrorOnce("~/a");
+  owner.save({ "a/old.txt": undefined, "a/new.txt": "new" });
+  Deno.renameSync(owner.path("a/hr/moved.txt"), owner.path("a/moved.txt"));
+  {
+    await using mirror = await owner.mirror("~/a", { clock: fast });
+    assert(!/The private file/.test(mirror.output), mirror.output);
+  }
+  owner.save({ "a/hr/salary.txt": undefined, "a/pay.txt": "200", "a/hr/notes.txt": "closed" });
+  await using mirror = await owner.mirror("~/a", { clock: fast });
+  await mirror.says(
+    /private file hr\/salary.txt is gone.* new: "pay.txt"\. .*ring private pay.txt/,
+  );
+  await untilStatus(owner, /may have made 1 file public/);
 });

@@ -1,0 +1,97 @@
+/**
+ * Warns about a private file that may have come back renamed and changed. A mirror knows a renamed file by its content, so
+ * such a file is a new one, and public. Only the user knows whether it is the same.
+ */
+import { extname } from "node:path";
+import type { RingClient } from "../../client/client.ts";
+import { namesText, shellWord } from "../words.ts";
+import type { MirrorParts } from "./bookkeeping.ts";
+import type { RingStep } from "./plan.ts";
+
+/** How long before or after the deletion a new file is suspected, in milliseconds: any, and one with the same ending. */
+const suspectedMs = { any: 60_000, sameEnding: 3_600_000 };
+
+/** How many deleted and new files are remembered. */
+const rememberedMax = 100;
+
+/** A name, and when it was deleted or added, by the monotonic clock. */
+interface Dated {
+  readonly name: string;
+  readonly at: number;
+}
+
+/** The new and the deleted files of one mirror. */
+export class ExposedFiles {
+  readonly #parts: MirrorParts;
+  #added: readonly Dated[] = [];
+  /** Only private files. */
+  #deleted: readonly Dated[] = [];
+
+  constructor(parts: MirrorParts) {
+    this.#parts = parts;
+  }
+
+  /** Notes steps before they are carried out. */
+  async noteSteps(steps: readonly RingStep[]): Promise<void> {
+    const { remote, ring, place, clock } = this.#parts;
+    if (place.isPrivate) return;
+    const at = clock.now();
+    const puts = steps.filter((step) => step.type === "put");
+    const renamed = new Set(puts.map(({ from, oldName }) => from ?? oldName));
+    const added = puts.filter(({ replaces, from, oldName }) => !replaces && !from && !oldName);
+    this.#added = [...this.#added, ...added.map(({ name }) => ({ name, at }))].slice(
+      -rememberedMax,
+    );
+    const deleted = steps.filter(({ type, name }) => type === "remove" && !renamed.has(name)).slice(
+      0,
+      rememberedMax,
+    );
+    if (deleted.length === 0) return;
+    const closed = await remote.ask((client) =>
+      Promise.all(
+        deleted.map(async ({ name }) =>
+          await isPrivate(client, ring.nameInRing(name)) ? [{ name, at }] : []
+        ),
+      )
+    );
+    this.#deleted = [...this.#deleted, ...closed.flat()].slice(-rememberedMax);
+  }
+
+  /** Warns once about each suspected file that the ring has by now. */
+  async warn(): Promise<void> {
+    const { remote, report, ring, state, notes } = this.#parts;
+    const sourceOf = (added: Dated) =>
+      this.#deleted.findLast(({ name, at }) =>
+        Math.abs(added.at - at) <=
+          suspectedMs[extname(name) === extname(added.name) ? "sameEnding" : "any"]
+      );
+    const suspects = this.#added.filter((added) => sourceOf(added) && state.findFile(added.name));
+    if (suspects.length === 0) return;
+    const closed = await remote.ask((client) =>
+      Promise.all(suspects.map(({ name }) => isPrivate(client, ring.nameInRing(name))))
+    );
+    this.#added = this.#added.filter((added) => !suspects.includes(added));
+    const open = suspects.filter((_, index) => !closed[index]);
+    const [first] = open;
+    if (first === undefined) return;
+    report.note(
+      `The private file ${sourceOf(first)?.name} is gone, and everybody can read what is new${
+        namesText(open.map(({ name }) => name))
+      }. ` +
+        `If it was renamed and changed, close it again: ring private ${
+          shellWord(ring.nameInRing(first.name))
+        }`,
+    );
+    notes.noteEvent({ type: "exposure", name: first.name, count: open.length });
+  }
+}
+
+/** Whether a file of the ring needs the secret, a key or a password. */
+async function isPrivate(client: RingClient, name: string): Promise<boolean> {
+  const places = new Set<string>();
+  await client.list(name, { places }).next();
+  return places.values().some((place) => {
+    const normal = place.normalize();
+    return normal === name || ((normal === "" || normal.endsWith("/")) && name.startsWith(normal));
+  });
+}
