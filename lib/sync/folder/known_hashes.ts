@@ -1,22 +1,30 @@
 /**
- * Remembers the hashes of the small files in a folder that have no secrets, so that the next sync need not read them.
+ * Remembers the hashes of the files in a folder, so that the next sync need not read them.
  *
- * The user's cache has a file for each folder, with a line for each file: its identity (`known_files.ts`), and its hash.
- * Each sync replaces it. So a sync reads only as many lines as its own folder has had files. A damaged line is equal to
- * no file. If the cache cannot be read or written, or is deleted, files are read again.
+ * The user's cache has a file for each folder, with a line for each file: its identity, and its hash. The identity
+ * includes the change time, which is new after every write. Programs can set the date of a file, but not its change time.
+ * (Where a file system has none, as sshfs, the date stands for it.)
+ *
+ * Each sync replaces the cache of its folder. So a sync reads only as many lines as its own folder has had files. A
+ * damaged line is equal to no file. If the cache cannot be read or written, or is deleted, files are read again.
  */
 import { hash } from "node:crypto";
 import { dirname, resolve } from "node:path";
 import { logger } from "../../log.ts";
-import { identityOf, isSettled, userCacheFolder } from "./known_files.ts";
 
 const log = logger("client");
 
-/** How many files of a folder are remembered, in about 25 MB. */
+/** How many small files of a folder are remembered, in about 25 MB. */
 const filesMax = 200_000;
 
 /** How many folders are remembered: those whose files have changed last. */
 const foldersMax = 32;
+
+/**
+ * How long a file must be unchanged to be remembered, in milliseconds. Deno returns the change time in whole seconds, so a
+ * file that was just written may change again without a new change time.
+ */
+const settledMs = 2000;
 
 /** The hashes for one sync of a folder. */
 export class KnownHashes {
@@ -42,18 +50,45 @@ export class KnownHashes {
     });
   }
 
-  /** The SHA-256 of a file, if it is known. */
+  /** The SHA-256 of a small file, if it is known that the file has no secrets. */
   hashOf(info: Deno.FileInfo): string | undefined {
-    const identity = identityOf(info);
-    const sha256 = this.#last.get(identity);
-    if (sha256 !== undefined) this.#found.set(identity, sha256);
-    return sha256;
+    return this.#find(identityOf(info));
   }
 
-  /** Remembers the SHA-256 of a file, after {@linkcode save}. */
+  /** Remembers the SHA-256 of a small file without secrets, after {@linkcode save}. */
   noteHash(info: Deno.FileInfo, sha256: string): void {
     if (!isSettled(info, this.#now()) || this.#found.size >= filesMax) return;
-    this.#found.set(identityOf(info), sha256);
+    this.#note(identityOf(info), sha256);
+  }
+
+  /**
+   * A hash of a large file, of the `kind` that `read` computes. Calls `read` only if it is not known.
+   *
+   * @throws An error of the system if the file cannot be read.
+   */
+  async hashOfLarge(
+    path: string,
+    { kind, read }: { readonly kind: string; readonly read: () => Promise<string> },
+  ): Promise<string> {
+    const info = Deno.statSync(path);
+    const key = `${identityOf(info)} ${kind}`;
+    const known = this.#find(key);
+    if (known !== undefined) return known;
+    // Before the file is read: a write meanwhile has to give it another identity.
+    const mayRemember = isSettled(info, this.#now());
+    const found = await read();
+    if (mayRemember) this.#note(key, found);
+    return found;
+  }
+
+  #find(key: string): string | undefined {
+    const known = this.#last.get(key);
+    if (known !== undefined) this.#found.set(key, known);
+    return known;
+  }
+
+  #note(key: string, hash: string): void {
+    this.#found.set(key, hash);
     this.#hasNew = true;
   }
 
@@ -86,4 +121,20 @@ function removeOldest(folder: string): void {
     .map((path) => ({ path, date: Number(Deno.statSync(path).mtime) }))
     .sort((a, b) => b.date - a.date);
   for (const { path } of files.slice(foldersMax)) Deno.removeSync(path);
+}
+
+/** The user's cache folder, by the environment of this process; empty if there is none. */
+export function userCacheFolder(): string {
+  const home = Deno.env.get("HOME");
+  return Deno.env.get("XDG_CACHE_HOME") || (home ? `${home}/.cache` : "");
+}
+
+/** Whether every write after the time `now` gives a file another identity. */
+function isSettled({ ctime }: Deno.FileInfo, now: number): boolean {
+  return ctime !== null && ctime.getTime() < now - settledMs;
+}
+
+/** The identity of a file with its present content: any write changes it. */
+function identityOf({ dev, ino, size, mtime, ctime }: Deno.FileInfo): string {
+  return `${dev} ${ino} ${size} ${mtime?.getTime()} ${ctime?.getTime()}`;
 }

@@ -71,7 +71,7 @@ export interface FindOptions {
   readonly secrets?: readonly string[];
   /** Whether to include files that do not belong on the web. */
   readonly all?: boolean | undefined;
-  /** The files whose content is known: a sync need not read them again. */
+  /** The files whose content is known: a sync need not read them again. The caller saves them. */
   readonly known?: KnownHashes;
   /** Finds out which files the ring has already, in folders or under these names. By default, it has none. */
   readonly findPublished?: (files: readonly ExcludedFile[]) => Promise<readonly string[]>;
@@ -159,7 +159,6 @@ export async function findLocalFiles(
     }
   }
   await addPublished(search, findPublished);
-  known?.save();
   const { places, moved } = search.listed;
   return { ...search, ...withoutDoubles(search), places: [...places], moved: [...moved] };
 }

@@ -3,7 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileAnswer } from "../../ring/request.ts";
-import type { KnownFiles } from "../folder/known_files.ts";
+import type { BucketTags } from "../folder/bucket_tags.ts";
 import { BucketHash, hashFile, openFile, type UploadSource } from "../folder/read_file.ts";
 import { localFailure } from "../local_error.ts";
 import { counted, type Progress } from "../report.ts";
@@ -52,7 +52,7 @@ export async function putFile(
 interface PutFileOptions {
   readonly progress: Progress;
   readonly beside?: boolean;
-  readonly tags?: KnownFiles | undefined;
+  readonly tags?: BucketTags | undefined;
 }
 
 async function putSource(

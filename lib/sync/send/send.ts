@@ -15,7 +15,7 @@ import { orderChanges } from "../../protocol/change_order.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
-import type { KnownFiles } from "../folder/known_files.ts";
+import type { BucketTags } from "../folder/bucket_tags.ts";
 import { LocalError } from "../local_error.ts";
 import { areInBucket } from "../places.ts";
 import { noProgress, type Progress, type Report } from "../report.ts";
@@ -59,7 +59,7 @@ export interface SendOptions {
   /** Whether the user has saved a file of this name since the plan was made: then it is not deleted. */
   readonly isBack?: (name: string) => boolean;
   /** Present if the files go to a bucket: gets their entity tags. */
-  readonly tags?: KnownFiles | undefined;
+  readonly tags?: BucketTags | undefined;
   readonly showsProgress?: boolean;
 }
 

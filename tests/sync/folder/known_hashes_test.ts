@@ -26,6 +26,24 @@ class Scene implements Disposable {
     return found;
   }
 
+  /** A sync that wants a hash of the large file `film`. Returns the known one, or else `found`. */
+  async syncLarge(
+    found: string,
+    { kind = "sha256", laterMs = 60_000, readMs = 0 } = {},
+  ): Promise<string> {
+    const known = new KnownHashes("site", {
+      cache: `${this.root}/cache`,
+      now: () => Date.now() + laterMs,
+    });
+    const read = () => {
+      laterMs += readMs;
+      return Promise.resolve(found);
+    };
+    const hash = await known.hashOfLarge(`${this.root}/film`, { kind, read });
+    known.save();
+    return hash;
+  }
+
   get cacheFiles(): readonly string[] {
     return [...Deno.readDirSync(this.hashes)].map(({ name }) => `${this.hashes}/${name}`);
   }
@@ -35,13 +53,13 @@ class Scene implements Disposable {
   }
 }
 
-function testScene(name: string, test: (scene: Scene) => void): void {
+function testScene(name: string, test: (scene: Scene) => void | Promise<void>): void {
   Deno.test({
     name: `KnownHashes: ${name}`,
     ...needs("read", "write"),
-    fn() {
+    async fn() {
       using scene = new Scene();
-      test(scene);
+      await test(scene);
     },
   });
 }
@@ -84,3 +102,25 @@ testScene("a cache that is cut off, or cannot be written, only costs time", (sce
     assertEquals(scene.sync([file], { cache }), [undefined], cache);
   }
 });
+
+testScene(
+  "a large file is read once, until it changes with the same size and date",
+  async (scene) => {
+    const file = scene.write("film");
+    assertEquals([await scene.syncLarge("1"), await scene.syncLarge("2")], ["1", "1"]);
+    // That hash does not tell that the file has no secrets.
+    assertEquals(scene.sync([file], { laterMs: -60_000 }), [undefined]);
+    while (Number(scene.write("film", "b").ctime) === Number(file.ctime)) continue;
+    assertEquals(await scene.syncLarge("3"), "3");
+    assertEquals(await scene.syncLarge("4", { kind: "bucket" }), "4");
+  },
+);
+
+testScene(
+  "a large file that was just written is read again, however long that takes",
+  async (scene) => {
+    scene.write("film");
+    await scene.syncLarge("1", { laterMs: -60_000, readMs: 120_000 });
+    assertEquals(await scene.syncLarge("2"), "2");
+  },
+);

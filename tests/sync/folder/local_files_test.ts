@@ -427,6 +427,7 @@ testInDirectory("findLocalFiles() reads a known file only after a change", async
       now: () => Date.now() + 60_000,
     });
     const { files, excluded } = await findLocalFiles([folder], { known, all });
+    known.save();
     return {
       hashes: files.map(({ sha256 }) => sha256),
       excluded: excluded.map(({ name }) => name),
