@@ -20,7 +20,16 @@ const ringWeights = {
 const neededKinds = ["save", "start", "online", "run", "rest", "comeBack"];
 
 /** The steps in which a person changes a folder. */
-const changes = ["save", "rename", "unlink", "ignore", "restoreFolder", "dropState"];
+const changes = [
+  "save",
+  "rename",
+  "unlink",
+  "makeFolder",
+  "dropFolder",
+  "ignore",
+  "restoreFolder",
+  "dropState",
+];
 
 const folders = ["", "", "", "sub/", "sub/", "vid/"].map((folder) => mirroredFolder + folder);
 

@@ -16,6 +16,7 @@ import { type Content, contentOf, isWithin } from "../names.ts";
 import type { Setup } from "../script.ts";
 import type { Ring } from "../servers.ts";
 import { changedNames, type View } from "../view.ts";
+import { EmptyFolders } from "./empty_folders.ts";
 import type { Copy, Folder } from "./folder.ts";
 import { Machine, type MirroredRing, type RingFiles, type Stretch } from "./machine.ts";
 import { MirrorProcess } from "./mirror_process.ts";
@@ -52,6 +53,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly copies = new Map<number, Copy>();
   /** The names in the ring for which a mirror has put the loser of a conflict among the older versions. */
   readonly withLosers = new Set<string>();
+  readonly emptyFolders: EmptyFolders;
   readonly #ring: Ring;
   readonly #transcript: string[];
   readonly #intercepted = new DisposableStack();
@@ -68,6 +70,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   ) {
     [this.#ring, this.#transcript] = [ring, transcript];
     this.prefix = mirrors === "whole" ? "" : mirroredFolder;
+    this.emptyFolders = new EmptyFolders(ring, this.prefix);
     this.flags = ["--from", this.prefix || "/", ...mirrors === "private" ? ["--private"] : []];
     this.all = machineNames.map((name) => new Machine(name, this));
     this.#intercepted.use(MirrorProcess.intercept());
@@ -104,7 +107,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   ): void {
     const before = machine.folder.files;
     const lacked = [...machine.lacking];
-    machine.change(act, events);
+    this.emptyFolders.change(machine, () => machine.change(act, events));
     const after = machine.folder.files;
     const countIn = (files: typeof before, content: Content) =>
       [...files.values()].filter((other) => other === content).length;
@@ -139,8 +142,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
   async *run(machine: Machine, stretch: Stretch): AsyncGenerator<void, void, void> {
     for await (const _ of machine.run(stretch)) {
       const files = this.#readRing();
-      const hasChanged = [...files.keys(), ...this.files.keys()]
-        .some((name) => files.get(name)?.stamp !== this.files.get(name)?.stamp);
+      const hasChanged = this.emptyFolders.follow({ isByMirror: true }) ||
+        [...files.keys(), ...this.files.keys()]
+          .some((name) => files.get(name)?.stamp !== this.files.get(name)?.stamp);
       if (hasChanged) this.files = files;
       this.#takeLines(machine);
       if (hasChanged) yield;
@@ -160,7 +164,10 @@ export class Machines implements MirroredRing, AsyncDisposable {
       }
     }
     const working = machines.filter(({ isWorking }) => isWorking);
-    if (working.length === this.all.length) this.#released.clear();
+    if (working.length === this.all.length) {
+      this.#released.clear();
+      this.#unequal.push(...this.emptyFolders.differences(working));
+    }
     for (const machine of working) {
       for (const text of machine.differences({ hasRested: true })) {
         this.#unequal.push(`${machine.name} is at rest, but ${text}`);
@@ -181,6 +188,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
         this.#saved.set(content, `${name} in the ring`);
       }
       this.files = this.#readRing();
+      this.emptyFolders.follow({ isByMirror });
     }
     for (const { name, stamp } of after.stored) {
       const isKnown = before.stored.some((other) => other.name === name && other.stamp === stamp);

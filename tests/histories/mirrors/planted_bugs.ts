@@ -59,4 +59,18 @@ export const mirrorBugs: readonly PlantedBug[] = [
     find: "const isEqual = folder.changed.size + ",
     replace: "const isEqual = ",
   },
+  {
+    name: "a mirror trusts the events, and scans only once an hour",
+    rule: "equal",
+    file: "lib/sync/folder/folder_watcher.ts",
+    find: "usual: { msMin: 15_000,",
+    replace: "usual: { msMin: 3_600_000,",
+  },
+  {
+    name: "a mirror keeps its empty folders to itself",
+    rule: "equal",
+    file: "lib/sync/mirror/mirrored_folder.ts",
+    find: "const isEmpty = ",
+    replace: "const isEmpty = false && ",
+  },
 ];

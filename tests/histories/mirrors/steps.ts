@@ -182,6 +182,37 @@ const unlink: MachineKind<{ readonly place: string }> = {
   },
 };
 
+/** Makes an empty folder. */
+const makeFolder: MachineKind<{ readonly place: string }> = {
+  weight: 4,
+  choose: (dice) => ({ place: `empty${dice.id}/` }),
+  plan: (step, scene) =>
+    locally(() => {
+      const { on, place, events } = step;
+      const { machines, machine } = scene;
+      say(scene, step, `mkdir ${on}/${place}`);
+      machines.change(machine, { act: ({ root }) => Deno.mkdirSync(`${root}/${place}`), events });
+      machines.emptyFolders.made.add(place);
+      machines.emptyFolders.kept.add(place);
+    }),
+};
+
+/** Deletes an empty folder. */
+const dropFolder: MachineKind<{ readonly place: string }> = {
+  weight: 4,
+  choose: (dice) => ({ place: dice.pick(dice.machines.emptyFolders.made) }),
+  plan(step, scene) {
+    const { on, place, events } = step;
+    const { machines, machine } = scene;
+    if (machine.folder.typeOf(place) === undefined) return undefined;
+    return locally(() => {
+      say(scene, step, `rmdir ${on}/${place}`);
+      machines.change(machine, { act: (folder) => folder.remove(place), events });
+      machines.emptyFolders.kept.delete(place);
+    });
+  },
+};
+
 /** Writes `.ringignore`. */
 const ignore: MachineKind<{ readonly places: readonly string[] }> = {
   weight: 6,
@@ -359,7 +390,7 @@ const rest: MachineKind<{ readonly isAll?: true }> = {
 
 /** The kinds of steps of the machines, by the names that scripts use. */
 export const machineKinds: ReadonlyMap<string, MachineKind> = new Map(Object.entries<MachineKind>({
-  ...{ save, rename, unlink, ignore, copyFolder, restoreFolder, dropState },
+  ...{ save, rename, unlink, makeFolder, dropFolder, ignore, copyFolder, restoreFolder, dropState },
   ...{ start, stop, offline, online, run, rest },
 }));
 
