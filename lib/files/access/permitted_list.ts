@@ -7,6 +7,7 @@
  * 4. A folder that has only the copies of a protected folder becomes private. Among other files, each copy does.
  * 5. A request to close a folder ends the exceptions of the files in it.
  */
+import { currentRequester } from "../../load/client_changes.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { isClosing, markerLine, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
@@ -150,7 +151,12 @@ export class PermittedList {
       // Only a backup that comes to a new ring brings this permission along.
       const isNew = here === undefined && line.source === undefined;
       const kept = here?.deleted ? undefined : aclOf(here);
-      permission = { acl: isNew ? acl : kept };
+      // The undo of a command that has opened the folder needs `was`, also if the command marks the folder afterwards.
+      const isSameCommand = here && originOf(here).command === currentRequester()?.command;
+      permission = {
+        acl: isNew ? acl : kept,
+        was: isSameCommand ? factOf(here, "was") : undefined,
+      };
     }
     this.#markers.set(folder, this.lines.length);
     this.add(withPermission(line, permission));
