@@ -138,7 +138,8 @@ export class Session {
     const { connection, driver, backend, remote, refusals } = this.#options;
     try {
       if (await this.#prove() === "guest") await this.#tellSecret();
-      else await this.#serve();
+      // A mirror has gone before its last WATCH is answered.
+      else await this.#serve().finally(() => backend.mirrors.handleEnd(this));
       await this.#answers.flush();
       await connection.flush();
     } catch (error) {
@@ -149,7 +150,6 @@ export class Session {
       log.debug(() => `lost the connection from ${remote}: ${String(error)}`);
     } finally {
       driver.closeLink(this.#link);
-      backend.mirrors.handleEnd(this);
       connection.close();
     }
   }

@@ -18,6 +18,8 @@ function filesIn(folder: string): Record<string, string> {
 
 testAsOwner("ring status shows a mirror, its conflicts and its large deletions", async (owner) => {
   owner.save({ "docs/plan.txt": "old", ...filesIn("docs/deleted"), ...filesIn("docs/moved") });
+  // A mirror waits longer if most files are gone.
+  owner.save({ ...filesIn("docs/a"), ...filesIn("docs/b") });
   {
     await using _ = await owner.mirror("~/docs --private");
     await untilStatus(owner, /\/docs of docs\/: up to date\n$/);
