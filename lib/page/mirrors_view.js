@@ -6,21 +6,32 @@ import { readJson } from "./read_json.js";
 /** How often the list is read while it is shown, in milliseconds. */
 const readMs = 3000;
 
+/** The same for the status, while the ring has no list. */
+const statusMs = 10_000;
+
 /** The list of mirrors. It is hidden while it is empty. */
 export class MirrorsView {
   #root = find("mirrors", HTMLElement);
   #readAt = -Infinity;
+  #statusAt = performance.now();
   /** The text that is shown. The same text is not rendered again, so that it stays selected. */
   #shown = "";
 
   /**
    * Reads the list, unless it was read a moment ago.
    *
-   * @param {import("./ring.js").OwnStatus} [status]
+   * @param {import("./ring.js").Ring} ring
    */
-  async show({ mirrorDigest, needsLogin, rights } = {}) {
-    if (mirrorDigest === undefined || needsLogin || rights !== undefined) return this.#render([]);
+  async show(ring) {
+    const { mirrorDigest, needsLogin, rights } = ring.status ?? {};
+    if (needsLogin || rights !== undefined) return this.#render([]);
     if (document.hidden || performance.now() - this.#readAt < readMs) return;
+    // The status tells when the first mirror has come.
+    if (mirrorDigest === undefined && performance.now() - this.#statusAt > statusMs) {
+      this.#statusAt = performance.now();
+      await ring.loadStatus();
+    }
+    if (mirrorDigest === undefined) return;
     this.#readAt = performance.now();
     /** @type {import("../protocol/own_files/mirror_list.ts").MirrorList | undefined} */
     const list = await readJson("mirrors.json");

@@ -336,7 +336,7 @@ function showRing() {
   const { part, rest } = readRoute();
   if (part === "servers") {
     serversView.show(servers, rest);
-    mirrorsView?.show(ring.status);
+    mirrorsView?.show(ring);
     showInvitation(ring);
     const chosen = servers.find(({ address }) => address === rest);
     if (chosen !== undefined) serverPanel?.show(chosen);

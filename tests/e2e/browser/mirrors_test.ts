@@ -1,0 +1,25 @@
+/** The page lists the mirrors. */
+import { assertMatch } from "@std/assert";
+import { MirroredFolder } from "../mirror/mirrored_folder.ts";
+import { needsBrowser } from "./browser.ts";
+import { withRealScene } from "./real_scene.ts";
+
+Deno.test({
+  name: "the page shows that a mirror at another server is up to date, and that it was killed",
+  ...needsBrowser(),
+  fn: () =>
+    withRealScene(async ({ machine, servers: [first, server], origins: [origin], watched }) => {
+      if (first === undefined || server === undefined) throw new TypeError("A server is missing");
+      await using mirror = await MirroredFolder.start(machine, "docs", { server });
+      const isListed = async () =>
+        (await machine.run(["status", ...first.clientFlags])).stdout.includes("up to date");
+      await mirror.isEqual();
+      await mirror.until(isListed, "the report");
+      await watched.page.goto(`${origin}/_ring/#/servers`);
+      await watched.page.reload();
+      await watched.waitForCount("#mirrors .mirror-current", 1);
+      await mirror.stop("SIGKILL");
+      await watched.waitForCount("#mirrors .mirror-away", 1);
+      assertMatch(await watched.page.innerText("#mirrors"), /docs ↔ \/\s+last seen/);
+    }),
+});
