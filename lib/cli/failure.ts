@@ -3,7 +3,8 @@ import { RingError } from "../client/ring_error.ts";
 import { logger, logsJson } from "../log.ts";
 import { ServerError } from "../server/options.ts";
 import { StoreFullError, StoreOpenError } from "../storage/store.ts";
-import { LocalError } from "../sync/local_error.ts";
+import type { ExcludedFile } from "../sync/folder/excluded_files.ts";
+import { ArgumentError, LocalError } from "../sync/local_error.ts";
 import { type ExitCode, exitCode, UsageError } from "./errors.ts";
 import { isOn } from "./flags/variables.ts";
 import { OutputClosedError, printLine, printNote } from "./output.ts";
@@ -44,6 +45,9 @@ export function describeFailure(error: unknown): Failure {
   const refused = findCause(error, Deno.errors.NotCapable);
   if (refused !== undefined) {
     return { kind: "permission", message: permissionText(refused), exitCode: exitCode.failed };
+  }
+  if (error instanceof ArgumentError) {
+    return describeFailure(new UsageError(error.message, "ring client"));
   }
   if (error instanceof UsageError) {
     const message = `${error.message} (see ${error.command} --help)`;
@@ -139,4 +143,12 @@ function findCause<T extends Error>(
     error = error.cause;
   }
   return undefined;
+}
+
+/**
+ * The exit code of an upload without these files. It is an error if a file was left out because of its content: perhaps
+ * its site needs it.
+ */
+export function exitCodeFor(excluded: readonly ExcludedFile[]): ExitCode {
+  return excluded.some(({ reason }) => reason === "key") ? exitCode.failed : exitCode.done;
 }

@@ -1,7 +1,6 @@
 /**
- * The layers of `lib/`, and who may import whom: cli → server → web, client → load, files → storage,
- * protocol → ring, certificate; and web, server → bucket → protocol. The simulator stands on storage, protocol and
- * ring; grade on the simulator; the lab on both and web.
+ * The layers of `lib/`, and who may import whom. `docs/architecture.md` draws them: the doors (cli, web, page) stand on
+ * the engines (sync, files), and no engine imports a door.
  */
 
 import { fileURLToPath } from "node:url";
@@ -22,7 +21,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["turn.ts", []],
   ["page", ["protocol"]],
   ["files", ["turn.ts", "bucket", "load", "storage", "protocol", "ring"]],
-  ["sync", ["log.ts", "turn.ts", "cli", "client", "files", "storage", "protocol", "ring"]],
+  ["sync", ["log.ts", "turn.ts", "client", "files", "storage", "protocol", "ring"]],
   ["load", ["protocol", "ring"]],
   ["web", [
     "log.ts",

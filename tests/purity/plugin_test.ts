@@ -207,6 +207,24 @@ const cases: readonly Case[] = [
   },
   {
     rule: "import-direction",
+    file: "lib/sync/plan.ts",
+    refused: ['import { x } from "../cli/errors.ts";', 'import { x } from "../web/site.ts";'],
+    allowed: ['import { x } from "../client/remote.ts";'],
+  },
+  {
+    rule: "import-direction",
+    file: "lib/files/change.ts",
+    refused: ['import type { X } from "../web/http/reply.ts";'],
+    allowed: ['import { x } from "../load/activity.ts";'],
+  },
+  {
+    rule: "import-direction",
+    file: "lib/page/page.js",
+    refused: ['import { x } from "../files/folder.ts";'],
+    allowed: ['import { x } from "../protocol/records/command_id.ts";'],
+  },
+  {
+    rule: "import-direction",
     file: "lib/log.ts",
     refused: ['import { x } from "./cli/flags.ts";'],
     allowed: ['import { getLogger } from "@logtape/logtape";'],

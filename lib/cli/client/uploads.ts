@@ -6,7 +6,6 @@ import {
   type ExcludedFile,
   exclusionLines,
   exclusionSentence,
-  exitCodeFor,
   findPublished,
 } from "../../sync/folder/excluded_files.ts";
 import type { LocalFiles } from "../../sync/folder/local_files.ts";
@@ -24,7 +23,7 @@ import {
 } from "../../sync/send/send.ts";
 import { isDeletion, isUpload, type Step, type Upload } from "../../sync/send/step.ts";
 import { countText, sizeText } from "../../sync/words.ts";
-import { describeFailure, type Failure, failureJson } from "../failure.ts";
+import { describeFailure, exitCodeFor, type Failure, failureJson } from "../failure.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { Tally } from "./tally.ts";
 

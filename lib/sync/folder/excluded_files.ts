@@ -3,7 +3,6 @@
  * are left out when a whole folder is uploaded.
  */
 import { basename } from "node:path";
-import { type ExitCode, exitCode } from "../../cli/errors.ts";
 import type { RingClient } from "../../client/client.ts";
 import { keyNameIn } from "../../protocol/own_files/access_key.ts";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
@@ -44,14 +43,6 @@ export function reasonText(reason: ExclusionReason): string {
 /** A sentence about one file, for `--json`. */
 export function exclusionSentence({ name, reason }: ExcludedFile): string {
   return `Left out ${JSON.stringify(name)}: ${reasons[reason]}`;
-}
-
-/**
- * The exit code of an upload without these files. It is an error if a file was left out because of its content: perhaps
- * its site needs it.
- */
-export function exitCodeFor(excluded: readonly ExcludedFile[]): ExitCode {
-  return excluded.some(({ reason }) => reason === "key") ? exitCode.failed : exitCode.done;
 }
 
 /** A line about the files that were left out, and one about those because of their content. */

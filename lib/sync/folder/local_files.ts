@@ -1,7 +1,6 @@
 /** Finds the local files that `--put` and `--sync` upload, and gives them their names in the ring. */
 import { hash } from "node:crypto";
 import { basename, resolve, sep } from "node:path";
-import { UsageError } from "../../cli/errors.ts";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
 import {
   type ExclusionReason,
@@ -10,7 +9,7 @@ import {
 } from "../../protocol/records/excluded_names.ts";
 import { foldersOf, nameError, quoteText } from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
-import { LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
+import { ArgumentError, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
 import { type ExcludedFile, readConfidential } from "./excluded_files.ts";
 import type { KnownHashes } from "./known_hashes.ts";
 import { ListedPlaces, privateListName } from "./private_list.ts";
@@ -127,7 +126,7 @@ interface Published {
  * Files in folders that do not belong on the web are left out. A file that is itself among `paths` is included, unless
  * it is confidential: that needs `all`.
  *
- * @throws {UsageError} if two files would get the same name, if `name` is given for a folder, or if there are too many.
+ * @throws {ArgumentError} if two files would get the same name, if `name` is given for a folder, or if there are too many.
  */
 export async function findLocalFiles(
   paths: readonly string[],
@@ -154,7 +153,7 @@ export async function findLocalFiles(
       const folder = keepsFolderNames ? folderNameOf(path) : "";
       await addPath({ path, name, prefix: prefix + folder }, search);
     } catch (cause) {
-      if (cause instanceof UsageError) throw cause;
+      if (cause instanceof ArgumentError) throw cause;
       search.wrong.push({ path, error: localFailure(cause, `put ${quoteText(path)}`) });
     }
   }
@@ -206,7 +205,7 @@ async function addPath(
     if (given !== undefined) {
       const text = `--as names one file, and ${quoteText(path)} is a folder: use ` +
         "ring sync FOLDER --to NAME/ --keep";
-      throw new UsageError(text, "ring client");
+      throw new ArgumentError(text);
     }
     const folder = path.replace(/(.)\/+$/, "$1");
     const scope = search.all ? "all" : "site";
@@ -255,7 +254,7 @@ async function addFolder(
     const name = `${prefix}${entry.name}${entry.isDirectory ? "/" : ""}`;
     await addEntry({ path, name, entry, selection, published }, search);
     const { files, filesMax } = search;
-    if (files.length > filesMax) throw new UsageError(tooManyFilesText(filesMax), "ring client");
+    if (files.length > filesMax) throw new ArgumentError(tooManyFilesText(filesMax));
   }
 }
 
@@ -280,7 +279,7 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
     const inside = reason === "packages" ? undefined : published;
     await addFolder({ folder: path, prefix: name, selection, published: inside }, search);
   } catch (cause) {
-    if (cause instanceof UsageError) throw cause;
+    if (cause instanceof ArgumentError) throw cause;
     search.failures.push({ path, error: localFailure(cause, `put ${quoteText(path)}`) });
   }
 }
@@ -361,7 +360,7 @@ function statIfExists(path: string): Deno.FileInfo | undefined {
  * Removes files with the same name as another one. To the ring, two names are the same if they differ only in how their
  * accents are encoded (Unicode normalization).
  *
- * @throws {UsageError} if two files would get exactly the same name.
+ * @throws {ArgumentError} if two files would get exactly the same name.
  */
 function withoutDoubles(
   { files, failures }: Pick<Search, "files" | "failures">,
@@ -374,7 +373,7 @@ function withoutDoubles(
     if (other === undefined) others.set(name, file);
     else if (other.name === file.name) {
       const both = `${quoteText(other.path)} and ${quoteText(file.path)}`;
-      throw new UsageError(`${both} would both be stored as ${quoteText(name)}`, "ring client");
+      throw new ArgumentError(`${both} would both be stored as ${quoteText(name)}`);
     } else {
       const reason = "the name of another file differs only in how the accents are encoded";
       doubles.push({ path: file.path, error: cannotPut(file.path, reason) });

@@ -1,7 +1,6 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { generateKeyPairSync, hash } from "node:crypto";
 import { dirname } from "node:path";
-import { UsageError } from "../../../lib/cli/errors.ts";
 import { describeFailure } from "../../../lib/cli/failure.ts";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { openDiskStore } from "../../../lib/storage/disk_store.ts";
@@ -9,7 +8,7 @@ import { KnownHashes } from "../../../lib/sync/folder/known_hashes.ts";
 import { findLocalFiles } from "../../../lib/sync/folder/local_files.ts";
 import { openFile } from "../../../lib/sync/folder/read_file.ts";
 import { findOutput, saveFile } from "../../../lib/sync/folder/write_file.ts";
-import { LocalError } from "../../../lib/sync/local_error.ts";
+import { ArgumentError, LocalError } from "../../../lib/sync/local_error.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
 const privateKey = generateKeyPairSync("ed25519").privateKey
@@ -285,8 +284,12 @@ testInDirectory(
     await Deno.writeTextFile(`${folder}/a`, "");
     await Deno.writeTextFile(`${folder}/b/a`, "");
     const twice = () => findLocalFiles([`${folder}/a`, `${folder}/b/a`]);
-    await assertRejects(twice, UsageError, 'would both be stored as "a"');
-    await assertRejects(() => findLocalFiles([folder], { name: "x" }), UsageError, "is a folder");
+    await assertRejects(twice, ArgumentError, 'would both be stored as "a"');
+    await assertRejects(
+      () => findLocalFiles([folder], { name: "x" }),
+      ArgumentError,
+      "is a folder",
+    );
   },
 );
 
