@@ -80,6 +80,11 @@ export class MirrorDice extends Dice {
     if (this.isFirstOrLast) return "rest";
     if (this.id < 4) return "save";
     if (changes.includes(this.#last?.do ?? "") && this.chance(0.4)) return "run";
+    // A person makes room on a laptop, and later wants the files back.
+    const { folder } = this.machines.all.find(({ name }) => name === this.#last?.on) ?? {};
+    if (folder?.ignored[0] !== undefined && this.chance(0.4)) {
+      return folder.typeOf(folder.ignored[0]) === undefined ? "ignore" : "unlink";
+    }
     const weights = [
       ...Object.entries(ringWeights).map(([name, weight]) => ({ name, weight })),
       ...[...machineKinds].map(([name, { weight }]) => ({ name, weight })),
@@ -98,7 +103,7 @@ export class MirrorDice extends Dice {
     }
     const { all } = this.machines;
     const same = all.find(({ name }) => name === this.#last?.on);
-    const machine = same !== undefined && this.chance(0.6) ? same : this.pick(all);
+    const machine = same !== undefined && this.chance(0.7) ? same : this.pick(all);
     const hasFate = (name === "run" || changes.includes(name)) && this.chance(0.3);
     const events = hasFate && { events: this.oneOf("late", "twice", "never") };
     return { ...step, ...{ on: machine.name }, ...kind.choose(this, machine), ...events };
