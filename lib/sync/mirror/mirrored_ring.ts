@@ -201,7 +201,9 @@ export class MirroredRing {
     const live = members.filter(({ status }) => status === "alive");
     this.#remote.useServers([client.address, ...live.map(({ address }) => address)]);
     const isWhole = live.length === members.length;
-    if (digest !== this.#state.fact("digest")) await this.#compareAll(client, { isWhole });
+    // The digest is an earlier one again if a file has come and gone, with its tombstone.
+    const isKnown = digest === this.#state.fact("digest") && this.changed.size === 0;
+    if (!isKnown) await this.#compareAll(client, { isWhole });
     // An older server does not report markers, and an older mirror has not read them: the digest does not tell.
     if (!dryRun) await this.#compareMarkers(client, { isWhole });
     this.#digest = digest;
@@ -211,9 +213,11 @@ export class MirroredRing {
 
   async #compareAll(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {
     const missing = new Set(this.#state.names());
+    const outdated = new Map(this.changed);
     for await (const record of client.list(this.#prefix, { tombstones: true })) {
       const name = this.localName(record);
       missing.delete(name);
+      outdated.delete(name);
       const synced = this.#state.find(name);
       if (isWhole && synced !== undefined && record.stamp < synced.stamp) {
         // No server has the newer version any more: all were restored from a backup. So the newer file wins.
@@ -221,13 +225,15 @@ export class MirroredRing {
       }
       this.#note(record);
     }
-    if (!isWhole) return;
-    // The tombstones were dropped (`ring gc`); or the ring has lost these files.
+    for (const [name, record] of outdated) {
+      if (this.changed.get(name) === record) this.changed.delete(name);
+    }
+    // The tombstones were dropped (`ring gc`); or the ring has lost these files, or this server has not got them yet.
     for await (const { name, newest } of this.#newestVersions(client, missing)) {
       const { stamp = "" } = this.#state.find(name) ?? {};
-      if (newest !== undefined && newest.stamp >= stamp) {
+      if (newest !== undefined && newest.stamp >= stamp && (isWhole || newest.deleted)) {
         this.changed.set(name, { ...newest, deleted: true });
-      } else this.#forget(name);
+      } else if (isWhole) this.#forget(name);
     }
   }
 
