@@ -9,6 +9,7 @@
  * a conditional write, so it does not overwrite what others have changed in the meantime.
  */
 import { commandTime } from "../protocol/records/command_id.ts";
+import { commandKindOf, undoneBy } from "../protocol/records/command_kind.ts";
 import { factOf } from "../protocol/records/facts.ts";
 import { isLongerThan } from "../protocol/records/name.ts";
 import {
@@ -152,12 +153,6 @@ interface FoundCommand {
 
 /** A command with its origin. `time` is that of its last write, in milliseconds since 1970. */
 type DatedCommand = FoundCommand & Origin & { readonly time: number };
-
-/** The description of an undo in the log. It contains the ID of the command that was undone. */
-const undoPattern = /^undo ([0-9a-z]{10})$/;
-
-/** The description of a move in the log: of `ring move`, of WebDAV or of the page. It contains the old name first. */
-const movePattern = /^(?:move|rename) (.+)$/;
 
 /** Reads the history of one store. */
 export class History {
@@ -416,9 +411,10 @@ export class History {
         (source.record.modified ?? 0) > stampMillis(copy.stamp);
     }
     // Older versions of this program write only the words of the command.
-    return same.some((version) =>
-      !folderOf(files, movePattern.exec(originOf(version).what ?? "")?.[1] ?? "").hasRecords
-    );
+    return same.some((version) => {
+      const kind = commandKindOf(originOf(version));
+      return kind.type === "move" && !folderOf(files, kind.names).hasRecords;
+    });
   }
 
   /** Whether an undo of this command was interrupted: then some of its writes are still current. */
@@ -536,7 +532,7 @@ export class History {
   async *#lastOf(client: string): AsyncGenerator<DatedCommand> {
     const undoneIds = new Set<string>();
     for await (const { id, before, time, by, what = "" } of this.#commands()) {
-      const [, undone] = undoPattern.exec(what) ?? [];
+      const undone = undoneBy({ what });
       if (undone !== undefined) {
         if (!undoneIds.has(id)) undoneIds.add(undone);
       } else if (by !== undefined && isSameMachine(by, client)) {
@@ -570,10 +566,11 @@ function isSameMachine(a: string, b: string): boolean {
 
 /** Explains how to take back a command that has no steps for an undo; `undefined` for all others. */
 function howToTakeBack(what: string): string | undefined {
-  const [, verb, names] = /^(purge|private|public) (.*)$/.exec(what) ?? [];
-  if (verb === undefined) return undefined;
-  if (verb === "purge") return "which cannot be undone; `ring log` shows the others";
-  return `which \`ring ${verb === "private" ? "public" : "private"} ${names}\` takes back`;
+  const kind = commandKindOf({ what });
+  if (kind.type === "purge") return "which cannot be undone; `ring log` shows the others";
+  if (kind.type !== "private" && kind.type !== "public") return undefined;
+  const opposite = kind.type === "private" ? "public" : "private";
+  return `which \`ring ${opposite} ${kind.names}\` takes back`;
 }
 
 function refused(status: 404 | 409 | 410, error: string): PlanAnswer {
@@ -719,7 +716,7 @@ function mayHaveWritten({ id, from }: Pick<LoggedCommand, "id" | "from">, time: 
 
 /** Whether a write may have copied or moved its content from a bucket. */
 function mayBeCopy(record: FileRecord): boolean {
-  return factOf(record, "from") !== undefined || movePattern.test(originOf(record).what ?? "");
+  return factOf(record, "from") !== undefined || commandKindOf(originOf(record)).type === "move";
 }
 
 /** Steps for one answer. */
