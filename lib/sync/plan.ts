@@ -61,3 +61,14 @@ export function findMissing(
   const names = new Set(files.map(({ name }) => name.normalize()));
   return records.filter(({ name }) => !names.has(name.normalize()) && !isKept(name));
 }
+
+/** Whether so many deletions may be a mistake: everything, or more than half of the files. */
+export function isDrasticDeletion(
+  { deleted, ringFiles, localFiles }: {
+    readonly deleted: number;
+    readonly ringFiles: number;
+    readonly localFiles: number;
+  },
+): boolean {
+  return deleted > 0 && (localFiles === 0 || deleted * 2 > ringFiles);
+}

@@ -6,6 +6,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket, canUndo } from "../../sync/places.ts";
+import { isDrasticDeletion } from "../../sync/plan.ts";
 import { deployOf } from "../../sync/send/compare_again.ts";
 import { deleteMarked, listMarked, type MarkedFolder } from "../../sync/send/marked_folders.ts";
 import { send, type SendOptions } from "../../sync/send/send.ts";
@@ -127,17 +128,6 @@ export interface Deletions {
   /** How many files the local folder has. */
   readonly localFiles: number;
   readonly status: StatusAnswer;
-}
-
-/** Whether so many deletions may be a mistake: everything, or more than half of the files. */
-export function isDrasticDeletion(
-  { deleted, ringFiles, localFiles }: {
-    readonly deleted: number;
-    readonly ringFiles: number;
-    readonly localFiles: number;
-  },
-): boolean {
-  return deleted > 0 && (localFiles === 0 || deleted * 2 > ringFiles);
 }
 
 /**

@@ -1,0 +1,394 @@
+/**
+ * A backup: makes a local folder equal to the ring.
+ *
+ * - The folder has the files, so people can read them without a ring. The rest is in the list of the
+ *   backup (`backup_list.ts`), with the SHA-256 of each file.
+ * - The next backup gets only files whose SHA-256 has changed. If the list does not tell what a local file has, as after
+ *   an interrupted backup, the file is read.
+ * - With `--keep`, each backup has a folder of its own (`kept_backups.ts`).
+ *
+ * Not in a backup: files in buckets, keys, mounts, locks, previews, and older versions.
+ */
+import { dirname, join } from "node:path";
+import type { Remote } from "../../client/remote.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { optional } from "../../protocol/field.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { emptySha256 } from "../../ring/file_record.ts";
+import { diskError } from "../../storage/disk_error.ts";
+import { StoreFullError } from "../../storage/store.ts";
+import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
+import { writePrivateList } from "../folder/private_list.ts";
+import { hashFile } from "../folder/read_file.ts";
+import { removeAtInterrupt } from "../folder/write_file.ts";
+import { LocalError, localFailure } from "../local_error.ts";
+import { isDrasticDeletion } from "../plan.ts";
+import { currentVersion, receive } from "../receive.ts";
+import type { Progress, Report } from "../report.ts";
+import { findRecord } from "../ring_files.ts";
+import { countText, numberText, sizeText } from "../words.ts";
+import { type BackedFile, readBackupList, writeBackupList } from "./backup_list.ts";
+import { backedFile, listRing, placeFiles } from "./backup_records.ts";
+import { beginBackup, closeFolder, finishBackup, listBackups } from "./kept_backups.ts";
+
+/** A file is saved under this name in the folder of the backup until it is complete. */
+const partName = ".ring-0.part";
+
+/** The names of incomplete files, also those of `saveFile`. */
+const partNames = /^\.ring-[0-9a-f]+\.part$/;
+
+/** Dates of files that differ by less are equal: some disks store only even seconds. */
+const dateMsMax = 2000;
+
+/** How often a file is fetched while others change it at the same time. */
+const roundsMax = 5;
+
+/** Only the owner has access to a new backup: it also has the private files. */
+const folderMode = 0o700;
+
+/** Collects the files that were fetched, and those that have failed. */
+export interface BackupTally {
+  readonly files: Record<string, unknown>[];
+  fail(file: { readonly name: string }, error: unknown): void;
+}
+
+/** The options of {@linkcode makeBackup}. */
+export interface BackupOptions {
+  readonly folder: string;
+  /** How many backups are kept, each in a folder of its own. */
+  readonly keep: number | undefined;
+  /** Whether the backup may lose most of its files. */
+  readonly yes: boolean;
+  readonly tally: BackupTally;
+}
+
+/** A finished backup. */
+export interface MadeBackup {
+  /** With `keep`, a folder within the one of the options. */
+  readonly folder: string;
+  /** How many files it has, or should have; without the ring's own. */
+  readonly fileCount: number;
+  /** The size of the files that were fetched. */
+  readonly bytes: number;
+  /** The names of the files that were removed. */
+  readonly deleted: readonly string[];
+}
+
+/** Makes a folder equal to the ring. */
+export async function makeBackup(
+  context: Remote & Report,
+  { folder, keep, yes, tally }: BackupOptions,
+): Promise<MadeBackup> {
+  await makeFolder(folder);
+  using _lock = lockFolder(folder);
+  const backup = new Backup(context, {
+    folder: keep === undefined ? folder : await beginBackup(folder),
+    tally,
+  });
+  const result = await backup.update({ yes });
+  return {
+    ...result,
+    folder: keep === undefined ? folder : finishBackup(folder, { keep, now: Date.now() }),
+  };
+}
+
+async function makeFolder(path: string): Promise<void> {
+  try {
+    await Deno.mkdir(path, { recursive: true, mode: folderMode });
+  } catch (cause) {
+    throw localFailure(cause, `create the folder ${quoteText(path)}`);
+  }
+}
+
+/** Keeps a second backup out until the returned folder is closed, or the process ends. */
+function lockFolder(path: string): Disposable {
+  // Windows opens no folders.
+  if (Deno.build.os === "windows") return { [Symbol.dispose]() {} };
+  const folder = Deno.openSync(path);
+  if (folder.tryLockSync(true)) return folder;
+  folder.close();
+  throw new LocalError(`Another \`ring backup\` is writing to ${quoteText(path)}`);
+}
+
+/** A folder that becomes equal to the ring. */
+class Backup {
+  readonly #context: Remote & Report;
+  readonly #folder: string;
+  /** The files as they will be in the list, by their names. */
+  readonly #files = new Map<string, BackedFile>();
+  readonly #tally: BackupTally;
+  #bytes = 0;
+
+  constructor(
+    context: Remote & Report,
+    { folder, tally }: { readonly folder: string; readonly tally: BackupTally },
+  ) {
+    this.#context = context;
+    this.#folder = folder;
+    this.#tally = tally;
+  }
+
+  async update({ yes }: { readonly yes: boolean }): Promise<Omit<MadeBackup, "folder">> {
+    this.#removeParts();
+    const before = await readBackupList(this.#folder) ?? await this.#begin();
+    const ring = await this.#context.ask(listRing);
+    const disk = await findDiskRules(this.#folder);
+    const files = placeFiles(ring.records, disk);
+    const paths = new Set(files.map(({ path }) => path));
+    const old = before.filter(({ path, text }) => text === undefined && !paths.has(path));
+    if (!yes) this.#assertIntended(before, files);
+    for (const { path } of old) this.#remove(path);
+    const wanted = await this.#compare(files, before);
+    if (wanted.length > 0) await this.#writeList();
+    // First: `ring put` also keeps the files of an interrupted backup private.
+    await writePrivateList(this.#folder, {
+      places: ring.places.map((place) => this.#files.get(place)?.path ?? pathOn(disk, place)),
+      from: "",
+    });
+    await this.#get(wanted);
+    this.#makeFolders(disk);
+    await this.#writeList();
+    for (const sentence of ring.missing) this.#context.remark(sentence);
+    const { length: fileCount } = [...this.#files.values()].filter(({ text }) =>
+      text === undefined
+    );
+    return { fileCount, bytes: this.#bytes, deleted: old.map(({ name }) => name) };
+  }
+
+  /** Removes what is left of a backup that was killed. */
+  #removeParts(): void {
+    for (const { name } of Deno.readDirSync(this.#folder)) {
+      if (partNames.test(name)) Deno.removeSync(join(this.#folder, name));
+    }
+  }
+
+  /** Begins a backup in an empty folder. */
+  async #begin(): Promise<readonly BackedFile[]> {
+    for (const { name } of Deno.readDirSync(this.#folder)) {
+      const hint = listBackups(this.#folder).length === 0
+        ? "use a new folder"
+        : "to go on with the backups in it, add --keep";
+      throw new LocalError(
+        `Cannot back up to ${quoteText(this.#folder)}: it has other files, such as ` +
+          `${quoteText(name)}; ${hint}`,
+      );
+    }
+    closeFolder(this.#folder);
+    await this.#writeList();
+    return [];
+  }
+
+  /**
+   * Throws if the ring has lost most of its files: perhaps it was set up again, or somebody has deleted them. A new build
+   * of a site may give most files other names, and is no such loss.
+   */
+  #assertIntended(before: readonly BackedFile[], files: readonly BackedFile[]): void {
+    const [had, has] = [before, files].map((list) =>
+      list.filter(({ text }) => text === undefined).length
+    );
+    if (had === undefined || has === undefined) return;
+    if (!isDrasticDeletion({ deleted: had - has, ringFiles: had, localFiles: has })) return;
+    throw new LocalError(
+      `The backup stays as it is: it has ${countText(had, ["file", "files"])}, and the ring only ` +
+        `${numberText(has)}. If that is right, add --yes; to bring the files back: ` +
+        `ring restore / --from ${this.#folder}`,
+    );
+  }
+
+  /** Finds the files that the folder does not have yet. */
+  async #compare(
+    files: readonly BackedFile[],
+    before: readonly BackedFile[],
+  ): Promise<readonly BackedFile[]> {
+    const known = new Map(before.map((file) => [file.path, file]));
+    const wanted: BackedFile[] = [];
+    for (const file of files) {
+      const found = await this.#find(file, known.get(file.path));
+      this.#files.set(file.name, found ?? { ...file, isPending: true });
+      if (found === undefined) wanted.push(file);
+    }
+    return wanted;
+  }
+
+  /** The file, if the folder has it with this content. */
+  async #find(file: BackedFile, known: BackedFile | undefined): Promise<BackedFile | undefined> {
+    if (file.text !== undefined) {
+      if (file.sha256 === emptySha256) return file;
+      const isSame = known?.sha256 === file.sha256 && known.text !== undefined;
+      return isSame ? { ...file, ...optional("text", known.text) } : undefined;
+    }
+    const path = join(this.#folder, file.path);
+    const info = statOf(path);
+    if (info?.isFile !== true || info.size !== file.size) return undefined;
+    const isKnown = known !== undefined && !known.isPending && hasDate(info, known.modified);
+    const sha256 = isKnown ? known.sha256 : await hashFile(path, info.size);
+    if (sha256 !== file.sha256) return undefined;
+    if (!hasDate(info, file.modified)) {
+      // Earlier backups may have the same file by a hard link, and keep its date.
+      const part = join(this.#folder, partName);
+      await Deno.copyFile(path, part);
+      this.#place(part, file);
+    }
+    return file;
+  }
+
+  /** Moves a complete file to its place. */
+  #place(part: string, { path, modified }: BackedFile): void {
+    const place = join(this.#folder, path);
+    Deno.utimeSync(part, new Date(), new Date(modified));
+    Deno.mkdirSync(dirname(place), { recursive: true });
+    Deno.renameSync(part, place);
+  }
+
+  /** Gets files. If others change some of them meanwhile, gets those again. */
+  async #get(wanted: readonly BackedFile[]): Promise<void> {
+    const totalBytes = wanted.reduce((sum, { size }) => sum + size, 0);
+    const progress = this.#context.progress("get", { totalBytes, totalFiles: wanted.length });
+    try {
+      for (let [files, rounds] = [wanted, 1]; files.length > 0; rounds++) {
+        const changed = await this.#receive(files, progress);
+        if (rounds === roundsMax) {
+          for (const { name } of changed) {
+            this.#tally.fail({ name }, new LocalError(`${quoteText(name)} changes all the time`));
+          }
+          return;
+        }
+        files = await this.#lookAgain(changed);
+      }
+    } finally {
+      progress.clear();
+    }
+  }
+
+  /** Gets files. Returns those that have another content than expected. */
+  async #receive(files: readonly BackedFile[], progress: Progress): Promise<readonly BackedFile[]> {
+    const part = join(this.#folder, partName);
+    using _ = removeAtInterrupt(() => part);
+    const changed: BackedFile[] = [];
+    const options = { request: currentVersion, temporaryPath: () => part, progress };
+    for await (const result of receive(this.#context, files, options)) {
+      const { file } = result;
+      try {
+        if (result.type === "failed") throw result.error;
+        // One of the ring's own files is only text in the list.
+        const saved = file.text === undefined
+          ? file
+          : { ...file, text: new TextDecoder().decode(Deno.readFileSync(part)) };
+        if (file.text === undefined) this.#place(part, file);
+        const { sha256 } = result.answer;
+        if (sha256 === file.sha256) this.#note(saved);
+        else changed.push({ ...saved, sha256 });
+      } catch (error) {
+        if (error instanceof RingError && error.kind === "notFound") this.#forget(file);
+        else this.#failToSave(file, error);
+      }
+    }
+    return changed;
+  }
+
+  /** Reports a file that was not saved. If the disk is full, throws: no other file is tried. */
+  #failToSave({ name, path }: BackedFile, error: unknown): void {
+    if (!(error instanceof RingError) && diskError("write", error) instanceof StoreFullError) {
+      throw new LocalError(
+        `The disk with ${quoteText(this.#folder)} is full. Make room, and run the command ` +
+          "again: it goes on where it has stopped",
+      );
+    }
+    this.#tally.fail({ name }, localFailure(error, `write ${quoteText(join(this.#folder, path))}`));
+  }
+
+  /** Looks up files that others have changed. Returns those that have to be fetched again. */
+  async #lookAgain(changed: readonly BackedFile[]): Promise<readonly BackedFile[]> {
+    if (changed.length === 0) return [];
+    return await this.#context.ask(async (client) => {
+      const wanted: BackedFile[] = [];
+      for (const got of changed) {
+        const record = await findRecord(client, got.name);
+        if (record === undefined) {
+          this.#forget(got);
+          continue;
+        }
+        const file = { ...backedFile(record), path: got.path, ...optional("text", got.text) };
+        if (file.sha256 !== got.sha256) wanted.push(file);
+        else {
+          const path = join(this.#folder, file.path);
+          if (file.text === undefined) Deno.utimeSync(path, new Date(), new Date(file.modified));
+          this.#note(file);
+        }
+      }
+      return wanted;
+    });
+  }
+
+  /** Notes that a file is in the backup now. */
+  #note(file: BackedFile): void {
+    this.#files.set(file.name, file);
+    const { name, path, size, sha256, text } = file;
+    if (text !== undefined) return;
+    this.#bytes += size;
+    this.#tally.files.push({ name, path, size, sha256 });
+    this.#context.printFile(`got ${name} ${sizeText(size)}`);
+  }
+
+  /** Leaves out a file that was deleted in the ring meanwhile. */
+  #forget({ name, path, text }: BackedFile): void {
+    this.#files.delete(name);
+    if (text === undefined) this.#remove(path);
+  }
+
+  /** Removes a file, and the folders that are empty then. */
+  #remove(path: string): void {
+    try {
+      Deno.removeSync(join(this.#folder, path));
+    } catch (error) {
+      const isGone = error instanceof Deno.errors.NotFound ||
+        error instanceof Deno.errors.NotADirectory;
+      if (!isGone) throw localFailure(error, `delete ${quoteText(join(this.#folder, path))}`);
+    }
+    for (let parent = dirname(path); parent !== "."; parent = dirname(parent)) {
+      try {
+        Deno.removeSync(join(this.#folder, parent));
+      } catch {
+        // It has other files.
+        return;
+      }
+    }
+  }
+
+  /** Creates the folders that are empty in the ring. */
+  #makeFolders(disk: DiskRules): void {
+    for (const name of this.#files.keys()) {
+      const place = placeOf(name);
+      if (!place?.endsWith("/")) continue;
+      const path = join(this.#folder, pathOn(disk, place.slice(0, -1)));
+      try {
+        Deno.mkdirSync(path, { recursive: true });
+      } catch (error) {
+        // A file of the same name is in the way: the list still has the folder.
+        if (!(error instanceof Deno.errors.AlreadyExists)) {
+          this.#tally.fail({ name }, localFailure(error, `create the folder ${quoteText(path)}`));
+        }
+      }
+    }
+  }
+
+  async #writeList(): Promise<void> {
+    await writeBackupList(this.#folder, this.#files.values());
+  }
+}
+
+function statOf(path: string): Deno.FileInfo | undefined {
+  try {
+    return Deno.lstatSync(path);
+  } catch (error) {
+    const isMissing = error instanceof Deno.errors.NotFound ||
+      error instanceof Deno.errors.NotADirectory;
+    if (isMissing) return undefined;
+    throw localFailure(error, `read ${quoteText(path)}`);
+  }
+}
+
+function hasDate({ mtime }: Deno.FileInfo, modified: number): boolean {
+  return mtime !== null && Math.abs(mtime.getTime() - modified) < dateMsMax;
+}
