@@ -152,7 +152,7 @@ export class Machine implements Host {
     const names = [...new Set([...here.keys(), ...there.keys()])];
     for (const name of names) {
       const [content, file] = [here.get(name), there.get(name)];
-      if (content === file?.content || this.folder.isIgnored(name)) continue;
+      if (content === file?.content || this.folder.isIgnored(name) || isUnfinished(name)) continue;
       const isUntold = this.#untold.has(name) || this.#heard.get(name)?.stamp !== file?.stamp;
       if (isUntold && !hasRested) continue;
       const isLocalCopy = file === undefined && isConflictCopy(name) &&
@@ -166,4 +166,26 @@ export class Machine implements Host {
       } in the ring`;
     }
   }
+
+  /** Describes what is wrong with the report for `ring status`, after a rest. */
+  *reportErrors(): Generator<string> {
+    const { state, stuck = [], stuckCount = 0 } = this.#mirror?.report ?? {};
+    const here = [...this.folder.files.keys()];
+    const unfinished = here.filter((name) => isUnfinished(name) && !this.folder.isIgnored(name));
+    const named = stuck.map(({ name }) => name);
+    for (const name of stuckCount === named.length ? unfinished : []) {
+      if (!named.includes(name)) yield `does not report that ${name} stays behind`;
+    }
+    const all = [...here, ...this.#ring.files.keys()];
+    for (const { name, reason } of stuck) {
+      const clashes = this.folder.typeOf(name) === "folder" ||
+        all.some((other) => name.startsWith(`${other}/`) || other.startsWith(`${name}/`));
+      if (!unfinished.includes(name) && !clashes) yield `reports: ${reason}`;
+    }
+    if (state !== (stuckCount === 0 ? "current" : "stuck")) yield `reports the state ${state}`;
+  }
+}
+
+function isUnfinished(name: string): boolean {
+  return name.endsWith(".part");
 }

@@ -4,7 +4,8 @@
  *
  * 1. A saved content disappears, although no person has replaced or deleted it. Each save has a new content. It has to be
  *    a file in the ring or in a folder: a version is not enough, as it ends.
- * 2. A mirror says that it is equal with the ring, and is not. After a rest, that also holds for what it has said earlier.
+ * 2. A mirror says that it is equal with the ring, and is not. After a rest, that also holds for what it has said earlier,
+ *    and its report names exactly the files that stay behind.
  *
  * One mirror runs at a time, in virtual time (`mirror_process.ts`), with the events that the history chooses
  * (`watched_disk.ts`).
@@ -170,6 +171,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
     }
     for (const machine of working) {
       for (const text of machine.differences({ hasRested: true })) {
+        this.#unequal.push(`${machine.name} is at rest, but ${text}`);
+      }
+      for (const text of machine.reportErrors()) {
         this.#unequal.push(`${machine.name} is at rest, but ${text}`);
       }
     }

@@ -73,4 +73,25 @@ export const mirrorBugs: readonly PlantedBug[] = [
     find: "const isEmpty = ",
     replace: "const isEmpty = false && ",
   },
+  {
+    name: "a mirror takes the files of a backup without its state for saves",
+    rule: "saves",
+    file: "lib/sync/mirror/restored_files.ts",
+    find: "if (!isFromBackup) return false;",
+    replace: "return false;",
+  },
+  {
+    name: "a mirror is silent about a finished file that ends in .part",
+    rule: "equal",
+    file: "lib/sync/mirror/mirrored_folder.ts",
+    find: 'reason === "unfinished"',
+    replace: "false",
+  },
+  {
+    name: "a mirror reports that it is behind, and never that it has caught up",
+    rule: "equal",
+    file: "lib/sync/mirror/reporter.ts",
+    find: "isIdle ? undefined :",
+    replace: "false ? undefined :",
+  },
 ];

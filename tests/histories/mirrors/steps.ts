@@ -18,7 +18,7 @@ import type { Step } from "../script.ts";
 import { kinds } from "../steps/kinds.ts";
 import type { Plan, Scene } from "../steps/step.ts";
 import type { MirrorDice } from "./dice.ts";
-import { contentIn, ignoreFile, stateFolder } from "./folder.ts";
+import { contentIn, type Copy, type Folder, ignoreFile, stateFolder } from "./folder.ts";
 import type { Machine, Stretch } from "./machine.ts";
 import type { MachineName, Machines } from "./machines.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -293,6 +293,44 @@ const restoreFolder: MachineKind<Restore> = {
   },
 };
 
+/** Saves two files twice, and restores both from a backup without the state, while the mirror runs. */
+const restoreFiles: MachineKind<{ readonly rounds: readonly (readonly Content[])[] }> = {
+  weight: 2,
+  choose: (dice) => ({ rounds: [0, 1].map(() => [dice.content(), dice.content()]) }),
+  plan(step, scene) {
+    const { machines, machine } = scene;
+    if (!machine.isWorking || !machine.isOnline) return undefined;
+    const nameAt = (index: number) => `restored${step.id}-${index}.txt`;
+    async function* turns() {
+      let backup: Copy | undefined;
+      for (const contents of step.rounds) {
+        for (const [index, content] of contents.entries()) {
+          await save.plan({ ...step, name: nameAt(index), content }, scene)?.run();
+        }
+        backup ??= new Map(
+          [...machine.folder.copy()].filter(([path]) => [0, 1].map(nameAt).includes(path)),
+        );
+        yield* machines.run(machine, { ms: 3000 });
+        if (
+          contents.some((content, index) => machines.files.get(nameAt(index))?.content !== content)
+        ) return;
+      }
+      say(scene, step, `cp -a backup/restored${step.id}-* ${step.on}`);
+      const act = (folder: Folder) => folder.overwrite(backup ?? new Map());
+      machines.change(machine, { act, events: undefined, isKept: () => true });
+      yield* machines.run(machine, { ms: 3000 });
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Saves a file with the name of an unfinished download. It stays on its machine. */
+const download: MachineKind<Save> = {
+  weight: 2,
+  choose: (dice) => ({ name: `download${dice.id}.part`, content: dice.content() }),
+  plan: save.plan,
+};
+
 /** Deletes the state of a mirror. */
 const dropState: MachineKind = {
   weight: 1,
@@ -391,7 +429,7 @@ const rest: MachineKind<{ readonly isAll?: true }> = {
 /** The kinds of steps of the machines, by the names that scripts use. */
 export const machineKinds: ReadonlyMap<string, MachineKind> = new Map(Object.entries<MachineKind>({
   ...{ save, rename, unlink, makeFolder, dropFolder, ignore, copyFolder, restoreFolder, dropState },
-  ...{ start, stop, offline, online, run, rest },
+  ...{ restoreFiles, download, start, stop, offline, online, run, rest },
 }));
 
 /** Plans any step of a history with mirrors; `undefined` if it makes no sense now. */
