@@ -6,20 +6,22 @@
  * any new file. Other mirrors leave it out (`excluded_names.ts`), so that no site shows it.
  */
 import { basename, extname } from "node:path";
-import type { RingClient } from "../../client/client.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { hashFile, openFile } from "../folder/read_file.ts";
+import { hashFile } from "../folder/read_file.ts";
 import { hostName } from "../host_name.ts";
 import { LocalError } from "../local_error.ts";
+import { currentVersion, receive } from "../receive.ts";
+import { FileChangedError } from "../send/put_file.ts";
+import { sendAll } from "../send/send.ts";
+import type { Upload } from "../send/step.ts";
 import { dateText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { copyChecked } from "./local_bodies.ts";
 import { exists, parentOf } from "./local_tree.ts";
-import { download, FileChangedError } from "./transfers.ts";
 
 /** The longest name of a file on most disks, and the longest ending that a copy keeps, in bytes. */
 const nameBytesMax = 255;
@@ -77,14 +79,11 @@ export class ConflictCopies {
   }
 
   /** Keeps the current file of the ring, which loses against the file of the folder. */
-  keepRemote(
-    client: RingClient,
-    { name, record }: { readonly name: string; readonly record: FileRecord },
-  ): Promise<string> {
-    const { tree, ring, place } = this.#parts;
+  keepRemote(name: string, record: FileRecord): Promise<string> {
+    const { remote, report, tree, ring, place } = this.#parts;
     const { sha256, modified = stampMillis(record.stamp) } = record;
     const write = async (path: string, copy: string) => {
-      if (!await download(client, record, path)) return false;
+      if (!await this.#download(record, path)) return false;
       if (tree.traits.keepsModes) {
         // A file that only its owner can read gets no copy that others can.
         Deno.chmodSync(path, (Deno.statSync(tree.pathOf(name)).mode ?? 0o600) & 0o777);
@@ -93,15 +92,27 @@ export class ConflictCopies {
       await file.sync();
       if (!place.isPrivate || !isFromGuest(record)) return true;
       // Sent as a new file, a guest's page would run as one of the owner's.
-      using source = await openFile(path);
-      await client.put(ring.nameInRing(copy), {
-        ...{ size: source.size, body: source.body, modified },
-        ...{ source: record.name, replaces: "", mirrored: true },
-      });
+      Deno.utimeSync(path, new Date(), new Date(modified));
+      const upload: Upload = {
+        ...{ type: "upload", name: ring.nameInRing(copy), path, size: record.size },
+        ...{ renamedFrom: record.name, replaces: "", mirrored: {} },
+      };
+      await sendAll(remote, [upload], { mode: "alone", report });
       return true;
     };
     const loser = { sha256, modified, machine: originOf(record).by ?? "unknown" };
     return this.#keep(name, { loser, record, write });
+  }
+
+  /** Downloads a file to `path`. Returns whether the ring still has this content. */
+  async #download(record: FileRecord, path: string): Promise<boolean> {
+    const { remote, writer } = this.#parts;
+    const options = { request: currentVersion, temporaryPath: () => writer.newTemporaryPath() };
+    for await (const result of receive(remote, [record], options)) {
+      if (result.type === "failed") throw result.error;
+      if (result.answer.sha256 === record.sha256) Deno.renameSync(result.path, path);
+    }
+    return exists(path);
   }
 
   /** `write` returns whether it has written the loser to a temporary path. `record` gives the executable bit. */

@@ -1,8 +1,11 @@
 /** Carries out the changes of the folder. */
-import type { RingClient } from "../../client/client.ts";
+import { foldersOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import { hashFile, openFile } from "../folder/read_file.ts";
+import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
+import { hashFile } from "../folder/read_file.ts";
+import { currentVersion, receive, type Received } from "../receive.ts";
+import { FileChangedError } from "../send/put_file.ts";
+import { sendAll } from "../send/send.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
@@ -10,8 +13,15 @@ import { removeEmptied } from "./empty_folders.ts";
 import { exists } from "./local_tree.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
 import { conflictText } from "./ring_changes.ts";
+import { uploadOf } from "./ring_steps.ts";
 import type { FileFacts } from "./state.ts";
-import { download, FileChangedError, inParallel, upload } from "./transfers.ts";
+import { TaskQueue } from "./task_queue.ts";
+
+/** How many files are copied on this machine at the same time. */
+const copiesAtOnceMax = 16;
+
+/** How many connections get large files at the same time: each waits for the disk after a file. Small files share one more. */
+const lanesMax = 8;
 
 /** Changes the folder as the ring has changed. */
 export class FolderChanges {
@@ -27,7 +37,7 @@ export class FolderChanges {
 
   /** Carries out some steps. Those that fail are planned again later. */
   async carryOut(steps: readonly FolderStep[], contents: Contents): Promise<void> {
-    const { remote, report, path } = this.#parts;
+    const { report, path } = this.#parts;
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");
     const sources = new Set(gets.map(({ from }) => from));
@@ -47,11 +57,24 @@ export class FolderChanges {
       ({ name }) => sources.has(name) ? "last" : "first",
     );
     for (const step of first) await attempt(step, () => this.#erase(step, { contents, isAlone }));
-    await inParallel(
-      remote,
-      gets,
-      (client, step) => attempt(step, () => this.#get(client, step, contents)),
-    );
+    const wanted: Get[] = [];
+    const queue = new TaskQueue(copiesAtOnceMax);
+    await Promise.all(gets.map((step) =>
+      queue.run(() =>
+        attempt(step, async () => {
+          const result = await this.#getHere(step, contents);
+          if (result === "wanted") wanted.push(step);
+          return result === true;
+        })
+      )
+    ));
+    await this.#download(wanted, (result) =>
+      attempt(result.file, () => {
+        if (result.type === "failed") throw result.error;
+        const { file: step, path, answer } = result;
+        // If the ring has a newer version by now, the next plan gets that.
+        return answer.sha256 === step.record.sha256 && this.#place(step, { path, contents });
+      }));
     for (const step of last) {
       await attempt(step, () => this.#erase(step, { contents, isAlone: false }));
     }
@@ -60,16 +83,80 @@ export class FolderChanges {
     }
   }
 
-  /** Returns whether the folder has the file now. */
-  async #get(client: RingClient, step: Get, contents: Contents): Promise<boolean> {
-    const { report, writer, state } = this.#parts;
-    const { name, record, keep } = step;
+  /** Gets a file without a download. Returns whether the folder has it now, or that its content is `wanted` from the ring. */
+  async #getHere(step: Get, contents: Contents): Promise<boolean | "wanted"> {
+    const { tree, writer, bodies } = this.#parts;
+    const { name, record, keep, from } = step;
     const here = contents.get(name);
     if (keep) await this.#keepLoser(step, contents);
-    const facts = here?.sha256 === record.sha256
-      ? writer.changeMode(record, { name, facts: here.facts })
-      : await this.#replace(client, step, contents);
-    if (facts === undefined) return false;
+    if (here?.sha256 === record.sha256) {
+      const facts = writer.changeMode(record, { name, facts: here.facts });
+      return facts !== undefined && this.#noteGot(step, facts);
+    }
+    const path = writer.newTemporaryPath();
+    try {
+      const source = contents.get(from ?? "");
+      const isMoved = from !== undefined && source !== undefined &&
+        writer.take(from, { facts: source.facts, path });
+      // Creates no folder yet: the download may not happen.
+      const isBlocked = (folder: string) => !["folder", "absent"].includes(tree.look(folder).type);
+      if (foldersOf(name).some(isBlocked) && !this.#makeFolders(name)) return false;
+      if (!isMoved && !await bodies.copyBody(record, path)) return "wanted";
+      return this.#place(step, { path, contents });
+    } finally {
+      if (exists(path)) Deno.removeSync(path);
+    }
+  }
+
+  /** Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not overlap with them. */
+  async #download(
+    steps: readonly Get[],
+    use: (result: Received<Get>) => Promise<void>,
+  ): Promise<void> {
+    const { remote, writer } = this.#parts;
+    let largeCount = 0;
+    const lanes = Map.groupBy(
+      steps,
+      ({ record }) => record.size <= inlineBytesMax ? "small" : largeCount++ % lanesMax,
+    );
+    const results = await Promise.allSettled(
+      lanes.values().map(async (files) => {
+        const received = receive(remote, files, {
+          request: (client, { record }) => currentVersion(client, record),
+          temporaryPath: () => writer.newTemporaryPath(),
+          syncsLarge: true,
+        });
+        for await (const result of received) await use(result);
+      }),
+    );
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  /** Puts the complete file at `path` in its place. Returns whether that was possible. */
+  #place(step: Get, { path, contents }: { path: string; contents: Contents }): boolean {
+    const { name, record } = step;
+    if (!this.#makeFolders(name)) return false;
+    const facts = this.#parts.writer.place(record, {
+      name,
+      path,
+      replaces: contents.get(name)?.facts,
+    });
+    // Somebody has changed the file meanwhile. The ring still has the other content.
+    if (facts === undefined) throw new FileChangedError(name);
+    return this.#noteGot(step, facts);
+  }
+
+  /** Creates the folders of a file. Returns whether nothing is in the way. */
+  #makeFolders(name: string): boolean {
+    const obstacle = this.#parts.writer.makeFolders(name);
+    if (obstacle !== undefined) this.#books.noteObstacle(name, obstacle);
+    return obstacle === undefined;
+  }
+
+  /** Notes that the folder has the file of the ring, and prints it. */
+  #noteGot(step: Get, facts: FileFacts): true {
+    const { report, state } = this.#parts;
+    const { name, record, keep } = step;
     const wasOwn = state.findFile(name)?.isOwn === true;
     const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn: false };
     this.#books.noteEqual(name, record, file);
@@ -84,7 +171,7 @@ export class FolderChanges {
 
   /** Keeps the file of the folder as a copy, and as the version before the one that wins. */
   async #keepLoser(step: Get, contents: Contents): Promise<void> {
-    const { remote, path, tree, notes } = this.#parts;
+    const { remote, report, path, tree, ring, notes } = this.#parts;
     const { name, record } = step;
     const here = contents.get(name);
     if (here === undefined || here.facts.size === 0) {
@@ -97,40 +184,14 @@ export class FolderChanges {
       ...{ sha256: here.sha256, modified: here.facts.modified },
     });
     const command = remote.another(`mirror ${path}${conflictText}${name}`);
-    const options = { before: record.stamp };
-    await command.ask((client) => upload(client, this.#parts, { name, contents, options }));
+    const upload = { ...uploadOf(name, { tree, ring, content: here }), before: record.stamp };
+    await sendAll(command, [upload], { mode: "alone", report });
     this.#noteConflict(step, copy);
   }
 
   #noteConflict({ name, record }: Get, kept: string): void {
     const { by = "somebody else" } = originOf(record);
     this.#parts.report.note(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
-  }
-
-  /** Puts the file of the ring in its place, and returns its facts; `undefined` if that is not possible now. */
-  async #replace(
-    client: RingClient,
-    { name, record, from }: Get,
-    contents: Contents,
-  ): Promise<FileFacts | undefined> {
-    const { writer, bodies } = this.#parts;
-    const path = writer.newTemporaryPath();
-    try {
-      const source = contents.get(from ?? "");
-      const isMoved = from !== undefined && source !== undefined &&
-        writer.take(from, { facts: source.facts, path });
-      const obstacle = writer.makeFolders(name);
-      if (obstacle !== undefined) return void this.#books.noteObstacle(name, obstacle);
-      const isThere = isMoved || await bodies.copyBody(record, path) ||
-        await download(client, record, path);
-      if (!isThere) return undefined;
-      const facts = writer.place(record, { name, path, replaces: contents.get(name)?.facts });
-      // Somebody has changed the file meanwhile. The ring still has the other content.
-      if (facts === undefined) throw new FileChangedError(name);
-      return facts;
-    } finally {
-      if (exists(path)) Deno.removeSync(path);
-    }
   }
 
   #erase(
@@ -152,8 +213,8 @@ export class FolderChanges {
   async keepLateWrite(path: string, winner: FileRecord): Promise<void> {
     const remote = this.#parts.remote.another(`mirror ${this.#parts.path}`);
     const name = this.#parts.ring.localName(winner);
-    using source = await openFile(path);
-    const { size, body, modified = 0 } = source;
+    const { size, mtime } = Deno.statSync(path);
+    const modified = Math.max(0, mtime?.getTime() ?? 0);
     const sha256 = await hashFile(path);
     const copy = await this.#copies.keepLocal(name, { source: path, winner, sha256, modified })
       .catch((error) => {
@@ -161,9 +222,10 @@ export class FolderChanges {
         if (error instanceof FileChangedError) return `ring versions ${winner.name}`;
         throw error;
       });
-    const before = winner.stamp;
-    await remote.ask((client) => client.put(winner.name, { size, body, modified, before }));
-    this.#parts.report.note(`${name} was changed after it was replaced; this is kept: ${copy}`);
+    const { report } = this.#parts;
+    const upload = { type: "upload", name: winner.name, path, size, before: winner.stamp } as const;
+    await sendAll(remote, [upload], { mode: "alone", report });
+    report.note(`${name} was changed after it was replaced; this is kept: ${copy}`);
   }
 }
 

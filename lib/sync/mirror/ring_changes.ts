@@ -4,9 +4,11 @@ import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { originOf } from "../../protocol/records/origin.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
 import { LocalError } from "../local_error.ts";
 import { reportPrivate } from "../report.ts";
 import { closeFolders, planPrivate } from "../send/private_places.ts";
+import { FileChangedError } from "../send/put_file.ts";
 import { type Changed, send, type SendOptions } from "../send/send.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
@@ -14,10 +16,13 @@ import { ConflictCopies } from "./conflict_copies.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { stepsToSend } from "./ring_steps.ts";
-import { FileChangedError, inParallel } from "./transfers.ts";
+import { TaskQueue } from "./task_queue.ts";
 
 /** The log shows this for a change that has won over another one. */
 export const conflictText = ": conflict in ";
+
+/** How many files that lose conflicts are downloaded at the same time. */
+const losersAtOnceMax = 16;
 
 /** Changes the ring as the folder has changed. */
 export class RingChanges {
@@ -33,17 +38,17 @@ export class RingChanges {
 
   /** Keeps the files of the ring that these steps replace in conflicts. Returns the names that have to wait. */
   async keepLosers(steps: readonly RingStep[]): Promise<ReadonlySet<string>> {
-    const { remote, notes } = this.#parts;
+    const { notes } = this.#parts;
     const conflicts = steps.flatMap((step) =>
       step.type === "put" && step.loser !== undefined ? [{ ...step, record: step.loser }] : []
     );
     const waiting = new Set<string>();
-    await inParallel(remote, conflicts, async (client, { name, record, from, oldName = from }) => {
+    const keep = async ({ name, record, from, oldName = from }: Put & { record: FileRecord }) => {
       const { by = "somebody else" } = originOf(record);
       try {
         const kept = record.size === 0
           ? "was empty"
-          : `is kept: ${await this.#copies.keepRemote(client, { name, record })}`;
+          : `is kept: ${await this.#copies.keepRemote(name, record)}`;
         notes.note(`Conflict in ${name}: yours is newer. That of ${by} ${kept}`);
       } catch (error) {
         // The old name of a renamed file waits, too, so that the next plan still finds it.
@@ -53,7 +58,9 @@ export class RingChanges {
           else this.#books.postpone(one, error);
         }
       }
-    });
+    };
+    const queue = new TaskQueue(losersAtOnceMax);
+    await Promise.all(conflicts.map((conflict) => queue.run(() => keep(conflict))));
     return waiting;
   }
 
