@@ -211,20 +211,7 @@ class Sender {
     const failed = new Set<Step>();
     const act = async (client: RingClient, step: Upload): Promise<Result | undefined> => {
       try {
-        const { sha256, contentType, modified, isNew, size } = await putFile(client, step, {
-          progress,
-          beside: true,
-        });
-        const described = {
-          ...optional("contentType", contentType),
-          ...optional("modified", modified),
-        };
-        this.#staged.set(step, {
-          size,
-          ...optional("sha256", sha256),
-          ...optional("isNew", isNew),
-          ...described,
-        });
+        this.#staged.set(step, stagedOf(await putFile(client, step, { progress, beside: true })));
         return undefined;
       } catch (error) {
         // A whole change cannot succeed then, so the other files are not sent.
@@ -451,6 +438,14 @@ class Sender {
     const totalBytes = uploads.reduce((sum, { size }) => sum + size, 0);
     return report.progress("put", { totalBytes, totalFiles: uploads.length });
   }
+}
+
+/** Picks from the answer to a PUT what a list needs. */
+function stagedOf({ size, sha256, contentType, modified, isNew }: Staged): Staged {
+  return {
+    ...{ size, ...optional("sha256", sha256), ...optional("isNew", isNew) },
+    ...{ ...optional("contentType", contentType), ...optional("modified", modified) },
+  };
 }
 
 function leave(step: Step): Result {
