@@ -41,3 +41,13 @@ export function undoneBy(origin: { readonly what?: string | undefined }): string
   const kind = commandKindOf(origin);
   return kind.type === "undo" ? kind.id : undefined;
 }
+
+/** In the text of a mirror, this precedes the names of the files whose change has won over another one. */
+export const conflictText = ": conflict in ";
+
+/** Whether a command in the log has won a conflict in this file. A shortened list of names may have had it. */
+export function hasWonConflict(what: string, name: string): boolean {
+  if (!what.includes(conflictText)) return false;
+  const names = what.slice(what.indexOf(conflictText) + conflictText.length);
+  return `, ${names}, `.includes(`, ${name}, `) || names.endsWith("…");
+}

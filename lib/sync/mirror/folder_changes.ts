@@ -1,4 +1,5 @@
 /** Carries out the changes of the folder. */
+import { conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
@@ -12,7 +13,6 @@ import { ConflictCopies } from "./conflict_copies.ts";
 import { removeEmptied } from "./empty_folders.ts";
 import { exists } from "./local_tree.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
-import { conflictText } from "./ring_changes.ts";
 import { uploadOf } from "./ring_steps.ts";
 import type { FileFacts } from "./state.ts";
 import { TaskQueue } from "./task_queue.ts";
@@ -162,7 +162,7 @@ export class FolderChanges {
     this.#books.noteEqual(name, record, file);
     report.printFile(`got ${name} ${sizeText(record.size)}`);
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};
-    if (what.includes(conflictText) && isConflictIn(name, what)) {
+    if (hasWonConflict(what, name)) {
       // The mirror of the winner has made the copy.
       this.#noteConflict(step, `ring versions ${record.name}`);
     }
@@ -227,10 +227,4 @@ export class FolderChanges {
     await sendAll(remote, [upload], { mode: "alone", report });
     report.note(`${name} was changed after it was replaced; this is kept: ${copy}`);
   }
-}
-
-/** Whether a command in the log has won a conflict in this file. A shortened list of names may have had it. */
-function isConflictIn(name: string, what: string): boolean {
-  const names = what.slice(what.indexOf(conflictText) + conflictText.length);
-  return `, ${names}, `.includes(`, ${name}, `) || names.endsWith("…");
 }

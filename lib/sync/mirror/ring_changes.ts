@@ -2,6 +2,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
+import { conflictText } from "../../protocol/records/command_kind.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -17,9 +18,6 @@ import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { stepsToSend } from "./ring_steps.ts";
 import { TaskQueue } from "./task_queue.ts";
-
-/** The log shows this for a change that has won over another one. */
-export const conflictText = ": conflict in ";
 
 /** How many files that lose conflicts are downloaded at the same time. */
 const losersAtOnceMax = 16;

@@ -1,5 +1,9 @@
 import { assertEquals } from "@std/assert";
-import { type CommandKind, commandKindOf } from "../../../lib/protocol/records/command_kind.ts";
+import {
+  type CommandKind,
+  commandKindOf,
+  hasWonConflict,
+} from "../../../lib/protocol/records/command_kind.ts";
 
 /** The texts that released clients write: the commands, the mirror, the page, and servers for WebDAV and S3. */
 const released: readonly (readonly [string | undefined, CommandKind])[] = [
@@ -35,4 +39,17 @@ Deno.test("commandKindOf takes no program, and no undo without an ID, for a comm
   for (const what of ["", "sync", "mirror", "syncthing 2", " sync a", "undo all", "undo "]) {
     assertEquals(commandKindOf({ what }), { type: "other" }, what);
   }
+});
+
+Deno.test("hasWonConflict finds a name in the text of a mirror, or assumes it in a shortened one", () => {
+  const texts = ["a.txt", "b, a.txt", "b, c…", "ba.txt"].map((names) =>
+    `mirror x: conflict in ${names}`
+  );
+  assertEquals([...texts, "mirror a.txt…"].map((what) => hasWonConflict(what, "a.txt")), [
+    true,
+    true,
+    true,
+    false,
+    false,
+  ]);
 });
