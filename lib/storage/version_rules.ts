@@ -233,8 +233,11 @@ export class CommandShares {
       bytes: bytes + bytesOfVersion(record),
     });
     if (this.#shares.size <= commandsMax) return;
-    const [smallest] = [...this.#shares].sort(([, a], [, b]) => a.bytes - b.bytes);
-    if (smallest !== undefined) this.#shares.delete(smallest[0]);
+    let [smallest, leastBytes] = [next.more, Infinity];
+    for (const [more, share] of this.#shares) {
+      if (share.bytes < leastBytes) [smallest, leastBytes] = [more, share.bytes];
+    }
+    this.#shares.delete(smallest);
   }
 
   /** The command that loses its versions first; `undefined` if none takes more than a tenth of the room. */
