@@ -231,10 +231,11 @@ const namesQuery = `
 
 /** Whether a database has exactly the tables, columns and indexes of `schema`. */
 function hasTables(database: DatabaseSync): boolean {
+  const own = database.prepare(namesQuery).get()?.names;
+  if (own === null) return false;
   using model = new DatabaseSync(":memory:");
   model.exec(schema);
-  const [own, expected] = [database, model].map((each) => each.prepare(namesQuery).get()?.names);
-  return own === expected;
+  return own === model.prepare(namesQuery).get()?.names;
 }
 
 function create(database: DatabaseSync, path: string, isNew: boolean): void {
