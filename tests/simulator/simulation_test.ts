@@ -4,12 +4,14 @@ import { optionsOf, seedKinds } from "../../lib/simulator/seed_kinds.ts";
 import { simulate } from "../../lib/simulator/simulation.ts";
 import { assertHolds, untraced } from "./assert_holds.ts";
 
-/** How many seeds are run in a quick test. */
-const quickSeeds = 50;
-/** The same for servers in different places. */
-const quickLinkSeeds = 20;
+/** How many seeds are run in a quick test. `.ci/run` runs these and many more. */
+const quickSeeds = 20;
 /** The same for clients that change the same files. */
-const quickContests = 20;
+const quickContests = 5;
+/** How many seeds are run with servers in different places. */
+const quickLinkSeeds = 20;
+/** How many seeds are run with an old disk. */
+const oldDiskSeeds = 50;
 /** How many seeds it may take to find a planted bug. */
 const seedsToFindMax = 100;
 
@@ -47,7 +49,7 @@ Deno.test(`no client gets a lock that another one holds, for the seeds 1 to ${qu
 
 Deno.test("no deleted file comes back with an old disk, in the seeds that have one", () => {
   let count = 0;
-  for (let seed = 1; seed <= quickSeeds; seed++) {
+  for (let seed = 1; seed <= oldDiskSeeds; seed++) {
     const { failure, statistics } = simulate(seed, { faults: [], hasOldDisk: true, ...untraced });
     if (failure !== undefined) throw new Error(`Seed ${seed} fails: ${failure.message}`);
     count += new Map(statistics.faults).get("old disk") ?? 0;
