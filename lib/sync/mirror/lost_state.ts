@@ -5,12 +5,15 @@
  * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same place and ring.
  * 3. Until both sides are equal again, a file with the content of an older version counts as that version. So it gets the
  *    newer content, and does not take the ring back.
+ * 4. A file that is older than a purge of its name is neither sent nor deleted: it may be the purged one, or a save that
+ *    the ring never had.
  */
 import type { RingClient } from "../../client/client.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { WatchedTree } from "../folder/watched_tree.ts";
-import type { MirrorParts } from "./bookkeeping.ts";
+import { LocalError } from "../local_error.ts";
+import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { makeOwnFolder } from "./folder_writer.ts";
 import { exists } from "./local_tree.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
@@ -103,10 +106,13 @@ function beginState(folder: string, { place, servers }: Belonging): void {
   }
 }
 
-/** The entries for the planner. After the loss of the state, the versions of the ring tell what both sides had last. */
+/**
+ * The entries for the planner. After the loss of the state, the versions of the ring tell what both sides had last. Leaves
+ * out the files that may have been purged, and postpones them.
+ */
 export async function withOlderVersions(
   entries: readonly Entry[],
-  { remote, state, ring, folder }: MirrorParts,
+  { parts: { remote, state, ring, folder }, books }: { parts: MirrorParts; books: Bookkeeping },
 ): Promise<readonly Entry[]> {
   if (state.fact("restored") === "") return entries;
   const unknown = entries.filter(({ local, synced, remote }) =>
@@ -119,15 +125,22 @@ export async function withOlderVersions(
     return [entry, await withOlderVersion(client, entry, { item, isScanned })] as const;
   };
   const found = new Map(await Array.fromAsync(remote.each(unknown, { act })));
-  return entries.map((entry) => found.get(entry) ?? entry);
+  return entries.flatMap((entry) => {
+    const known = found.get(entry) ?? entry;
+    if (known !== "purged") return known;
+    const text =
+      `${entry.name} is not sent, as it was purged in the ring: delete it, or save it again to send it`;
+    books.postpone(entry.name, new LocalError(text));
+    return [];
+  });
 }
 
-/** Adds the version that a file of the folder is, or the purge that came after it. `item` is its name in the ring. */
+/** Adds the version that a file of the folder is, or finds a purge that came after it. `item` is its name in the ring. */
 async function withOlderVersion(
   client: RingClient,
   entry: Entry,
   { item, isScanned }: { item: string; isScanned: boolean },
-): Promise<Entry> {
+): Promise<Entry | "purged"> {
   const { local } = entry;
   if (local === undefined) return entry;
   const { sha256 } = local;
@@ -143,6 +156,5 @@ async function withOlderVersion(
     };
   }
   const purge = isScanned ? await findPurge(client, item) : undefined;
-  if (purge === undefined || stampMillis(purge.stamp) < local.modified) return entry;
-  return { ...entry, synced: { sha256, stamp: "" }, remote: remote ?? purge };
+  return purge === undefined || stampMillis(purge.stamp) < local.modified ? entry : "purged";
 }

@@ -132,12 +132,19 @@ export class Mirror {
     // Otherwise a doubt would change the state.
     this.#parts.folder.changedFolders.clear();
     this.#doubted.collect();
-    return await this.#plan(await this.#names.collect(Infinity));
+    return this.#plan(await this.#withOlderVersions(await this.#names.collect(Infinity)));
   }
 
-  async #plan({ entries, contents, waiting, leftCount }: Due): Promise<Plan> {
-    const known = await withOlderVersions(entries, this.#parts);
-    return planMirror(this.#doubted.correct(known, contents), {
+  async #withOlderVersions(due: Due): Promise<Due> {
+    const entries = await withOlderVersions(due.entries, {
+      parts: this.#parts,
+      books: this.#books,
+    });
+    return { ...due, entries };
+  }
+
+  #plan({ entries, contents, waiting, leftCount }: Due): Plan {
+    return planMirror(this.#doubted.correct(entries, contents), {
       leftCount,
       doubted: this.#doubted.missing,
       waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
@@ -168,7 +175,7 @@ export class Mirror {
     const olderMs = this.#waitForOlder(due.contents);
     if (olderMs > 0) return olderMs;
     if (await forgetRestored(due.contents, this.#parts)) return 0;
-    if (due.entries.length > 0) await this.#carryOut(due);
+    if (due.entries.length > 0) await this.#carryOut(await this.#withOlderVersions(due));
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
     this.#doubted.settle();
@@ -233,7 +240,7 @@ export class Mirror {
   async #carryOut(due: Due): Promise<void> {
     const { entries, contents, waiting } = due;
     const { ring, folder, state } = this.#parts;
-    const plan = await this.#plan(due);
+    const plan = this.#plan(due);
     const unkept = await this.#ringChanges.keepLosers(plan.ring);
     if (unkept.size > 0) {
       const others = entries.filter(({ name }) => !unkept.has(name));

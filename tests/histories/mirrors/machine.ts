@@ -150,7 +150,7 @@ export class Machine implements Host {
   *differences({ hasRested }: { readonly hasRested: boolean }): Generator<string> {
     const [here, there] = [this.folder.files, this.#ring.files];
     const names = [...new Set([...here.keys(), ...there.keys()])];
-    for (const name of names) {
+    for (const name of names.filter((name) => !hasRested || !this.#isHeldAsPurged(name))) {
       const [content, file] = [here.get(name), there.get(name)];
       if (content === file?.content || this.folder.isIgnored(name) || isUnfinished(name)) continue;
       const isUntold = this.#untold.has(name) || this.#heard.get(name)?.stamp !== file?.stamp;
@@ -180,9 +180,15 @@ export class Machine implements Host {
     for (const { name, reason } of stuck) {
       const clashes = this.folder.typeOf(name) === "folder" ||
         all.some((other) => name.startsWith(`${other}/`) || other.startsWith(`${name}/`));
-      if (!unfinished.includes(name) && !clashes) yield `reports: ${reason}`;
+      if (unfinished.includes(name) || clashes || this.#isHeldAsPurged(name)) continue;
+      yield `reports: ${reason}`;
     }
     if (state !== (stuckCount === 0 ? "current" : "stuck")) yield `reports the state ${state}`;
+  }
+
+  /** Whether the mirror has lost its state, and asks the person about a file that may have been purged. */
+  #isHeldAsPurged(name: string): boolean {
+    return this.output.includes(`${name} is not sent, as it was purged`);
   }
 }
 

@@ -18,7 +18,9 @@ testAsOwner("a backup that is restored while the mirror runs takes nothing back"
   }
   owner.save({ "a/added.txt": undefined });
   copy("backup", "a");
-  await mirror.says(/was restored or deleted[^]*equal with the ring/);
+  await mirror.says(/was restored or deleted[^]*purged\.txt is not sent, as it was purged/);
+  owner.save({ "a/purged.txt": undefined });
+  await mirror.says(/is not sent[^]*equal with the ring/);
   assertEquals(await owner.names(), ["added.txt", "plan.txt", "same.txt"]);
   const files = [...Deno.readDirSync(owner.path("a"))].map(({ name }) => name).sort();
   assertEquals(files, [".ring", "added.txt", "plan.txt", "same.txt"]);
