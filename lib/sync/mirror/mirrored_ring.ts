@@ -199,7 +199,9 @@ export class MirroredRing {
     this.#acceptsNewRing = false;
     this.#mounts = mounts;
     const live = members.filter(({ status }) => status === "alive");
-    this.#remote.useServers([client.address, ...live.map(({ address }) => address)]);
+    // A server that is away may be the only one later.
+    const addresses = [...live, ...members].map(({ address }) => address);
+    this.#remote.useServers([client.address, ...addresses]);
     const isWhole = live.length === members.length;
     // The digest is an earlier one again if a file has come and gone, with its tombstone.
     const isKnown = digest === this.#state.fact("digest") && this.changed.size === 0;
