@@ -23,6 +23,7 @@ const neededKinds = ["save", "start", "online", "run", "rest", "comeBack"];
 const changes = [
   "save",
   "rename",
+  "duplicate",
   "unlink",
   "makeFolder",
   "dropFolder",
@@ -36,7 +37,7 @@ const folders = ["", "", "", "sub/", "sub/", "vid/"].map((folder) => mirroredFol
 /** Chooses the ring and the place of a history with mirrors. */
 export function chooseMirrorSetup(random: Random): Setup {
   const mirrors = random.pick(["private", "private", "public", "whole"] as const) ?? "private";
-  return { servers: random.chance(0.2) ? 2 : 1, mirrors };
+  return { servers: random.chance(0.25) ? 2 : 1, mirrors };
 }
 
 /** Dice that choose few names, most of them in the mirrored folder, and never the same content twice. */

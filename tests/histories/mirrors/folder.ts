@@ -91,6 +91,12 @@ export class Folder {
     Deno.renameSync(this.#at(this.pathOf(place)), target);
   }
 
+  /** Copies a file to a free name, with a new date. */
+  duplicate(name: string, to: string): void {
+    const bytes = Deno.readFileSync(this.#at(this.pathOf(name)));
+    this.#write(to, { bytes, modified: new Date(Date.now()) });
+  }
+
   /** Removes a file or a folder, if it exists. */
   remove(place: string): void {
     ifFound(() => Deno.removeSync(this.#at(this.pathOf(place)), { recursive: true }));

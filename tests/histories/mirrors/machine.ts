@@ -1,4 +1,5 @@
 /** A machine: a folder, a network that may fail, a clock of its own, and a mirror that may be running. */
+import { resolve } from "node:path";
 import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
 import type { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ClientRequest } from "../../../lib/ring/request.ts";
@@ -15,7 +16,7 @@ export interface MirroredRing {
   /** The flags of `ring mirror`. */
   readonly flags: readonly string[];
   readonly addresses: readonly string[];
-  readonly secret: Secret;
+  readonly secret: Secret | undefined;
   /** It is another object whenever the ring may have changed. */
   readonly files: RingFiles;
 }
@@ -38,6 +39,8 @@ export class Machine implements Host {
   readonly disk: WatchedDisk;
   now = 0;
   isOnline = true;
+  /** Whether its mirror was equal with the ring after a rest, and the person has changed nothing since. */
+  isUntouched = false;
   handleAnswer: (request: ClientRequest) => void = () => {};
   /**
    * The files that the person has had, and that are missing or cut off although nobody has deleted them. A new file of such
@@ -52,9 +55,10 @@ export class Machine implements Host {
   /** The names that the person has changed since the start of the mirror, without a prompt event. */
   readonly #untold = new Set<string>();
 
+  /** `name` is the path of its folder. */
   constructor(readonly name: string, ring: MirroredRing) {
     this.#ring = ring;
-    this.folder = new Folder(`${Deno.cwd()}/${name}`);
+    this.folder = new Folder(resolve(name));
     this.disk = new WatchedDisk(this.folder.root);
   }
 
@@ -81,6 +85,11 @@ export class Machine implements Host {
     return this.isRunning && !waits.test(this.output);
   }
 
+  /** Whether its mirror has reported that nothing is left to do. */
+  get isCurrent(): boolean {
+    return this.#mirror?.report?.state === "current";
+  }
+
   /** All that the last mirror has printed. */
   get output(): string {
     return this.#mirror?.output ?? "";
@@ -100,7 +109,7 @@ export class Machine implements Host {
     this.#untold.clear();
     this.#takenLength = 0;
     this.#mirror = new MirrorProcess(this);
-    await this.#mirror.start([this.name, ...flags], { addresses, secret });
+    await this.#mirror.start([this.name, ...flags], { addresses, ...secret && { secret } });
   }
 
   /** Ends the mirror. One that is killed leaves its state as it is. */
@@ -113,6 +122,7 @@ export class Machine implements Host {
   /** Lets the person change the folder. */
   change(act: (folder: Folder) => void, fate: Fate): void {
     const before = this.folder.files;
+    this.isUntouched = false;
     act(this.folder);
     const after = this.folder.files;
     const saved = [...before.keys(), ...after.keys()]

@@ -3,7 +3,8 @@
  * mirror has to do, only what must never happen:
  *
  * 1. A saved content disappears, although no person has replaced or deleted it. Each save has a new content. It has to be
- *    a file in the ring or in a folder: a version is not enough, as it ends.
+ *    a file in the ring or in a folder: a version is not enough, as it ends. And a mirror changes no file of the ring
+ *    unless its person has changed the folder: so no deleted or purged file comes back.
  * 2. A mirror says that it is equal with the ring, and is not. After a rest, that also holds for what it has said earlier,
  *    and its report names exactly the files that stay behind.
  *
@@ -62,6 +63,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly #saved = new Map<Content, string>();
   /** The contents that people have removed from folders since all mirrors have rested. That may still reach the ring. */
   readonly #released = new Set<Content>();
+  readonly #unasked: string[] = [];
   readonly #unequal: string[] = [];
   readonly #crashes: string[] = [];
 
@@ -143,9 +145,14 @@ export class Machines implements MirroredRing, AsyncDisposable {
   async *run(machine: Machine, stretch: Stretch): AsyncGenerator<void, void, void> {
     for await (const _ of machine.run(stretch)) {
       const files = this.#readRing();
-      const hasChanged = this.emptyFolders.follow({ isByMirror: true }) ||
-        [...files.keys(), ...this.files.keys()]
-          .some((name) => files.get(name)?.stamp !== this.files.get(name)?.stamp);
+      const changed = [...files.keys(), ...this.files.keys()]
+        .filter((name) => files.get(name)?.stamp !== this.files.get(name)?.stamp);
+      for (const name of machine.isUntouched ? changed : []) {
+        this.#unasked.push(
+          `${machine.name} has changed ${name} in the ring, and its person has not`,
+        );
+      }
+      const hasChanged = this.emptyFolders.follow({ isByMirror: true }) || changed.length > 0;
       if (hasChanged) this.files = files;
       this.#takeLines(machine);
       if (hasChanged) yield;
@@ -170,13 +177,17 @@ export class Machines implements MirroredRing, AsyncDisposable {
       this.#unequal.push(...this.emptyFolders.differences(working));
     }
     for (const machine of working) {
-      for (const text of machine.differences({ hasRested: true })) {
-        this.#unequal.push(`${machine.name} is at rest, but ${text}`);
-      }
-      for (const text of machine.reportErrors()) {
+      machine.isUntouched = machine.isCurrent;
+      for (const text of [...machine.differences({ hasRested: true }), ...machine.reportErrors()]) {
         this.#unequal.push(`${machine.name} is at rest, but ${text}`);
       }
     }
+  }
+
+  /** Reads the files of the ring again. All mirrors have news then. */
+  lookAtRing({ isByMirror }: { readonly isByMirror: boolean }): void {
+    this.files = this.#readRing();
+    this.emptyFolders.follow({ isByMirror });
   }
 
   /** Follows a step. If it is no mirror's, a person has made its changes of the ring. */
@@ -191,8 +202,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
         if (!names.includes(name) || this.#released.has(content)) continue;
         this.#saved.set(content, `${name} in the ring`);
       }
-      this.files = this.#readRing();
-      this.emptyFolders.follow({ isByMirror });
+      this.lookAtRing({ isByMirror });
     }
     for (const { name, stamp } of after.stored) {
       const isKnown = before.stored.some((other) => other.name === name && other.stamp === stamp);
@@ -207,6 +217,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
     }
     const lost = [...missing]
       .map(([content, place]) => `${content}, which was saved as ${place}, is no file any more`);
+    lost.push(...this.#unasked.splice(0));
     return { lost, unequal: this.#unequal.splice(0), crashes: this.#crashes.splice(0) };
   }
 

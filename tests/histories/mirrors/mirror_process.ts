@@ -124,7 +124,7 @@ export class MirrorProcess {
   /** Starts `ring mirror` with these words, and waits for the end of its first turn. */
   async start(
     words: readonly string[],
-    ring: { readonly addresses: readonly string[]; readonly secret: Secret },
+    ring: { readonly addresses: readonly string[]; readonly secret?: Secret },
   ): Promise<void> {
     const command = parseClientCommand(words, undefined, shortCommandFlags("mirror"));
     if (command.type !== "ask" || command.action.type !== "mirror") throw new TypeError(`${words}`);

@@ -18,6 +18,21 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "put",
   },
   {
+    name: "a mirror finds no conflict in the changes at two servers that were apart",
+    rule: "saves",
+    file: "lib/sync/mirror/plan.ts",
+    find: " || isOverlooked(entry)",
+    replace: "",
+  },
+  {
+    name: "a mirror that was away sends a purged or deleted file again after ring gc",
+    rule: "saves",
+    file: "lib/sync/mirror/ring_versions.ts",
+    find:
+      "return await ifAllowed(() => client.newestVersion(name)) ?? await findPurge(client, name);",
+    replace: "return undefined;",
+  },
+  {
     name: "a mirror deletes the files that an incomplete copy of its folder lacks",
     rule: "saves",
     file: "lib/sync/mirror/doubted_files.ts",

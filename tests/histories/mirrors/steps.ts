@@ -15,8 +15,9 @@ import {
   textOf,
 } from "../names.ts";
 import type { Step } from "../script.ts";
+import type { Server } from "../servers.ts";
 import { kinds } from "../steps/kinds.ts";
-import type { Plan, Scene } from "../steps/step.ts";
+import { NoChoice, type Plan, type Scene } from "../steps/step.ts";
 import type { MirrorDice } from "./dice.ts";
 import { contentIn, type Copy, type Folder, ignoreFile, stateFolder } from "./folder.ts";
 import type { Machine, Stretch } from "./machine.ts";
@@ -156,6 +157,27 @@ const rename: MachineKind<{ readonly place: string; readonly to: string }> = {
     return locally(() => {
       say(scene, step, `mv ${on}/${place} ${on}/${to}`);
       machines.change(machine, { act: () => folder.move(place, to), events });
+    });
+  },
+};
+
+/** Copies a file. A mirror may take the copy for a renamed file. */
+const duplicate: MachineKind<{ readonly name: string; readonly to: string }> = {
+  weight: 4,
+  choose: (dice, { folder }) => ({
+    name: dice.pick(folder.files.keys()),
+    to: dice.localFolder() + dice.leaf(),
+  }),
+  plan(step, scene) {
+    const { on, name, to, events } = step;
+    const { machines, machine } = scene;
+    const { folder } = machine;
+    if (folder.typeOf(name) !== "file" || folder.typeOf(to) || !folder.canContain(to)) {
+      return undefined;
+    }
+    return locally(() => {
+      say(scene, step, `cp ${on}/${name} ${on}/${to}`);
+      machines.change(machine, { act: () => folder.duplicate(name, to), events });
     });
   },
 };
@@ -412,24 +434,81 @@ const run: MachineKind<Stretch> = {
 const rest: MachineKind<{ readonly isAll?: true }> = {
   weight: 7,
   choose: (dice) => dice.isFirstOrLast || dice.chance(0.2) ? { isAll: true } : {},
-  plan({ isAll }, scene) {
-    const { actor, machines } = scene;
-    async function* turns() {
-      for (const machine of isAll ? machines.all : []) {
-        connect(machine, scene);
-        if (!machine.isRunning) await machines.start(machine);
+  plan: ({ isAll }, scene) => inTurns(isAll ? restAll(scene) : restRunning(scene), scene),
+};
+
+async function* restAll(scene: MachineScene): AsyncGenerator<void> {
+  for (const machine of scene.machines.all) {
+    connect(machine, scene);
+    if (!machine.isRunning) await scene.machines.start(machine);
+  }
+  yield* restRunning(scene);
+}
+
+async function* restRunning({ actor, machines }: MachineScene): AsyncGenerator<void> {
+  actor.say("# some minutes pass on all machines");
+  yield* machines.rest();
+}
+
+/** The changes of one person while the servers are apart. */
+type Changes = readonly { readonly do: "save" | "rename" | "unlink" }[];
+
+/**
+ * Lets two servers be apart: each in turn runs alone, and gets the changes of one machine. The model follows when they
+ * have met again. Only the first change of a person may delete a file, as the manual says.
+ */
+const apart: MachineKind<{ readonly laptop: Changes; readonly desktop: Changes }> = {
+  weight: 8,
+  choose(dice, machine) {
+    if (dice.setup.servers < 2) throw new NoChoice();
+    const name = dice.pick(machine.folder.files.keys());
+    const saving = () => ({ do: "save", name, content: dice.content() }) as const;
+    const changes = (): Changes =>
+      dice.pick([
+        [saving()],
+        [saving(), saving()],
+        [{ do: "unlink", place: name } as const],
+        [{ do: "rename", place: name, to: `renamed${dice.id}.txt` } as const],
+      ]);
+    return { laptop: changes(), desktop: changes() };
+  },
+  plan(step, scene) {
+    const { actor, machines, ring } = scene;
+    const [first, second] = ring.live;
+    if (first === undefined || second === undefined) return undefined;
+    const changeAlone = async (on: "laptop" | "desktop") => {
+      await ring.settle();
+      machines.lookAtRing({ isByMirror: true });
+      for (const change of step[on]) {
+        await planBesideMirrors({ id: step.id, on, ...change }, scene)?.run();
+        await Array.fromAsync(machines.run(machines.get(on), { ms: 30_000 }));
       }
-      actor.say("# some minutes pass on all machines");
-      yield* machines.rest();
+    };
+    async function* turns(first: Server, second: Server) {
+      yield* restAll(scene);
+      if (!machines.all.every(({ isUntouched }) => isUntouched)) return;
+      actor.say(`# stop ${second.name}`);
+      await second.stop();
+      await changeAlone("laptop");
+      actor.say(`# stop ${first.name}, and start ${second.name}`);
+      await first.stop();
+      await second.start();
+      await changeAlone("desktop");
+      actor.say(`# start ${first.name}`);
+      await first.start();
+      await ring.settle();
+      machines.lookAtRing({ isByMirror: true });
+      yield;
+      yield* restAll(scene);
     }
-    return inTurns(turns(), scene);
+    return inTurns(turns(first, second), scene);
   },
 };
 
 /** The kinds of steps of the machines, by the names that scripts use. */
 export const machineKinds: ReadonlyMap<string, MachineKind> = new Map(Object.entries<MachineKind>({
   ...{ save, rename, unlink, makeFolder, dropFolder, ignore, copyFolder, restoreFolder, dropState },
-  ...{ restoreFiles, download, start, stop, offline, online, run, rest },
+  ...{ restoreFiles, duplicate, download, apart, start, stop, offline, online, run, rest },
 }));
 
 /** Plans any step of a history with mirrors; `undefined` if it makes no sense now. */
