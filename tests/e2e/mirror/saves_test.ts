@@ -118,19 +118,10 @@ testOnRing("programs save in their own ways, and each save is one version", asyn
       a.save({ [`after${line}.txt`]: line });
       await b.gets({ [`after${line}.txt`]: line });
     }
-    // This program keeps the file that the mirror is about to replace.
-    using late = await Deno.open(b.path("text.txt"), { write: true, append: true });
-    a.save({ "text.txt": "four" });
-    await b.gets({ "text.txt": "four" });
-    await late.write(new TextEncoder().encode(" and more"));
   }
   await b.gets({ "slow.txt": "123" });
-  await b.says(
-    /text\.txt was changed after it was replaced; this is kept: text \(conflict .*\)\.txt/,
-  );
   assertEquals(await versionsOf(first, "slow.txt"), ["123"]);
-  const texts = ["four", "three and more", "three", "two", "one"];
-  assertEquals(await versionsOf(first, "text.txt"), texts);
+  assertEquals(await versionsOf(first, "text.txt"), ["three", "two", "one"]);
   assertEquals(
     (await listNames(first)).toSorted(),
     ["after1.txt", "after2.txt", "after3.txt", "code.js", "slow.txt", "text.txt"],

@@ -1,0 +1,66 @@
+/** Deletions do not spread from a mirror by accident, and can be taken back. */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { manyTexts, testWithMirrors } from "./played_mirrors.ts";
+
+testWithMirrors(
+  "many deletions are one change, which an undo brings back into every folder",
+  async (mirrors) => {
+    const { owner, a, b } = mirrors;
+    owner.save({ ...manyTexts("a/stays", 4), ...manyTexts("a/many", 30) });
+    await mirrors.pass(1000);
+    // A folder that is deleted and written again loses nothing.
+    owner.save({ "b/many": undefined });
+    await mirrors.pass(9000);
+    owner.save(manyTexts("b/many", 30));
+    await mirrors.pass(30_000);
+    assert(!/deleted many/.test(b.output), b.output);
+    owner.save({ "a/many": undefined });
+    await mirrors.pass(30_000);
+    mirrors.assertTexts(manyTexts("b/many", 30, { isGone: true }));
+    const [, id] = /30 deleted in the ring; to take this back: ring undo (\S+)/.exec(a.output) ??
+      [];
+    assertEquals((await owner.run(`undo ${id}`)).exitCode, 0);
+    await mirrors.pass(1000);
+    mirrors.assertTexts({ ...manyTexts("a/many", 30), ...manyTexts("b/many", 30) });
+  },
+);
+
+testWithMirrors("a folder that is empty or gone deletes nothing in the ring", async (mirrors) => {
+  const { owner, a, b } = mirrors;
+  owner.save(manyTexts("a/many", 20));
+  await mirrors.pass(1000);
+  // One folder is emptied while its mirror runs, the other while it does not.
+  await b.stop();
+  owner.save({ "a/many": undefined, "b/many": undefined });
+  await b.start(0);
+  await mirrors.pass(30_000);
+  assertMatch(a.output, /All 20 files of \S+ were gone, and come back from the ring/);
+  mirrors.assertTexts({ ...manyTexts("a/many", 20), ...manyTexts("b/many", 20) });
+  // The disk of the folder is taken away, and comes back.
+  Deno.renameSync(owner.path("b"), owner.path("away"));
+  Deno.mkdirSync(owner.path("b"));
+  owner.save({ "a/meanwhile.txt": "new" });
+  await mirrors.pass(30_000);
+  assertMatch(b.output, /b is gone, perhaps with its disk/);
+  Deno.renameSync(owner.path("away"), owner.path("b"));
+  await mirrors.pass(30_000);
+  mirrors.assertTexts({ ...manyTexts("b/many", 20), "b/meanwhile.txt": "new" });
+  assertEquals((await owner.names()).length, 21);
+});
+
+testWithMirrors("a write into a file that the mirror has replaced is kept", async (mirrors) => {
+  const { owner, b } = mirrors;
+  owner.save({ "a/text.txt": "one" });
+  await mirrors.pass(1000);
+  using late = Deno.openSync(owner.path("b/text.txt"), { append: true });
+  owner.save({ "a/text.txt": "two" });
+  await mirrors.pass(1000);
+  late.writeSync(new TextEncoder().encode(" and more"));
+  await mirrors.pass(30_000);
+  const [, copy] =
+    /text\.txt was changed after it was replaced; this is kept: (.*)/.exec(b.output) ?? [];
+  mirrors.assertTexts({ "b/text.txt": "two", [`b/${copy}`]: "one and more" });
+  const versions = await owner.context()
+    .ask((client) => Array.fromAsync(client.versions("text.txt")));
+  assertEquals(versions.map(({ size }) => size), [3, 12, 3]);
+});

@@ -1,0 +1,70 @@
+/** Two mirrors of a whole ring in virtual time, with the machines of the histories: a test never waits for them. */
+import { assertEquals } from "@std/assert";
+import { ifFound } from "../../../lib/storage/data_directory.ts";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { Machine, type MirroredRing, type RingFiles } from "../../histories/mirrors/machine.ts";
+import { MirrorProcess } from "../../histories/mirrors/mirror_process.ts";
+
+/** The texts of files, by their paths in the owner's home; `undefined` for none. */
+type Texts = Readonly<Record<string, string | undefined>>;
+
+/** The mirrors of the folders `a` and `b`. */
+export class PlayedMirrors implements MirroredRing {
+  readonly flags = ["--from", "/"];
+  readonly a: Machine;
+  readonly b: Machine;
+  files: RingFiles = new Map();
+
+  constructor(readonly owner: Owner) {
+    this.a = new Machine(owner.path("a"), this);
+    this.b = new Machine(owner.path("b"), this);
+  }
+
+  get addresses(): readonly string[] {
+    return [this.owner.ring.server().address];
+  }
+
+  get secret() {
+    return this.owner.secret;
+  }
+
+  /** Reports the changes in the folders, and lets this time pass for each mirror: for `a`, for `b`, and for `a` again. */
+  async pass(ms: number): Promise<void> {
+    for (const machine of [this.a, this.b, this.a]) {
+      this.files = new Map();
+      machine.disk.report({ now: machine.now, fate: undefined });
+      await Array.fromAsync(machine.run({ ms }));
+    }
+  }
+
+  assertTexts(texts: Texts): void {
+    const read = (path: string) => ifFound(() => Deno.readTextFileSync(this.owner.path(path)));
+    assertEquals(Object.fromEntries(Object.keys(texts).map((path) => [path, read(path)])), texts);
+  }
+}
+
+/** Defines a test that gets two mirrors that are equal with an empty ring. */
+export function testWithMirrors(
+  name: string,
+  body: (mirrors: PlayedMirrors) => Promise<void>,
+): void {
+  testAsOwner(name, async (owner) => {
+    await using stack = new AsyncDisposableStack();
+    stack.use(MirrorProcess.intercept());
+    const mirrors = new PlayedMirrors(owner);
+    for (const machine of [mirrors.a, mirrors.b]) {
+      stack.defer(() => machine.stop());
+      await machine.start(0);
+    }
+    await mirrors.pass(1000);
+    await body(mirrors);
+  });
+}
+
+/** Some files in a folder, each with another text; or with `isGone`, with none. */
+export function manyTexts(folder: string, count: number, { isGone = false } = {}): Texts {
+  const textOf = (index: number) => isGone ? undefined : `${index}`;
+  return Object.fromEntries(
+    Array.from({ length: count }, (_, index) => [`${folder}/${index}.txt`, textOf(index)]),
+  );
+}
