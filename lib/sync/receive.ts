@@ -64,8 +64,11 @@ export async function* receive<File>(
   options: ReceiveOptions<File>,
 ): AsyncGenerator<Received<File>, void, void> {
   let [next, endings] = [0, 0];
+  /** The error of the file that is tried again. It tells more than a failure to connect. */
+  let interruption: unknown;
   while (next < files.length) {
-    const client = await remote.connect();
+    const client = await remote.connect().catch((error) => Promise.reject(interruption ?? error));
+    interruption = undefined;
     try {
       for (const { file, download } of pipelined(client, files.slice(next), options.request)) {
         let path: string | undefined;
@@ -87,17 +90,21 @@ export async function* receive<File>(
           }
           endings = 0;
           options.progress?.addFile();
+          next++;
           yield { type: "done", file, path, answer };
         } catch (error) {
           endings = error instanceof RingError && client.closed ? endings + 1 : 0;
           if (endings === endingsMax.all) throw error;
-          if (endings > 0 && endings < endingsMax.file) break;
+          if (endings > 0 && endings < endingsMax.file) {
+            interruption = error;
+            break;
+          }
+          next++;
           yield { type: "failed", file, error };
+          if (client.closed) break;
         } finally {
           if (path !== undefined) removeIfExists(path);
         }
-        next++;
-        if (client.closed) break;
       }
     } finally {
       client.close();

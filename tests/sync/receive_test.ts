@@ -1,9 +1,11 @@
 /** Downloads of many files, from fake servers that end their connections. */
 import { assertEquals, assertMatch } from "@std/assert";
+import { Buffer } from "node:buffer";
 import { runAction } from "../../lib/cli/client/client_command.ts";
 import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
+import { writeAll } from "../../lib/sync/folder/read_file.ts";
 import { CollectingContext } from "../cli/owner.ts";
 import { type Script, withServer } from "../client/fake_server.ts";
 import { fileAnswer, hashOf } from "../client/scripted_client.ts";
@@ -29,13 +31,15 @@ function serving(diesAt: (name: string) => boolean = () => false): Script {
     }
   ));
   return async (connection, conn) => {
+    // `connection.send` would return before the bytes are written.
+    const write = (...pieces: Uint8Array[]) => writeAll(conn, Buffer.concat(pieces));
     try {
       for (let received; (received = await connection.receive()) !== undefined;) {
         const { type, item, prefix } = received.value;
         const name = String(item).slice("docs/".length);
         const body = bodies.get(name);
         if (type === "LIST" || body === undefined) {
-          await connection.send(
+          await write(
             encodeAnswer({
               type: "LIST",
               status: 200,
@@ -48,9 +52,9 @@ function serving(diesAt: (name: string) => boolean = () => false): Script {
         const head = encodeAnswer(
           fileAnswer("GET", item, { status: 200, size: body.length, sha256: hashOf(body) }),
         );
-        if (!diesAt(name)) await connection.send(head, body);
+        if (!diesAt(name)) await write(head, body);
         else {
-          await connection.send(head, body.subarray(0, body.length / 2));
+          await write(head, body.subarray(0, body.length / 2));
           // Closing with unread requests would reset the connection, and could discard the earlier answers.
           await conn.closeWrite();
           while (await connection.receive() !== undefined) continue;
@@ -91,25 +95,39 @@ function test(name: string, fn: () => Promise<void>): void {
   Deno.test(`ring get FOLDER/ ${name}`, needs("net", "read", "write"), fn);
 }
 
-test("goes on at another server if its server is killed in the middle of a file", async () => {
+/** Runs a server that is killed in the middle of the file `b`. */
+async function withDyingServer(use: (address: string) => Promise<void>): Promise<void> {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const address = `127.0.0.1:${listener.addr.port}`;
   const script = serving((name) => {
     if (name === "b") listener.close();
     return name === "b";
   });
-  const dying = (async () => {
+  const running = (async () => {
     for await (const conn of listener) {
       const connection = new FrameConnection(conn);
       await script(connection, conn).finally(() => connection.close());
     }
   })();
-  await withServer(serving(), async (other) => {
-    const { exitCode, names } = await get([address, other]);
-    assertEquals([exitCode, names], [0, "a b c d"]);
-  }).finally(() => listener[Symbol.dispose]());
-  await dying;
-});
+  await use(`127.0.0.1:${listener.addr.port}`).finally(() => listener[Symbol.dispose]());
+  await running;
+}
+
+test("goes on at another server if its server is killed in the middle of a file", () =>
+  withServer(serving(), (other) =>
+    withDyingServer(async (address) => {
+      const { exitCode, names } = await get([address, other]);
+      assertEquals([exitCode, names], [0, "a b c d"]);
+    })));
+
+test("leaves no part of a file if its only server is killed, and names the file", () =>
+  withDyingServer(async (address) => {
+    const { exitCode, names, output } = await get([address]);
+    assertEquals([exitCode, names], [1, "a"]);
+    assertMatch(
+      output,
+      /Cannot get "docs\/b" .*\nThe connection has ended, and 2 files are missing/,
+    );
+  }));
 
 test("gets the other files if one ends every connection", () =>
   withServer(serving((name) => name === "b"), async (address) => {
