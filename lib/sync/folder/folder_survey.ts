@@ -2,6 +2,9 @@
 import { Turns } from "../../turn.ts";
 import { isMissing } from "../local_error.ts";
 
+/** So many folders below one that is left out may always be watched. */
+const harmlessFolders = 8;
+
 /** A folder, and the folders in it that take part. */
 export interface SurveyedFolder {
   readonly path: string;
@@ -9,7 +12,7 @@ export interface SurveyedFolder {
   /** The number of these folders at all depths, and the folder itself. */
   readonly count: number;
   /**
-   * Whether a recursive watch would cover exactly these folders. Deno follows links, and then reports a folder under
+   * Whether a recursive watch would cover these folders, and few others. Deno follows links, and then reports a folder under
    * only one of its paths. It also enters folders that are left out, and stops at one that it may not read.
    */
   readonly isPlain: boolean;
@@ -36,12 +39,30 @@ export async function surveyFolder(
   let [count, isPlain] = [1, !listed.hasLink];
   for (const inner of listed.paths) {
     const folder = await surveyFolder(inner, { takesPart, leftOut, turns });
-    isPlain &&= folder?.isPlain ?? !leftOut.has(inner);
+    isPlain &&= folder?.isPlain ?? isHarmless(inner, listed.paths.length);
     if (folder === undefined) continue;
     subfolders.push(folder);
     count += folder.count;
   }
   return { path, subfolders, count, isPlain };
+}
+
+/**
+ * Whether a recursive watch may enter a folder that is left out: it can be read, and has no links to folders. And it has
+ * few folders, or fewer than the `siblingCount` that would need watches of their own.
+ */
+export function isHarmless(path: string, siblingCount = 0): boolean {
+  const folders = [path];
+  for (const folder of folders) {
+    const listed = listFolders(folder);
+    if (listed === "gone") continue;
+    if (listed === "closed" || listed.hasLink) return false;
+    if (folders.length + listed.paths.length > Math.max(siblingCount, harmlessFolders)) {
+      return false;
+    }
+    for (const inner of listed.paths) folders.push(inner);
+  }
+  return true;
 }
 
 /** The folders in a folder, and whether it has a link to a folder. `closed` is also for one that is left out. */

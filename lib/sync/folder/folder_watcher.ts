@@ -22,7 +22,7 @@ const paces = {
   usual: { msMin: 15_000, factor: 100 },
   /** Events may be missing. */
   often: { msMin: 3000, factor: 20 },
-  /** Events were lost. */
+  /** Events were lost, and the folders have to be watched again. */
   soon: { msMin: 0, factor: 3 },
 } as const;
 
@@ -32,8 +32,11 @@ export const scanPauseMsMax = 3_600_000;
 /** How long scans stay frequent after one has found a change without an event, in milliseconds. */
 const distrustMs = 600_000;
 
-/** From this number of events between two scans on, the queue of the system may have overflowed. */
+/** From this number of events between two scans on, their paths are not remembered, and scans are frequent. */
 const burstEvents = 1000;
+
+/** With this number, the queue of Linux may have overflowed: it has 16,384 events, and Deno leaves out some kinds. */
+const overflowEvents = 8000;
 
 /** The user is told if changes on a share can stay unnoticed for longer than this, in milliseconds. */
 const quietMsMax = 60_000;
@@ -73,8 +76,10 @@ export class FolderWatcher implements Disposable {
   /** The result of the last scan. Some paths are in each one, such as a file that is left out for its content. */
   #found: ReadonlySet<string> = new Set();
   #scan = { endedAt: -Infinity, tookMs: 0 };
-  /** Whether events are known to be lost since the last scan began. */
-  #hasLost = true;
+  /** Whether the watches were replaced since the last scan began. */
+  #isRenewed = false;
+  /** How long that has taken, the last time. */
+  #renewalMs = 0;
   /** When a scan last found a change without an event. */
   #missedAt = -Infinity;
   #isDelayTold = false;
@@ -96,8 +101,11 @@ export class FolderWatcher implements Disposable {
   async watch(): Promise<void> {
     await this.#tree.settle();
     if (!this.#tree.isStale || this.nextScanMs > 0) return;
-    this.#hasLost = true;
+    const { clock } = this.#options;
+    const begunAt = clock.now();
+    this.#isRenewed = true;
     await this.#tree.watchAll();
+    this.#renewalMs = clock.now() - begunAt;
   }
 
   /** Notes that other folders may take part now. They are watched and scanned at once. */
@@ -114,6 +122,7 @@ export class FolderWatcher implements Disposable {
 
   /** The milliseconds until the next scan is due. */
   get nextScanMs(): number {
+    if (this.#isRenewed) return 0;
     return this.#scan.endedAt + this.#pauseMs(this.#pace) - this.#options.clock.now();
   }
 
@@ -122,9 +131,9 @@ export class FolderWatcher implements Disposable {
     if (this.nextScanMs > 0) return;
     const { clock } = this.#options;
     await this.watch();
-    const [before, hadLost, begunAt] = [this.#reported, this.#hasLost, clock.now()];
+    const [before, wasRenewed, begunAt] = [this.#reported, this.#isRenewed, clock.now()];
     this.#reported = new Reported();
-    this.#hasLost = false;
+    this.#isRenewed = false;
     const found = new Set(await compare());
     const endedAt = clock.now();
     this.#scan = { endedAt, tookMs: endedAt - begunAt };
@@ -132,7 +141,7 @@ export class FolderWatcher implements Disposable {
     const isKnown = (path: string) =>
       this.#found.has(path) ||
       pathsUpTo(this.#root, path).some((path) => reports.some(({ paths }) => paths.has(path)));
-    const isExplained = hadLost || this.#hasLost ||
+    const isExplained = wasRenewed || this.#tree.isStale ||
       reports.some(({ count }) => count >= burstEvents) || found.values().every(isKnown);
     this.#found = found;
     if (!isExplained) {
@@ -143,7 +152,7 @@ export class FolderWatcher implements Disposable {
   }
 
   get #pace(): keyof typeof paces {
-    if (this.#hasLost || this.#tree.isStale) return "soon";
+    if (this.#tree.isStale) return "soon";
     const isDoubted = this.#isShare || this.#tree.failure !== undefined ||
       this.#reported.count >= burstEvents || this.#scan.endedAt < this.#missedAt + distrustMs;
     return isDoubted ? "often" : "usual";
@@ -151,12 +160,14 @@ export class FolderWatcher implements Disposable {
 
   #pauseMs(pace: keyof typeof paces): number {
     const { msMin, factor } = paces[pace];
-    return Math.min(Math.max(msMin, factor * this.#scan.tookMs), scanPauseMsMax);
+    const costMs = this.#scan.tookMs + (pace === "soon" ? this.#renewalMs : 0);
+    return Math.min(Math.max(msMin, factor * costMs), scanPauseMsMax);
   }
 
   #handle(event: FolderEvent): void {
     const { clock, onEvent } = this.#options;
-    this.#hasLost ||= event.flag === "rescan";
+    // Events about new folders may be among the lost ones.
+    this.#tree.isStale ||= event.flag === "rescan" || this.#reported.count === overflowEvents;
     if (++this.#reported.count < burstEvents) {
       for (const path of event.paths) this.#reported.paths.add(path);
     }

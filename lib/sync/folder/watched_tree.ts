@@ -7,7 +7,13 @@
  */
 import { dirname } from "node:path";
 import type { FolderEvent, WatchFs } from "./folder_events.ts";
-import { infoOf, listFolders, type SurveyedFolder, surveyFolder } from "./folder_survey.ts";
+import {
+  infoOf,
+  isHarmless,
+  listFolders,
+  type SurveyedFolder,
+  surveyFolder,
+} from "./folder_survey.ts";
 import { type Depth, Watches } from "./watches.ts";
 
 /** Up to this number of folders, each has a watch of its own. */
@@ -153,7 +159,7 @@ export class WatchedTree implements Disposable {
       const folder = await this.#survey(path);
       if (above.some((path) => watches.depths.get(path) === "tree")) {
         // Deno has extended its recursive watch to this folder.
-        this.isStale ||= this.#leftOut.has(path) || folder?.isPlain === false;
+        this.isStale ||= !(folder?.isPlain ?? isHarmless(path));
         continue;
       }
       const isLarge = watches.depths.size + depths.size + (folder?.count ?? 0) > singleWatchesMax;

@@ -39,6 +39,7 @@ export class Watches implements Disposable {
   readonly #listener: Watcher | undefined;
   readonly #listening: Promise<void> | undefined;
   #holders: readonly Watcher[] = [];
+  #hasReleased = false;
 
   private constructor(root: string, { watchFs, depth, onEvent }: WatchesOptions) {
     this.#root = root;
@@ -77,18 +78,22 @@ export class Watches implements Disposable {
   /** Watches more folders. Those that cannot be watched are missing in {@linkcode depths}. */
   add(folders: ReadonlyMap<string, Depth>): void {
     if (folders.size === 0 || this.failure !== undefined) return;
+    if (this.#hasReleased) this.#hold();
     for (const [path, depth] of folders) this.#depths.set(path, depth);
     this.#hold();
   }
 
-  /** Ends the watches of some folders below the root. */
+  /**
+   * Ends the watches of some folders below the root, at the latest before others are added. A call of Deno would block
+   * until it has handled all events, and a deleted folder has many.
+   */
   release(paths: readonly string[]): void {
-    if (paths.length === 0) return;
     for (const path of paths) this.#depths.delete(path);
-    this.#hold();
+    this.#hasReleased ||= paths.length > 0;
   }
 
   #hold(): void {
+    this.#hasReleased = false;
     const before = this.#holders;
     const paths = this.#depths.keys().filter((path) => path !== this.#root);
     const groups = Map.groupBy(paths, (path) => this.#depths.get(path));

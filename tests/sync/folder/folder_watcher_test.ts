@@ -2,6 +2,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 import { FolderWatcher } from "../../../lib/sync/folder/folder_watcher.ts";
 import { singleWatchesMax } from "../../../lib/sync/folder/watched_tree.ts";
+import { eventually } from "../../eventually.ts";
 
 /** How long an event may take on a very busy machine, in milliseconds. */
 const deadlineMs = 60_000;
@@ -108,7 +109,8 @@ for (const [size, more] of [["small", []], ["large", manyFolders]] as const) {
   });
 
   Deno.test(`a ${size} tree follows new, renamed and replaced folders`, onLinux, async () => {
-    using folder = new Watched(["ignored", ...more]);
+    using folder = new Watched(more);
+    Deno.symlinkSync(".", folder.path("link"));
     await folder.scan();
     Deno.mkdirSync(folder.path("a/b/c"), { recursive: true });
     await folder.event("a");
@@ -138,6 +140,31 @@ Deno.test(
     await folder.save("year/may/a");
   },
 );
+
+Deno.test("a large tree has one watch if its ignored folders are small", onLinux, async () => {
+  using folder = new Watched(["ignored/a", ...manyFolders]);
+  await folder.scan();
+  assertEquals(folder.watches, new Set(["/**"]));
+  for (const name of manyFolders) {
+    Deno.mkdirSync(folder.path(`ignored/${name}`), { recursive: true });
+  }
+  folder.watcher.noteNewRules();
+  await folder.scan();
+  assertEquals(folder.watches, new Set(["", "many/**"]));
+});
+
+Deno.test("a folder is watched whose event was lost in an overflow", async () => {
+  using folder = new Watched([]);
+  await folder.scan();
+  // Deno's queue has 1,024 events, and this loop keeps its reader waiting.
+  for (let index = 0; index < 5000; index++) {
+    Deno.writeTextFileSync(folder.path(`${index % 2}`), "a");
+  }
+  Deno.mkdirSync(folder.path("new"));
+  await eventually(() => folder.watcher.nextScanMs <= 0);
+  await folder.scan();
+  await folder.save("new/a");
+});
 
 Deno.test("a scan takes a hundredth of the time, within limits", async () => {
   using folder = new Watched([]);
