@@ -347,7 +347,7 @@ const restoreFiles: MachineKind<{ readonly rounds: readonly (readonly Content[])
 };
 
 /** Saves a file with the name of an unfinished download. It stays on its machine. */
-const download: MachineKind<Save> = {
+const unfinished: MachineKind<Save> = {
   weight: 2,
   choose: (dice) => ({ name: `download${dice.id}.part`, content: dice.content() }),
   plan: save.plan,
@@ -508,7 +508,7 @@ const apart: MachineKind<{ readonly laptop: Changes; readonly desktop: Changes }
 /** The kinds of steps of the machines, by the names that scripts use. */
 export const machineKinds: ReadonlyMap<string, MachineKind> = new Map(Object.entries<MachineKind>({
   ...{ save, rename, unlink, makeFolder, dropFolder, ignore, copyFolder, restoreFolder, dropState },
-  ...{ restoreFiles, duplicate, download, apart, start, stop, offline, online, run, rest },
+  ...{ restoreFiles, duplicate, unfinished, apart, start, stop, offline, online, run, rest },
 }));
 
 /** Plans any step of a history with mirrors; `undefined` if it makes no sense now. */
