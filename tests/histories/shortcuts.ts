@@ -38,6 +38,8 @@ export const shortcuts: readonly Mutant[] = [
   remembering("lib/files/access/basic_auth.ts", "pairIn", "(field) => field"),
   remembering("lib/web/auth/client_network.ts", "isPublicAddress", "(text) => text"),
   remembering("lib/certificate/certificate.ts", "makeSelfSignedCertificate", "() => 1"),
+  remembering("lib/protocol/wire/credentials.ts", "parseKey", "(text) => text"),
+  remembering("lib/protocol/wire/credentials.ts", "findOwn", "(chain) => chain.join()"),
 ];
 
 /** A shortcut with which a function remembers its results (`memory.ts`). `keyOf` is the text of a function. */
