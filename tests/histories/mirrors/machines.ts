@@ -171,7 +171,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
         for await (const _ of this.run(machine, { ms: restMs })) yield rested.clear();
       }
     }
-    const working = machines.filter(({ isWorking }) => isWorking);
+    const working = machines.filter(({ isWorking, isOnline }) => isWorking && isOnline);
     if (working.length === this.all.length) {
       this.#released.clear();
       this.#unequal.push(...this.emptyFolders.differences(working));
