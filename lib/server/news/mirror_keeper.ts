@@ -58,6 +58,8 @@ export class MirrorKeeper {
   #looksToSkip = 0;
   #working: Promise<void> | undefined;
   #hasChanged = false;
+  /** The count of changes of the ring's own files when the list had no mirror of this server. */
+  #cleanAt: number | undefined;
   #stop: (() => void) | undefined;
 
   constructor(backend: Backend, self: MemberId) {
@@ -135,7 +137,11 @@ export class MirrorKeeper {
 
   async #write(): Promise<void> {
     const isOwn = ({ server }: ListedMirror) => server === this.#self;
+    const { ownFiles } = this.#backend.activity;
+    const hasNone = this.#connected.size + this.#left.length + this.#events.length === 0;
+    if (hasNone && ownFiles === this.#cleanAt) return;
     const listed = (await this.#file.read()).mirrors.filter(isOwn);
+    this.#cleanAt = listed.length === 0 ? ownFiles : undefined;
     const [connected, left, events] = [[...this.#connected.values()], this.#left, this.#events];
     if (left.length + events.length === 0 && summaryOf(listed) === summaryOf(connected)) return;
     this.#writesLeft--;
