@@ -35,13 +35,17 @@ export function mirrorUnit(
   // A service must not follow each ring that the user joins.
   const flags = wordsOf(given, { table, folder }).filter((word) => word !== "--new-ring");
   const words = [program, "mirror", path, ...flags];
-  return os === "darwin" ? launchdList(words) : systemdUnit(words, { path, folder });
+  // The first start has to be by hand. Later, a folder without its state is that of a disk which is not mounted, or has
+  // forgotten that it is private.
+  const state = MirroredFolder.statePath(path);
+  return os === "darwin"
+    ? launchdList(["/bin/sh", "-c", 'test -e "$0" && exec "$@"', state, ...words])
+    : systemdUnit(words, { state, folder });
 }
 
-/** The first start has to be by hand: later, a folder without its state is that of a disk which is not mounted. */
 function systemdUnit(
   words: readonly string[],
-  { path, folder }: { path: string; folder: string },
+  { state, folder }: { state: string; folder: string },
 ): string {
   return `\
 # ~/.config/systemd/user/ring-mirror.service, made by \`ring service mirror\`. To start it:
@@ -57,7 +61,7 @@ StartLimitIntervalSec=0
 [Service]
 # A server whose data is in this folder is found without flags.
 WorkingDirectory=-${folder.replaceAll("%", "%%").replaceAll("\n", " ")}
-ExecStartPre=/usr/bin/test -e ${quoteWord(MirroredFolder.statePath(path))}
+ExecStartPre=/usr/bin/test -e ${quoteWord(state)}
 ExecStart=${words.map(quoteWord).join(" ")}
 Restart=on-failure
 RestartSec=5
@@ -71,7 +75,7 @@ function launchdList(words: readonly string[]): string {
   return `\
 <?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
-<!-- ~/Library/LaunchAgents/ring.mirror.plist, made by \`ring service mirror\`. To start it:
+<!-- ~/Library/LaunchAgents/ring.mirror.plist, made by \`ring service mirror\`. Run the mirror once by hand, then:
   launchctl load ~/Library/LaunchAgents/ring.mirror.plist
 -->
 <plist version="1.0">

@@ -25,6 +25,7 @@ Deno.test({
     }
     const list = mirrorUnit(["a&b"], { ...place, os: "darwin" });
     assertStringIncludes(list, "<string>/home/ada/a&amp;b</string>");
+    assertStringIncludes(list, "<string>/home/ada/a&amp;b/.ring/mirror.db</string>");
     assertThrows(() => mirrorUnit(["a", "--fro", "photos/"], place), UsageError, "--from");
   },
 });
