@@ -29,6 +29,7 @@ import { MirroredRing } from "../../sync/mirror/mirrored_ring.ts";
 import { assertNotNested } from "../../sync/mirror/nested_mirrors.ts";
 import { Notes } from "../../sync/mirror/notes.ts";
 import type { FolderStep, RingStep } from "../../sync/mirror/plan.ts";
+import { dropForeignLog, noteClosed } from "../../sync/mirror/seal.ts";
 import { MirrorState } from "../../sync/mirror/state.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
 import type { ClientContext, Outcome } from "../client/client_context.ts";
@@ -83,14 +84,19 @@ export async function mirrorFolder(
   context.print(`mirroring ${folder}; Ctrl-C ends this`);
   for (;;) {
     const folderId = identifyFolder(folder);
+    let hasSaved = false;
     {
       using session = opened;
       const mirror = new Mirror(session);
       await Promise.race([mirror.run(end), ended]);
       if (end.aborted && session.folder.isThere) {
         await mirror.save();
-        break;
+        hasSaved = true;
       }
+    }
+    if (hasSaved) {
+      noteClosed(folder, MirroredFolder.statePath(folder));
+      break;
     }
     const { place, ring: { servers } } = opened;
     await regainState(opened, { place, servers, folderId, signal: end });
@@ -332,6 +338,7 @@ async function openMirror(
 function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState {
   const path = MirroredFolder.statePath(folder);
   try {
+    dropForeignLog(folder, path);
     return new MirrorState(dryRun && !exists(path) ? ":memory:" : path);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);

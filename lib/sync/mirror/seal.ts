@@ -4,13 +4,39 @@
  *
  * The seal is an empty file that gets another date whenever the state changes. A backup has an earlier seal, so even
  * programs that skip unchanged files restore it.
+ *
+ * A mirror that ends in order leaves no log of its database, and gives the seal a fixed date. If a log lies beside such a
+ * seal, a backup was copied over the folder of a mirror that was killed. SQLite would apply the newer log to the restored
+ * state, and the restored files would count as saves.
  */
 import { randomInt } from "node:crypto";
-import { ownFolder } from "./local_tree.ts";
+import { ifFound } from "../../storage/data_directory.ts";
+import { exists, ownFolder } from "./local_tree.ts";
 
 /** The dates of seals are between 2000 and 2020, in seconds since 1970. They are random: no clock can repeat one. */
 const secondsMin = 946_684_800;
 const secondsMax = 1_577_836_800;
+
+/** The date of the seal while the state is closed. */
+const closedSeconds = secondsMin - 86_400;
+
+function pathIn(root: string): string {
+  return `${root}/${ownFolder}/seal`;
+}
+
+/** Notes that the state at `statePath` was closed, unless its log is left, as on a full disk. */
+export function noteClosed(root: string, statePath: string): void {
+  if (exists(`${statePath}-wal`)) return;
+  ifFound(() => Deno.utimeSync(pathIn(root), closedSeconds, closedSeconds));
+}
+
+/** Prepares the opening of the state at `statePath`: removes a log that does not belong to it. */
+export function dropForeignLog(root: string, statePath: string): void {
+  const { mtime } = ifFound(() => Deno.statSync(pathIn(root))) ?? {};
+  if (mtime?.getTime() !== closedSeconds * 1000) return;
+  ifFound(() => Deno.removeSync(`${statePath}-wal`));
+  Deno.utimeSync(pathIn(root), secondsMin, secondsMin);
+}
 
 /** The seal of one folder. */
 export class Seal {
@@ -18,7 +44,7 @@ export class Seal {
   #facts: string | undefined;
 
   constructor(root: string) {
-    this.#path = `${root}/${ownFolder}/seal`;
+    this.#path = pathIn(root);
     Deno.writeTextFileSync(this.#path, "");
     this.#facts = this.#read();
     this.renew();
