@@ -53,7 +53,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   files: RingFiles = new Map();
   /** The copies of folders, by the IDs of the steps that have made them. */
   readonly copies = new Map<number, Copy>();
-  /** The names in the ring for which a mirror has put the loser of a conflict among the older versions. */
+  /** The names in the ring that have the loser of a conflict among their older versions. */
   readonly withLosers = new Set<string>();
   readonly emptyFolders: EmptyFolders;
   readonly #ring: Ring;

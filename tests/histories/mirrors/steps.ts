@@ -451,7 +451,10 @@ async function* restRunning({ actor, machines }: MachineScene): AsyncGenerator<v
 }
 
 /** The changes of one person while the servers are apart. */
-type Changes = readonly { readonly do: "save" | "rename" | "unlink" }[];
+type Changes = readonly (
+  | { readonly do: "save"; readonly name: string }
+  | { readonly do: "rename" | "unlink"; readonly place: string }
+)[];
 
 /**
  * Lets two servers be apart: each in turn runs alone, and gets the changes of one machine. The model follows when they
@@ -480,6 +483,7 @@ const apart: MachineKind<{ readonly laptop: Changes; readonly desktop: Changes }
       await ring.settle();
       machines.lookAtRing({ isByMirror: true });
       for (const change of step[on]) {
+        machines.withLosers.add(machines.prefix + ("name" in change ? change.name : change.place));
         await planBesideMirrors({ id: step.id, on, ...change }, scene)?.run();
         await Array.fromAsync(machines.run(machines.get(on), { ms: 30_000 }));
       }
