@@ -159,18 +159,14 @@ export class Machine implements Host {
    */
   *differences({ hasRested }: { readonly hasRested: boolean }): Generator<string> {
     const [here, there] = [this.folder.files, this.#ring.files];
-    const names = [...new Set([...here.keys(), ...there.keys()])];
-    for (const name of names.filter((name) => !hasRested || !this.#isHeldAsPurged(name))) {
+    for (const name of new Set([...here.keys(), ...there.keys()])) {
       const [content, file] = [here.get(name), there.get(name)];
       if (content === file?.content || this.folder.isIgnored(name) || isUnfinished(name)) continue;
       const isUntold = this.#untold.has(name) || this.#heard.get(name)?.stamp !== file?.stamp;
       if (isUntold && !hasRested) continue;
       const isLocalCopy = file === undefined && isConflictCopy(name) &&
         !this.#ring.flags.includes("--private");
-      // A file and a folder of the same name stay apart, and the mirror says so.
-      const clashes = this.folder.typeOf(name) === "folder" ||
-        names.some((other) => name.startsWith(`${other}/`) || other.startsWith(`${name}/`));
-      if (isLocalCopy || (clashes && hasRested)) continue;
+      if (isLocalCopy || (hasRested && this.#mayBeStuck(name))) continue;
       yield `${name} has ${content ?? "nothing"} there, and ${
         file?.content ?? "nothing"
       } in the ring`;
@@ -186,19 +182,26 @@ export class Machine implements Host {
     for (const name of stuckCount === named.length ? unfinished : []) {
       if (!named.includes(name)) yield `does not report that ${name} stays behind`;
     }
-    const all = [...here, ...this.#ring.files.keys()];
     for (const { name, reason } of stuck) {
-      const clashes = this.folder.typeOf(name) === "folder" ||
-        all.some((other) => name.startsWith(`${other}/`) || other.startsWith(`${name}/`));
-      if (unfinished.includes(name) || clashes || this.#isHeldAsPurged(name)) continue;
-      yield `reports: ${reason}`;
+      if (!unfinished.includes(name) && !this.#mayBeStuck(name)) yield `reports: ${reason}`;
     }
     if (state !== (stuckCount === 0 ? "current" : "stuck")) yield `reports the state ${state}`;
   }
 
-  /** Whether the mirror has lost its state, and asks the person about a file that may have been purged. */
-  #isHeldAsPurged(name: string): boolean {
-    return this.output.includes(`${name} is not sent, as it was purged`);
+  /** Whether a file has to wait for the person. */
+  #mayBeStuck(name: string): boolean {
+    // After the loss of its state, a mirror asks about a file that may have been purged.
+    if (this.output.includes(`${name} is not sent, as it was purged`)) return true;
+    const here = [...this.folder.files.keys()];
+    // A file and a folder of the same name stay apart.
+    const clashes = (name: string) =>
+      this.folder.typeOf(name) === "folder" ||
+      [...here, ...this.#ring.files.keys()]
+        .some((other) => name.startsWith(`${other}/`) || other.startsWith(`${name}/`));
+    // The old name of a renamed file waits with the new one.
+    const { stuck = [], stuckCount = 0 } = this.#mirror?.report ?? {};
+    const isReported = stuckCount > stuck.length || stuck.some((file) => file.name === name);
+    return clashes(name) || (isReported && here.some(clashes));
   }
 }
 
