@@ -14,6 +14,7 @@
  * In a history with mirrors, three machines take steps of their own between these (`mirrors/`), and nobody tries the doors.
  *
  * To save time, the requests of 3 and 5 need no socket (`web_service.ts`), and the product takes `shortcuts.ts`.
+ * Its clock (`clock.ts`) stands still while the process does, so a busy machine causes no timeouts.
  *
  * A seed fixes the choices, but not the order of events within a server, its IDs or the time of day. So a history
  * repeats exactly unless its result depends on a race.
