@@ -253,9 +253,11 @@ class History implements AsyncDisposable {
     const result = await plan.run();
     if (!result.isOk) this.#refused.push(step.id);
     const views = new Map<string, View>();
-    // A large body that has just arrived from another server is kept for five minutes, in case a record needs it.
+    // A large body that has just arrived from another server, or with a mirror's refused PUT, is kept for five minutes, in
+    // case a record needs it.
+    const keepsBodies = this.#setup.servers > 1 || this.machines !== undefined;
     const purged = model.versionsOf(plan.purges ?? "").map(({ content }) => content)
-      .filter((content) => this.#setup.servers === 1 || !content.startsWith("large"));
+      .filter((content) => !keepsBodies || !content.startsWith("large"));
     for (const server of this.#ring.live) {
       views.set(server.name, await look(server, { store: this.#store, purged }));
     }

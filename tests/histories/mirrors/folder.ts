@@ -23,6 +23,12 @@ export function contentIn(bytes: Uint8Array): Content {
   return contentOf(hash("sha256", bytes, "hex"));
 }
 
+/** The date for a file that is saved now. A whole second would look like a date from FAT, in one of 1,000 runs. */
+export function dateOfSave(): Date {
+  const now = Date.now();
+  return new Date(now % 1000 === 0 ? now + 1 : now);
+}
+
 /** A folder. Its names have composed accents, whatever the disk has. */
 export class Folder {
   constructor(readonly root: string) {
@@ -45,7 +51,7 @@ export class Folder {
 
   set ignored(places: readonly string[]) {
     const bytes = new TextEncoder().encode(places.map((place) => `/${place}\n`).join(""));
-    this.#write(ignoreFile, { bytes, modified: new Date(Date.now()) });
+    this.#write(ignoreFile, { bytes, modified: dateOfSave() });
   }
 
   isIgnored(name: string): boolean {
@@ -82,7 +88,7 @@ export class Folder {
     const date = keepsDate ? Deno.statSync(this.#at(path)).mtime : undefined;
     if (isAtomic) this.remove(name);
     const bytes = new TextEncoder().encode(textOf(content));
-    this.#write(path, { bytes, modified: date ?? new Date(Date.now()) });
+    this.#write(path, { bytes, modified: date ?? dateOfSave() });
   }
 
   move(place: string, to: string): void {
@@ -94,7 +100,7 @@ export class Folder {
   /** Copies a file to a free name, with a new date. */
   duplicate(name: string, to: string): void {
     const bytes = Deno.readFileSync(this.#at(this.pathOf(name)));
-    this.#write(to, { bytes, modified: new Date(Date.now()) });
+    this.#write(to, { bytes, modified: dateOfSave() });
   }
 
   /** Removes a file or a folder, if it exists. */

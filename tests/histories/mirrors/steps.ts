@@ -19,7 +19,14 @@ import type { Server } from "../servers.ts";
 import { kinds } from "../steps/kinds.ts";
 import { NoChoice, type Plan, type Scene } from "../steps/step.ts";
 import type { MirrorDice } from "./dice.ts";
-import { contentIn, type Copy, type Folder, ignoreFile, stateFolder } from "./folder.ts";
+import {
+  contentIn,
+  type Copy,
+  dateOfSave,
+  type Folder,
+  ignoreFile,
+  stateFolder,
+} from "./folder.ts";
 import type { Machine, Stretch } from "./machine.ts";
 import type { MachineName, Machines } from "./machines.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -293,7 +300,7 @@ const restoreFolder: MachineKind<Restore> = {
     const copy = new Map([...whole].filter(([path]) => !lacks || !isWithin(path, lacks)));
     if (cut !== undefined && copy.has(cut)) {
       const bytes = new TextEncoder().encode(textOf("c"));
-      copy.set(cut, { bytes, modified: new Date(Date.now()) });
+      copy.set(cut, { bytes, modified: dateOfSave() });
     }
     const source = step.step === undefined ? "old" : `copy${step.step}`;
     const commands = {

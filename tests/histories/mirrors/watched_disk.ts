@@ -67,8 +67,9 @@ export class WatchedDisk {
   /**
    * Sends the events for all changes since the last call. `saved` are the names that a person has given other contents,
    * perhaps with the same size and date. Only a person's changes set change times: a mirror reads those of its own.
+   * Returns whether all changes were watched.
    */
-  report({ now, fate, saved }: { now: number; fate: Fate; saved?: readonly string[] }): void {
+  report({ now, fate, saved }: { now: number; fate: Fate; saved?: readonly string[] }): boolean {
     const before = this.#entries;
     for (const [key, entry] of saved ? before : []) {
       const isSaved = entry.facts && saved?.includes(entry.parts.join("/").normalize());
@@ -76,16 +77,20 @@ export class WatchedDisk {
     }
     this.#entries = this.#list();
     const delays = { late: [lateMs], twice: [0, lateMs], never: [], once: [0] }[fate ?? "once"];
+    let isWatched = true;
     for (const { kind, entry } of changesBetween(before, this.#entries)) {
       if (saved) this.#changeTimes.delete(inodeOf(entry));
       const watches = [...this.#watches];
-      for (const path of new Set(watches.flatMap((watch) => watch.pathsOf(entry)))) {
+      const paths = new Set(watches.flatMap((watch) => watch.pathsOf(entry)));
+      isWatched &&= paths.size > 0;
+      for (const path of paths) {
         const event = { kind, paths: [path] };
         for (const watch of watches.filter((watch) => watch.gets(path))) {
           this.#sent.push(...delays.map((ms) => ({ at: now + ms, watch, event })));
         }
       }
     }
+    return isWatched;
   }
 
   /** Lets the events arrive that are due, and waits until they are handled. */
