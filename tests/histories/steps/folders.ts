@@ -1,5 +1,6 @@
 /** Steps between a local folder and the ring: deploys, previews, downloads and mirrors. */
 import { dirname } from "node:path";
+import { markerFolder } from "../../../lib/protocol/records/name.ts";
 import { waitUntil } from "../clock.ts";
 import type { Write } from "../model.ts";
 import {
@@ -199,9 +200,11 @@ export const mirror: StepKind<Mirrored> = {
       ![place, to].some((name) => name?.startsWith(mountedFolder));
     if (!isSimple || setup.hasLittleRoom) return undefined;
     const copies = to === undefined ? [] : copiesOf(files, { place, to });
-    if (to !== undefined && (copies.length === 0 || deletionsAt(files, to).length > 0)) {
-      return undefined;
-    }
+    const isTaken = (to: string) =>
+      deletionsAt(files, to).length > 0 ||
+      actor.server.store.scan({ prefix: markerFolder + to, limit: 1, tombstones: false }).length >
+        0;
+    if (to !== undefined && (copies.length === 0 || isTaken(to))) return undefined;
     const writes: Write[] = content === undefined
       ? [...deletionsAt(files, place), ...copies]
       : [{ name: place.normalize(), content }];
