@@ -5,10 +5,11 @@
 import { basename } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
+import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
 import { isWithin, ListedPlaces, privateListName } from "../folder/private_list.ts";
 import { type Reason, Selection, type SelectionOptions } from "../folder/selection.ts";
-import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
+import { factsOf, type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { LeftOut } from "./notes.ts";
 import type { MirrorState } from "./state.ts";
@@ -54,11 +55,18 @@ export class MirroredNames {
    */
   async refresh(): Promise<void> {
     this.#folders.clear();
-    const found = this.#tree.look(ignoreFileName);
-    const version = found.type === "absent" ? "" : JSON.stringify(found);
+    const version = this.#readVersion();
     if (this.#selection !== undefined && version === this.#version) return;
     this.#selection = await Selection.read(this.#tree.root, this.#options);
     this.#version = version;
+  }
+
+  /** The facts of `.ringignore`, or of the file that it links to, as a text; empty if there is none. */
+  #readVersion(): string {
+    const found = this.#tree.look(ignoreFileName);
+    if (found.type !== "link") return found.type === "absent" ? "" : JSON.stringify(found);
+    const target = ifFound(() => Deno.statSync(this.#tree.pathOf(ignoreFileName)));
+    return JSON.stringify(target === undefined ? found : factsOf(target));
   }
 
   /** Notes that the folder has this name: it may be a reason to leave out its parent. */

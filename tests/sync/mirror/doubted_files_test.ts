@@ -35,3 +35,14 @@ testAsOwner("files that were removed while they were ignored come back", async (
   assertEquals((await owner.run("mirror ~/a --dry-run")).json.deletedInRing, []);
   assertEquals(await owner.names(), ["1.txt", "music/1.mp3", "videos/1.mp4"]);
 });
+
+testAsOwner("a change of the file that .ringignore links to counts, too", async (owner) => {
+  owner.save({ "a/1.txt": "1", "a/videos/1.mp4": "2", rules: "videos/" });
+  await owner.mirrorOnce("~/a");
+  Deno.symlinkSync(owner.path("rules"), owner.path("a/.ringignore"));
+  owner.save({ "a/videos": undefined });
+  await owner.mirrorOnce("~/a");
+  owner.save({ rules: "" });
+  await owner.mirrorOnce("~/a");
+  assertEquals(await owner.names(), ["1.txt", "videos/1.mp4"]);
+});
