@@ -98,8 +98,8 @@ export async function mirrorFolder(
       noteClosed(folder, MirroredFolder.statePath(folder));
       break;
     }
-    const { place, ring: { servers } } = opened;
-    await regainState(opened, { place, servers, folderId, signal: end });
+    const { place, ring: { servers }, selection: { ignored } } = opened;
+    await regainState(opened, { place, servers, ignored, folderId, signal: end });
     if (end.aborted) break;
     makeOwnFolder(folder);
     opened = await openMirror(context, { ...action, acceptsNewRing: false }, {
@@ -300,7 +300,7 @@ async function openMirror(
     acceptsNewRing,
   });
   const selection = new MirroredNames({
-    ...{ tree, state, ring, scope: place.isPrivate ? "private" : "site" },
+    ...{ tree, state, ring, notes, scope: place.isPrivate ? "private" : "site" },
     ...{ secrets: context.secrets, secret: (await context.connectOptions()).secret },
   });
   const folder = opened.use(

@@ -60,7 +60,8 @@ export class Selection {
   /** Whether the user's list asks for a copy from a conflict by its name. */
   readonly #namesConflictCopy: boolean;
 
-  private constructor(
+  /** `lines` are those of `.ringignore`. */
+  constructor(
     lines: readonly string[],
     { prefix, scope, secrets, secret }: SelectionOptions,
   ) {
@@ -188,8 +189,12 @@ export class SecretFiles {
   }
 }
 
-/** The lines of a `.ringignore`. */
-async function readIgnoreFile(folder: string): Promise<readonly string[]> {
+/**
+ * Reads the lines of a folder's `.ringignore`.
+ *
+ * @throws {LocalError} if it cannot be read.
+ */
+export async function readIgnoreFile(folder: string): Promise<readonly string[]> {
   const path = `${folder.replace(/\/+$/, "")}/${ignoreFileName}`;
   if (ifFound(() => Deno.lstatSync(path)) === undefined) return [];
   const text = await readTextFile(path, "rules");

@@ -32,8 +32,9 @@ const restingMsMax = 120_000;
 /** The things that a mirror has to know without its state. */
 export interface Belonging {
   readonly place: MirroredPlace;
-  /** The fact `servers` of the state. */
+  /** Two facts of the state. */
   readonly servers: string;
+  readonly ignored: string;
   /** The result of {@linkcode identifyFolder}. */
   readonly folderId: string | undefined;
 }
@@ -92,7 +93,7 @@ async function waitForRest(
 }
 
 /** Replaces the state by one without files. */
-function beginState(folder: string, { place, servers }: Belonging): void {
+function beginState(folder: string, { place, servers, ignored }: Belonging): void {
   const path = MirroredFolder.statePath(folder);
   makeOwnFolder(folder);
   for (const file of [`${path}-wal`, path]) ifFound(() => Deno.removeSync(file));
@@ -100,6 +101,7 @@ function beginState(folder: string, { place, servers }: Belonging): void {
   try {
     state.noteFact("restored", "true");
     state.noteFact("servers", servers);
+    state.noteFact("ignored", ignored);
     notePlace(state, place);
   } finally {
     state.close();

@@ -11,6 +11,7 @@
  *
  * `empty_folders.ts` does all this for folders without files.
  */
+import { ignoreFileName } from "../folder/excluded_files.ts";
 import { countText, namesText } from "../words.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
@@ -162,6 +163,8 @@ export class Mirror {
     this.#books.retryFailures(clock.now());
     await folder.findChanges();
     this.#doubted.collect();
+    // With only a part of the rules, ignored files would be sent.
+    if (folder.isWriting(ignoreFileName)) return lookMs.busy;
     await receiveFolders(this.#parts);
     const now = clock.now();
     if (folder.changed.size < togetherMin) this.#togetherSince = now;
@@ -214,6 +217,7 @@ export class Mirror {
   /** Compares all files of both sides again if `.ringignore` has changed: other files may take part now. */
   #applyRules(): void {
     const { selection, folder, ring, state } = this.#parts;
+    state.noteFact("ignored", selection.ignored);
     if (selection.version === state.fact("rules")) return;
     state.noteFact("digest", "");
     state.noteFact("rules", selection.version);

@@ -2,16 +2,21 @@
  * Applies the selection (`lib/sync/folder/selection.ts`) to the names of a mirror, in both directions. Events name single files, so
  * this remembers the reasons of their folders.
  */
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
 import { isWithin, ListedPlaces, privateListName } from "../folder/private_list.ts";
-import { type Reason, Selection, type SelectionOptions } from "../folder/selection.ts";
-import { factsOf, type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
+import {
+  readIgnoreFile,
+  type Reason,
+  Selection,
+  type SelectionOptions,
+} from "../folder/selection.ts";
+import { exists, factsOf, type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
-import type { LeftOut } from "./notes.ts";
+import type { LeftOut, Notes } from "./notes.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The parts and settings of {@linkcode MirroredNames}. */
@@ -19,6 +24,7 @@ export interface MirroredNamesOptions extends Omit<SelectionOptions, "prefix"> {
   readonly tree: LocalTree;
   readonly state: MirrorState;
   readonly ring: MirroredRing;
+  readonly notes: Notes;
 }
 
 /** The names of one mirror. */
@@ -26,19 +32,28 @@ export class MirroredNames {
   readonly #tree: LocalTree;
   readonly #state: MirrorState;
   readonly #ring: MirroredRing;
+  readonly #notes: Notes;
   readonly #options: SelectionOptions;
   #selection: Selection | undefined;
   #version = "";
+  #ignored: string;
   /** The folders that are left out because of an entry, such as those with the data of ring servers. */
   readonly #marked = new Map<string, ExclusionReason>();
   /** The reasons for the folders that were asked about since {@linkcode refresh}. */
   readonly #folders = new Map<string, Reason | undefined>();
 
-  constructor({ tree, state, ring, ...options }: MirroredNamesOptions) {
+  constructor({ tree, state, ring, notes, ...options }: MirroredNamesOptions) {
     this.#options = { ...options, prefix: "" };
     this.#tree = tree;
     this.#state = state;
     this.#ring = ring;
+    this.#notes = notes;
+    this.#ignored = state.fact("ignored");
+  }
+
+  /** The lines of `.ringignore` that count, as one text. */
+  get ignored(): string {
+    return this.#ignored;
   }
 
   /** A text that is another one after `.ringignore` or the scope has changed. */
@@ -49,15 +64,28 @@ export class MirroredNames {
   }
 
   /**
-   * Reads `.ringignore` if it has changed.
+   * Reads `.ringignore` if it has changed. In a repository of git, the last rules outlast the file: `git stash -u` and
+   * `git clean` remove it, and may leave the files that it lists.
    *
    * @throws {LocalError} if it cannot be read.
    */
   async refresh(): Promise<void> {
     this.#folders.clear();
-    const version = this.#readVersion();
+    const { root } = this.#tree;
+    const found = this.#readVersion();
+    const isKept = found === "" && this.#ignored !== "" && isInGit(root);
+    if (isKept) {
+      this.#notes.note(
+        `${ignoreFileName} is gone, perhaps through git, so its rules still count. To end them, create an empty one`,
+      );
+    }
+    const version = isKept ? this.#version || "kept" : found;
     if (this.#selection !== undefined && version === this.#version) return;
-    this.#selection = await Selection.read(this.#tree.root, this.#options);
+    if (!isKept) this.#ignored = (await readIgnoreFile(root)).join("\n");
+    this.#selection = new Selection(
+      this.#ignored === "" ? [] : this.#ignored.split("\n"),
+      this.#options,
+    );
     this.#version = version;
   }
 
@@ -148,6 +176,11 @@ export class MirroredNames {
     if (above !== undefined && !isOnlyIfNew(above)) return above;
     return this.#selection?.reasonForName(name + ending) ?? above;
   }
+}
+
+/** Whether a folder is a repository of git, or inside one. */
+function isInGit(path: string): boolean {
+  return exists(`${path}/.git`) || (path !== dirname(path) && isInGit(dirname(path)));
 }
 
 /** Whether files are left out for this reason only while the ring does not have them. */

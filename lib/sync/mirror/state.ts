@@ -59,6 +59,8 @@ type FactName =
   | "root"
   /** The version of `.ringignore`. */
   | "rules"
+  /** The lines of `.ringignore`: see `mirrored_names.ts`. */
+  | "ignored"
   /** The ring: see `known_servers.ts`. */
   | "servers"
   /** When a missing file counts as deleted: see `doubted_files.ts`. */

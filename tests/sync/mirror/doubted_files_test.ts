@@ -46,3 +46,17 @@ testAsOwner("a change of the file that .ringignore links to counts, too", async 
   await owner.mirrorOnce("~/a");
   assertEquals(await owner.names(), ["1.txt", "videos/1.mp4"]);
 });
+
+testAsOwner("the rules of a .ringignore that git has removed still count", async (owner) => {
+  owner.save({ "a/.git/HEAD": "", "a/.ringignore": "drafts/", "a/drafts/1.txt": "1" });
+  {
+    await using mirror = await owner.mirror("~/a");
+    owner.save({ "a/.ringignore": undefined, "a/.ring": undefined, "a/1.txt": "2" });
+    await mirror.says(/comparing all files again[^]*equal with the ring/);
+  }
+  assertMatch(await owner.mirrorOnce("~/a"), /its rules still count/);
+  assertEquals(await owner.names(), ["1.txt"]);
+  owner.save({ "a/.ringignore": "" });
+  await owner.mirrorOnce("~/a");
+  assertEquals(await owner.names(), ["1.txt", "drafts/1.txt"]);
+});
