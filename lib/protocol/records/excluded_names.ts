@@ -11,6 +11,7 @@ export type ExclusionReason =
   | "versionControl"
   | "system"
   | "ring"
+  | "mirror"
   | "unfinished"
   | "conflict"
   | "packages"

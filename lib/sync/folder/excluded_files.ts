@@ -22,6 +22,7 @@ const reasons = {
   versionControl: "it belongs to version control",
   system: "it belongs to the operating system or an editor",
   ring: "it is the data or the secret of a ring server",
+  mirror: "it belongs to another mirror",
   unfinished: "it is not complete yet",
   conflict: "it has lost a conflict in a mirror",
   packages: "it has packages for development",

@@ -204,18 +204,17 @@ export class DueNames {
   /** Skips a name that a rule leaves out. Nobody misses the files of systems and editors, or those in `.ringignore`. */
   #leaveOut(name: string, missed: LeftOut): Examined {
     const { ring } = this.#parts;
+    const { reason } = missed;
     const isInRing = ring.hasNew(name) ||
       (this.#books.leftInRing.has(name) && !ring.changed.has(name));
     this.#books.settle(name);
     if (!isInRing) return skipped;
-    if (missed.reason !== "ignored" && missed.reason !== "system") {
-      const why = reasonText(missed.reason);
-      this.#books.leftInRing.set(
-        name,
-        `${name} stays only in the ring: ${why}. ${choiceFor(missed.name)}`,
-      );
-    }
-    return { ...skipped, missed };
+    if (reason === "ignored" || reason === "system") return { ...skipped, missed };
+    const text = `${name} stays only in the ring: ${reasonText(reason)}`;
+    // `stuck_files.ts` tells what to do about an inner mirror.
+    const isInner = reason === "mirror";
+    this.#books.leftInRing.set(name, isInner ? text : `${text}. ${choiceFor(missed.name)}`);
+    return isInner ? skipped : { ...skipped, missed };
   }
 
   /** Skips a file that the ring cannot have. `stuck_files.ts` tells the user. */

@@ -307,7 +307,7 @@ export class MirroredFolder implements Disposable {
     if (reason === undefined) return true;
     const parent = parentOf(name.replace(/\/$/, ""));
     const isOutermost = parent === "" || selection.reasonForFolder(parent) === undefined;
-    if (isOutermost && reason === "unfinished") this.passedOver.add(name);
+    if (isOutermost && (reason === "unfinished" || reason === "mirror")) this.passedOver.add(name);
     if (isOutermost && told.includes(reason)) leftOut.push(name);
     return false;
   }

@@ -16,6 +16,7 @@ import {
 } from "../folder/selection.ts";
 import { exists, factsOf, type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
+import { isMirror } from "./nested_mirrors.ts";
 import type { LeftOut, Notes } from "./notes.ts";
 import type { MirrorState } from "./state.ts";
 
@@ -39,6 +40,9 @@ export class MirroredNames {
   #ignored: string;
   /** The folders that are left out because of an entry, such as those with the data of ring servers. */
   readonly #marked = new Map<string, ExclusionReason>();
+  /** The folders that are mirrors themselves, and how many have stopped being one. */
+  readonly #inner = new Set<string>();
+  #formerInnerCount = 0;
   /** The reasons for the folders that were asked about since {@linkcode refresh}. */
   readonly #folders = new Map<string, Reason | undefined>();
 
@@ -56,11 +60,11 @@ export class MirroredNames {
     return this.#ignored;
   }
 
-  /** A text that is another one after `.ringignore` or the scope has changed. */
+  /** A text that changes when other files may take part. */
   get version(): string {
-    return this.#options.scope === "site"
-      ? this.#version
-      : `${this.#options.scope} ${this.#version}`;
+    const { scope } = this.#options;
+    return (scope === "site" ? "" : `${scope} `) + this.#version +
+      "+".repeat(this.#formerInnerCount);
   }
 
   /**
@@ -71,6 +75,11 @@ export class MirroredNames {
    */
   async refresh(): Promise<void> {
     this.#folders.clear();
+    for (const name of this.#inner) {
+      if (isMirror(this.#tree.pathOf(name))) continue;
+      this.#inner.delete(name);
+      if (this.#reasonFor(name, "/") === undefined) this.#formerInnerCount++;
+    }
     const { root } = this.#tree;
     const found = this.#readVersion();
     const isKept = found === "" && this.#ignored !== "" && isInGit(root);
@@ -100,6 +109,10 @@ export class MirroredNames {
   /** Notes that the folder has this name: it may be a reason to leave out its parent. */
   noteName(name: string): void {
     const parent = parentOf(name);
+    if (parent !== "" && basename(name) === ownFolder && isMirror(this.#tree.pathOf(parent))) {
+      this.#inner.add(parent);
+      this.#folders.clear();
+    }
     const reason = this.#selection?.reasonForFolder(parent, [basename(name)]);
     if (reason === undefined) return;
     this.#marked.set(parent, reason);
@@ -174,7 +187,8 @@ export class MirroredNames {
     }
     const above = this.#folders.get(parent);
     if (above !== undefined && !isOnlyIfNew(above)) return above;
-    return this.#selection?.reasonForName(name + ending) ?? above;
+    const reason = this.#selection?.reasonForName(name + ending) ?? above;
+    return reason ?? (this.#inner.has(name) ? "mirror" : undefined);
   }
 }
 

@@ -70,7 +70,8 @@ function findInner(
   return undefined;
 }
 
-function isMirror(folder: string): boolean {
+/** Whether a folder has the state of a mirror. */
+export function isMirror(folder: string): boolean {
   return ifReadable(() => exists(MirroredFolder.statePath(folder))) === true;
 }
 

@@ -3,9 +3,9 @@
  * equal with the ring. Files that the rules leave in the folder, such as `.git/`, are not among them.
  */
 import { nameError } from "../../protocol/records/name.ts";
-import { exclusionSentence } from "../folder/excluded_files.ts";
+import { exclusionSentence, ignoreFileName } from "../folder/excluded_files.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
-import { obstacles } from "./local_tree.ts";
+import { obstacles, ownFolder } from "./local_tree.ts";
 import { choiceFor } from "./notes.ts";
 
 /** After this time, a file that keeps changing is stuck, and so is a download that has stopped, in milliseconds. */
@@ -66,6 +66,13 @@ export class StuckFiles {
   #examine(name: string, { isFolder }: { isFolder: boolean }): Verdict {
     const { tree, selection, ring, clock } = this.#parts;
     const rule = isFolder ? selection.reasonForFolder(name) : selection.reasonForFile(name);
+    if (rule === "mirror") {
+      return {
+        reason:
+          `${name}/ is left out, as it is a mirror itself. To keep it so, add /${name}/ to ${ignoreFileName}; ` +
+          `to mirror it here, end its mirror, and delete ${name}/${ownFolder}`,
+      };
+    }
     if (rule !== undefined && rule !== "unfinished") return "free";
     const found = name === "" ? { type: "folder" } as const : tree.look(name);
     if (found.type === "twin") return { reason: `${name} is not mirrored: ${obstacles.twin}` };

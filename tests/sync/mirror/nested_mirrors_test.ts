@@ -1,5 +1,5 @@
 /** A mirror inside another one is refused. */
-import { assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { testAsOwner } from "../../cli/owner.ts";
 
 testAsOwner("a mirror is inside another one only if that ignores it", async (owner) => {
@@ -16,4 +16,16 @@ testAsOwner("a mirror is inside another one only if that ignores it", async (own
   Deno.renameSync(owner.path("all/my/notes"), owner.path("all/notes"));
   await assertRejects(() => owner.mirror("~/all/notes"), Error, "add the line /notes/");
   await owner.assertFiles({ public: ["a.txt"], private: ["docs/tax.txt"] });
+});
+
+testAsOwner("a mirror leaves out another one that it no longer ignores", async (owner) => {
+  owner.save({ "all/.ringignore": "/docs/", "all/docs/tax.txt": "income" });
+  await owner.mirrorOnce("~/all --from all/");
+  await owner.mirrorOnce("~/all/docs --private");
+  owner.save({ "all/.ringignore": "" });
+  await using mirror = await owner.mirror("~/all");
+  assertMatch(mirror.output, /docs\/ is left out, as it is a mirror itself[^]*1 that is stuck/);
+  assertEquals(await owner.names(), ["docs/tax.txt"]);
+  owner.save({ "all/docs/.ring": undefined, "all/a.txt": "a" });
+  await mirror.says(/put docs\/tax.txt/);
 });
