@@ -52,9 +52,9 @@ export class DoubtedFiles {
    * a new change time, so one file with all its old facts shows that the folder is the original.
    */
   #guess(): Circumstances {
-    const { state } = this.#parts;
+    const { tree, state } = this.#parts;
     const isUnchanged = (name: string) => {
-      const [facts, synced] = [this.#factsOf(name), state.findFile(name)];
+      const [facts, synced] = [tree.findFacts(name), state.findFile(name)];
       return facts !== undefined && synced !== undefined && isSameFile(facts, synced.facts);
     };
     const isOriginal = state.fileCount === 0 ||
@@ -83,22 +83,11 @@ export class DoubtedFiles {
     for (const name of isDoubted ? folder.changed.keys() : []) {
       const synced = state.findFile(name);
       if (synced === undefined) continue;
-      const size = this.#factsOf(name)?.size;
+      const size = tree.findFacts(name)?.size;
       if (size === undefined) this.missing.add(name);
       else if (isCopy && size < synced.facts.size) this.#short.add(name);
     }
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
-  }
-
-  /** The facts of a file; `undefined` if it is missing, or cannot be read. */
-  #factsOf(name: string): FileFacts | undefined {
-    try {
-      const found = this.#parts.tree.look(name);
-      return found.type === "file" ? found.facts : undefined;
-    } catch (error) {
-      if (!(error instanceof LocalError)) throw error;
-      return undefined;
-    }
   }
 
   /** The entries for the planner. A file that may be cut off is a conflict, so the whole one is kept. */

@@ -4,7 +4,7 @@
  * All names are those of the ring. The folder may encode their accents in another way, as on a Mac. If it has one
  * name in two encodings, these are twins. Neither counts: either could replace the other, or seem to delete its files.
  */
-import { isMissing, localFailure } from "../local_error.ts";
+import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
 
 /** The folder for the state, and for files that are being downloaded or were just replaced. */
@@ -98,6 +98,17 @@ export class LocalTree {
       const isUnreadable = name.includes("\ufffd") && this.#hasSpelling(name);
       if (isMissing(error) && !isUnreadable) return { type: "absent" };
       throw localFailure(error, `read ${path}`);
+    }
+  }
+
+  /** The facts of a file; `undefined` if there is none, or it cannot be read. */
+  findFacts(name: string): FileFacts | undefined {
+    try {
+      const found = this.look(name);
+      return found.type === "file" ? found.facts : undefined;
+    } catch (error) {
+      if (!(error instanceof LocalError)) throw error;
+      return undefined;
     }
   }
 

@@ -6,7 +6,6 @@
  * then forgets the files that are older, missing, or back after their deletion, and `lost_state.ts` finds their versions.
  */
 import type { FileRecord } from "../../ring/file_record.ts";
-import { LocalError } from "../local_error.ts";
 import { countText, namesText } from "../words.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { doubtFolders } from "./empty_folders.ts";
@@ -98,7 +97,7 @@ function findChanges(parts: MirrorParts): Partial<Record<Change, string[]>> {
     selection.reasonForFile(name) === undefined
   )
     .map((name) => {
-      const [facts, synced] = [factsAt(name, parts), state.findFile(name)];
+      const [facts, synced] = [parts.tree.findFacts(name), state.findFile(name)];
       const isDeleted = synced === undefined && state.find(name) !== undefined;
       const change = synced === undefined
         ? isDeleted && facts ? "undeleted" as const : undefined
@@ -121,17 +120,6 @@ function findChanges(parts: MirrorParts): Partial<Record<Change, string[]>> {
   return found;
 }
 
-/** `undefined` if there is no file, or it cannot be read. */
-function factsAt(name: string, { tree }: MirrorParts): FileFacts | undefined {
-  try {
-    const found = tree.look(name);
-    return found.type === "file" ? found.facts : undefined;
-  } catch (error) {
-    if (!(error instanceof LocalError)) throw error;
-    return undefined;
-  }
-}
-
 /** Counts the files that are versions in the ring, up to two. Large files may not be hashed yet. */
 async function countVersions(
   names: readonly string[],
@@ -143,7 +131,7 @@ async function countVersions(
     for (const name of names.slice(0, searchedMax)) {
       const [content, facts, synced] = [
         contents.get(name),
-        factsAt(name, parts),
+        parts.tree.findFacts(name),
         parts.state.findFile(name),
       ];
       const isSame = ({ sha256, size, modified = 0 }: FileRecord) =>
