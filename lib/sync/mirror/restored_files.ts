@@ -35,8 +35,9 @@ export function isBackup(
 ): boolean {
   // `rsync -a`, and with `--delete`.
   if (versions > 1 || (versions > 0 && missing > 0)) return true;
-  // `cp -a` and `tar`. The versions may have ended.
-  if (older > 0 && rewritten > 0) return true;
+  // `cp -a` and `tar` write the unchanged files again. If the versions have expired, a few of those prove nothing.
+  const unchanged = files - older - newer - missing;
+  if (older > 0 && rewritten > 0 && (versions > 0 || rewritten > unchanged / 2)) return true;
   // The same into an emptied folder, if files were only added since.
   return missing > 0 && newer === 0 && rewritten > 1 && rewritten >= 0.9 * (files - missing);
 }

@@ -67,6 +67,8 @@ Deno.test("the signs of a backup", () => {
     ["rsync --delete", true, { older: 1, versions: 1, missing: 1 }],
     ["cp -a of a backup whose versions have ended", true, { older: 1, rewritten: 9 }],
     ["rm and cp -a, after files were only added", true, { rewritten: 8, missing: 2 }],
+    ["cp -a of one folder", true, { older: 1, versions: 1, rewritten: 1 }],
+    ["a save with an older date, and chmod of another file", false, { older: 1, rewritten: 1 }],
     ["one file", false, { older: 1, versions: 1, newer: 1 }],
     ["photos that are edited, and get the dates of their exposure", false, {
       older: 9,
