@@ -6,15 +6,16 @@
  *
  * The state remembers these circumstances, and notes new ones only when the doubted files were dealt with.
  */
+import { createHash } from "node:crypto";
 import { quoteText } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
-import type { Contents, MirrorParts } from "./bookkeeping.ts";
+import type { Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Entry } from "./plan.ts";
-import { type FileFacts, isSameFile } from "./state.ts";
+import { isSameFile } from "./state.ts";
 
 /** The circumstances in which a missing file was deleted by a person. */
 interface Circumstances {
@@ -90,16 +91,37 @@ export class DoubtedFiles {
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }
 
-  /** The entries for the planner. A file that may be cut off is a conflict, so the whole one is kept. */
-  correct(entries: readonly Entry[], contents: Contents): readonly Entry[] {
+  /** The entries for the planner. A file that is cut off loses a conflict against the whole one. */
+  async correct(entries: readonly Entry[], contents: Contents): Promise<readonly Entry[]> {
     if (this.#short.size === 0) return entries;
     // Only the state shows that a file was renamed, and has to stay private.
     const present = new Set(contents.values().map(({ sha256 }) => sha256));
-    return entries.map((entry) =>
-      this.#short.has(entry.name) && !present.has(entry.synced?.sha256 ?? "")
-        ? { ...entry, synced: undefined }
-        : entry
-    );
+    const corrected: Entry[] = [];
+    for (const entry of entries) {
+      const { name, local, synced } = entry;
+      const isCut = local !== undefined && this.#short.has(name) &&
+        !present.has(synced?.sha256 ?? "") && await this.#mayBeCut(entry, contents.get(name));
+      corrected.push(
+        isCut ? { ...entry, synced: undefined, local: { ...local, modified: 0 } } : entry,
+      );
+    }
+    return corrected;
+  }
+
+  /** Whether a shorter file is the start of the ring's file. If that has changed, nothing shows what the whole one was. */
+  async #mayBeCut({ synced, remote }: Entry, content: Content | undefined): Promise<boolean> {
+    if (content === undefined || remote === undefined || remote.sha256 !== synced?.sha256) {
+      return true;
+    }
+    return await this.#parts.remote.ask(async (client) => {
+      const hash = createHash("sha256");
+      let leftBytes = content.facts.size;
+      for await (const chunk of (await client.get(remote.name)).body) {
+        hash.update(chunk.subarray(0, leftBytes));
+        leftBytes = Math.max(0, leftBytes - chunk.length);
+      }
+      return hash.digest("hex") === content.sha256;
+    });
   }
 
   /** Drops the files that were dealt with. Call this after the state was saved. */

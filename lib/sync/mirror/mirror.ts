@@ -133,7 +133,7 @@ export class Mirror {
     // Otherwise a doubt would change the state.
     this.#parts.folder.changedFolders.clear();
     this.#doubted.collect();
-    return this.#plan(await this.#withOlderVersions(await this.#names.collect(Infinity)));
+    return await this.#plan(await this.#withOlderVersions(await this.#names.collect(Infinity)));
   }
 
   async #withOlderVersions(due: Due): Promise<Due> {
@@ -144,8 +144,8 @@ export class Mirror {
     return { ...due, entries };
   }
 
-  #plan({ entries, contents, waiting, leftCount }: Due): Plan {
-    return planMirror(this.#doubted.correct(entries, contents), {
+  async #plan({ entries, contents, waiting, leftCount }: Due): Promise<Plan> {
+    return planMirror(await this.#doubted.correct(entries, contents), {
       leftCount,
       doubted: this.#doubted.missing,
       waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
@@ -244,7 +244,7 @@ export class Mirror {
   async #carryOut(due: Due): Promise<void> {
     const { entries, contents, waiting } = due;
     const { ring, folder, state } = this.#parts;
-    const plan = this.#plan(due);
+    const plan = await this.#plan(due);
     const unkept = await this.#ringChanges.keepLosers(plan.ring);
     if (unkept.size > 0) {
       const others = entries.filter(({ name }) => !unkept.has(name));
