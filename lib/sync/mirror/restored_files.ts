@@ -10,7 +10,7 @@ import { countText, namesText } from "../words.ts";
 import type { Contents, MirrorParts } from "./bookkeeping.ts";
 import { doubtFolders } from "./empty_folders.ts";
 import { findVersion } from "./ring_versions.ts";
-import type { FileFacts, SyncedFile } from "./state.ts";
+import { type FileFacts, isSameFile, type SyncedFile } from "./state.ts";
 
 /** For how many older files the versions are searched. */
 const searchedMax = 100;
@@ -18,7 +18,7 @@ const searchedMax = 100;
 /** Archives and FAT round the dates of files by less than this, in milliseconds. */
 const roundedMs = 2000;
 
-/** The kinds of changes of files that the state knows. A `rewritten` file has its size and its date. */
+/** The kinds of changes of files that the state knows. A `rewritten` file has its content and its date. */
 type Change = "older" | "newer" | "rewritten" | "missing" | "undeleted";
 
 /** How many files have each kind of change. */
@@ -45,12 +45,13 @@ export function isBackup(
 /** Forgets the changes of a backup. `contents` are the files that are due. Returns whether there was a backup. */
 export async function forgetRestored(contents: Contents, parts: MirrorParts): Promise<boolean> {
   const { report, path, folder, ring, state } = parts;
-  const isSign = contents.entries().some(([name, { facts }]) => {
+  const isSign = contents.entries().some(([name, content]) => {
     const synced = state.findFile(name);
-    return synced !== undefined && ["older", "rewritten"].includes(changeOf(facts, synced) ?? "");
+    return synced !== undefined && ["older", "rewritten"].includes(changeOf(content, synced) ?? "");
   });
   if (!isSign) return false;
   const { older = [], newer = [], rewritten = [], missing = [], undeleted = [] } = findChanges(
+    contents,
     parts,
   );
   const isFromBackup = isBackup({
@@ -81,17 +82,23 @@ export async function forgetRestored(contents: Contents, parts: MirrorParts): Pr
   return true;
 }
 
-function changeOf(facts: FileFacts, { facts: before }: SyncedFile): Change | undefined {
-  if (facts.modified === before.modified && facts.size === before.size) {
-    return facts.changed === before.changed ? undefined : "rewritten";
-  }
-  const isRounded = facts.size === before.size && facts.modified % 1000 === 0 &&
-    facts.modified < before.modified && before.modified - facts.modified < 1000;
-  return isRounded ? "rewritten" : facts.modified < before.modified ? "older" : "newer";
+/** The change of a file that the state knows. Its hash is absent if the file is not due yet. */
+function changeOf(
+  file: { readonly facts: FileFacts; readonly sha256: string | undefined } | undefined,
+  { facts: before, sha256: oldSha256 }: SyncedFile,
+): Change | undefined {
+  if (file === undefined) return "missing";
+  const { facts, sha256 = oldSha256 } = file;
+  if (isSameFile(facts, before)) return undefined;
+  const hasOldDate = [before.modified, Math.floor(before.modified / 1000) * 1000].includes(
+    facts.modified,
+  );
+  if (hasOldDate && facts.size === before.size && sha256 === oldSha256) return "rewritten";
+  return facts.modified < before.modified ? "older" : "newer";
 }
 
 /** The changed names by their kinds. Leaves out renamed files: only the state keeps them private. */
-function findChanges(parts: MirrorParts): Partial<Record<Change, string[]>> {
+function findChanges(contents: Contents, parts: MirrorParts): Partial<Record<Change, string[]>> {
   const { folder, selection, state } = parts;
   const keyOf = (facts: FileFacts | undefined) => facts && `${facts.size} ${facts.modified}`;
   const files = [...folder.changed.keys()].filter((name) =>
@@ -102,9 +109,7 @@ function findChanges(parts: MirrorParts): Partial<Record<Change, string[]>> {
       const isDeleted = synced === undefined && state.find(name) !== undefined;
       const change = synced === undefined
         ? isDeleted && facts ? "undeleted" as const : undefined
-        : facts === undefined
-        ? "missing" as const
-        : changeOf(facts, synced);
+        : changeOf(facts && { facts, sha256: contents.get(name)?.sha256 }, synced);
       return { name, change, key: keyOf(facts), oldKey: keyOf(synced?.facts) };
     });
   const others = files.filter(({ change, key, oldKey }) =>

@@ -61,6 +61,21 @@ testAsOwner("one file from a backup is a save", async (owner) => {
   await mirror.says(/put plan.txt 5 B[^]*put plan.txt 3 B/);
 });
 
+testAsOwner(
+  "photos that are edited, and keep their dates in whole seconds, are saves",
+  async (owner) => {
+    const save = (texts: Record<string, string>, ms: number) => {
+      owner.save(texts);
+      for (const name in texts) Deno.utimeSync(owner.path(name), past, new Date(ms));
+    };
+    save({ "a/1.jpg": "Rome, picture", "a/2.jpg": "Oslo, picture" }, 1_700_000_000_250);
+    await owner.mirrorOnce("~/a");
+    save({ "a/1.jpg": "picture", "a/2.jpg": "...., picture" }, 1_700_000_000_000);
+    await owner.mirrorOnce("~/a");
+    assertEquals(read(owner), { "1.jpg": "picture", "2.jpg": "...., picture" });
+  },
+);
+
 Deno.test("the signs of a backup", () => {
   const cases: readonly (readonly [string, boolean, Partial<Signs>])[] = [
     ["rsync", true, { older: 2, versions: 2 }],
