@@ -127,8 +127,10 @@ export class Machine implements Host {
     const after = this.folder.files;
     const saved = [...before.keys(), ...after.keys()]
       .filter((name) => before.get(name) !== after.get(name));
-    this.disk.report({ now: this.now, fate, saved });
-    if (fate === "late" || fate === "never") { for (const name of saved) this.#untold.add(name); }
+    const isWatched = this.disk.report({ now: this.now, fate, saved });
+    if (!isWatched || fate === "late" || fate === "never") {
+      for (const name of saved) this.#untold.add(name);
+    }
   }
 
   /** Lets time pass, and yields after each turn in which the mirror has sent or printed something. */
