@@ -148,6 +148,8 @@ export class WatchedTree implements Disposable {
     this.#renewed.clear();
     const watches = this.#watches;
     if (watches === undefined || renewed.size === 0) return;
+    // Each change takes as long as there are watches, and `watchAll` is due anyway.
+    if (watches.depths.size > this.#watchesMax) return;
     const isRenewed = (path: string) => this.#pathsUpFrom(path).some((path) => renewed.has(path));
     watches.release(watches.depths.keys().filter(isRenewed).toArray());
     for (const path of this.#leftOut) if (isRenewed(path)) this.#leftOut.delete(path);
