@@ -291,7 +291,7 @@ function takesPart(name: string, parts: MirrorParts): boolean {
 
 function isEmpty(name: string, { tree, selection }: MirrorParts): boolean {
   try {
-    return tree.list(name).every((entry) => selection.isLitter(entry.name));
+    return !tree.hasEntry(name, (entry) => !selection.isLitter(entry));
   } catch (error) {
     // The search for files has reported it.
     if (error instanceof LocalError) return false;

@@ -52,6 +52,8 @@ export class LocalTree {
   readonly #folders = new Set<string>();
   /** The exact names in some folders of a disk that ignores case. */
   readonly #listings = new Map<string, ReadonlySet<string>>();
+  /** One entry of each folder, for {@linkcode hasEntry}. */
+  readonly #knownEntries = new Map<string, string | undefined>();
 
   /** `root` is a path without links. */
   constructor(readonly root: string, readonly traits: DiskTraits) {
@@ -62,6 +64,7 @@ export class LocalTree {
   refresh(): void {
     this.#folders.clear();
     this.#listings.clear();
+    this.#knownEntries.clear();
   }
 
   /**
@@ -135,6 +138,20 @@ export class LocalTree {
       if (isMissing(error)) return [];
       throw localFailure(error, `read ${this.pathOf(folder)}`);
     }
+  }
+
+  /**
+   * Whether a folder has an entry that `counts`. Remembers one from the middle of the list, so that a folder is seldom listed
+   * while its files are deleted one by one.
+   *
+   * @throws {LocalError} if it cannot be read.
+   */
+  hasEntry(folder: string, counts: (name: string) => boolean): boolean {
+    const known = this.#knownEntries.get(folder);
+    if (known !== undefined && this.look(known).type !== "absent") return true;
+    const names = this.list(folder).map(({ name }) => name).filter(counts);
+    this.#knownEntries.set(folder, names[names.length >> 1]);
+    return names.length > 0;
   }
 
   /** Whether the folder of a name lists exactly this name. */

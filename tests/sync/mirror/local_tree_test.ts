@@ -1,0 +1,20 @@
+import { assertEquals, assertLess } from "@std/assert";
+import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
+
+Deno.test("a folder is not listed again for each file that is deleted", () => {
+  using stack = new DisposableStack();
+  const root = stack.adopt(
+    Deno.makeTempDirSync(),
+    (path) => Deno.removeSync(path, { recursive: true }),
+  );
+  const names = Array.from({ length: 200 }, (_, index) => `${index}.txt`);
+  for (const name of names) Deno.writeTextFileSync(`${root}/${name}`, "");
+  const tree = new LocalTree(root, { ignoresCase: false, keepsModes: true });
+  let listedCount = 0;
+  for (const name of names) {
+    Deno.removeSync(`${root}/${name}`);
+    assertEquals(tree.hasEntry("", () => ++listedCount > 0), name !== names.at(-1));
+  }
+  // A list for each file would have 19,900 entries.
+  assertLess(listedCount, 5000);
+});
