@@ -1,4 +1,4 @@
-import { assertEquals, assertLess } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
 
 Deno.test("a folder is not listed again for each file that is deleted", () => {
@@ -16,5 +16,5 @@ Deno.test("a folder is not listed again for each file that is deleted", () => {
     assertEquals(tree.hasEntry("", () => ++listedCount > 0), name !== names.at(-1));
   }
   // A list for each file would have 19,900 entries.
-  assertLess(listedCount, 5000);
+  assert(listedCount < 5000, `${listedCount} entries were listed`);
 });
