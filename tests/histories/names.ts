@@ -76,10 +76,11 @@ export function encodePath(name: string): string {
  * | ---------------------- | ------------------------------------------------------------------- |
  * | `text7`                | one line                                                            |
  * | `large7`               | has 70 kB, and is stored outside of the database                    |
+ * | `draft7`               | the line of `cut` and one more: cut off, it has that content        |
  * | `password7:ada:sub/`   | a `_headers` with which Ada's password opens `sub/` beside the file |
  * | `rewrite`              | a `_redirects` with which `/via/NAME` shows the file `NAME`         |
  *
- * The bytes begin with the label, so that it can be found in any answer.
+ * The bytes contain the label, so that it can be found in any answer.
  */
 export type Content = string;
 
@@ -108,6 +109,8 @@ export function textOf(content: Content): string {
     ? `${label}/${folder}*\n  Basic-Auth: ${member}:${passwords[member]}\n`
     : content === "rewrite"
     ? `${label}/via/* /:splat 200\n`
+    : content.startsWith("draft")
+    ? textOf("cut") + label
     : label.padEnd(content.startsWith("large") ? largeBytes : 0, "#");
   if (!hashes.has(content)) {
     const sha256 = hash("sha256", text, "hex");

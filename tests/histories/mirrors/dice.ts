@@ -116,7 +116,7 @@ export class MirrorDice extends Dice {
   }
 
   override content(): Content {
-    return `${this.chance(0.05) ? "large" : "text"}${++this.#contentCount}`;
+    return `${this.chance(0.05) ? "large" : "draft"}${++this.#contentCount}`;
   }
 
   /** A content that is shorter than those of {@linkcode content}. */

@@ -40,6 +40,13 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "const isCopy = false && ",
   },
   {
+    name: "a mirror sends a file that a copy of its folder has cut off",
+    rule: "saves",
+    file: "lib/sync/mirror/doubted_files.ts",
+    find: "this.#short.add(name);",
+    replace: "continue;",
+  },
+  {
     name: "a mirror misses that its folder is restored from a backup while it runs",
     rule: "saves",
     file: "lib/sync/mirror/seal.ts",

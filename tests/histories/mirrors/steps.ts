@@ -298,8 +298,11 @@ const restoreFolder: MachineKind<Restore> = {
     const whole = step.step === undefined ? folder.copy() : machines.copies.get(step.step);
     if (!whole || !foldersOf(whole.keys()).includes(stateFolder)) return undefined;
     const copy = new Map([...whole].filter(([path]) => !lacks || !isWithin(path, lacks)));
-    if (cut !== undefined && copy.has(cut)) {
-      const bytes = new TextEncoder().encode(textOf("c"));
+    const isDraft = (file?: { bytes: Uint8Array }) =>
+      file && contentIn(file.bytes).startsWith("draft");
+    if (cut !== undefined) {
+      if (!isDraft(copy.get(cut))) return undefined;
+      const bytes = new TextEncoder().encode(textOf("cut"));
       copy.set(cut, { bytes, modified: dateOfSave() });
     }
     const source = step.step === undefined ? "old" : `copy${step.step}`;
