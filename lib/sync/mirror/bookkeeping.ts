@@ -24,7 +24,7 @@ import type { MirrorState, SyncedFile } from "./state.ts";
 const postponedMsMin = 5000;
 const postponedMsMax = 80_000;
 
-/** The parts of a mirror. */
+/** The parts of a mirror. `mirror_command.ts` creates them. */
 export interface MirrorParts {
   readonly remote: Remote;
   readonly report: Report;
@@ -72,7 +72,7 @@ export class Bookkeeping {
     this.#parts = parts;
   }
 
-  /** Notes that nothing is to do for a name; with `stamp`, unless the ring has reported a newer record meanwhile. */
+  /** Notes that a name needs no step; with `stamp`, unless the ring has reported a newer record meanwhile. */
   settle(name: string, stamp?: Stamp): void {
     const { folder, ring } = this.#parts;
     folder.changed.delete(name);

@@ -25,10 +25,10 @@ const goneMs = { some: 2000, most: 10_000 };
 /** How long a changed file waits for its event, if the ring has reported its name first, in milliseconds. */
 const eventMsMax = 5000;
 
-/** From this number on, files are changed together. */
+/** If at least this many files change, they are sent as one change. */
 export const togetherMin = 8;
 
-/** Larger files are hashed and transferred on their own, so that others do not wait for them, in bytes. */
+/** Files with more bytes are hashed and transferred in the background, so that others do not wait for them. */
 export const apartBytesMin = 4 * 1024 * 1024;
 
 /** The names that are due, and the contents of their files. */
@@ -57,7 +57,7 @@ const skipped = { type: "skipped" } as const;
 
 /** The changed names of one mirror. */
 export class DueNames {
-  /** Large files that are being transferred on their own. */
+  /** Large files that are being transferred in the background. */
   readonly apart = new Set<string>();
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
@@ -201,7 +201,7 @@ export class DueNames {
     return skipped;
   }
 
-  /** Skips a name that a rule leaves out. Nobody misses the files of systems and editors, or those in `.ringignore`. */
+  /** Skips a name that a rule leaves out. A file of the ring is stuck then, unless it is ignored, or a system file. */
   #leaveOut(name: string, missed: LeftOut): Examined {
     const { ring } = this.#parts;
     const { reason } = missed;

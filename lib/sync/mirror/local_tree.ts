@@ -18,7 +18,7 @@ export interface FoundFile {
   readonly isExecutable: boolean | undefined;
 }
 
-/** The thing under a name in the folder. */
+/** The result of {@linkcode LocalTree.look}. */
 export type Found = FoundFile | { readonly type: "absent" | Obstacle };
 
 /** Why a file of the ring cannot be saved in the folder. */
@@ -60,7 +60,7 @@ export class LocalTree {
     this.#device = Deno.statSync(root).dev;
   }
 
-  /** Forgets what is known about folders, as they may have changed. */
+  /** Clears the caches of folders, as they may have changed. */
   refresh(): void {
     this.#folders.clear();
     this.#listings.clear();
@@ -68,7 +68,7 @@ export class LocalTree {
   }
 
   /**
-   * Looks what is under a name.
+   * Finds out whether a name is a file, is absent, or is blocked by an obstacle.
    *
    * @throws {LocalError} if that cannot be read.
    */

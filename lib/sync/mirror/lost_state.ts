@@ -25,11 +25,11 @@ import { MirrorState } from "./state.ts";
 /** How often to look whether the folder is back, in milliseconds. */
 const returnMs = 1000;
 
-/** A backup is restored when nothing has changed for `restMs`. Some folders never rest. In milliseconds. */
+/** A restore is complete after `restMs` without a change, or after `restingMsMax`. In milliseconds. */
 const restMs = 2000;
 const restingMsMax = 120_000;
 
-/** The things that a mirror has to know without its state. */
+/** The facts that a mirror passes from a lost state to the new one. */
 export interface Belonging {
   readonly place: MirroredPlace;
   /** Two facts of the state. */
@@ -39,7 +39,7 @@ export interface Belonging {
   readonly folderId: string | undefined;
 }
 
-/** A text that is another one for another folder at this path, such as the empty mount point of a disk. */
+/** Identifies the folder at a path. The empty mount point of a disk has another ID than the disk. */
 export function identifyFolder(path: string): string | undefined {
   try {
     const { dev, ino, birthtime } = Deno.statSync(path);

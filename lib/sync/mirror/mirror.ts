@@ -317,7 +317,7 @@ export class Mirror {
     }
   }
 
-  /** Gets files from the ring again that nobody has wanted to delete. */
+  /** Downloads files again that may be missing by accident. */
   #bringBack(names: readonly string[]): void {
     const { report, path, ring, state, folder } = this.#parts;
     const files = countText(names.length, ["file", "files"]);

@@ -113,7 +113,7 @@ export interface Plan {
   readonly held: readonly string[];
 }
 
-/** If at least so many files are gone, and none is left, nobody has wanted to delete them. */
+/** If at least this many files are gone, and none is left, their deletion counts as an accident. */
 export const heldMin = 10;
 
 /**

@@ -473,7 +473,7 @@ function listsOf(steps: readonly Step[]): readonly (readonly Step[])[] {
   );
 }
 
-/** Why files cannot be changed, by their names: the reasons because of which a change was not made. */
+/** The reasons why the ring has refused files of a list, by their names. */
 function reasonsIn(error: unknown, lines: readonly ListedFile[]): ReadonlyMap<string, string> {
   if (error instanceof RefusedError) {
     return new Map(error.refused.map(({ item, error }) => [
