@@ -1,9 +1,9 @@
 /** The most files in one command. */
 import { assertEquals, assertRejects } from "@std/assert";
-import { UsageError } from "../../lib/cli/errors.ts";
 import { collectFiles } from "../../lib/client/files_limit.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { findLocalFiles } from "../../lib/sync/folder/local_files.ts";
+import { ArgumentError } from "../../lib/sync/local_error.ts";
 import { testInDirectory } from "../storage/in_directory.ts";
 
 Deno.test("a list with too many files is refused before its rest is read", async () => {
@@ -22,7 +22,7 @@ testInDirectory("a folder with too many files is refused as a whole", async (fol
   assertEquals((await findLocalFiles([folder], { filesMax: 3 })).files.length, 3);
   await assertRejects(
     () => findLocalFiles([folder], { filesMax: 2 }),
-    UsageError,
+    ArgumentError,
     "at most 2 files",
   );
 });

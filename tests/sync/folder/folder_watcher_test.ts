@@ -3,6 +3,9 @@ import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 import { FolderWatcher } from "../../../lib/sync/folder/folder_watcher.ts";
 import { singleWatchesMax } from "../../../lib/sync/folder/watched_tree.ts";
 import { eventually } from "../../eventually.ts";
+import { needs } from "../../permission.ts";
+
+const onDisk = needs("read", "write");
 
 /** How long an event may take on a very busy machine, in milliseconds. */
 const deadlineMs = 60_000;
@@ -89,7 +92,7 @@ class Watched implements Disposable {
   }
 }
 
-const onLinux = { ignore: Deno.build.os !== "linux" };
+const onLinux = { ignore: onDisk.ignore || Deno.build.os !== "linux" };
 
 const manyFolders = Array.from({ length: singleWatchesMax }, (_, index) => `many/${index}`);
 
@@ -153,7 +156,7 @@ Deno.test("a large tree has one watch if its ignored folders are small", onLinux
   assertEquals(folder.watches, new Set(["", "many/**"]));
 });
 
-Deno.test("a folder is watched whose event was lost in an overflow", async () => {
+Deno.test("a folder is watched whose event was lost in an overflow", onDisk, async () => {
   using folder = new Watched([]);
   await folder.scan();
   // Deno's queue has 1,024 events, and this loop keeps its reader waiting.
@@ -166,36 +169,44 @@ Deno.test("a folder is watched whose event was lost in an overflow", async () =>
   await folder.save("new/a");
 });
 
-Deno.test("a scan takes a hundredth of the time, within limits", async () => {
+Deno.test("a scan takes a hundredth of the time, within limits", onDisk, async () => {
   using folder = new Watched([]);
   const pauses = [];
   for (const tookMs of [1, 2000, 100_000, 0]) pauses.push(await folder.scan([], { tookMs }));
   assertEquals(pauses, [0, 15_000, 200_000, 3_600_000]);
 });
 
-Deno.test("a change without an event renews the watches, and makes scans frequent", async () => {
-  using folder = new Watched(["a"]);
-  await folder.scan(["left out for its content"]);
-  await folder.save("a/reported");
-  await folder.scan(["left out for its content", "a/reported"]);
-  assertEquals([await folder.scan(["a/missed"]), folder.startCount], [15_000, 1]);
-  assertEquals([await folder.scan(), folder.startCount], [0, 2]);
-  assertEquals(await folder.scan(), 3000);
-  await folder.save("a/watched again");
-  folder.now += 600_000;
-  await folder.scan();
-  assertEquals(await folder.scan(), 15_000);
-});
+Deno.test(
+  "a change without an event renews the watches, and makes scans frequent",
+  onDisk,
+  async () => {
+    using folder = new Watched(["a"]);
+    await folder.scan(["left out for its content"]);
+    await folder.save("a/reported");
+    await folder.scan(["left out for its content", "a/reported"]);
+    assertEquals([await folder.scan(["a/missed"]), folder.startCount], [15_000, 1]);
+    assertEquals([await folder.scan(), folder.startCount], [0, 2]);
+    assertEquals(await folder.scan(), 3000);
+    await folder.save("a/watched again");
+    folder.now += 600_000;
+    await folder.scan();
+    assertEquals(await folder.scan(), 15_000);
+  },
+);
 
-Deno.test("a burst of events, which may overflow a queue, brings the next scan forward", async () => {
-  using folder = new Watched([]);
-  await folder.scan();
-  for (let index = 0; index < 35; index++) {
-    for (let file = 0; file < 30; file++) Deno.writeTextFileSync(folder.path(`${file}`), "");
-    await folder.save(`round ${index}`);
-  }
-  assert(await folder.scan() <= 3000);
-});
+Deno.test(
+  "a burst of events, which may overflow a queue, brings the next scan forward",
+  onDisk,
+  async () => {
+    using folder = new Watched([]);
+    await folder.scan();
+    for (let index = 0; index < 35; index++) {
+      for (let file = 0; file < 30; file++) Deno.writeTextFileSync(folder.path(`${file}`), "");
+      await folder.save(`round ${index}`);
+    }
+    assert(await folder.scan() <= 3000);
+  },
+);
 
 Deno.test(
   "at the limit of watches, scans are frequent, and the user is told once",

@@ -1,7 +1,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
+import { needs } from "../../permission.ts";
 
-Deno.test("a folder is not listed again for each file that is deleted", () => {
+const onDisk = needs("read", "write");
+
+Deno.test("a folder is not listed again for each file that is deleted", onDisk, () => {
   using stack = new DisposableStack();
   const root = stack.adopt(
     Deno.makeTempDirSync(),
