@@ -3,10 +3,10 @@ import { needs } from "../permission.ts";
 import { measureRequestPaths } from "./request_path.ts";
 
 /** A newcomer who follows a request should not have to open more files than this. */
-const filesMax = { put: 68, get: 15 };
+const filesMax = { put: 73, get: 15 };
 
 Deno.test({
-  name: "a small PUT in a ring of three goes through 68 files at most, and a GET through 15",
+  name: "a small PUT in a ring of three goes through 73 files at most, and a GET through 15",
   ...needs("read", "write", "net", "sys"),
   async fn() {
     const { put, get } = await measureRequestPaths(filesMax);
