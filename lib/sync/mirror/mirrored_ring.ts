@@ -21,6 +21,9 @@ import type { MirrorState } from "./state.ts";
 const retryMsMin = 500;
 const retryMsMax = 5000;
 
+/** How often the list of servers is read again, in milliseconds: a new one may be the only one later. */
+const serversMs = 30_000;
+
 /** How many requests for versions are sent before their answers are read. */
 const askedAtOnceMax = 64;
 
@@ -49,6 +52,8 @@ export class MirroredRing {
   #mounts: StatusAnswer["mounts"] = [];
   #acceptsNewRing: boolean;
   #servers: string;
+  /** When the servers were noted, by the clock. */
+  #serversAt = 0;
   #digest = "";
   #isCompared = false;
   #isReceiving = false;
@@ -162,6 +167,9 @@ export class MirroredRing {
             this.#isReceiving = answer.files.length > 0 && answer.digest === undefined;
             if (hasNews && !this.#isReceiving) this.#alarm.ring();
             onAnswer();
+            if (!this.#isReceiving && this.#clock.now() - this.#serversAt >= serversMs) {
+              this.#noteServers(client, await client.status());
+            }
           }
         });
       } catch (error) {
@@ -194,15 +202,10 @@ export class MirroredRing {
       for (const name of [...state.names()]) this.#forget(name);
       if (!dryRun) state.save();
     }
-    this.#servers = JSON.stringify(serversOf(client, status));
-    if (!dryRun) state.noteFact("servers", this.#servers);
+    this.#noteServers(client, status, { dryRun });
     this.#acceptsNewRing = false;
     this.#mounts = mounts;
-    const live = members.filter(({ status }) => status === "alive");
-    // A server that is away may be the only one later.
-    const addresses = [...live, ...members].map(({ address }) => address);
-    this.#remote.useServers([client.address, ...addresses]);
-    const isWhole = live.length === members.length;
+    const isWhole = members.every(({ status }) => status === "alive");
     // The digest is an earlier one again if a file has come and gone, with its tombstone.
     const isKnown = digest === this.#state.fact("digest") && this.changed.size === 0;
     if (!isKnown) await this.#compareAll(client, { isWhole });
@@ -211,6 +214,16 @@ export class MirroredRing {
     this.#digest = digest;
     this.#isCompared = true;
     this.#alarm.ring();
+  }
+
+  #noteServers(client: RingClient, status: StatusAnswer, { dryRun = false } = {}): void {
+    this.#servers = JSON.stringify(serversOf(client, status));
+    this.#serversAt = this.#clock.now();
+    if (!dryRun) this.#state.noteFact("servers", this.#servers);
+    const live = status.members.filter(({ status }) => status === "alive");
+    // A server that is away may be the only one later.
+    const addresses = [...live, ...status.members].map(({ address }) => address);
+    this.#remote.useServers([client.address, ...addresses]);
   }
 
   async #compareAll(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {

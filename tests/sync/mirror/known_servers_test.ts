@@ -2,9 +2,11 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { startServer } from "../../../lib/server/server.ts";
 import { findJoined } from "../../../lib/sync/mirror/known_servers.ts";
 import { Owner, testAsOwner } from "../../cli/owner.ts";
-import { ip, Ring } from "../../server/ring.ts";
+import { ip, Ring, untilAlive } from "../../server/ring.ts";
+import { testWithMirrors } from "./played_mirrors.ts";
 
 /** Starts another ring with the same secret, and returns its owner, who has the same local folder. */
 async function startOther({ home, secret }: Owner, stack: AsyncDisposableStack): Promise<Owner> {
@@ -49,6 +51,21 @@ testAsOwner("a state that names no servers recognizes its ring by a version", as
   await assertRejects(() => other.mirror("~/docs"), Error, "belongs to another ring");
   await owner.mirrorOnce("~/docs");
   assertEquals(Deno.readTextFileSync(owner.path("docs/a.txt")), "new");
+});
+
+testWithMirrors("a running mirror goes on at a server that has joined later", async (mirrors) => {
+  const { owner, owner: { ring, secret } } = mirrors;
+  const first = ring.server();
+  const joining = { ip, port: 0, previous: first.address, ...(secret && { secret }) };
+  ring.servers.push(await startServer(joining));
+  await untilAlive(ring.server(1).address, 2, secret);
+  await mirrors.pass(60_000);
+  // A WATCH is answered when a pass begins.
+  await mirrors.pass(1000);
+  await first.stop();
+  owner.save({ "a/later.txt": "new" });
+  await mirrors.pass(30_000);
+  mirrors.assertTexts({ "b/later.txt": "new" });
 });
 
 Deno.test("a folder finds its ring among those that the user has joined", () => {
