@@ -46,7 +46,8 @@ testOnRing("secrets, links and files of version control stay where they are", as
   await putText(first, "after.txt", "3");
   await a.gets({ "after.txt": "3", "there.log": undefined });
   assertEquals(await getText(first, "here.log"), undefined);
-  a.save({ ".ringignore": undefined });
+  // The folder has `.git`, so the rules would outlast a deleted file.
+  a.save({ ".ringignore": "" });
   await a.gets({ "there.log": "2" });
   await eventually(async () => await getText(first, "here.log") === "1");
   // Accents may be encoded in another way in a folder.
