@@ -10,6 +10,7 @@
  */
 import { type ClientFile, tagOf } from "../../files/backend.ts";
 import type { ChangeResult, FileChange } from "../../files/change.ts";
+import { searchedForms } from "../../files/file_request.ts";
 import { kindOf } from "../../protocol/own_files/own_files.ts";
 import {
   isHeadersFile,
@@ -138,7 +139,10 @@ export class FolderCopy {
     const { from, to, isMove, isDeep, isRepeated } = copying;
     const there = await this.#filesAt(copying);
     const files: FileChange[] = [];
-    const add = (name: string, file: Omit<FileChange, "name">) => {
+    const add = (given: string, file: Omit<FileChange, "name">) => {
+      // A bucket keeps the form of Unicode in which a name was written.
+      const forms = file.source?.etag === undefined ? [] : searchedForms(given);
+      const name = forms.find((form) => there.has(form)) ?? given;
       const error = nameError(name);
       if (error !== undefined) throw new ResourceError(403, error);
       const replaced = there.get(name);
