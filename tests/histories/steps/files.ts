@@ -94,7 +94,8 @@ export const put: StepKind<Put> = {
     if (isS3 ? !canUseS3(scene, name) : via === "cli" && !actor.person.login) return undefined;
     if (via === "site" && !(setup.hasDomain && isWithin(name, site.folder))) return undefined;
     if (via === "page" && content.startsWith("large")) return undefined;
-    const isInTheWay = name.endsWith("sub") || files.has(parentOf(name).slice(0, -1));
+    const isInTheWay = name.endsWith("sub") ||
+      foldersOf([name]).some((folder) => files.has(folder.slice(0, -1)));
     return {
       writes: [{ name, content }],
       // An object in a mounted bucket has no ACL of its own.
