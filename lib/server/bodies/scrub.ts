@@ -42,6 +42,9 @@ const stepRecordsMax = 64;
 /** The shortest pause between two steps, in milliseconds. */
 const pauseMsMin = 10;
 
+/** The longest time that counts for one step, in milliseconds: the process may have been stopped during it. */
+const stepMsMax = 60_000;
+
 /** How often to check after a start whether this server has reached the others, in milliseconds. */
 const joinedLookMs = 250;
 
@@ -171,7 +174,8 @@ export class Scrub {
     }
     const now = performance.now();
     // Pauses at least as long as the step took: so a busy disk has half of the time for other requests.
-    const pauseMs = Math.max(pauseMsMin, now - began, began + 1000 * bytes / bytesPerSecond - now);
+    const tookMs = Math.min(now - began, stepMsMax);
+    const pauseMs = Math.max(pauseMsMin, tookMs, began + 1000 * bytes / bytesPerSecond - now);
     const untilPassMs = this.#after === "" ? this.#passBegan + this.#intervalMs - now : 0;
     this.#sleep(Math.max(pauseMs, untilPassMs));
   }
