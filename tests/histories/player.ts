@@ -50,10 +50,15 @@ function fail(error: unknown): never {
   Deno.exit(2);
 }
 
-for await (const line of linesOf(Deno.stdin.readable)) {
-  const played = await work(JSON.parse(line)).catch(fail);
-  const { user, system } = process.cpuUsage();
-  const report: Report = { played, used: [...used], cpuMs: (user + system) / 1000 };
-  printForParent(JSON.stringify(report));
+async function serve(): Promise<void> {
+  for await (const line of linesOf(Deno.stdin.readable)) {
+    const played = await work(JSON.parse(line));
+    const { user, system } = process.cpuUsage();
+    const report: Report = { played, used: [...used], cpuMs: (user + system) / 1000 };
+    printForParent(JSON.stringify(report));
+  }
 }
+
+// Printing fails if the parent was killed. The clock would keep this process running.
+await serve().catch(fail);
 Deno.exit(0);
