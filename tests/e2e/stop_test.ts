@@ -79,8 +79,11 @@ testOnMachine("a server that is stopping refuses new requests", async (machine) 
     const answer = client.put("large", { size: body.size, body });
     await body.halfSent;
     await askToStop(server);
-    for (const request of [["--list"], ["--get", "large"], ["--gc"]]) {
-      const { code, stderr } = await server.runClient(request);
+    // At the same time: the server waits for the PUT for only five seconds.
+    const requests = [["--list"], ["--get", "large"], ["--gc"]];
+    for (
+      const { code, stderr } of await Promise.all(requests.map((one) => server.runClient(one)))
+    ) {
       assertEquals(code, 5, stderr);
       assertMatch(stderr, /leaving the ring; ask another/);
     }
