@@ -32,6 +32,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer, ListedFile } from "../../ring/request.ts";
 import { type Stamp, stampAt, stampMillis } from "../../ring/stamp.ts";
+import { higherStamp } from "../../storage/store_rules.ts";
 import { keepMsDefault } from "../../storage/version_rules.ts";
 import { nextTurn } from "../../turn.ts";
 import type { Driver } from "../driver.ts";
@@ -153,7 +154,7 @@ export class LinkEnds {
     const since = resumed ?? link.since;
     // Writes that this server has missed may show an earlier end.
     const isSettled = found?.repaired === repaired && found.end === undefined;
-    const newest = isSettled ? higher(since, found.newest) : since;
+    const newest = isSettled ? higherStamp(since, found.newest) : since;
     const result = this.#driver.read((store) =>
       hasOldFile(store, { place, since: newest })
         ? { end: undefined, newest }
@@ -276,7 +277,7 @@ export class LinkEnds {
     const { read, write, add = [], files = [], isLink, met } = key;
     const [place = ""] = [...read, ...write, ...add, ...files];
     const since = met === undefined
-      ? higher(this.#startedAt, record.stamp)
+      ? higherStamp(this.#startedAt, record.stamp)
       : met < record.stamp
       ? met
       : record.stamp;
@@ -326,8 +327,4 @@ function isAt({ place }: Link, name: string): boolean {
   const normal = name.normalize();
   if (isOwnFile(name) || !place.endsWith("/")) return placeOf(normal) === place;
   return normal.startsWith(place);
-}
-
-function higher(a: Stamp, b: Stamp): Stamp {
-  return a > b ? a : b;
 }
