@@ -79,7 +79,7 @@ export class WatchedTree implements Disposable {
         onEvent: (event) => this.#handleEvent(event),
       });
       if (this.#isClosed) return this[Symbol.dispose]();
-      this.#watchesMax = 2 * (depths.size + singleWatchesMax);
+      this.#watchesMax = 2 * depths.size + singleWatchesMax;
       this.#add(depths);
     });
   }

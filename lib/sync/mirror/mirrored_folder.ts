@@ -263,8 +263,9 @@ export class MirroredFolder implements Disposable {
     }
   }
 
-  /** Adds the files below a folder that differ from the state. */
+  /** Adds the files below a folder that differ from the state. One search reads each folder once. */
   async #walk(folder: string, { at, search }: { at: number; search: Search }): Promise<void> {
+    if (search.seen.has(`${folder}/`)) return;
     await search.turns.share();
     const { tree, selection, state, notes } = this.#options;
     try {
