@@ -38,12 +38,12 @@ const slowFactor = 5;
  */
 export function factsOf(ring, { uploads = 0, past, now = Date.now() } = {}) {
   const { circle: [first], silence, status } = ring;
-  const numbers = first && ring.numbersOf(first.id);
+  const numbers = shownNumbers(first && ring.numbersOf(first.id));
   const isSilent = silence !== undefined && now - silence.noticedAt > patienceMs;
   const silentSince = isSilent ? silence.since : undefined;
   return {
     servers: serversOf(ring, silentSince),
-    ...(numbers === undefined ? {} : { files: numbers.files }),
+    ...(numbers?.files === undefined ? {} : { files: numbers.files }),
     ...(numbers?.storedBytes === undefined ? {} : { bytes: numbers.storedBytes }),
     ...(silentSince === undefined ? {} : { silentSince }),
     ...(first === undefined || status === undefined || ring.takesInvitations
@@ -86,7 +86,7 @@ function serversOf(ring, silentSince) {
     const hasPage = !isGone || (isSilent && ring.properHref !== "");
     const isCounted = state === "joining" && numbers !== undefined && most > 0;
     return {
-      ...numbers,
+      ...shownNumbers(numbers),
       ...{ id, address, name: names.get(id) ?? address, isOwn, state },
       equality: ring.equality(id),
       ...(since === undefined ? {} : { since }),
@@ -99,6 +99,16 @@ function serversOf(ring, silentSince) {
         : {}),
     };
   });
+}
+
+/**
+ * @param {import("./ring.js").Numbers | undefined} numbers
+ * @returns {Partial<import("./ring.js").Numbers> | undefined}
+ */
+function shownNumbers(numbers) {
+  if (!numbers?.hidesTotals) return numbers;
+  const { files: _files, storedBytes: _bytes, ...others } = numbers;
+  return others;
 }
 
 /**

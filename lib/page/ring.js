@@ -19,6 +19,7 @@ import { stampMillis } from "./units.js";
  * @property {number} files
  * @property {number} [storedBytes] the size of all files; like the following properties, absent if the server has an
  *   older version
+ * @property {true} [hidesTotals] whether `files` and `storedBytes` are 0, as this user may not read all files
  * @property {number} [bytesLeft] how many more bytes the server can store
  * @property {string} [version]
  * @property {number} [uptimeSeconds]

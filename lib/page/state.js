@@ -365,7 +365,7 @@ function describeCalm({ servers, files, bytes, uploads = 0, isReader, now }, mem
   if (!isEqual) return { title: `${count}`, ...because(stored) };
   return {
     title: `${everyServer(members.length)} up to date`,
-    ...because(`${stored}, the same on each`),
+    ...because(stored && `${stored}, the same on each`),
   };
 }
 

@@ -1,13 +1,14 @@
 /** The handlers of a site, by the key of the client. Those of a key have only the files that the key may use. */
 import type { Key } from "../files/access/key.ts";
 import { keyFiles } from "../files/access/key_files.ts";
+import { withMembers } from "../files/access/visible_files.ts";
 import type { Backend } from "../files/server_backend.ts";
 import { Admission } from "../load/admission.ts";
 import type { Authorization } from "./auth/authorization.ts";
 import { Dav } from "./dav/dav.ts";
 import type { EmptiedFolders } from "./dav/resources.ts";
 import type { Reads } from "./files/reads.ts";
-import { Control } from "./status/control.ts";
+import { Control, type ControlOptions } from "./status/control.ts";
 import { listenersMax } from "./status/event_stream.ts";
 import type { WebOptions } from "./web_options.ts";
 
@@ -23,6 +24,8 @@ export interface Handlers {
 export class HandlersByKey {
   /** For clients without the ring's secret, and without a key. */
   readonly openControl: Control;
+  /** The same with the totals of all files: for the metrics, and for the owner's page of another server. */
+  readonly countingControl: Control;
   readonly #backend: Backend;
   readonly #options: WebOptions;
   readonly #authorization: Authorization;
@@ -47,11 +50,15 @@ export class HandlersByKey {
     this.#listeners = new Admission({ connectionsMax: listenersMax, perAddressMax });
     this.#handlers = this.#makeHandlers();
     const { passwords, rules } = reads;
-    this.openControl = new Control(passwords.openFiles, {
+    const { openFiles } = passwords;
+    const forVisitors: ControlOptions = {
       ...{ ...options, listeners: this.#listeners, isForVisitors: true },
       isHidden: (name) => rules.isProtected(name),
       searchHere: (query) => passwords.searchOpenFiles(query),
-    });
+    };
+    this.openControl = new Control(openFiles, forVisitors);
+    const countedFiles = withMembers(openFiles, { status: () => backend.status() });
+    this.countingControl = new Control(countedFiles, forVisitors);
   }
 
   #makeHandlers(key?: Key): Handlers {

@@ -143,7 +143,9 @@ export class RingRoutes {
       return this.#guardPast(request, path, (files) => replyAboutPast(files, request, path));
     }
     const isVisitor = key === undefined && !this.#parts.passwords.hasSecret(request);
-    const reply = (isVisitor ? this.#handlers.openControl : control).handle(request, path);
+    const getsTotals = path === "_ring/metrics" || control.ticketOf(request, path) === "login";
+    const open = getsTotals ? this.#handlers.countingControl : this.#handlers.openControl;
+    const reply = (isVisitor ? open : control).handle(request, path);
     if (reply === undefined) return { status: 404, detail: "There is no such page of the ring" };
     const logins = path === "_ring/events" ? this.#parts.logins : undefined;
     return andThen(reply, (reply) => logins?.whileLoggedIn(request, reply) ?? reply);

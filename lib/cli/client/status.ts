@@ -40,7 +40,9 @@ export function statusLines(answer: StatusAnswer): string[] {
     ...(compared === undefined || readOnly
       ? []
       : [`joining  ${countText(compared, ["file", "files"])} compared with another server so far`]),
-    `files    ${countText(files, ["file", "files"])}, ${sizeText(bytes)}`,
+    answer.hidesTotals
+      ? "files    not counted for this key, as some are private"
+      : `files    ${countText(files, ["file", "files"])}, ${sizeText(bytes)}`,
     `digest   ${digest}`,
     ...(certifiedUntil === undefined
       ? []

@@ -19,6 +19,7 @@ import type { History } from "../history.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
 import { statusForGuest, versionsFor } from "./guest_view.ts";
 import type { Key } from "./key.ts";
+import { statusWithoutPrivateTotals } from "./totals.ts";
 import { withMembers } from "./visible_files.ts";
 
 /**
@@ -45,7 +46,7 @@ export function keyFiles(backend: Backend, key: Key): Backend {
   const refuse = (what: string) => ({ status: 403, error: key.refuse(what).detail });
   const members: Omit<Backend, OpenMember> = {
     isForGuest: key.isLink,
-    status: () => statusFor(key, backend.status()),
+    status: () => statusFor(key, backend),
     look: (name) => mayRead(key, name) ? backend.look(name) : undefined,
     request: async (ask, options) => {
       const { type, item } = ask;
@@ -76,8 +77,9 @@ export function keyFiles(backend: Backend, key: Key): Backend {
 }
 
 /** Only a key for all files gets the names of the servers: they can tell where a machine stands, or whose it is. */
-function statusFor(key: Key, status: StatusAnswer): StatusAnswer {
-  if (key.isLink) return statusForGuest(status, key);
+function statusFor(key: Key, backend: Backend): StatusAnswer {
+  if (key.isLink) return statusForGuest(backend.status(), key);
+  const status = key.mayRead("") ? backend.status() : statusWithoutPrivateTotals(backend);
   if (key.mayWrite("")) return status;
   return { ...status, members: status.members.map(({ name: _, ...member }) => member) };
 }

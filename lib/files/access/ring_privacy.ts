@@ -5,6 +5,8 @@
  * visitor, and answers none while it cannot find out.
  */
 import { privacyFolder, privacyOf, privateRingName } from "../../protocol/own_files/privacy.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { markerFolder } from "../../protocol/records/name.ts";
 import { type FileRecord, newerOf } from "../../ring/file_record.ts";
 import type { Privacy } from "../../ring/request.ts";
 import type { ScanOptions } from "../../storage/store.ts";
@@ -14,6 +16,9 @@ import type { Backend } from "../server_backend.ts";
 
 /** The records of the privacy. Tombstones count, as they replace the records of another server. */
 export const privacyQuery = { prefix: privacyFolder, limit: 10_000, tombstones: true } as const;
+
+/** The markers that are searched for a private folder. */
+const markerQuery = { prefix: markerFolder, limit: 10_000, tombstones: false } as const;
 
 /** How long the answer of another server is valid, in milliseconds. */
 const answerMsMax = 1000;
@@ -33,6 +38,8 @@ export class RingPrivacy {
   readonly #scan: (query: ScanOptions) => readonly FileRecord[];
   /** A cache, valid while `activity.ownFiles` is `version`. */
   #stored: { readonly version: number; readonly privacy: Privacy } | undefined;
+  /** A cache of the same kind. */
+  #markers: { readonly version: number; readonly hasPrivate: boolean } | undefined;
   /** The records of another server. */
   #learnt: readonly FileRecord[] = [];
   #learning: { readonly at: number; readonly done: Promise<Problem | undefined> } | undefined;
@@ -61,6 +68,18 @@ export class RingPrivacy {
       this.#stored = { version, privacy: privacyOf([...records.values()]) };
     }
     return this.#stored.privacy;
+  }
+
+  /** Whether this server has a private folder, or too many markers to find out. */
+  get hasPrivateFolder(): boolean {
+    const version = this.#backend.activity.ownFiles;
+    if (this.#markers?.version !== version) {
+      const markers = this.#scan(markerQuery);
+      const hasPrivate = markers.length === markerQuery.limit ||
+        markers.some((marker) => factOf(marker, "acl") === "private");
+      this.#markers = { version, hasPrivate };
+    }
+    return this.#markers.hasPrivate;
   }
 
   /** Asks another server, if this one may lack records. Resolves to a problem if no server can tell. */

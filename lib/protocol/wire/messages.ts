@@ -537,6 +537,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
       withPrivateFlag: listOf(readAddress, membersMax),
       older: listOf(readAddress, membersMax),
       keepsPrivate: readTrue,
+      hidesTotals: readTrue,
       namesObjects: readTrue,
       mirrors: readTrue,
       packs: readTrue,
