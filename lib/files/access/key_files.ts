@@ -78,8 +78,8 @@ export function keyFiles(backend: Backend, key: Key): Backend {
 
 /** Only a key for all files gets the names of the servers: they can tell where a machine stands, or whose it is. */
 function statusFor(key: Key, backend: Backend): StatusAnswer {
-  if (key.isLink) return statusForGuest(backend.status(), key);
   const status = key.mayRead("") ? backend.status() : statusWithoutPrivateTotals(backend);
+  if (key.isLink) return statusForGuest(status, key);
   if (key.mayWrite("")) return status;
   return { ...status, members: status.members.map(({ name: _, ...member }) => member) };
 }
