@@ -64,6 +64,8 @@ export class DueNames {
   /** Large files that are being hashed. */
   readonly #hashing = new Set<string>();
   readonly #hashQueue = new TaskQueue(1);
+  /** The files that have come or changed while others wait for their deletion. */
+  readonly #arrived = new Set<string>();
 
   constructor(parts: MirrorParts, books: Bookkeeping) {
     this.#parts = parts;
@@ -117,6 +119,8 @@ export class DueNames {
       const facts = state.findFile(name)?.facts;
       return facts === undefined || !awaited.has(sizeAndDate(facts));
     });
+    if (gone.length === 0) this.#arrived.clear();
+    else this.#noteArrivals(due, contents);
     const found = { contents, waiting };
     // All deletions wait for the last one, so that they are one change.
     const goneAt = gone.reduce((at, { name }) => Math.max(at, folder.changed.get(name) ?? 0), 0);
@@ -283,24 +287,26 @@ export class DueNames {
     return true;
   }
 
+  /** Notes the files that come or change while others are gone. Changes from before the start have no order. */
+  #noteArrivals(due: readonly Entry[], contents: Contents): void {
+    const { folder, state } = this.#parts;
+    for (const { name } of due) {
+      const [facts, synced] = [contents.get(name)?.facts, state.findFile(name)];
+      const isSame = facts !== undefined && synced !== undefined && isSameFile(facts, synced.facts);
+      if (!isSame && folder.changed.get(name) !== -Infinity) this.#arrived.add(name);
+    }
+  }
+
   /**
    * 0 if no file is left beside those that are gone. Files that have come after the first one was gone do not count, nor do
    * hidden ones, which `rm -rf *` leaves.
    */
   #countLeft(entries: readonly Entry[]): number {
-    const { folder, state, clock } = this.#parts;
+    const { state } = this.#parts;
     if (entries.length < heldMin) return state.fileCount - entries.length;
     const gone = new Set(entries.map(({ name }) => name));
-    const now = clock.now();
-    const goneAt = entries.reduce(
-      (at, { name }) => Math.min(at, folder.changed.get(name) ?? at),
-      now,
-    );
-    // The change time of a file is in whole seconds.
-    const goneSecond = Math.floor((clock.date() - now + Math.max(goneAt, 0)) / 1000) * 1000;
     const isLeft = (name: string) =>
-      !gone.has(name) && !name.startsWith(".") &&
-      (state.findFile(name)?.facts.changed ?? Infinity) < goneSecond;
+      !gone.has(name) && !name.startsWith(".") && !this.#arrived.has(name);
     return state.names().some(isLeft) ? state.fileCount - gone.size : 0;
   }
 }
