@@ -282,9 +282,11 @@ export class Model {
     const writes = [...intent.otherWrites ?? [], ...intent.writes ?? []];
     for (const name of changed) {
       const file = after.files.get(name);
-      const write = writes.findLast((write) =>
+      // In a race, both writers may have this content.
+      const fitting = writes.filter((write) =>
         write.name === name && write.content === file?.content
       );
+      const write = fitting.at(-1);
       if (file === undefined) {
         files.delete(name);
         this.#tombstones.set(name, write?.isRestored ? everybody : this.#inheritedAt(name));
@@ -303,8 +305,10 @@ export class Model {
       const isImplied = rules.readersAt(name, { byOwner: true }).isSubsetOf(readers);
       const { content, stamp, isData } = file;
       const isByLink = person.link !== undefined;
-      const author = authorOf(write, { replaced: this.files.get(name), isByLink });
       const isRace = (intent.otherWrites ?? []).length > 0;
+      const authors = (isRace && write ? fitting : [write])
+        .map((one) => authorOf(one, { replaced: this.files.get(name), isByLink }));
+      const author = authors.reduce((one, other) => one === other ? one : "either");
       const putBy = putByAfter(write, { replaced: this.files.get(name), person, isRace });
       const isFromBucket = source?.isFromBucket || source?.name.startsWith(mountedFolder) === true;
       files.set(name, {

@@ -211,7 +211,9 @@ export const mirror: StepKind<Mirrored> = {
     if (writes.every(({ name, content }) => files.get(name)?.content === content)) return undefined;
     const path = (name: string) => `mirror${id}/${name}`.replace(/\/$/, "");
     const change = () => {
-      if (content !== undefined) return actor.save(path(place), content);
+      // A file that is there keeps the encoding of its accents: a second file in another encoding would be stuck.
+      const saved = files.has(place.normalize()) ? place.normalize() : place;
+      if (content !== undefined) return actor.save(path(saved), content);
       if (to === undefined) {
         Deno.removeSync(path(place));
         return actor.say(`rm ${path(place)}`);
