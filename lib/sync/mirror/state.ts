@@ -88,6 +88,7 @@ export class MirrorState {
   readonly #deleteSeries: StatementSync;
   readonly #getFolder: StatementSync;
   readonly #listFolders: StatementSync;
+  readonly #getFact: StatementSync;
   /** `undefined` stands for a name that was forgotten. */
   readonly #unsaved = new Map<string, SyncedFile | SyncedDeletion | undefined>();
   #fileCount: number;
@@ -133,6 +134,7 @@ export class MirrorState {
     this.#listFolders = database.prepare(
       "SELECT name FROM folders WHERE name >= ? AND name < ? ORDER BY name",
     );
+    this.#getFact = database.prepare("SELECT value FROM facts WHERE name = ?");
     const counted = database.prepare("SELECT count(*) AS count FROM files WHERE sha256 != ''");
     this.#fileCount = Number(counted.get()?.count);
   }
@@ -218,7 +220,7 @@ export class MirrorState {
 
   /** Reads a fact about the whole folder; empty if it is not known. */
   fact(name: FactName): string {
-    const row = this.#database.prepare("SELECT value FROM facts WHERE name = ?").get(name);
+    const row = this.#getFact.get(name);
     return row === undefined ? "" : String(row.value);
   }
 
