@@ -79,7 +79,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.#intercepted.use(MirrorProcess.intercept());
     for (const name of ["statSync", "lstatSync"] as const) {
       this.#intercepted.use(replaceMethod(Deno, name, (stat) => (path) => {
-        const info = stat(path);
+        const info = withoutTrace(() => stat(path));
         const machine = this.all.find(({ folder }) => String(path).startsWith(folder.root));
         if (machine !== undefined && info.isFile) info.ctime = machine.disk.changeTimeOf(info.ino);
         return info;
@@ -246,5 +246,16 @@ export class Machines implements MirroredRing, AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     using _ = this.#intercepted;
     for (const machine of this.all) await machine.stop();
+  }
+}
+
+/** Mirrors look for many files that are not there. The stack traces of these errors take a twentieth of a history's time. */
+function withoutTrace<Result>(act: () => Result): Result {
+  const limit = Error.stackTraceLimit;
+  Error.stackTraceLimit = 0;
+  try {
+    return act();
+  } finally {
+    Error.stackTraceLimit = limit;
   }
 }
