@@ -22,6 +22,7 @@ const neededKinds = ["save", "start", "online", "run", "rest", "comeBack"];
 /** The steps in which a person changes a folder. */
 const changes = [
   "save",
+  "twin",
   "rename",
   "duplicate",
   "unlink",
@@ -106,7 +107,7 @@ export class MirrorDice extends Dice {
     const same = all.find(({ name }) => name === this.#last?.on);
     const machine = same !== undefined && this.chance(0.7) ? same : this.pick(all);
     const hasFate = (name === "run" || changes.includes(name)) && this.chance(0.3);
-    const events = hasFate && { events: this.oneOf("late", "twice", "never") };
+    const events = hasFate && { events: this.oneOf("late", "twice", "never", "open") };
     return { ...step, ...{ on: machine.name }, ...kind.choose(this, machine), ...events };
   }
 

@@ -29,7 +29,12 @@ export function dateOfSave(): Date {
   return new Date(now % 1000 === 0 ? now + 1 : now);
 }
 
-/** A folder. Its names have composed accents, whatever the disk has. */
+/** The same name with the other encoding of its accents. */
+export function twinOf(name: string): string {
+  return name.normalize(name === name.normalize() ? "NFD" : "NFC");
+}
+
+/** A folder. Its names have composed accents, whatever the disk has, unless it has a name in both encodings. */
 export class Folder {
   constructor(readonly root: string) {
     Deno.mkdirSync(root);
@@ -37,16 +42,20 @@ export class Folder {
 
   /** The contents of the person's files, by their names. */
   get files(): ReadonlyMap<string, Content> {
+    const files = this.filesByPath;
+    const nameOf = (path: string) => files.has(path.normalize()) ? path : path.normalize();
+    return new Map(files.entries().map(([path, content]) => [nameOf(path), content]));
+  }
+
+  get filesByPath(): ReadonlyMap<string, Content> {
     const paths = this.#paths("").filter((path) => path !== ignoreFile);
-    return new Map(
-      paths.map((path) => [path.normalize(), contentIn(Deno.readFileSync(this.#at(path)))]),
-    );
+    return new Map(paths.map((path) => [path, contentIn(Deno.readFileSync(this.#at(path)))]));
   }
 
   /** The lines of `.ringignore`: folders, and files at the top. */
   get ignored(): readonly string[] {
     const text = ifFound(() => Deno.readTextFileSync(this.#at(ignoreFile))) ?? "";
-    return text.split("\n").filter(Boolean).map((line) => line.slice(1));
+    return text.split("\n").filter(Boolean).map((line) => line.slice(1).normalize());
   }
 
   set ignored(places: readonly string[]) {
@@ -54,7 +63,8 @@ export class Folder {
     this.#write(ignoreFile, { bytes, modified: dateOfSave() });
   }
 
-  isIgnored(name: string): boolean {
+  isIgnored(path: string): boolean {
+    const name = path.normalize();
     return this.ignored.some((place) => isWithin(name, place) || isWithin(name, `${place}/`));
   }
 
@@ -75,18 +85,18 @@ export class Folder {
   /** The path of a place below the root. A file that exists keeps the encoding of its accents. */
   pathOf(place: string): string {
     const name = place.replace(/\/$/, "");
-    if (name.normalize("NFD") === name.normalize()) return name;
-    return this.#paths("").find((path) => path.normalize() === name.normalize()) ?? name;
+    if (twinOf(name) === name) return name;
+    const paths = this.#paths("");
+    return !paths.includes(name) && paths.includes(twinOf(name)) ? twinOf(name) : name;
   }
 
-  /** Saves a file: by writing into it, or with `isAtomic` by renaming a new one. */
+  /** Saves a file at exactly this path: by writing into it, or with `isAtomic` by renaming a new one. */
   save(
-    name: string,
+    path: string,
     { content, isAtomic, keepsDate }: { content: Content; isAtomic: boolean; keepsDate: boolean },
   ): void {
-    const path = this.pathOf(name);
     const date = keepsDate ? Deno.statSync(this.#at(path)).mtime : undefined;
-    if (isAtomic) this.remove(name);
+    if (isAtomic) this.remove(path);
     const bytes = new TextEncoder().encode(textOf(content));
     this.#write(path, { bytes, modified: date ?? dateOfSave() });
   }
@@ -124,7 +134,7 @@ export class Folder {
       for (const folder of foldersOf([path])) {
         if (this.typeOf(folder) === "file") this.remove(folder);
       }
-      if (this.typeOf(path) === "folder" || this.pathOf(path) !== path) this.remove(path);
+      if (this.typeOf(path) === "folder") this.remove(path);
       this.#write(path, file);
     }
   }

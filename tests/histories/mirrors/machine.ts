@@ -4,7 +4,7 @@ import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts"
 import type { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ClientRequest } from "../../../lib/ring/request.ts";
 import type { Content } from "../names.ts";
-import { Folder, stateFolder } from "./folder.ts";
+import { Folder, stateFolder, twinOf } from "./folder.ts";
 import { type Host, MirrorProcess } from "./mirror_process.ts";
 import { type Fate, WatchedDisk } from "./watched_disk.ts";
 
@@ -121,15 +121,15 @@ export class Machine implements Host {
 
   /** Lets the person change the folder. */
   change(act: (folder: Folder) => void, fate: Fate): void {
-    const before = this.folder.files;
+    const before = this.folder.filesByPath;
     this.isUntouched = false;
     act(this.folder);
-    const after = this.folder.files;
+    const after = this.folder.filesByPath;
     const saved = [...before.keys(), ...after.keys()]
       .filter((name) => before.get(name) !== after.get(name));
     const isWatched = this.disk.report({ now: this.now, fate, saved });
     if (!isWatched || fate === "late" || fate === "never") {
-      for (const name of saved) this.#untold.add(name);
+      for (const name of saved) this.#untold.add(name.normalize());
     }
   }
 
@@ -164,7 +164,8 @@ export class Machine implements Host {
     for (const name of new Set([...here.keys(), ...there.keys()])) {
       const [content, file] = [here.get(name), there.get(name)];
       if (content === file?.content || this.folder.isIgnored(name) || isUnfinished(name)) continue;
-      const isUntold = this.#untold.has(name) || this.#heard.get(name)?.stamp !== file?.stamp;
+      const isUntold = this.#untold.has(name.normalize()) ||
+        this.#heard.get(name)?.stamp !== file?.stamp;
       if (isUntold && !hasRested) continue;
       const isLocalCopy = file === undefined && isConflictCopy(name) &&
         !this.#ring.flags.includes("--private");
@@ -179,15 +180,21 @@ export class Machine implements Host {
   *reportErrors(): Generator<string> {
     const { state, stuck = [], stuckCount = 0 } = this.#mirror?.report ?? {};
     const here = [...this.folder.files.keys()];
-    const unfinished = here.filter((name) => isUnfinished(name) && !this.folder.isIgnored(name));
-    const named = stuck.map(({ name }) => name);
-    for (const name of stuckCount === named.length ? unfinished : []) {
-      if (!named.includes(name)) yield `does not report that ${name} stays behind`;
+    const behind = here.filter((name) => isUnfinished(name) || hasTwin(name, here))
+      .filter((name) => !this.folder.isIgnored(name));
+    for (const name of behind) {
+      if (!this.reportsStuck(name)) yield `does not report that ${name} stays behind`;
     }
     for (const { name, reason } of stuck) {
-      if (!unfinished.includes(name) && !this.#mayBeStuck(name)) yield `reports: ${reason}`;
+      if (!behind.includes(name) && !this.#mayBeStuck(name)) yield `reports: ${reason}`;
     }
     if (state !== (stuckCount === 0 ? "current" : "stuck")) yield `reports the state ${state}`;
+  }
+
+  /** Whether the report for `ring status` names a file as stuck, or has no room for all names. */
+  reportsStuck(name: string): boolean {
+    const { stuck = [], stuckCount = 0 } = this.#mirror?.report ?? {};
+    return stuckCount > stuck.length || stuck.some((file) => file.name === name.normalize());
   }
 
   /** Whether a file has to wait for the person. */
@@ -201,10 +208,13 @@ export class Machine implements Host {
       [...here, ...this.#ring.files.keys()]
         .some((other) => name.startsWith(`${other}/`) || other.startsWith(`${name}/`));
     // The old name of a renamed file waits with the new one.
-    const { stuck = [], stuckCount = 0 } = this.#mirror?.report ?? {};
-    const isReported = stuckCount > stuck.length || stuck.some((file) => file.name === name);
-    return clashes(name) || (isReported && here.some(clashes));
+    return clashes(name) || hasTwin(name, here) || (this.reportsStuck(name) && here.some(clashes));
   }
+}
+
+/** Whether a name is among these in both encodings of its accents. */
+function hasTwin(name: string, names: readonly string[]): boolean {
+  return twinOf(name) !== name && names.includes(name) && names.includes(twinOf(name));
 }
 
 function isUnfinished(name: string): boolean {

@@ -135,6 +135,11 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.#saved.set(content, place);
   }
 
+  /** Notes that a mirror does not tell the truth about its folder. */
+  noteUnequal(text: string): void {
+    this.#unequal.push(text);
+  }
+
   async start(machine: Machine): Promise<void> {
     this.#transcript.push(`ring mirror ${machine.name} ${this.flags.join(" ")} &`);
     await machine.start(this.all.indexOf(machine));

@@ -110,6 +110,20 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "false",
   },
   {
+    name: "a mirror is silent about a file that stays open",
+    rule: "equal",
+    file: "lib/sync/mirror/stuck_files.ts",
+    find: "- since < stuckMs) continue;",
+    replace: "- since < Infinity) continue;",
+  },
+  {
+    name: "a mirror is silent about two names that differ only by the encoding of an accent",
+    rule: "equal",
+    file: "lib/sync/mirror/stuck_files.ts",
+    find: ".union(tree.twins)",
+    replace: "",
+  },
+  {
     name: "a mirror reports that it is behind, and never that it has caught up",
     rule: "equal",
     file: "lib/sync/mirror/reporter.ts",

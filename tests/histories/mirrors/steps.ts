@@ -26,6 +26,7 @@ import {
   type Folder,
   ignoreFile,
   stateFolder,
+  twinOf,
 } from "./folder.ts";
 import type { Machine, Stretch } from "./machine.ts";
 import type { MachineName, Machines } from "./machines.ts";
@@ -52,7 +53,12 @@ export interface MachineKind<Fields extends object = object> {
 
 const done: Result = { isOk: true, text: "" };
 
-const fateTexts = { late: "come late", twice: "come twice", never: "never come" };
+const fateTexts = {
+  late: "come late",
+  twice: "come twice",
+  never: "never come",
+  open: "lack the closing",
+};
 
 /** A plan that changes nothing in the ring. */
 function locally(act: () => void | Promise<void>): Plan {
@@ -92,8 +98,11 @@ function say({ actor }: Scene, { events }: OnMachine, command: string): void {
 interface Save {
   readonly name: string;
   readonly content: Content;
-  /** `atomic` replaces the file by a new one. `dated` keeps the date, as programs do that remove the place from a photo. */
-  readonly how?: "atomic" | "dated";
+  /**
+   * `atomic` replaces the file by a new one. `dated` keeps the date, as programs do that remove the place from a photo.
+   * `exact` makes a second file if the name is there with another encoding of its accents.
+   */
+  readonly how?: "atomic" | "dated" | "exact";
   /** Whether the person saves while the mirror is transferring the file, if it does so within a second. */
   readonly isDuring?: true;
 }
@@ -120,14 +129,15 @@ const save: MachineKind<Save> = {
       machine.handleAnswer = () => {};
       if (!isPossible()) return;
       const keepsDate = how === "dated" && folder.typeOf(name) === "file";
-      const path = `${on}/${folder.pathOf(name)}`;
+      const local = how === "exact" ? name : folder.pathOf(name);
+      const path = `${on}/${local}`;
       const [first, last] = [
         how === "atomic" ? `rm -f ${path}; ` : "",
         keepsDate ? " (same date)" : "",
       ];
       say(scene, step, `${first}echo '[[${content}]]' > ${path}${last}`);
       skip(1);
-      const act = () => folder.save(name, { content, isAtomic: how === "atomic", keepsDate });
+      const act = () => folder.save(local, { content, isAtomic: how === "atomic", keepsDate });
       machines.change(machine, { act, events });
       machines.noteSaved(content, path);
     };
@@ -203,7 +213,7 @@ const unlink: MachineKind<{ readonly place: string }> = {
     const { folder } = machine;
     if (folder.typeOf(place) === undefined) return undefined;
     const isKept = (name: string, content: Content) =>
-      folder.isIgnored(name) && machines.files.get(name)?.content === content;
+      folder.isIgnored(name) && machines.files.get(name.normalize())?.content === content;
     return locally(() => {
       say(scene, step, `rm -r ${on}/${place}`);
       machines.change(machine, { act: () => folder.remove(place), events, isKept });
@@ -361,6 +371,46 @@ const unfinished: MachineKind<Save> = {
   weight: 2,
   choose: (dice) => ({ name: `download${dice.id}.part`, content: dice.content() }),
   plan: save.plan,
+};
+
+/** Saves a file whose name differs from another one only by the encoding of an accent. */
+const twin: MachineKind<Save> = {
+  weight: 10,
+  choose: (dice, { folder }) => ({
+    name: dice.pick(folder.filesByPath.keys().map(twinOf).filter((name) => twinOf(name) !== name)),
+    ...{ content: dice.content(), how: "exact" },
+  }),
+  plan: save.plan,
+};
+
+/** Keeps a file open, and writes it every few seconds. The mirror has to send it, or to report it as stuck. */
+const keepWriting: MachineKind<{ readonly name: string; readonly contents: readonly Content[] }> = {
+  weight: 2,
+  choose: (dice, machine) => ({
+    name: dice.localName(machine),
+    contents: Array.from({ length: 5 }, () => dice.content()),
+  }),
+  plan(step, scene) {
+    const { on, name, contents } = step;
+    const { machines, machine } = scene;
+    const isAble = () => machine.isWorking && machine.isOnline && !machine.folder.isIgnored(name);
+    if (!isAble()) return undefined;
+    async function* turns() {
+      // The mirror may still have to connect, or to find its folder.
+      yield* machines.run(machine, { ms: 20_000 });
+      for (const content of contents) {
+        const plan = save.plan({ ...step, content, events: "open" }, scene);
+        if (plan === undefined) return;
+        await plan.run();
+        scene.actor.say(`# ${on}: 6 s pass`);
+        yield* machines.run(machine, { ms: 6000 });
+      }
+      const isSent = machines.files.values().some(({ content }) => contents.includes(content));
+      if (isSent || !isAble() || machine.reportsStuck(name)) return;
+      machines.noteUnequal(`${on} does not report that ${name} stays open`);
+    }
+    return inTurns(turns(), scene);
+  },
 };
 
 /** Deletes the state of a mirror. */
@@ -522,7 +572,8 @@ const apart: MachineKind<{ readonly laptop: Changes; readonly desktop: Changes }
 /** The kinds of steps of the machines, by the names that scripts use. */
 export const machineKinds: ReadonlyMap<string, MachineKind> = new Map(Object.entries<MachineKind>({
   ...{ save, rename, unlink, makeFolder, dropFolder, ignore, copyFolder, restoreFolder, dropState },
-  ...{ restoreFiles, duplicate, unfinished, apart, start, stop, offline, online, run, rest },
+  ...{ restoreFiles, duplicate, unfinished, twin, keepWriting },
+  ...{ apart, start, stop, offline, online, run, rest },
 }));
 
 /** Plans any step of a history with mirrors; `undefined` if it makes no sense now. */

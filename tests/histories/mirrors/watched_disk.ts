@@ -6,11 +6,13 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { ifFound } from "../../../lib/storage/data_directory.ts";
 import type { FolderEvent, FolderEvents, WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 
-/** The fate of the events of a change. Without one, they arrive at once. */
-export type Fate = "late" | "twice" | "never" | undefined;
+/** The fate of the events of a change. Without one, they arrive at once. With `open`, the program does not close its files. */
+export type Fate = "late" | "twice" | "never" | "open" | undefined;
 
 /** How long late events take, in milliseconds: longer than a mirror waits for a deletion, or for an event. */
 const lateMs = 7000;
+
+const delaysMs = { late: [lateMs], twice: [0, lateMs], never: [], open: [0] } as const;
 
 /** A file or a folder. */
 interface Entry {
@@ -65,21 +67,22 @@ export class WatchedDisk {
   }
 
   /**
-   * Sends the events for all changes since the last call. `saved` are the names that a person has given other contents,
+   * Sends the events for all changes since the last call. `saved` are the paths that a person has given other contents,
    * perhaps with the same size and date. Only a person's changes set change times: a mirror reads those of its own.
    * Returns whether all changes were watched.
    */
   report({ now, fate, saved }: { now: number; fate: Fate; saved?: readonly string[] }): boolean {
     const before = this.#entries;
     for (const [key, entry] of saved ? before : []) {
-      const isSaved = entry.facts && saved?.includes(entry.parts.join("/").normalize());
+      const isSaved = entry.facts && saved?.includes(entry.parts.join("/"));
       if (isSaved) before.set(key, { ...entry, facts: "other" });
     }
     this.#entries = this.#list();
-    const delays = { late: [lateMs], twice: [0, lateMs], never: [], once: [0] }[fate ?? "once"];
+    const delays = fate === undefined ? [0] : delaysMs[fate];
     let isWatched = true;
     for (const { kind, entry } of changesBetween(before, this.#entries)) {
-      if (saved) this.#changeTimes.delete(inodeOf(entry));
+      if (kind === "access" && fate === "open") continue;
+      if (saved) this.#changeTimes.set(inodeOf(entry), new Date(Date.now()));
       const watches = [...this.#watches];
       const paths = new Set(watches.flatMap((watch) => watch.pathsOf(entry)));
       isWatched &&= paths.size > 0;
