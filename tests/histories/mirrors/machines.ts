@@ -63,6 +63,8 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly #saved = new Map<Content, string>();
   /** The contents that people have removed from folders since all mirrors have rested. That may still reach the ring. */
   readonly #released = new Set<Content>();
+  /** The content and the name of each file that the ring has had. */
+  readonly #everInRing = new Set<string>();
   readonly #unasked: string[] = [];
   readonly #unequal: string[] = [];
   readonly #crashes: string[] = [];
@@ -99,21 +101,27 @@ export class Machines implements MirroredRing, AsyncDisposable {
     return this.all[machineNames.indexOf(name)] as Machine;
   }
 
-  /** Lets a person change a folder. The contents that this removes from it may disappear everywhere, unless `isKept`. */
+  /**
+   * Lets a person change a folder. The contents that this removes from it may disappear everywhere, unless `isKept`. With
+   * `isRestore`, a file that comes back as the ring once had it is an old one, and no new name of a removed file.
+   */
   change(
     machine: Machine,
-    { act, events, isKept = () => false }: {
+    { act, events, isKept = () => false, isRestore = false }: {
       readonly act: (folder: Folder) => void;
       readonly events: Fate;
       readonly isKept?: (name: string, content: Content) => boolean;
+      readonly isRestore?: boolean;
     },
   ): void {
     const before = machine.folder.files;
     const lacked = [...machine.lacking];
     this.emptyFolders.change(machine, () => machine.change(act, events));
     const after = machine.folder.files;
+    const isOld = (name: string, content: Content) =>
+      isRestore && before.get(name) !== content && this.#everInRing.has(`${content} ${name}`);
     const countIn = (files: typeof before, content: Content) =>
-      [...files.values()].filter((other) => other === content).length;
+      [...files].filter(([name, other]) => other === content && !isOld(name, other)).length;
     for (const [name, content] of before) {
       const isRemoved = after.get(name) !== content &&
         countIn(after, content) < countIn(before, content);
@@ -241,11 +249,13 @@ export class Machines implements MirroredRing, AsyncDisposable {
   #readRing(): RingFiles {
     const records = this.#ring.at(0).store.scan({ limit: 1000, tombstones: false })
       .filter(({ name }) => isWithin(name, this.prefix) && !isOwnFile(name));
-    return new Map(
+    const files = new Map(
       records.map((
         { name, sha256, stamp },
       ) => [name.slice(this.prefix.length), { content: contentOf(sha256), stamp }]),
     );
+    for (const [name, { content }] of files) this.#everInRing.add(`${content} ${name}`);
+    return files;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

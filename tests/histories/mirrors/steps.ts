@@ -327,7 +327,7 @@ const restoreFolder: MachineKind<Restore> = {
       machines.files.values().some((file) => file.content === content);
     return locally(() => {
       say(scene, step, command + damage);
-      machines.change(machine, { act, events, isKept });
+      machines.change(machine, { act, events, isKept, isRestore: true });
       for (const [path, file] of whole) {
         if (copy.get(path) !== file) machine.lacking.set(path.normalize(), contentIn(file.bytes));
       }
