@@ -19,7 +19,7 @@ import type { Setup } from "../script.ts";
 import type { Ring } from "../servers.ts";
 import { changedNames, type View } from "../view.ts";
 import { EmptyFolders } from "./empty_folders.ts";
-import type { Copy, Folder } from "./folder.ts";
+import { type Copy, type Folder, twinOf } from "./folder.ts";
 import { Machine, type MirroredRing, type RingFiles, type Stretch } from "./machine.ts";
 import { MirrorProcess } from "./mirror_process.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -125,15 +125,19 @@ export class Machines implements MirroredRing, AsyncDisposable {
     for (const [name, content] of before) {
       const isRemoved = after.get(name) !== content &&
         countIn(after, content) < countIn(before, content);
-      if (isRemoved && isKept(name, content)) machine.lacking.set(name, content);
-      else if (isRemoved) this.#release(content);
+      if (!isRemoved) continue;
+      const hasTwinLeft = before.has(twinOf(name)) &&
+        before.get(twinOf(name)) === after.get(name.normalize());
+      if (isKept(name, content) && !hasTwinLeft) machine.lacking.set(name.normalize(), content);
+      else this.release(content);
     }
     for (const [name, content] of lacked) {
-      if (after.get(name) !== before.get(name) && after.has(name)) this.#release(content);
+      if (after.get(name) !== before.get(name) && after.has(name)) this.release(content);
     }
   }
 
-  #release(content: Content): void {
+  /** Notes that a person has replaced or deleted a content. */
+  release(content: Content): void {
     this.#saved.delete(content);
     this.#released.add(content);
   }

@@ -329,7 +329,10 @@ const restoreFolder: MachineKind<Restore> = {
       say(scene, step, command + damage);
       machines.change(machine, { act, events, isKept, isRestore: true });
       for (const [path, file] of whole) {
-        if (copy.get(path) !== file) machine.lacking.set(path.normalize(), contentIn(file.bytes));
+        if (copy.get(path) === file) continue;
+        // The name in its other encoding takes the place of the file, as a new file would.
+        if (!copy.has(path) && copy.has(twinOf(path))) machines.release(contentIn(file.bytes));
+        else machine.lacking.set(path.normalize(), contentIn(file.bytes));
       }
     });
   },
