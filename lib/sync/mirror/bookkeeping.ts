@@ -131,9 +131,10 @@ export class Bookkeeping {
     this.#wait(name, this.#parts.notes.explain(name, error));
   }
 
-  /** Lets a file wait that cannot be saved in the folder. */
+  /** Lets a file wait that cannot be saved or deleted in the folder. */
   noteObstacle(name: string, obstacle: Obstacle): void {
-    this.#wait(name, `${name} stays only in the ring: ${obstacles[obstacle]}`);
+    const verb = this.#parts.ring.find(name)?.deleted ? "is deleted" : "stays";
+    this.#wait(name, `${name} ${verb} only in the ring: ${obstacles[obstacle]}`);
   }
 
   #wait(name: string, reason: string): void {

@@ -189,6 +189,12 @@ export class DueNames {
     }
     if (found.type === "absent") return { type: "due", entry };
     folder.changed.delete(name);
+    if (synced !== undefined && remote?.deleted) {
+      // The file may still be there when the obstacle has gone, unless a link has taken its place.
+      if (found.type === "link") this.#books.noteEqual(name, remote);
+      else this.#books.noteObstacle(name, found.type);
+      return skipped;
+    }
     // The user is told about the twin, and not about each file below it.
     if (
       remote === undefined || remote.deleted || (found.type === "twin" && !ring.changed.has(name))
