@@ -12,6 +12,7 @@ import { type ClientFile, tagOf } from "../../files/backend.ts";
 import type { ChangeResult, FileChange } from "../../files/change.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { kindOf } from "../../protocol/own_files/own_files.ts";
+import { commandId } from "../../protocol/records/command_id.ts";
 import {
   isHeadersFile,
   isOwnFile,
@@ -27,6 +28,7 @@ import {
   assertChanged,
   ChangedError,
   deletionOf,
+  inCommand,
   ResourceError,
   type Resources,
   typeOfCopy,
@@ -63,6 +65,8 @@ export class FolderCopy {
   #replaceable: Map<string, Stamp> | undefined;
   /** The files at the destination that were written or deleted so far. */
   readonly #changed = new Set<string>();
+  /** All steps and tries are one command, so that one undo also brings back the replaced files. */
+  readonly #command = commandId(Date.now());
 
   constructor(resources: Resources) {
     this.#resources = resources;
@@ -73,11 +77,15 @@ export class FolderCopy {
    *
    * @throws {ChangedError} If others change the same files meanwhile.
    */
-  async copy(copying: FolderCopying): Promise<void> {
-    const { from, to, isMove } = copying;
+  copy(copying: FolderCopying): Promise<void> {
+    const what = `${copying.isMove ? "move" : "copy"} ${copying.from}/ to ${copying.to}/`;
+    return inCommand({ what, id: this.#command }, () => this.#copy(copying));
+  }
+
+  async #copy(copying: FolderCopying): Promise<void> {
+    const { from, isMove } = copying;
     const files = await this.#list(copying);
     const result = await this.#resources.changeFiles(files, {
-      what: `${isMove ? "move" : "copy"} ${from}/ to ${to}/`,
       beforeSteps: () => isMove ? this.#beginMove(copying) : this.#beginCopy(copying),
     });
     await forEachInTurns(result.stamps, ([name, stamp]) => this.#replaceable?.set(name, stamp));
@@ -128,7 +136,7 @@ export class FolderCopy {
   /** Deletes these files at the destination. */
   async #deleteAt(to: string, files: ReadonlyMap<string, ClientFile>): Promise<void> {
     const replaced = [...files.values()].map((file) => deletionOf(file, to));
-    this.#assertChanged(await this.#resources.changeFiles(replaced, { what: `delete ${to}/` }));
+    this.#assertChanged(await this.#resources.changeFiles(replaced));
     await forEachInTurns(replaced, ({ name }) => this.#changed.add(name));
     // The folder above may have lost its last file, and the next try needs it.
     this.#resources.noteRemoved(to);
