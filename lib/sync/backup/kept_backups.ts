@@ -92,7 +92,9 @@ export function finishBackup(
   while (names.has(join(folder, nameAt(time)))) time += 1000;
   const finished = join(folder, nameAt(time));
   Deno.renameSync(join(folder, incompleteName), finished);
-  for (const old of listBackups(folder).slice(0, -keep)) removeFolder(old);
+  // After the clock was set back, as at the end of summer time, the new backup does not have the last name.
+  const others = listBackups(folder).filter((path) => path !== finished);
+  for (const old of others.toReversed().slice(keep - 1)) removeFolder(old);
   return finished;
 }
 

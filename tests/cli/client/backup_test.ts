@@ -13,3 +13,16 @@ testAsOwner("only its owner can open a backup in a folder that existed", async (
   const modes = ["one", ...kept].map((name) => (Deno.statSync(owner.path(name)).mode ?? 0) & 0o777);
   assertEquals(modes, [0o700, 0o700, 0o700]);
 });
+
+testAsOwner("a new backup is kept after the clock was set back", async (owner) => {
+  const later = ["2998-01-01_00-00-00", "2999-01-01_00-00-00"];
+  for (const name of later) Deno.mkdirSync(owner.path(`many/${name}`), { recursive: true });
+  Deno.writeTextFileSync(owner.path(`many/${later[1]}/.ringbackup`), "");
+  owner.save({ "a.txt": "a" });
+  await owner.run("put ~/a.txt");
+  await owner.run("backup ~/many --keep 2");
+  const [made, ...others] = Array.from(Deno.readDirSync(owner.path("many")), ({ name }) => name)
+    .sort();
+  assertEquals(others, later.slice(1));
+  assertEquals(Deno.readTextFileSync(owner.path(`many/${made}/a.txt`)), "a");
+});
