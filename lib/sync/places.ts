@@ -21,7 +21,7 @@ export function areInBucket(
   return files.some(({ name }) => mounts.some((folder) => name.startsWith(folder)));
 }
 
-/** The name if there is only one, else that of the folder that has them all; empty for all files of the ring. */
+/** The only name, or else the innermost folder that contains all names; empty for all files of the ring. */
 export function commonName([first = "", ...others]: readonly string[]): string {
   return others.reduce((common, name) => {
     let length = 0;

@@ -2,7 +2,7 @@
  * Downloads files, for `ring get`, `ring backup` and `ring mirror`.
  *
  * 1. It requests several files ahead over one connection, so that a distant server does not cost a round trip for each.
- * 2. It writes each file under a temporary name. The caller puts the complete file in its place.
+ * 2. It writes each file under a temporary name. The caller renames the complete file.
  * 3. If the connection ends, it connects again, perhaps to another server, and goes on with the same file.
  */
 import type { Download, RingClient } from "../client/client.ts";
@@ -18,8 +18,8 @@ import { bytesOf } from "./ring_files.ts";
 const pipelinedMax = 16;
 
 /**
- * How many connections may end without a file. After the second one, the file fails: it may be the reason. After the third
- * one, the ring is the reason.
+ * How many connections in a row may end without delivering a file. After the second, the current file fails, as it may be
+ * the cause. After the third, the whole download fails.
  */
 const endingsMax = { file: 2, all: 3 };
 
@@ -35,7 +35,7 @@ type Request<File> = (client: RingClient, file: File) => Promise<Download>;
 /** Options of {@linkcode receive}. */
 export interface ReceiveOptions<File> {
   readonly request: Request<File>;
-  /** A free path for a file that the ring has, on the disk of its place. */
+  /** A free temporary path for a file, on the same disk as its destination. */
   readonly temporaryPath: (file: File) => string | Promise<string>;
   readonly progress?: Progress;
   /** Whether large files are on the disk before they are passed on. A power failure may still damage a small one. */

@@ -86,7 +86,7 @@ export async function deleteFiles(
   });
 }
 
-/** The deletion of a file, which says whether its folder is among the `names` to delete: links to that end. */
+/** The deletion of a file. It records if a folder of the file is among the `names` to delete: links to that folder end. */
 function removalOf(record: FileRecord, names: readonly string[]): Deletion {
   const [place] = names.filter((name) => name.endsWith("/") && record.name.startsWith(name)).sort();
   return { ...deletionOf(record), ...(place !== undefined && { more: removalFacts(place) }) };

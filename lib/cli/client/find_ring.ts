@@ -253,7 +253,7 @@ export function updateAddresses({ joined }: FoundRing, { json: { members } }: Ou
   }
 }
 
-/** Keeps which server has answered a command, if the next one would begin with another. */
+/** Remembers the server that has answered, so that the next command tries it first. */
 export function keepAnswering({ joined }: FoundRing, address: Address | undefined): void {
   if (joined === undefined || address === undefined) return;
   const { answering = joined.addresses[0] } = joined;

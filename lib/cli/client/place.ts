@@ -22,7 +22,7 @@ export async function showPlace(
     /** Whether files were replaced or deleted. If not, people need not read how to undo it. */
     readonly hasReplaced?: boolean;
     readonly deleted?: readonly FileRecord[];
-    /** The status from before the command. If nothing was replaced, that is enough, and saves a connection. */
+    /** The status from before the command. If nothing was replaced, no new status is requested. */
     readonly known?: StatusAnswer;
   },
 ): Promise<Outcome> {

@@ -164,7 +164,7 @@ async function planAccess(
   acl: Acl,
 ): Promise<{ change: AccessChange; openings: readonly Opening[]; steps: readonly Step[] }> {
   const status = await client.status();
-  // A copy of a file with a password can be private in a ring without a secret, too.
+  // `ring public` needs no secret: a ring without one also makes copies of files with a password private.
   if (acl === "private") assertHasSecret(client);
   assertKeepsPrivate(status);
   const named: Step[] = [];

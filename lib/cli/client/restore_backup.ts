@@ -1,5 +1,5 @@
 /**
- * `ring restore NAME --from FOLDER`: brings files back from a backup (`backup.ts`), with their types, dates, permissions and
+ * `ring restore NAME --from FOLDER`: brings files back from a backup (`lib/sync/backup/`), with their types, dates, permissions and
  * metadata:
  *
  * 1. It reads the files of the backup, and leaves out those that are damaged.

@@ -240,7 +240,7 @@ async function reachRing(context: ClientContext): Promise<StatusAnswer> {
   );
 }
 
-/** Creates the folder if only that is missing, but not for a dry run. Other users of this machine cannot read it: files may be private. */
+/** Creates the folder, but not its parents, and not for a dry run. Other users of this machine cannot read it: files may be private. */
 function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
   try {
     if (!exists(folder)) {

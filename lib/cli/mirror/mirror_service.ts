@@ -35,8 +35,8 @@ export function mirrorUnit(
   // A service must not follow each ring that the user joins.
   const flags = wordsOf(given, { table, folder }).filter((word) => word !== "--new-ring");
   const words = [program, "mirror", path, ...flags];
-  // The first start has to be by hand. Later, a folder without its state is that of a disk which is not mounted, or has
-  // forgotten that it is private.
+  // The first start has to be by hand. Later, a missing state means that the disk is not mounted, or that a
+  // private mirror could start as a public one.
   const state = MirroredFolder.statePath(path);
   return os === "darwin"
     ? launchdList(["/bin/sh", "-c", 'test -e "$0" && exec "$@"', state, ...words])

@@ -90,7 +90,7 @@ function needsMark(
   if (restores?.stamp !== undefined) return isOlderGuestVersion(backend, line.name, restores.stamp);
   return sources.some((source) => {
     if (source.stamp !== undefined) return isFromGuest(source);
-    // A client names the source of a file that it has read itself. Both may have got other contents since.
+    // A client that has downloaded the source names only its name. The source may have been replaced since.
     if (!folderOf(backend, line.name).hasRecords) {
       return isFromGuest(backend.look(source.name) ?? {});
     }

@@ -75,7 +75,7 @@ export function versionsFor(
   if (from === undefined) return records;
   return records.filter((record, index) => {
     if (record.stamp >= from || (index === 0 && !record.deleted)) return true;
-    // The record that has replaced it may be dropped, so the store is asked, too.
+    // The record that replaced this version may have been dropped, so the store is asked when the version ended.
     return !record.deleted && (records[index - 1]?.stamp ?? "") > from &&
       (past.endOf(record) ?? 0) >= stampMillis(from);
   }).map((record) => factOf(record, "by") === key.name ? record : withoutAuthor(record));

@@ -1,7 +1,7 @@
 /**
  * Kept permissions: what is private stays private, until somebody asks to open it.
  *
- * A read needs two things: the rule of the file's place (`site_rules.ts`), and the permission in the file's record. Every
+ * A read needs two things: the rules of the file's folders (`site_rules.ts`), and the permission in the file's record. Every
  * write passes here once, and gets that permission:
  *
  * 1. The record stays as private as its name. Only a request to open it ends that (`permission.ts`).
@@ -76,7 +76,7 @@ export class KeptPermissions {
       const kept = await this.ofChange([{ ...ask, name, ...(readers && { readers }) }], options);
       if ("status" in kept) return { answer: { type, item: name, ...kept } };
       const { files: [{ more } = {}], madePrivate, closed } = kept;
-      // Not awaited: the next write waits only until this one is under way.
+      // Not awaited: the next write of this name waits only until this one was sent.
       return send(more === undefined ? ask : { ...ask, more }).then(async (answered) => {
         await this.fetchRivals(closed);
         return { ...answered, answer: withPrivate(answered.answer, madePrivate) };

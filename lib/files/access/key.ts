@@ -31,7 +31,7 @@ export class Key {
   readonly folders: readonly string[];
   /** The folders that the key may write, sorted by name. None contains another. */
   readonly written: readonly string[];
-  /** The folders to which clients with the key may add files, without seeing what is in them (`../additions.ts`). */
+  /** The folders to which clients with the key may add files, without seeing what is in them (`lib/web/additions.ts`). */
   readonly added: readonly string[];
   /** The most bytes that such a folder may have after an addition; `undefined` for the default. */
   readonly addedBytesMax: number | undefined;
@@ -164,7 +164,7 @@ function outermost(folders: readonly string[]): readonly string[] {
   return all.filter((folder) => !all.some((other) => other !== folder && folder.startsWith(other)));
 }
 
-/** The ring's own files are in no folder of a key. */
+/** Whether a name is in one of these folders. The ring's internal files are in none. */
 function isWithin(folders: readonly string[], name: string): boolean {
   const normal = name.normalize();
   return !isOwnFile(`${normal}/`) && folders.some((folder) => normal.startsWith(folder));

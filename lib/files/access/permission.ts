@@ -1,5 +1,6 @@
 /**
- * Decides which permission the new record of a file gets from the previous record. Each kind has its facts (`facts.ts`):
+ * Decides which permission the new record of a file gets from the previous record. Each kind has its facts
+ * (`lib/protocol/records/facts.ts`):
  *
  * | kind      | facts                    | made by                          | the next record of the name is      |
  * | --------- | ------------------------ | -------------------------------- | ----------------------------------- |

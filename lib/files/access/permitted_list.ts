@@ -186,7 +186,7 @@ export class PermittedList {
     return undefined;
   }
 
-  /** Notes its password in each copy that goes to a place without one. */
+  /** Notes the password of the source in each copy whose destination has no password. */
   async #notePasswords(): Promise<void> {
     const copies = this.#copies.filter(({ name, passwordFrom }) =>
       passwordFrom && placeOf(name) === name && folderOf(this.#backend, name).hasRecords
@@ -310,7 +310,7 @@ export class PermittedList {
     }
   }
 
-  /** Removes `private` from a copied folder if its source was private only in place of a password. Later steps check each file. */
+  /** Removes `private` from a copied folder if its source was made private only because it had left a password. Later steps check each file. */
   #releaseCopiedFolders(): void {
     if (this.#copied.length === 0) return;
     const foldersOfCopies = (isPrivate: boolean) =>

@@ -6,7 +6,7 @@
  *   also when it is deleted. All other protection can vanish, so the record that ends the version notes it (`was` in
  *   `facts.ts`). If the passwords of that moment cannot be found any more, nobody else may read the version.
  * - A line of a preview or of a backup names its readers.
- * - A copy that is private only in place of a password has the readers of that password. Its record names the password
+ * - A copy that was made private because it left a password has the readers of that password. Its record names the password
  *   (`passwordFrom` in `facts.ts`), so that the file opens again when it is moved back.
  *
  * Records of older releases have no `was`. The versions of `_headers` and the tombstones of markers stand in for it.

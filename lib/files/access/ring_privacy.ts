@@ -38,7 +38,7 @@ export class RingPrivacy {
   readonly #scan: (query: ScanOptions) => readonly FileRecord[];
   /** A cache, valid while `activity.ownFiles` is `version`. */
   #stored: { readonly version: number; readonly privacy: Privacy } | undefined;
-  /** A cache of the same kind. */
+  /** Also a cache, valid while `activity.ownFiles` is `version`. */
   #markers: { readonly version: number; readonly hasPrivate: boolean } | undefined;
   /** The records of another server. */
   #learnt: readonly FileRecord[] = [];

@@ -405,7 +405,7 @@ export function usersOf({ protection }: Guard): readonly string[] {
 
 type FoundGuard = Guard | undefined | Promise<Guard | undefined>;
 
-/** Whether a password opens a private place of the same file: only a folder that has the password's place in it. */
+/** Whether a file's password also opens its private place. It does only if that is a folder, and the password is for the same folder or a part of it. */
 export function opens(password: Guard, closed: string): boolean {
   const isFolder = closed === "" || closed.endsWith("/");
   return isFolder && password.place.length >= closed.length;

@@ -233,7 +233,7 @@ class Backup {
     return file;
   }
 
-  /** Moves a complete file to its place. */
+  /** Gives a complete file its date, and renames it to its path. */
   #place(part: string, { path, modified }: BackedFile): void {
     const place = join(this.#folder, path);
     Deno.utimeSync(part, new Date(), new Date(modified));

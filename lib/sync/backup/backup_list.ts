@@ -57,7 +57,7 @@ export interface BackedFile {
   readonly contentType: string;
   /** In milliseconds since 1970. */
   readonly modified: number;
-  /** The facts in the field `more` of its record, without who has written it. */
+  /** The facts in the field `more` of its record, without the author. */
   readonly more?: string;
   /** The content of one of the ring's own files, which are only in the list. */
   readonly text?: string;

@@ -1,5 +1,5 @@
 /**
- * The privacy of a whole ring (`protocol/own_files/privacy.ts`) in a backup, and on the way back:
+ * The privacy of a whole ring (`protocol/own_files/privacy.ts`) in a backup, and in a restore:
  *
  * - A public ring that gets the whole backup becomes private, with the same published places.
  * - A private ring keeps its own privacy: a restore publishes nothing.
@@ -18,14 +18,14 @@ import type { ListedFile, Privacy, Readers, StatusAnswer } from "../../ring/requ
 import { stampZero } from "../../ring/stamp.ts";
 import type { BackedFile } from "./backup_list.ts";
 
-/** The records that stand for a privacy in a backup. An older server with `--private` has none of its own. */
+/** The records that stand for a privacy in a backup. An older server with `--private` stores no such records. */
 export function recordsOfPrivacy(privacy: Privacy): readonly FileRecord[] {
   return linesOfPrivacy(privacy).map(({ name }) => (
     { name, stamp: stampZero, sha256: emptySha256, size: 0, contentType: "" }
   ));
 }
 
-/** The outermost folders and files that have these files, and nothing that is published. Empty for all files. */
+/** The outermost folders, or else files, that contain the hidden ones of these files, and nothing published. Empty for all files. */
 export function unpublishedPlaces(
   privacy: Privacy,
   files: readonly Pick<FileRecord, "name" | "more">[],

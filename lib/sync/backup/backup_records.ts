@@ -1,4 +1,4 @@
-/** The records of a ring that belong into a backup, and its lines for them. `ring backup` and the way back use them. */
+/** The records of a ring that belong in a backup, and their lines in its list. `ring backup` and `ring restore` use them. */
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { optional } from "../../protocol/field.ts";
@@ -91,7 +91,7 @@ export function placeFiles(records: readonly FileRecord[], disk: DiskRules): rea
   );
   return [
     ...separatePaths(site, { disk, taken: [backupListName, privateListName] }),
-    // They are only in the list.
+    // The ring's internal files are only text in the list.
     ...own.map((file) => ({ ...file, text: "" })),
   ];
 }

@@ -1,5 +1,5 @@
 /**
- * Spared files: a deploy deletes no private life. Of the files that its local folder lacks, these stay in the ring:
+ * Spared files: a deploy deletes no personal files. Of the files that its local folder lacks, these stay in the ring:
  *
  * 1. All files of a private folder, unless the local folder has that folder, too.
  * 2. Files that a mirror or a link has put, and no deploy (the fact `putBy`).
@@ -23,7 +23,7 @@ import { countText, namesText, shellWord } from "../words.ts";
 /** The longest `ring delete` that is printed, in characters. */
 const commandLengthMax = 300;
 
-/** Returns the test whether a file of the ring is in one of these private folders, and the local `files` lack that. */
+/** Returns a test for the files of the ring: whether one is in a private folder that the local `files` do not have. */
 export function inAbsentFolder(
   privateFolders: ReadonlySet<string>,
   files: readonly { readonly name: string }[],

@@ -24,8 +24,8 @@ export class BucketTags {
   }
 
   /**
-   * Remembers the entity tag that a bucket has given to content with this hash, if the tag is another one. So it is where
-   * the store encrypts objects with a key of their owner.
+   * Remembers the entity tag that a bucket has given to content with this hash, if the tag differs from the hash. That
+   * happens where the store encrypts objects with a key of their owner.
    */
   noteTag(hash: string, tag: string): void {
     if (hash !== tag) this.#add(`${hash} ${tag}`);

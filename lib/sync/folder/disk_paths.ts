@@ -54,7 +54,7 @@ async function canWrite(path: string): Promise<boolean> {
     await Deno.writeTextFile(path, "");
     return true;
   } catch {
-    // If the reason is another one, writing the next file reports it.
+    // Other errors, such as a full disk, are reported when the next file is written.
     return false;
   }
 }
@@ -95,7 +95,7 @@ export function separatePaths<File extends { readonly name: string; readonly pat
   });
 }
 
-/** The path of a file or a folder, if no other one has it. */
+/** The path of a file or a folder on a disk, unless it collides with another path. */
 export function pathOn(disk: DiskRules, name: string): string {
   if (!disk.isStrict && !isLongerThan(name, partBytesMax)) return name;
   return name.split("/").map((part) => {
@@ -110,7 +110,7 @@ function withoutReserved(part: string): string {
     .replace(/^(con|prn|aux|nul|com\d|lpt\d)(?=\.|$)/i, "$1_");
 }
 
-/** Adds digits that only `name` has to the last part of a path, before its ending. */
+/** Adds digits from the hash of `name` to the last part of a path, before its ending. */
 function withDigits(path: string, name: string): string {
   const start = path.slice(0, path.lastIndexOf("/") + 1);
   const [ending = ""] = /\.\w{1,16}$/.exec(path) ?? [];

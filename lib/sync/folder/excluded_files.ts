@@ -46,7 +46,7 @@ export function exclusionSentence({ name, reason }: ExcludedFile): string {
   return `Left out ${JSON.stringify(name)}: ${reasons[reason]}`;
 }
 
-/** A line about the files that were left out, and one about those because of their content. */
+/** Two lines about the files that were left out: for those with a private key or a secret, and for the others. */
 export function exclusionLines(
   excluded: readonly ExcludedFile[],
   published: readonly string[] = [],
@@ -187,12 +187,12 @@ const wholeKey = /-----BEGIN ([A-Z0-9 ]+)-----.*?-----END \1-----|\bAGE-SECRET-K
 const prose = /(?:\p{Ll}+,? ){4}/gu;
 const proseMin = 5;
 
-/** Whether a text with a private key is more than that: a page, a script or a search index. */
+/** Whether a text shows a private key only as an example: it is a page, a script or a search index. */
 function isAboutKeys(text: string, name: string): boolean {
   if (jsonNames.test(name)) return !hasKeyField(text);
   const rest = text.replace(wholeKey, "");
   if (pageNames.test(name) || /^\s*<(!doctype|html)\b/i.test(text)) return /\p{L}/u.test(rest);
-  // People write notes beside a key. A manual has more than that.
+  // People write short notes into a key file. A manual has more text.
   const isManual = rest.length > text.length / 2 || (rest.match(prose)?.length ?? 0) >= proseMin;
   return /\.txt$/i.test(name) && isManual;
 }

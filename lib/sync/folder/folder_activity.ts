@@ -87,7 +87,7 @@ export function isJustWritten(path: string): boolean {
     // A second name for a complete file (a hard link) is created without writing.
     return isFile && nlink === 1 && secondOf(mtime) === secondOf(ctime);
   } catch {
-    // It is gone, which another event reports.
+    // The file is gone, which another event reports.
     return false;
   }
 }

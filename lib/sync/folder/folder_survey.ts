@@ -2,7 +2,7 @@
 import { Turns } from "../../turn.ts";
 import { isMissing } from "../local_error.ts";
 
-/** So many folders below one that is left out may always be watched. */
+/** How many subfolders of a left-out folder a recursive watch may always cover. */
 const harmlessFolders = 8;
 
 /** A folder, and the folders in it that take part. */
@@ -65,7 +65,7 @@ export function isHarmless(path: string, siblingCount = 0): boolean {
   return true;
 }
 
-/** The folders in a folder, and whether it has a link to a folder. `closed` is also for one that is left out. */
+/** The folders in a folder, and whether it has a link to a folder. Returns `closed` if it is left out or unreadable. */
 export function listFolders(
   path: string,
   takesPart: SurveyOptions["takesPart"] = () => true,

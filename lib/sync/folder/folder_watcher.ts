@@ -1,7 +1,7 @@
 /**
  * The watcher of `ring mirror` and `ring sync --watch`. Events are hints; only a scan knows.
  *
- * The system loses events without a word: when its queue overflows, while a folder is closed, and for all that other
+ * The system loses events silently: when its queue overflows, while a folder is closed, and for all that other
  * machines save on a network share. So:
  *
  * 1. `watched_tree.ts` watches the folders that take part, and `folder_activity.ts` finds the files that are being written.
@@ -73,12 +73,12 @@ export class FolderWatcher implements Disposable {
   readonly #tree: WatchedTree;
   readonly #isShare: boolean;
   #reported = new Reported();
-  /** The result of the last scan. Some paths are in each one, such as a file that is left out for its content. */
+  /** The paths that the last scan found changed. Some are in every scan, such as a file that is left out for its content. */
   #found: ReadonlySet<string> = new Set();
   #scan = { endedAt: -Infinity, tookMs: 0 };
   /** Whether the watches were replaced since the last scan began. */
   #isRenewed = false;
-  /** How long that has taken, the last time. */
+  /** How long the last replacement of the watches took. */
   #renewalMs = 0;
   /** When a scan last found a change without an event. */
   #missedAt = -Infinity;

@@ -112,7 +112,7 @@ export async function findPrivate(
 /** Collects the private places of an upload, by their names in the ring. An empty name means all files. */
 export class ListedPlaces {
   readonly places = new Set<string>();
-  /** Those that were downloaded from another place of the ring. No password may open them. */
+  /** The places whose files were downloaded from another folder of the ring. No password may open them. */
   readonly moved = new Set<string>();
   readonly #lists = new Map<string, PrivateList>();
 

@@ -45,7 +45,7 @@ export interface SelectionOptions {
   readonly scope: Scope;
   /** The paths of the files that give access to the ring. */
   readonly secrets: readonly string[];
-  /** The secret in use. The scope `private` takes the keys of everything else, so it searches files for this one. */
+  /** The ring's secret. The scope `private` uploads files with other secrets, but none that contains this one. */
   readonly secret?: Secret | undefined;
 }
 
@@ -55,7 +55,7 @@ export class Selection {
   readonly #scope: Scope;
   readonly #secrets: SecretFiles;
   readonly #secret: Secret | undefined;
-  /** The user's list, by the rules of `.gitignore`. Most folders have none, and to ask it takes as long as to find a file. */
+  /** The user's list, by the rules of `.gitignore`. Absent without rules: matching a name takes as long as finding a file. */
   readonly #list: { readonly ignored: Ignore; readonly wanted: Ignore } | undefined;
   /** Whether the user's list asks for a copy from a conflict by its name. */
   readonly #namesConflictCopy: boolean;
@@ -117,7 +117,7 @@ export class Selection {
     if (this.#scope === "private") {
       const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
       if (this.#secret?.all.some((one) => content.includes(one.reveal()))) return "ring";
-      // The sources of a web site among a person's files: everybody with its password could read them.
+      // A person's files may include a web site: the passwords in its `_headers` would open that folder.
       const isRule = isHeadersFile(name) && !this.isWanted(name);
       return isRule && new SiteHeaders(decodeRules(bytes)).hasPasswords ? "password" : undefined;
     }

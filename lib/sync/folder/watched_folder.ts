@@ -206,7 +206,7 @@ function readFacts(current: Current): ReadonlyMap<string, string> {
   return files;
 }
 
-/** A text that is another one after a file has changed. Follows a link, as a sync does. */
+/** A text that changes whenever the file changes. Follows a link, as a sync does. */
 function factsOf(path: string): string {
   const info = infoOf(path, Deno.statSync);
   return info?.isFile ? `${info.size} ${info.mtime?.getTime()} ${info.ctime?.getTime()}` : "";

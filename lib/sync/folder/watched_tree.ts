@@ -39,7 +39,7 @@ export class WatchedTree implements Disposable {
   readonly #leftOut = new Set<string>();
   /** The paths at which a folder has come or gone. */
   readonly #renewed = new Set<string>();
-  /** The folders with a watch of their own that may have got subfolders without an event. */
+  /** The folders with a non-recursive watch that may have got subfolders without an event. */
   readonly #unlisted = new Set<string>();
   #watches: Watches | undefined;
   /** From this number of watches on, all are planned again: a tree may have grown large by one folder after another. */

@@ -78,7 +78,7 @@ async function replaceFile(path: string, body: AsyncIterable<Uint8Array>): Promi
   }
 }
 
-/** A free path for an incomplete file that will have this path. */
+/** A free temporary path in the same folder as `path`. */
 export function partPathBeside(path: string): string {
   return join(dirname(path), `.ring-${randomBytes(8).toString("hex")}.part`);
 }

@@ -24,7 +24,7 @@ import type { MirrorState, SyncedFile } from "./state.ts";
 const postponedMsMin = 5000;
 const postponedMsMax = 80_000;
 
-/** The parts of a mirror. `mirror_command.ts` creates them. */
+/** The parts of a mirror. `lib/cli/mirror/mirror_command.ts` creates them. */
 export interface MirrorParts {
   readonly remote: Remote;
   readonly report: Report;
@@ -72,7 +72,7 @@ export class Bookkeeping {
     this.#parts = parts;
   }
 
-  /** Notes that a name needs no step; with `stamp`, unless the ring has reported a newer record meanwhile. */
+  /** Notes that a name needs no step. If the ring has reported a record newer than `stamp`, that one is still planned. */
   settle(name: string, stamp?: Stamp): void {
     const { folder, ring } = this.#parts;
     folder.changed.delete(name);
@@ -83,7 +83,7 @@ export class Bookkeeping {
     if (!isNewer) ring.changed.delete(name);
   }
 
-  /** Notes that both sides are equal: they have this file, or without one, the record is a tombstone. */
+  /** Notes that both sides have the same `file`. Without `file`, the name is deleted on both sides. */
   noteEqual(
     name: string,
     { stamp }: Pick<FileRecord, "stamp">,
@@ -107,7 +107,7 @@ export class Bookkeeping {
   }
 
   /**
-   * Saves the state, after the folders that it describes. Otherwise it could name a file that a power failure has taken,
+   * Flushes the changed folders to the disk, then saves the state. Otherwise the state could list a file that a power failure has lost,
    * and the mirror would delete that file everywhere.
    */
   async save(): Promise<void> {

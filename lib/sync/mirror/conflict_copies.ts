@@ -1,9 +1,9 @@
 /**
- * Keeps the loser of a conflict as a file beside the winner, such as `plan (conflict laptop 2026-12-19 14.30).txt`. A
- * version is not enough: it ends after some time, after many saves, or without room.
+ * Keeps the loser of a conflict as a file in the same folder, such as `plan (conflict laptop 2026-12-19 14.30).txt`. A
+ * version in the ring is not enough: versions are dropped after some time, after many saves, or on a full disk.
  *
  * The mirror that finds the conflict writes the copy, before the loser is replaced. A private mirror then sends it like
- * any new file. Other mirrors leave it out (`excluded_names.ts`), so that no site shows it.
+ * any new file. Other mirrors leave it out (`lib/protocol/records/excluded_names.ts`), so that no site shows it.
  */
 import { basename, extname } from "node:path";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
@@ -91,7 +91,7 @@ export class ConflictCopies {
       using file = await Deno.open(path);
       await file.sync();
       if (!place.isPrivate || !isFromGuest(record)) return true;
-      // Sent as a new file, a guest's page would run as one of the owner's.
+      // The upload names its source, so the copy keeps the guest mark. Otherwise a guest's page could run scripts.
       Deno.utimeSync(path, new Date(), new Date(modified));
       const upload: Upload = {
         ...{ type: "upload", name: ring.nameInRing(copy), path, size: record.size },

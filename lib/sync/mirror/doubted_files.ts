@@ -17,7 +17,7 @@ import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Entry } from "./plan.ts";
 import { isSameFile } from "./state.ts";
 
-/** The circumstances in which a missing file was deleted by a person. */
+/** While these stay the same, a missing file counts as deleted by a person. */
 interface Circumstances {
   /** Identifies the file of the state. A copy has another inode, or another time of creation. */
   readonly stateFile: string;
@@ -108,7 +108,7 @@ export class DoubtedFiles {
     return corrected;
   }
 
-  /** Whether a shorter file is the start of the ring's file. If that has changed, nothing shows what the whole one was. */
+  /** Whether a shorter file may be cut off: it is the start of the ring's file, or the ring's file has changed and cannot tell. */
   async #mayBeCut({ synced, remote }: Entry, content: Content | undefined): Promise<boolean> {
     if (content === undefined || remote === undefined || remote.sha256 !== synced?.sha256) {
       return true;

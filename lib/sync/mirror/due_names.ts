@@ -157,7 +157,7 @@ export class DueNames {
     const found = tree.look(name);
     const isChanged = synced !== undefined &&
       (found.type !== "file" || !isSameFile(found.facts, synced.facts));
-    // The event of this change has not arrived yet, and may show a rename. The event replaces this later time.
+    // The event of this change has not arrived yet, and may show a rename. The name waits until the event resets its time.
     if (isChanged && !folder.changed.has(name)) {
       folder.changed.set(name, clock.now() + eventMsMax);
     }
@@ -304,7 +304,7 @@ export class DueNames {
   }
 
   /**
-   * 0 if no file is left beside those that are gone. Files that have come after the first one was gone do not count, nor do
+   * How many files are left; 0 if all are gone. Files that have come after the first one was gone do not count, nor do
    * hidden ones, which `rm -rf *` leaves.
    */
   #countLeft(entries: readonly Entry[]): number {
@@ -318,7 +318,7 @@ export class DueNames {
 }
 
 /**
- * Whether a power failure has damaged a file, so that nobody has saved it as it is. `before` are its facts in the state. A
+ * Whether a power failure has shortened a file, rather than a program that saved it. `before` are its facts in the state. A
  * program can shorten a file and keep its date, too, but then the change time is a later one.
  */
 export function isDamaged(

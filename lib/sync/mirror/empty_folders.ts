@@ -6,11 +6,11 @@
  * | ----------------------------------------------- | ------------------------------------------------------------ |
  * | a folder here is empty, or is about to be       | it gets a marker                                             |
  * | a folder here is deleted                        | its marker is deleted                                        |
- * | a folder that this mirror has marked gets files | its marker is deleted: `ring sync` and older mirrors cannot  |
+ * | a folder that this mirror has marked gets files | its marker is deleted (`ring sync` and old mirrors never do) |
  * | the ring has a new marker                       | the folder is made                                           |
  * | a marker or a last file is deleted in the ring  | the folder is removed, unless only that file was deleted     |
  *
- * In the last case the folder stays without a marker, as does one that the ring refuses: its stamp is empty.
+ * A folder that stays without a marker has an empty stamp in the state. So has one whose marker the ring refuses.
  */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -69,7 +69,7 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
 
 /**
  * Removes the folders of a file that was deleted in the ring, if they are empty and were deleted with it. `isAlone` tells
- * that no other file was deleted: `ring delete FILE` and S3 do not say what they mean.
+ * that no other file was deleted: `ring delete FILE` and S3 do not record whether they mean the folder, too.
  */
 export function removeEmptied(
   { name, record, isAlone }: { name: string; record: FileRecord; isAlone: boolean },
@@ -103,14 +103,14 @@ function removeUpwards(
   return true;
 }
 
-/** Removes the empty folders that are only here, and in the place of a file of the ring. Returns whether that is free. */
+/** Removes the empty local folders that block a file of the ring. Returns whether its name is free. */
 export function makeRoom(name: string, parts: MirrorParts): boolean {
   const { state, tree } = parts;
   for (const folder of state.folders(name).toReversed()) removeUpwards(folder, parts);
   return tree.look(name).type === "absent";
 }
 
-/** Lets the marked folders come back that are missing: perhaps nobody has deleted them. */
+/** Brings back the marked folders that are missing here: perhaps nobody has deleted them. */
 export function doubtFolders({ state, ring, folder }: MirrorParts): void {
   for (const name of folder.changedFolders.keys()) {
     const { stamp = "" } = state.findFolder(name) ?? {};
@@ -122,7 +122,7 @@ export function doubtFolders({ state, ring, folder }: MirrorParts): void {
 
 /**
  * Prepares the ring for some steps. Marks the folders that they empty, so that other mirrors keep these. Deletes the markers
- * that are in the place of their files.
+ * of folders that a file replaces.
  */
 export async function prepareFolders(
   steps: readonly RingStep[],
@@ -137,8 +137,8 @@ export async function prepareFolders(
 }
 
 /**
- * Changes the markers of the folders that have changed here. Files that are on their way come first: a
- * renamed private folder is private only with them. Returns the milliseconds until more is due.
+ * Changes the markers of the folders that have changed here. Waits while files are being sent: a
+ * renamed private folder becomes private only when its files move. Returns the milliseconds until more is due.
  */
 export async function sendFolders(
   parts: MirrorParts,
@@ -205,7 +205,7 @@ function findEmptied(names: readonly string[], parts: MirrorParts): readonly str
 async function mark(names: readonly string[], parts: MirrorParts): Promise<void> {
   const { remote, selection, ring, state, report, place } = parts;
   if (names.length === 0) return;
-  // Even the name of a folder may be private. Only a file closes a listed folder.
+  // Even the name of a folder may be private. A folder in `.ringprivate` becomes private only with its first file.
   if (place.isPrivate && !await remote.ask((client) => keepPrivate(client, place.prefix))) {
     return parts.notes.note(publicText(place.prefix));
   }

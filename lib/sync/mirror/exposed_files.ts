@@ -1,6 +1,6 @@
 /**
  * Warns about a private file that may have come back renamed and changed. A mirror knows a renamed file by its content, so
- * such a file is a new one, and public. Only the user knows whether it is the same.
+ * a changed one counts as new, and is public. Only the user knows whether it is the same file.
  */
 import { extname } from "node:path";
 import type { RingClient } from "../../client/client.ts";

@@ -51,7 +51,7 @@ export class FolderChanges {
         else this.#books.postpone(step.name, error);
       }
     };
-    // Deleted files go first, as a new folder may need the name of one. Moved ones are needed for their new places.
+    // Deleted files go first, as a new folder may need the name of one. The sources of moves go last.
     const { first = [], last = [] } = Object.groupBy(
       erasures,
       ({ name }) => sources.has(name) ? "last" : "first",
@@ -132,7 +132,7 @@ export class FolderChanges {
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  /** Puts the complete file at `path` in its place. Returns whether that was possible. */
+  /** Renames the complete file at `path` to its name in the folder. Returns whether that was possible. */
   #place(step: Get, { path, contents }: { path: string; contents: Contents }): boolean {
     const { name, record } = step;
     if (!this.#makeFolders(name)) return false;

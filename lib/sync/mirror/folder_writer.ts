@@ -1,7 +1,7 @@
 /**
  * Writes into the folder of a mirror, so that no program sees a part of a file, and nothing that a program saves is lost.
  *
- * 1. A new file is written in `.ring/tmp`, and then renamed, if its place is still as the plan expects.
+ * 1. A new file is written in `.ring/tmp`, and then renamed, if its destination is still as the plan expects.
  * 2. A replaced or deleted file stays in `.ring/tmp` for a while, as a program may still have it open.
  */
 import { foldersOf } from "../../protocol/records/name.ts";
@@ -107,7 +107,7 @@ export class FolderWriter {
   }
 
   /**
-   * Puts the complete file at `path` in the place of the one with the facts `replaces`, or of none. Returns its facts there;
+   * Renames the complete file at `path` to `name`, which must have the facts `replaces`, or else be free. Returns its new facts;
    * `undefined` if somebody has changed the name meanwhile.
    */
   place(
@@ -153,7 +153,7 @@ export class FolderWriter {
     return { ...facts, changed: factsOf(Deno.lstatSync(path)).changed };
   }
 
-  /** Sets the permissions of the file at `like`. Everybody who may read an executable file may run it, as with git. */
+  /** Gives `path` the permissions of `like`, and the executable bit of `record`. Everybody who may read an executable file may run it, as with git. */
   #setMode(path: string, { record, like }: { record: FileRecord; like: string }): void {
     if (!this.#tree.traits.keepsModes) return;
     const before = (Deno.lstatSync(like).mode ?? 0) & 0o777;

@@ -13,7 +13,7 @@ import type { Entry, RingStep } from "./plan.ts";
 export class LastingDeletions {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
-  /** The files that were held back, and why. They stay so: a few at a time would fit, and push each other out. */
+  /** The files that were held back, and why. They stay held: deleted a few at a time, each batch would drop the versions of the last. */
   readonly #held = new Map<string, LocalError>();
 
   constructor(parts: MirrorParts, books: Bookkeeping) {

@@ -27,7 +27,7 @@ const sharingTypes: readonly number[] = [0x9123683e, 0x58465342];
 
 type Body = Pick<FileRecord, "sha256" | "size">;
 
-/** The bodies of the servers beside one folder. */
+/** The bodies that the servers on this machine have, for one mirrored folder. */
 export class LocalBodies {
   /** The folders `bodies` of these servers; first those that can share blocks with the folder. */
   readonly #folders: readonly string[];

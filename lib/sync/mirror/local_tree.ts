@@ -2,7 +2,7 @@
  * The tree of files in the folder of a mirror: tells what is under a name, without leaving the folder or its disk.
  *
  * All names are those of the ring. The folder may encode their accents in another way, as on a Mac. If it has one
- * name in two encodings, these are twins. Neither counts: either could replace the other, or seem to delete its files.
+ * name in two encodings, these are twins. Neither is mirrored: either could replace the other, or seem to delete its files.
  */
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { type FileFacts, isSameFile } from "./state.ts";

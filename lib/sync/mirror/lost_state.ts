@@ -32,7 +32,7 @@ const restingMsMax = 120_000;
 /** The facts that a mirror passes from a lost state to the new one. */
 export interface Belonging {
   readonly place: MirroredPlace;
-  /** Two facts of the state. */
+  /** The facts of the state with these names: see `state.ts`. */
   readonly servers: string;
   readonly ignored: string;
   /** The result of {@linkcode identifyFolder}. */
@@ -137,7 +137,7 @@ export async function withOlderVersions(
   });
 }
 
-/** Adds the version that a file of the folder is, or finds a purge that came after it. `item` is its name in the ring. */
+/** Adds the version of the ring that has the content of a local file, or finds a later purge of the file. `item` is its name in the ring. */
 async function withOlderVersion(
   client: RingClient,
   entry: Entry,

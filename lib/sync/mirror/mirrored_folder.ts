@@ -24,7 +24,7 @@ const pauseMs = 10_000;
  */
 const againMs = [500, 5000];
 
-/** The user may miss files that are left out for these reasons. Programs make hidden files only for a moment, too. */
+/** The user is told about files that are left out for these reasons. Hidden files count only in a scan: many exist only for a moment. */
 const toldReasons: Readonly<Record<"scan" | "event", readonly Reason[]>> = {
   scan: ["confidential", "versionControl", "packages", "hidden"],
   event: ["confidential", "versionControl", "packages"],
@@ -117,7 +117,7 @@ export class MirroredFolder implements Disposable {
     }
   }
 
-  /** Notes that the state changes: earlier backups of the folder have another one. */
+  /** Notes that the state changes, so that a restored backup of it is recognized: see `seal.ts`. */
   renewSeal(): void {
     this.#seal?.renew();
   }

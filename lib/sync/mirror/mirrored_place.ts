@@ -128,7 +128,7 @@ export async function preparePlace(
     if (isPrivate) {
       assertHasSecret(client);
       assertKeepsPrivate(status);
-      // The files of a public mirror are the user's own, who now asks to close them.
+      // The user has mirrored these public files, and now asks to make them private.
       const closesFiles = before?.isPrivate === false && !isNew;
       if (!await keepPrivate(client, prefix, { closesFiles, dryRun })) {
         const other = before === undefined ? "; or choose another folder with --from NAME/" : "";

@@ -76,7 +76,7 @@ export class MirroredRing {
     this.#state = state;
   }
 
-  /** Whether `changed` is complete: not before the first comparison, nor in the middle of a change of many files. */
+  /** Whether `changed` is complete. It is not before the first comparison, nor while a change of many files arrives. */
   get isReady(): boolean {
     return this.#isCompared && !this.#isReceiving;
   }
@@ -206,7 +206,7 @@ export class MirroredRing {
     this.#acceptsNewRing = false;
     this.#mounts = mounts;
     const isWhole = members.every(({ status }) => status === "alive");
-    // The digest is an earlier one again if a file has come and gone, with its tombstone.
+    // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its tombstone dropped.
     const isKnown = digest === this.#state.fact("digest") && this.changed.size === 0;
     if (!isKnown) await this.#compareAll(client, { isWhole });
     // An older server does not report markers, and an older mirror has not read them: the digest does not tell.

@@ -11,7 +11,7 @@
  * 4. A server that was away knows only older records. They change nothing.
  * 5. The executable bit goes with the content. If the contents are equal, the side that has changed the bit wins.
  * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
- *    `Series`. If the ring's record has overlooked a folder's own write, that write counts as a change again.
+ *    `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a change again.
  *
  * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does nothing,
  * and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories that test them.
@@ -214,7 +214,7 @@ function nextSeries({ local, synced, remote }: Entry): Series {
   return { after, first };
 }
 
-/** Whether another mirror has replaced or deleted this folder's write without having had it. */
+/** Whether another mirror has replaced or deleted this folder's write without having received it. */
 function isOverlooked({ synced, remote }: Entry): boolean {
   if (synced?.series === undefined || remote === undefined) return false;
   const series = isMirrorCommand(originOf(remote)) ? factOf(remote, "series") : undefined;

@@ -64,7 +64,7 @@ export class RingChanges {
 
   /**
    * Puts the renamed files that the ring cannot move, unless their old names are plain public files. Each PUT names the
-   * old name as its source, so the server keeps it private, or a guest's. Returns whether there were such files.
+   * old name as its source, so the file stays private, or keeps its guest mark. Returns whether there were such files.
    */
   async putRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
     const { remote, ring } = this.#parts;
@@ -203,7 +203,7 @@ export class RingChanges {
     if (changed.length === 0) return;
     await ring.refresh(changed);
     const expected = new Map(steps.map(({ name, replaces }) => [name, replaces]));
-    // If the ring still has the expected version, the reason is another one, such as a lock.
+    // If the ring still has the expected version, something else has refused the write, such as a lock.
     for (const name of changed) {
       const { stamp = "", deleted } = ring.find(name) ?? {};
       const isAsExpected = (deleted ? "" : stamp) === expected.get(name);

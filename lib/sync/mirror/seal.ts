@@ -5,8 +5,8 @@
  * The seal is an empty file that gets another date whenever the state changes. A backup has an earlier seal, so even
  * programs that skip unchanged files restore it.
  *
- * A mirror that ends in order leaves no log of its database, and gives the seal a fixed date. If a log lies beside such a
- * seal, a backup was copied over the folder of a mirror that was killed. SQLite would apply the newer log to the restored
+ * A mirror that ends in order leaves no log of its database, and gives the seal a fixed date. If the seal has that date and there
+ * is a log, a backup was copied over the folder of a mirror that was killed. SQLite would apply the newer log to the restored
  * state, and the restored files would count as saves.
  */
 import { randomInt } from "node:crypto";

@@ -1,6 +1,6 @@
 /**
  * Deletes and moves the folders that exist without files: mirrors, WebDAV and the page make their markers. A marker with a
- * permission stays, as the permission belongs to its place. All names of folders here have a slash at the end.
+ * permission stays: a private folder stays private under its old name. All names of folders here have a slash at the end.
  */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -60,7 +60,7 @@ export async function moveMarked(
   }
 }
 
-/** Whether a write was made. It may be too late, or an older server may refuse it to a key. */
+/** Whether a write was made. Somebody else may have changed the marker, or an older server may refuse it to a key. */
 async function isDone(write: Promise<unknown>): Promise<boolean> {
   try {
     await write;

@@ -1,4 +1,4 @@
-/** Uploads one file with a PUT of its own. Many small files travel in packs instead: see `packs.ts`. */
+/** Uploads one file with a single PUT. Many small files travel in packs instead: see `packs.ts`. */
 import type { RingClient } from "../../client/client.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";

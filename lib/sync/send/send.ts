@@ -75,7 +75,7 @@ export interface Changed extends Pick<FileAnswer, "copies" | "stamp" | "sha256" 
 export type Result =
   | { readonly type: "done"; readonly step: Step; readonly answer: Changed }
   | { readonly type: "failed"; readonly step: Step; readonly error: unknown }
-  /** It was not tried, because the ring has failed before it was its turn. */
+  /** The step was not tried, because the ring had failed before. */
   | { readonly type: "left"; readonly step: Step };
 
 /** The ring has refused a list because of this file. The list is sent again without it, unless the caller stops. */
@@ -413,7 +413,7 @@ class Sender {
     }
   }
 
-  /** Sends a list of its own for a step that no other request can express. */
+  /** Sends a step that no other request can express as a list with only that step. */
   async #listAlone(client: RingClient, step: Upload | Copy): Promise<Changed> {
     const isReady = step.type === "copy" || this.#staged.has(step);
     if (isReady && this.#status !== undefined && canChange(this.#status, [step])) {

@@ -33,17 +33,17 @@ export interface Upload extends StepBase, LocalFile {
   readonly expected?: { readonly sha256: string; readonly isUnchanged: () => boolean };
   /** Used in place of what the server finds out about the file. A single PUT cannot carry them. */
   readonly fields?: FileFields;
-  /** The readers that the content has here. The file gets no others. */
+  /** The readers by the local `_headers` or a backup. The file in the ring gets no others. */
   readonly readers?: Readers;
-  /** The file of the ring that has had this content. Only a single PUT names it: then a private file stays private. */
+  /** The old name of a renamed file, so that a private file stays private. Only a single PUT can carry it. */
   readonly renamedFrom?: string;
-  /** Stores the file only as the version before this one. Only a single PUT can. */
+  /** Stores the file only as an older version, before the one with this stamp. Needs a single PUT. */
   readonly before?: Stamp;
   /** The deletion of its old name, at the same moment. */
   readonly old?: Deletion;
 }
 
-/** Stores a content that the ring has already: under another name, or with other facts. Only a list can. */
+/** Stores a content that the ring has already: under another name, or with other facts. Needs a list. */
 export interface Copy extends StepBase {
   readonly type: "copy";
   readonly content: FileFields & Pick<ListedFile, "sha256" | "size">;
