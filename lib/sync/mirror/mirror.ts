@@ -86,8 +86,8 @@ export class Mirror {
   async run(signal: AbortSignal): Promise<void> {
     const { path, selection, folder, ring, notes, alarm, clock } = this.#parts;
     const fail = (error: unknown) => {
-      // The command has closed the state meanwhile.
-      if (signal.aborted) return;
+      // The command has closed the state meanwhile, or a backup has overwritten it.
+      if (signal.aborted || !folder.isThere) return alarm.ring();
       notes.noteFailure(path, error);
       this.#toldExceptions = undefined;
     };
