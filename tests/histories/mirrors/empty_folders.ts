@@ -38,6 +38,11 @@ export class EmptyFolders {
     );
   }
 
+  /** Whether the ring has a marker at or below this name of the ring. No file can have the name then. */
+  isMarked(name: string): boolean {
+    return this.#marked.keys().some((folder) => (this.#prefix + folder).startsWith(`${name}/`));
+  }
+
   /** Lets a person change a folder. A backup that replaces it takes the empty folders that only this machine has. */
   change({ folder }: Machine, act: () => void): void {
     const unsent = [...this.kept].filter((name) => !this.#marked.has(name) && folder.typeOf(name));

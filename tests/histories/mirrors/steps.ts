@@ -588,7 +588,15 @@ export function planBesideMirrors(
   const kind = machineKinds.get(step.do);
   if (kind) return kind.plan({ ...step, on }, { ...scene, machine: scene.machines.get(on) });
   const plan = kinds.get(step.do)?.plan(step, scene);
-  return plan && ["undo", "restore"].includes(step.do) ? withLosers(plan, scene) : plan;
+  if (plan === undefined || !["undo", "restore"].includes(step.do)) return plan;
+  return withLosers(withoutBlocked(plan, scene.machines), scene);
+}
+
+/** Expects that no file comes back in the place of an empty folder: a mirror marks that in a command of its own. */
+function withoutBlocked(plan: Plan, { emptyFolders }: Machines): Plan {
+  if (plan.returnsTo === undefined) return plan;
+  const files = [...plan.returnsTo.files].filter(([name]) => !emptyFolders.isMarked(name));
+  return { ...plan, returnsTo: { ...plan.returnsTo, files: new Map(files) } };
 }
 
 /** Lets a step bring back the loser of a conflict: that is an older version which never was the file. */
