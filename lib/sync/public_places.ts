@@ -3,7 +3,7 @@ import type { RingClient } from "../client/client.ts";
 import { isClosing } from "../protocol/own_files/marker.ts";
 import { placeOf } from "../protocol/own_files/own_files.ts";
 import { isPublished } from "../protocol/own_files/privacy.ts";
-import { foldersOf, markerFolder } from "../protocol/records/name.ts";
+import { foldersOf, isWithin, markerFolder } from "../protocol/records/name.ts";
 
 /**
  * The names among these that are neither in a private folder nor in the private part of a private ring. The name of a folder has a slash at
@@ -51,4 +51,11 @@ export async function listPrivateFolders(
     if (isClosing(marker)) folders.add(placeOf(marker.name)?.normalize() ?? "");
   }
   return folders;
+}
+
+/** Whether a file of the ring needs the secret, a key or a password. */
+export async function isProtected(client: RingClient, name: string): Promise<boolean> {
+  const places = new Set<string>();
+  for await (const _ of client.list(name, { places })) break;
+  return places.values().some((place) => isWithin(name.normalize(), place.normalize()));
 }

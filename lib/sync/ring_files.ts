@@ -1,6 +1,7 @@
 /** Reads single files of the ring. */
 import { Buffer } from "node:buffer";
 import type { RingClient } from "../client/client.ts";
+import { RingError } from "../client/ring_error.ts";
 import { keyFolder } from "../protocol/records/name.ts";
 import { hiddenNameOf, objectAbout } from "../protocol/s3/object_key.ts";
 import type { FileRecord } from "../ring/file_record.ts";
@@ -20,6 +21,21 @@ export async function findRecord(
 export async function readFile(client: RingClient, name: string): Promise<Buffer> {
   const { body } = await client.get(name);
   return await bytesOf(body);
+}
+
+/** Downloads a small text file. */
+export async function readText(client: RingClient, name: string): Promise<string> {
+  return new TextDecoder().decode(await readFile(client, name));
+}
+
+/** The answer to a request; `undefined` if there is no such file. */
+export async function unlessMissing<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
+  try {
+    return await asked;
+  } catch (error) {
+    if (error instanceof RingError && error.kind === "notFound") return undefined;
+    throw error;
+  }
 }
 
 /** Reads a small body into memory. */

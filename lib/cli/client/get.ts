@@ -13,6 +13,7 @@ import {
   saveFile,
 } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
+import { isProtected } from "../../sync/public_places.ts";
 import { currentVersion, receive } from "../../sync/receive.ts";
 import { counted } from "../../sync/report.ts";
 import { countHidden } from "../../sync/ring_files.ts";
@@ -24,7 +25,7 @@ import { isFolderName } from "../flags/ring_names.ts";
 import { writeOutput } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { resolveTime } from "./history.ts";
-import { expandNames, isPrivate, type RemoteFile } from "./list.ts";
+import { expandNames, type RemoteFile } from "./list.ts";
 import { Tally } from "./tally.ts";
 
 /** Writes one file to stdout, or saves it. */
@@ -60,7 +61,7 @@ export function getFile(
     if (output !== undefined) {
       context.print(`got ${name} ${sizeText(size)}, in ${output}`);
       // Only folders get a private list: a single file is not a backup.
-      if (await isPrivate(client, name)) {
+      if (await isProtected(client, name)) {
         context.print(
           `not everybody can read it in the ring: \`ring put ${output}\` does not keep it private`,
         );

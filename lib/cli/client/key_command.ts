@@ -14,7 +14,7 @@ import { accessFolder } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { findPublic } from "../../sync/public_places.ts";
-import { findRecord } from "../../sync/ring_files.ts";
+import { findRecord, readText } from "../../sync/ring_files.ts";
 import { dateText, sizeText } from "../../sync/words.ts";
 import { assertNoKey } from "../credential_files.ts";
 import { type ExitCode, UsageError } from "../errors.ts";
@@ -201,9 +201,7 @@ async function listKeys(client: RingClient, context: ClientContext): Promise<Rin
 
 async function describeRights(client: RingClient, record: FileRecord): Promise<readonly string[]> {
   const name = record.name.slice(accessFolder.length);
-  const { body } = await client.get(record.name);
-  const text = await new Response(ReadableStream.from(body)).text();
-  const key = decodeKey(name, text);
+  const key = decodeKey(name, await readText(client, record.name));
   const rights = key === undefined ? ["unknown to this version"] : [
     ...key.write.map((folder) => `write /${folder}`),
     ...key.read.map((folder) => `read /${folder}`),
@@ -223,9 +221,7 @@ async function hasLostPlace(
   { name, stamp }: Pick<FileRecord, "name" | "stamp">,
 ): Promise<boolean> {
   if (await findRecord(client, linkNoteOf(name)) === undefined) return false;
-  const { body } = await client.get(linkNoteOf(name));
-  const text = await new Response(ReadableStream.from(body)).text();
-  return decodeLinkNote(text, stamp)?.ended !== undefined;
+  return decodeLinkNote(await readText(client, linkNoteOf(name)), stamp)?.ended !== undefined;
 }
 
 async function removeKey(

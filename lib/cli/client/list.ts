@@ -5,7 +5,8 @@ import { RingError } from "../../client/ring_error.ts";
 import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts";
 import { lockFolder, quoteText } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
-import { isWithin } from "../../sync/folder/private_list.ts";
+import { isProtected } from "../../sync/public_places.ts";
+import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
@@ -66,17 +67,10 @@ export function listLocks(
 }
 
 async function locksIn(client: RingClient, name: string): Promise<readonly PlacedLock[]> {
-  try {
-    const { body } = await client.get(name);
-    let text = "";
-    const decoder = new TextDecoder();
-    for await (const chunk of body) text += decoder.decode(chunk, { stream: true });
-    return readLocks(text).map((lock) => ({ ...lock, path: name.slice(lockFolder.length) }));
-  } catch (error) {
-    // The lock has ended in the meantime.
-    if (error instanceof RingError && error.kind === "notFound") return [];
-    throw error;
-  }
+  const text = await unlessMissing(readText(client, name));
+  // The lock has ended in the meantime.
+  if (text === undefined) return [];
+  return readLocks(text).map((lock) => ({ ...lock, path: name.slice(lockFolder.length) }));
 }
 
 /** A file of the ring. */
@@ -105,13 +99,6 @@ async function* listAt(
   for (const { to } of steps) if (to !== undefined) yield to;
 }
 
-/** Whether a file is private, by itself or through its folder. */
-export async function isPrivate(client: RingClient, name: string): Promise<boolean> {
-  const places = new Set<string>();
-  for await (const _ of client.list(name, { places })) break;
-  return [...places].some((place) => isWithin(name, place));
-}
-
 /**
  * Replaces the names of folders, which end in a slash, by the files in them: those that there were at a time, if one is
  * given. Other names are not checked. `places` gets the paths of private files and folders: empty for all files.
@@ -133,7 +120,7 @@ export async function expandNames(
     if (!isFolderName(name)) {
       const path = name.slice(name.lastIndexOf("/") + 1);
       files.push({ name, path });
-      if (places && await isPrivate(client, name)) places.add(path);
+      if (places && await isProtected(client, name)) places.add(path);
       continue;
     }
     const prefix = name === "/" ? "" : name;

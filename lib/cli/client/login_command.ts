@@ -12,6 +12,7 @@ import {
 import { accessFolder, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../../sync/local_error.ts";
+import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
 import { makeLoginUrl } from "../../web/auth/token.ts";
 import { assertNoKey } from "../credential_files.ts";
@@ -107,8 +108,8 @@ async function printLink(context: ClientContext): Promise<RingResult> {
 async function listLogins(client: RingClient, context: ClientContext): Promise<RingResult> {
   const stored: StoredLogin[] = [];
   for (const { name } of await Array.fromAsync(client.list(loginFolder))) {
-    const file = await unlessMissing(client.get(name));
-    const login = file && decodeLogin(await new Response(ReadableStream.from(file.body)).text());
+    const text = await unlessMissing(readText(client, name));
+    const login = text === undefined ? undefined : decodeLogin(text);
     if (login !== undefined) stored.push(login);
   }
   const keys = await Array.fromAsync(client.list(accessFolder), ({ name }) => name);
@@ -176,16 +177,6 @@ async function sharePage(client: RingClient, context: ClientContext): Promise<Ri
       "Log in again with `ring login`; `ring login separate` takes this back",
   );
   return {};
-}
-
-/** The answer to a request; `undefined` if there is no such file. */
-async function unlessMissing<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
-  try {
-    return await asked;
-  } catch (error) {
-    if (error instanceof RingError && error.kind === "notFound") return undefined;
-    throw error;
-  }
 }
 
 /**

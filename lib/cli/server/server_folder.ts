@@ -24,7 +24,7 @@ import { parseHost } from "../flags/flag_value.ts";
  * and a client tries them in this order. The preferred one is not the common 127.0.0.1. macOS only has that one, and does
  * not answer connections to others.
  */
-export function defaultIps(os: typeof Deno.build.os): readonly [string, ...string[]] {
+function defaultIps(os: typeof Deno.build.os): readonly [string, ...string[]] {
   return os === "darwin" ? ["127.0.0.1"] : ["127.0.1.1", "127.0.0.1"];
 }
 

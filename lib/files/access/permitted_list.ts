@@ -12,7 +12,7 @@ import { lineOfRecord } from "../../protocol/change_list.ts";
 import { isClosing, markerLine, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, factsOf } from "../../protocol/records/facts.ts";
-import { foldersOf, markerFolder } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, foldersOf, markerFolder } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -23,7 +23,7 @@ import type { FileChange, Refused } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
 import { type Permission, withPermission, type Write } from "./permission.ts";
-import { aclOf, isUndoable, markerOf, parentOf, PrivateFolders } from "./private_folders.ts";
+import { aclOf, isUndoable, markerOf, PrivateFolders } from "./private_folders.ts";
 import { isCovered, type Limits, rulesAfter } from "./readers.ts";
 import type { SiteRules } from "./site_rules.ts";
 
@@ -97,7 +97,7 @@ export class PermittedList {
   add(line: ListedFile): void {
     this.lines.push(line);
     const place = line.sha256 === undefined ? undefined : placeOf(line.name);
-    if (place !== undefined) this.#filled.add(parentOf(place));
+    if (place !== undefined) this.#filled.add(folderAbove(place));
   }
 
   /** Adds a file with the permission of its name. `readers` limit who may read its content. */
@@ -118,7 +118,7 @@ export class PermittedList {
     const isPrivate = line.sha256 !== undefined && aclOf(line) === "private";
     const hasLostException = aclOf(write.line) === "public-read" && aclOf(line) === undefined &&
       factOf(write.line, "restores") !== undefined &&
-      this.#folders.findHere(parentOf(name)) !== undefined;
+      this.#folders.findHere(folderAbove(name)) !== undefined;
     if ((isPrivate && isNew && !isAsked) || hasLostException) this.madePrivate.add(name);
     const { readers: _, ...rest } = line;
     this.add(line.readers === undefined ? line : rest);
@@ -235,7 +235,7 @@ export class PermittedList {
     }
     for (const [name, stamp] of this.#restored) {
       if (turns.isOver) await turns.share();
-      const folder = this.#folders.findHere(parentOf(name));
+      const folder = this.#folders.findHere(folderAbove(name));
       const marker = folder === undefined ? undefined : markerOf(this.#backend, folder);
       const isClosedSince = marker !== undefined && marker.stamp > stamp && !marker.deleted;
       if (isClosedSince && !this.#added.has(marker.name)) this.madePrivate.add(folder ?? "");
@@ -251,7 +251,7 @@ export class PermittedList {
         if (isOwn) yield marker;
       }
     } else if (this.#restored.size > 0) {
-      for (const folder of foldersAbove(this.#filled)) {
+      for (const folder of withOuterFolders(this.#filled)) {
         const marker = markerOf(this.#backend, folder);
         if (marker !== undefined && isUndoable(marker)) yield marker;
       }
@@ -299,7 +299,7 @@ export class PermittedList {
   }
 
   async #revive(): Promise<void> {
-    for (const folder of foldersAbove(this.#filled)) {
+    for (const folder of withOuterFolders(this.#filled)) {
       const line = this.lines[this.#markers.get(folder) ?? -1];
       const marker = this.#newest(markerNameOf(folder));
       if (marker === undefined || line?.sha256 !== undefined) continue;
@@ -314,9 +314,9 @@ export class PermittedList {
   #releaseCopiedFolders(): void {
     if (this.#copied.length === 0) return;
     const foldersOfCopies = (isPrivate: boolean) =>
-      foldersAbove(
+      withOuterFolders(
         this.#copies.filter(({ readers }) => readers.some((one) => one.isPrivate) === isPrivate)
-          .map(({ name }) => parentOf(name)),
+          .map(({ name }) => folderAbove(name)),
       );
     const [withPassword, withPrivate] = [foldersOfCopies(false), foldersOfCopies(true)];
     for (const folder of this.#copied) {
@@ -409,8 +409,8 @@ function keptPermission(marker: FileRecord): Permission {
 }
 
 /** These folders, and all above them. */
-function foldersAbove(folders: Iterable<string>): ReadonlySet<string> {
-  return new Set([...new Set(folders)].flatMap(foldersOf).map((folder) => `${folder}/`));
+function withOuterFolders(folders: Iterable<string>): ReadonlySet<string> {
+  return new Set([...new Set(folders)].flatMap(foldersAbove));
 }
 
 /**

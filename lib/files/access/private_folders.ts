@@ -16,7 +16,7 @@
 import { isClosing, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { type Acl, factOf, withFacts } from "../../protocol/records/facts.ts";
-import { foldersOf, markerFolder, nameError } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, markerFolder, nameError } from "../../protocol/records/name.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer, ListedFile, Readers } from "../../ring/request.ts";
 import { findRecord } from "../backend.ts";
@@ -64,11 +64,6 @@ export function aclOf(record: Pick<FileRecord, "more"> | undefined): Acl | undef
   return record && factOf(record, "acl");
 }
 
-/** The folder that a file or a folder is in, with a slash at its end; empty for the top. */
-export function parentOf(place: string): string {
-  return place.slice(0, place.lastIndexOf("/", place.length - 2) + 1);
-}
-
 /** The marker of a folder on this server's disk, or its tombstone. */
 export function markerOf(backend: Pick<Backend, "look">, folder: string): FileRecord | undefined {
   return backend.look(markerNameOf(folder));
@@ -82,7 +77,7 @@ export function isUndoable(marker: FileRecord): boolean {
 
 /** The private folders that a file is in and that are deleted, each with a slash at its end. */
 export function deletedFoldersOf(backend: Pick<Backend, "look">, name: string): readonly string[] {
-  return foldersOf(name).map((folder) => `${folder}/`).filter((folder) => {
+  return foldersAbove(name).filter((folder) => {
     const marker = markerOf(backend, folder);
     return marker?.deleted === true && aclOf(marker) === "private";
   });

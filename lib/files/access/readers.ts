@@ -16,7 +16,7 @@ import { isClosing } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { factOf, type Facts, type PasswordFrom } from "../../protocol/records/facts.ts";
-import { foldersOf, markerFolder } from "../../protocol/records/name.ts";
+import { folderAbove, foldersOf, markerFolder } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile, Readers } from "../../ring/request.ts";
 import { stampLast } from "../../ring/stamp.ts";
@@ -27,14 +27,7 @@ import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
 import type { Version, Write } from "./permission.ts";
 import { previewedFiles } from "./previewed_files.ts";
-import {
-  aclOf,
-  deletedFoldersOf,
-  isUndoable,
-  markerOf,
-  parentOf,
-  stillHolding,
-} from "./private_folders.ts";
+import { aclOf, deletedFoldersOf, isUndoable, markerOf, stillHolding } from "./private_folders.ts";
 import { type Guard, opens, readersAt, SiteRules, usersOf } from "./site_rules.ts";
 
 /** The limits for a write. */
@@ -96,7 +89,7 @@ export class ReaderFinder {
     if (placeOf(name) !== name || !folderOf(this.#backend, name).hasRecords) return undefined;
     const hasPassword = this.#rules.hasPasswordHere(name);
     const isException = aclOf(record) === "public-read";
-    const folder = isException ? undefined : this.#rules.folders.findHere(parentOf(name));
+    const folder = isException ? undefined : this.#rules.folders.findHere(folderAbove(name));
     const marker = folder === undefined ? undefined : markerOf(this.#backend, folder);
     // An older file was public before, and is public again after the undo.
     const mayOpen = marker !== undefined && isUndoable(marker) && marker.stamp <= stamp;
@@ -197,7 +190,7 @@ export class ReaderFinder {
     const backend = this.#backend;
     const closer = place.endsWith("/") ? markerOf(backend, place) : backend.look(place);
     return backend.isCurrent && Boolean(factOf(closer ?? {}, "aclFrom")) &&
-      this.#rules.folders.findHere(parentOf(place)) === undefined;
+      this.#rules.folders.findHere(folderAbove(place)) === undefined;
   }
 
   /** Whether a password may open the next file of a name: the last one was not private, or had this password. */
@@ -247,7 +240,7 @@ export class ReaderFinder {
 
   /** Keeps the old versions in a private folder private, even if the folder gets a password later. */
   #ofDeclaredFolder(record: FileRecord): readonly Readers[] {
-    const folder = this.#rules.folders.findHere(parentOf(record.name));
+    const folder = this.#rules.folders.findHere(folderAbove(record.name));
     const marker = folder === undefined ? undefined : markerOf(this.#backend, folder);
     if (folder === undefined || marker === undefined || isUndoable(marker)) return [];
     return aclOf(record) === "public-read" ? [] : [{ users: [], place: folder }];

@@ -9,7 +9,8 @@
 import { factOf, type PasswordFrom } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import {
-  foldersOf,
+  folderAbove,
+  foldersAbove,
   headersName,
   isHeadersFile,
   nameError,
@@ -30,7 +31,7 @@ import { Redirects, redirectsName } from "../site/redirects.ts";
 import { headersProblem, SiteHeaders } from "../site/site_headers.ts";
 import type { Protection } from "./basic_auth.ts";
 import type { Version } from "./permission.ts";
-import { aclOf, deletedFoldersOf, parentOf, PrivateFolders } from "./private_folders.ts";
+import { aclOf, deletedFoldersOf, PrivateFolders } from "./private_folders.ts";
 import { RecentAnswers } from "./recent_answers.ts";
 
 /** How many bytes of rules are kept, and how many are kept parsed, in bytes of their files. */
@@ -165,7 +166,7 @@ export class SiteRules {
     const closed = { protection: secretOnly, place: name };
     const versions = this.#backend.past.versions(name);
     const isPrivate = this.#isUnread(name) || deletedFoldersOf(this.#backend, name).length > 0 ||
-      this.folders.findHere(parentOf(name)) !== undefined ||
+      this.folders.findHere(folderAbove(name)) !== undefined ||
       versions.some((record) =>
         aclOf(record) === "private" || factOf(record, "was")?.private !== undefined
       );
@@ -199,7 +200,7 @@ export class SiteRules {
 
   /** Reads the large versions of `_headers` that {@linkcode passwordBefore} needs: it finds only those in memory. */
   async readBefore({ record: { name, stamp }, end }: Version): Promise<void> {
-    const folders = foldersOf(name).slice(0, siteDepthMax).map((path) => `${path}/`);
+    const folders = foldersAbove(name).slice(0, siteDepthMax);
     for (const folder of ["", ...folders]) {
       // Reads each `_headers` that was current during the life of the version.
       for (const headers of this.#versionsIn(folder)) {

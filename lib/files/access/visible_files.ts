@@ -3,7 +3,7 @@
  * are missing wherever lists are shown: in HTML pages, JSON, WebDAV, and the page of the ring.
  */
 import { type Subject, subjectOf } from "../../protocol/own_files/own_files.ts";
-import { foldersOf, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { SearchOptions, SearchPage } from "../../storage/store.ts";
 import { Turns } from "../../turn.ts";
@@ -84,7 +84,7 @@ export async function searchVisible(
   for (const record of page.files) {
     await turns.share();
     // The folder that is searched may be a public folder inside a protected one.
-    const folders = foldersOf(record.name).map((folder) => `${folder}/`)
+    const folders = foldersAbove(record.name)
       .filter((folder) => folder.length > options.prefix.length);
     if (await areAll([...folders, record.name], mayRead)) files.push(record);
   }

@@ -27,7 +27,7 @@ const publishedFiles = `${privacyFolder}files/`;
 export const publishedMax = 200;
 
 /** The name of the publication of a file, or of a folder, whose name ends with a slash. */
-export function publicationOf(place: string): string {
+function publicationOf(place: string): string {
   const name = place.normalize();
   return name.endsWith("/") ? publishedFolders + name.slice(0, -1) : publishedFiles + name;
 }

@@ -56,6 +56,26 @@ export function foldersOf(name: string): string[] {
   return folders;
 }
 
+/** The last of {@linkcode foldersOf}: `a/b` for `a/b/c`, and empty at the top. */
+export function parentOf(name: string): string {
+  return name.slice(0, Math.max(0, name.lastIndexOf("/")));
+}
+
+/** As {@linkcode foldersOf}, with a slash at each end: `a/` and `a/b/` for `a/b/c`, and for `a/b/`. */
+export function foldersAbove(name: string): string[] {
+  return foldersOf(name).map((folder) => `${folder}/`);
+}
+
+/** The folder that contains a file or a folder, with a slash at its end: `a/` for `a/b` and `a/b/`, and empty at the top. */
+export function folderAbove(place: string): string {
+  return place.slice(0, place.lastIndexOf("/", place.length - 2) + 1);
+}
+
+/** Whether a name is that of a place, or is in it. A place is a file, a folder with a slash at its end, or empty for all files. */
+export function isWithin(name: string, place: string): boolean {
+  return name === place || ((place === "" || place.endsWith("/")) && name.startsWith(place));
+}
+
 /**
  * Encodes a name as a relative reference (RFC 3986, section 4.2). It also works behind a proxy that serves the ring
  * under a path of its own. Colons are encoded: the text before a colon in the first segment would be read as a scheme,

@@ -301,7 +301,7 @@ export class UnauthorizedError extends Error {
 }
 
 /** Whether a TLS handshake has failed because the other side does not use TLS. */
-export function isNoTls(error: Error): boolean {
+function isNoTls(error: Error): boolean {
   return codeOf(error) === notTlsCode;
 }
 

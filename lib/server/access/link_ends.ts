@@ -27,7 +27,7 @@ import {
 } from "../../protocol/own_files/link_note.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { accessFolder, foldersOf, isOwnFile } from "../../protocol/records/name.ts";
+import { accessFolder, foldersAbove, foldersOf, isOwnFile } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer, ListedFile } from "../../ring/request.ts";
@@ -313,7 +313,7 @@ function summarize(lines: readonly ListedFile[]) {
   let undoes: string | undefined;
   for (const line of lines.filter(concernsLinks)) {
     const place = placeOf(line.name.normalize()) ?? "";
-    const folders = foldersOf(place).map((folder) => `${folder}/`);
+    const folders = foldersAbove(place);
     for (const name of [place, ...folders]) touched.add(name);
     const folder = folders[(factOf(line, "removes") ?? 0) - 1];
     if (folder !== undefined && line.sha256 === undefined) removed.add(folder);

@@ -6,13 +6,18 @@
  * the last one that is updated. The change is conditional: it never undoes what a client has written meanwhile.
  */
 import { findLink } from "../../files/access/guest_marks.ts";
-import { parentOf } from "../../files/access/private_folders.ts";
 import { SiteRules } from "../../files/access/site_rules.ts";
 import { handleFor } from "../../load/client_changes.ts";
 import { logger } from "../../log.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { accessFolder, isHeadersFile, isOwnFile, quoteText } from "../../protocol/records/name.ts";
+import {
+  accessFolder,
+  folderAbove,
+  isHeadersFile,
+  isOwnFile,
+  quoteText,
+} from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -114,7 +119,7 @@ export class OlderGuestFiles {
   /** Whether a file is a `_headers` with passwords in a public folder. Without it, everybody could read more. */
   async #isOnlyProtection({ name }: FileRecord): Promise<boolean> {
     if (!isHeadersFile(name)) return false;
-    const [rules, folder] = [new SiteRules(this.#backend), parentOf(name)];
+    const [rules, folder] = [new SiteRules(this.#backend), folderAbove(name)];
     const { headers } = await rules.rulesOf(folder);
     return headers?.hasPasswords !== false &&
       await rules.guardOf(folder, { outside: folder }) === undefined;

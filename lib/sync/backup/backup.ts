@@ -22,7 +22,7 @@ import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
 import { writePrivateList } from "../folder/private_list.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { removeAtInterrupt } from "../folder/write_file.ts";
-import { LocalError, localFailure } from "../local_error.ts";
+import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { isDrasticDeletion } from "../plan.ts";
 import { currentVersion, receive } from "../receive.ts";
 import type { Progress, Report } from "../report.ts";
@@ -342,9 +342,9 @@ class Backup {
     try {
       Deno.removeSync(join(this.#folder, path));
     } catch (error) {
-      const isGone = error instanceof Deno.errors.NotFound ||
-        error instanceof Deno.errors.NotADirectory;
-      if (!isGone) throw localFailure(error, `delete ${quoteText(join(this.#folder, path))}`);
+      if (!isMissing(error)) {
+        throw localFailure(error, `delete ${quoteText(join(this.#folder, path))}`);
+      }
     }
     for (let parent = dirname(path); parent !== "."; parent = dirname(parent)) {
       try {
@@ -382,9 +382,7 @@ function statOf(path: string): Deno.FileInfo | undefined {
   try {
     return Deno.lstatSync(path);
   } catch (error) {
-    const isMissing = error instanceof Deno.errors.NotFound ||
-      error instanceof Deno.errors.NotADirectory;
-    if (isMissing) return undefined;
+    if (isMissing(error)) return undefined;
     throw localFailure(error, `read ${quoteText(path)}`);
   }
 }

@@ -1,14 +1,13 @@
 /** Keeps a restore from opening newer files: the `_headers` of a backup may lack the passwords that protect them. */
-import { Buffer } from "node:buffer";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import type { Remote } from "../../client/remote.ts";
 import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
-import { headersName, isHeadersFile } from "../../protocol/records/name.ts";
+import { headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
 import type { Replaceable } from "../../ring/request.ts";
-import { isWithin } from "../folder/private_list.ts";
 import type { Report } from "../report.ts";
+import { readFile } from "../ring_files.ts";
 import { sendAll } from "../send/send.ts";
 import { factsChangeOf, type Step } from "../send/step.ts";
 import type { BackedFile } from "./backup_list.ts";
@@ -37,9 +36,7 @@ async function findOpened(
   name: string,
   { backed, readersOf }: Restore,
 ): Promise<readonly Step[]> {
-  const { body } = await client.get(name);
-  const chunks = await Array.fromAsync(body, (chunk) => Buffer.from(chunk));
-  const headers = new SiteHeaders(decodeRules(Buffer.concat(chunks)));
+  const headers = new SiteHeaders(decodeRules(await readFile(client, name)));
   if (!headers.hasPasswords) return [];
   const folder = name.slice(0, -headersName.length);
   const places = new Set<string>();

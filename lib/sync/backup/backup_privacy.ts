@@ -12,7 +12,7 @@ import {
   privacyOf,
 } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersOf } from "../../protocol/records/name.ts";
+import { foldersAbove } from "../../protocol/records/name.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile, Privacy, Readers, StatusAnswer } from "../../ring/request.ts";
 import { stampZero } from "../../ring/stamp.ts";
@@ -35,7 +35,7 @@ export function unpublishedPlaces(
     !published.some((place) => place.startsWith(folder.normalize()));
   return new Set(
     files.filter((file) => isHidden(privacy, file))
-      .map(({ name }) => ["", ...foldersOf(name).map((path) => `${path}/`)].find(isClosed) ?? name),
+      .map(({ name }) => ["", ...foldersAbove(name)].find(isClosed) ?? name),
   );
 }
 

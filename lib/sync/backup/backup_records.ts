@@ -4,7 +4,7 @@ import { collectFiles } from "../../client/files_limit.ts";
 import { optional } from "../../protocol/field.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { copiedFolders, placeOf } from "../../protocol/own_files/own_files.ts";
-import { accessFolder, foldersOf, isOwnFile } from "../../protocol/records/name.ts";
+import { accessFolder, foldersAbove, isOwnFile } from "../../protocol/records/name.ts";
 import { factsBesideOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { type DiskRules, separatePaths } from "../folder/disk_paths.ts";
@@ -74,7 +74,7 @@ function missingMarkers(records: readonly FileRecord[], places: ReadonlySet<stri
   for (const { name } of records) unmarked.delete(placeOf(name) ?? "");
   const markers: FileRecord[] = [];
   for (const { name, stamp } of unmarked.size === 0 ? [] : records) {
-    for (const folder of foldersOf(name).map((path) => `${path}/`)) {
+    for (const folder of foldersAbove(name)) {
       if (!unmarked.delete(folder)) continue;
       const { name, more = "" } = markerLine(folder, "private");
       markers.push({ name, stamp, sha256: emptySha256, size: 0, contentType: "", more });

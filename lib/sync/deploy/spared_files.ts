@@ -13,11 +13,11 @@ import { RingError } from "../../client/ring_error.ts";
 import { decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersOf } from "../../protocol/records/name.ts";
+import { foldersAbove } from "../../protocol/records/name.ts";
 import { originOf, putByOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Report } from "../report.ts";
-import { findRecord, readFile } from "../ring_files.ts";
+import { findRecord, readText } from "../ring_files.ts";
 import { countText, namesText, shellWord } from "../words.ts";
 
 /** The longest `ring delete` that is printed, in characters. */
@@ -29,8 +29,8 @@ export function inAbsentFolder(
   files: readonly { readonly name: string }[],
 ): (name: string) => boolean {
   if (privateFolders.size === 0) return () => false;
-  const absent = privateFolders.difference(foldersAbove(files));
-  return (name) => !foldersAbove([{ name }]).isDisjointFrom(absent);
+  const absent = privateFolders.difference(foldersWith(files));
+  return (name) => !foldersWith([{ name }]).isDisjointFrom(absent);
 }
 
 /** Finds the files that a deploy spares among those that it would delete. `isAbsent` is from {@linkcode inAbsentFolder}. */
@@ -74,7 +74,7 @@ async function mayBeLink(client: RingClient, name: string): Promise<boolean> {
   if (name === client.secret?.user) return false;
   try {
     const record = await findRecord(client, keyFileOf(name));
-    const key = record && decodeKey(name, `${await readFile(client, record.name)}`, record);
+    const key = record && decodeKey(name, await readText(client, record.name), record);
     return key === undefined || key.isLink === true;
   } catch (error) {
     if (error instanceof RingError && ["forbidden", "notFound"].includes(error.kind)) return true;
@@ -96,9 +96,9 @@ export function reportSpared(
   },
 ): { readonly kept?: readonly string[] } {
   if (spared.length === 0) return {};
-  const used = foldersAbove([...files, ...new Set(listed).difference(new Set(spared))]);
+  const used = foldersWith([...files, ...new Set(listed).difference(new Set(spared))]);
   const outermost = ({ name }: FileRecord) =>
-    foldersOf(name).map((path) => `${path}/`)
+    foldersAbove(name)
       .find((place) => place.length > prefix.length && !used.has(place.normalize())) ?? name;
   const places = [...new Set(spared.map(outermost))];
   // With a slash, a name is no flag.
@@ -117,8 +117,8 @@ export function reportSpared(
 }
 
 /** The folders that these files are in, each with a slash at its end. */
-function foldersAbove(files: readonly { readonly name: string }[]): ReadonlySet<string> {
+function foldersWith(files: readonly { readonly name: string }[]): ReadonlySet<string> {
   return new Set(
-    files.flatMap(({ name }) => foldersOf(name.normalize())).map((path) => `${path}/`),
+    files.flatMap(({ name }) => foldersAbove(name.normalize())),
   );
 }

@@ -15,6 +15,7 @@ import { hash } from "node:crypto";
 import { join } from "node:path";
 import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
 import { localFailure } from "../local_error.ts";
+import { exists } from "./write_file.ts";
 
 /** How a disk treats names. */
 export interface DiskRules {
@@ -56,16 +57,6 @@ async function canWrite(path: string): Promise<boolean> {
   } catch {
     // Other errors, such as a full disk, are reported when the next file is written.
     return false;
-  }
-}
-
-function exists(path: string): boolean {
-  try {
-    Deno.lstatSync(path);
-    return true;
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return false;
-    throw error;
   }
 }
 

@@ -27,7 +27,7 @@ const paces = {
 } as const;
 
 /** The longest pause between two scans, in milliseconds. */
-export const scanPauseMsMax = 3_600_000;
+const scanPauseMsMax = 3_600_000;
 
 /** How long scans stay frequent after one has found a change without an event, in milliseconds. */
 const distrustMs = 600_000;

@@ -7,8 +7,9 @@ import {
   exclusionReason,
   isForNewFiles,
 } from "../../protocol/records/excluded_names.ts";
-import { foldersOf, nameError, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, nameError, quoteText } from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
+import { ifFound } from "../../storage/data_directory.ts";
 import { ArgumentError, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
 import { type ExcludedFile, readConfidential } from "./excluded_files.ts";
 import type { KnownHashes } from "./known_hashes.ts";
@@ -170,7 +171,7 @@ async function addPublished(
   const { undecided } = search;
   if (undecided.length === 0) return;
   const files = (await findPublished(undecided)).map((name) => name.normalize());
-  const folders = files.flatMap(foldersOf).map((folder) => `${folder}/`);
+  const folders = files.flatMap(foldersAbove);
   const names = new Set([...files, ...folders]);
   // Folders with packages add more entries meanwhile.
   for (const { reason, ...found } of undecided) {
@@ -289,7 +290,8 @@ function addFile(
   { path, name, entry: { isSymlink }, selection }: FoundEntry,
   search: Search,
 ): void {
-  const info = statIfExists(path);
+  // For thousands of files the synchronous call takes half the time.
+  const info = ifFound(() => Deno.statSync(path));
   if (info?.isFile) {
     const { reason, sha256, bytes } = examine({ path, name, selection }, { info, search });
     if (reason !== undefined) return void search.excluded.push({ name, reason });
@@ -343,17 +345,6 @@ function examine(
 
 function cannotPut(path: string, reason: string): LocalError {
   return new LocalError(`Cannot put ${quoteText(path)}: ${reason}`);
-}
-
-/** Follows links. Returns `undefined` if nothing exists at `path`. */
-function statIfExists(path: string): Deno.FileInfo | undefined {
-  try {
-    // For thousands of files the synchronous call takes half the time.
-    return Deno.statSync(path);
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return undefined;
-    throw error;
-  }
 }
 
 /**

@@ -17,7 +17,7 @@
  * them with a password: at any other place they become private.
  */
 import { dirname, join, relative, resolve, sep } from "node:path";
-import { foldersOf, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, isWithin, quoteText } from "../../protocol/records/name.ts";
 import { LocalError } from "../local_error.ts";
 import { readTextFile } from "./read_file.ts";
 
@@ -127,15 +127,10 @@ export class ListedPlaces {
     for (const { place, isMoved } of parts) {
       const name = (to + place).normalize();
       if (isMoved) this.moved.add(name);
-      const folders = ["", ...foldersOf(name).map((folder) => `${folder}/`)];
+      const folders = ["", ...foldersAbove(name)];
       if (!folders.some((folder) => this.places.has(folder))) this.places.add(name);
     }
   }
-}
-
-/** Whether a file or a folder is a private place, or in one. */
-export function isWithin(name: string, place: string): boolean {
-  return name === place || ((place === "" || place.endsWith("/")) && name.startsWith(place));
 }
 
 function lineOf(place: string): string {

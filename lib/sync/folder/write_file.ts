@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { basename, dirname, join } from "node:path";
 import { quoteText } from "../../protocol/records/name.ts";
-import { interruptedExitCode, LocalError, localFailure } from "../local_error.ts";
+import { interruptedExitCode, isMissing, LocalError, localFailure } from "../local_error.ts";
 import { writeAll } from "./read_file.ts";
 
 /** The modes of a private file, and of the folder that is created for it: only the owner has access. */
@@ -105,6 +105,17 @@ async function writeFile(
 ): Promise<void> {
   using file = await Deno.open(path, options);
   for await (const chunk of body) await writeAll(file, chunk);
+}
+
+/** Whether there is anything at a path. */
+export function exists(path: string): boolean {
+  try {
+    Deno.lstatSync(path);
+    return true;
+  } catch (error) {
+    if (isMissing(error)) return false;
+    throw error;
+  }
 }
 
 /** Deletes a file, if it is there. */

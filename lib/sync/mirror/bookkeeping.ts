@@ -1,5 +1,6 @@
 /** The bookkeeping of a mirror: which names are equal on both sides, and which wait after a failure. */
 import type { Remote } from "../../client/remote.ts";
+import { parentOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { Clock } from "../clock.ts";
@@ -9,7 +10,7 @@ import type { Report } from "../report.ts";
 import type { Alarm } from "./alarm.ts";
 import type { FolderWriter } from "./folder_writer.ts";
 import type { LocalBodies } from "./local_bodies.ts";
-import { type LocalTree, type Obstacle, obstacles, parentOf } from "./local_tree.ts";
+import { type LocalTree, type Obstacle, obstacles } from "./local_tree.ts";
 import type { MirroredFolder } from "./mirrored_folder.ts";
 import type { MirroredNames } from "./mirrored_names.ts";
 import type { MirroredPlace } from "./mirrored_place.ts";

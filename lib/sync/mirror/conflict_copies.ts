@@ -7,11 +7,12 @@
  */
 import { basename, extname } from "node:path";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { isLongerThan } from "../../protocol/records/name.ts";
+import { isLongerThan, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { hashFile } from "../folder/read_file.ts";
+import { exists } from "../folder/write_file.ts";
 import { hostName } from "../host_name.ts";
 import { LocalError } from "../local_error.ts";
 import { currentVersion, receive } from "../receive.ts";
@@ -21,7 +22,6 @@ import type { Upload } from "../send/step.ts";
 import { dateText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { copyChecked } from "./local_bodies.ts";
-import { exists, parentOf } from "./local_tree.ts";
 
 /** The longest name of a file on most disks, and the longest ending that a copy keeps, in bytes. */
 const nameBytesMax = 255;

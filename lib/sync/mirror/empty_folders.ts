@@ -16,13 +16,17 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { markerNameOf } from "../../protocol/own_files/marker.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersOf, isOwnFile, nameError } from "../../protocol/records/name.ts";
+import {
+  foldersOf,
+  isOwnFile,
+  isWithin,
+  nameError,
+  parentOf,
+} from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { Turns } from "../../turn.ts";
-import { isWithin } from "../folder/private_list.ts";
 import { LocalError } from "../local_error.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
-import { parentOf } from "./local_tree.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { RingStep } from "./plan.ts";
 

@@ -3,7 +3,7 @@
  * a changed one counts as new, and is public. Only the user knows whether it is the same file.
  */
 import { extname } from "node:path";
-import type { RingClient } from "../../client/client.ts";
+import { isProtected } from "../public_places.ts";
 import { namesText, shellWord } from "../words.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
 import type { RingStep } from "./plan.ts";
@@ -50,7 +50,7 @@ export class ExposedFiles {
     const closed = await remote.ask((client) =>
       Promise.all(
         deleted.map(async ({ name }) =>
-          await isPrivate(client, ring.nameInRing(name)) ? [{ name, at }] : []
+          await isProtected(client, ring.nameInRing(name)) ? [{ name, at }] : []
         ),
       )
     );
@@ -68,7 +68,7 @@ export class ExposedFiles {
     const suspects = this.#added.filter((added) => sourceOf(added) && state.findFile(added.name));
     if (suspects.length === 0) return;
     const closed = await remote.ask((client) =>
-      Promise.all(suspects.map(({ name }) => isPrivate(client, ring.nameInRing(name))))
+      Promise.all(suspects.map(({ name }) => isProtected(client, ring.nameInRing(name))))
     );
     this.#added = this.#added.filter((added) => !suspects.includes(added));
     const open = suspects.filter((_, index) => !closed[index]);
@@ -84,14 +84,4 @@ export class ExposedFiles {
     );
     notes.noteEvent({ type: "exposure", name: first.name, count: open.length });
   }
-}
-
-/** Whether a file of the ring needs the secret, a key or a password. */
-async function isPrivate(client: RingClient, name: string): Promise<boolean> {
-  const places = new Set<string>();
-  await client.list(name, { places }).next();
-  return places.values().some((place) => {
-    const normal = place.normalize();
-    return normal === name || ((normal === "" || normal.endsWith("/")) && name.startsWith(normal));
-  });
 }

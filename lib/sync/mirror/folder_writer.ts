@@ -7,10 +7,10 @@
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Clock } from "../clock.ts";
+import { exists } from "../folder/write_file.ts";
 import { isMissing, localFailure } from "../local_error.ts";
 import {
   type DiskTraits,
-  exists,
   factsOf,
   type LocalTree,
   type Obstacle,

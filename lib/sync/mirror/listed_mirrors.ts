@@ -1,5 +1,4 @@
 /** Reads the list of mirrors from a server of any version. */
-import { Buffer } from "node:buffer";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import {
@@ -9,6 +8,7 @@ import {
   mirrorListName,
 } from "../../protocol/own_files/mirror_list.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { readText } from "../ring_files.ts";
 
 /** The list is empty for a client with a key, and at a server that lacks files: that would wait for the others. */
 export async function readMirrorList(
@@ -19,8 +19,7 @@ export async function readMirrorList(
   const hasAllFiles = members.some((member) => member.id === id && member.status === "alive");
   if (!hasAllFiles || client.secret?.user !== undefined) return none;
   try {
-    const { body } = await client.get(mirrorListName);
-    const text = Buffer.concat(await Array.fromAsync(body)).toString();
+    const text = await readText(client, mirrorListName);
     return currentList(decodeMirrorList(text), { members, now: Date.now() });
   } catch (error) {
     // The status of the servers matters most when they cannot serve files.

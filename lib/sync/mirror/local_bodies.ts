@@ -15,8 +15,8 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { syncDirectory } from "../../storage/data_directory.ts";
 import { randomId } from "../../storage/store.ts";
 import { hashFile } from "../folder/read_file.ts";
+import { exists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
-import { exists } from "./local_tree.ts";
 import { TaskQueue } from "./task_queue.ts";
 
 /** Smaller files are transferred as usual, in bytes. */

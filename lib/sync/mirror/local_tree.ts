@@ -4,6 +4,7 @@
  * All names are those of the ring. The folder may encode their accents in another way, as on a Mac. If it has one
  * name in two encodings, these are twins. Neither is mirrored: either could replace the other, or seem to delete its files.
  */
+import { parentOf } from "../../protocol/records/name.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
 
@@ -207,22 +208,6 @@ export class LocalTree {
   }
 }
 
-/** The folder that has a file or a folder; empty at the top. */
-export function parentOf(name: string): string {
-  return name.slice(0, Math.max(0, name.lastIndexOf("/")));
-}
-
 export function factsOf({ size, mtime, ctime }: Deno.FileInfo): FileFacts {
   return { size, modified: mtime?.getTime() ?? 0, changed: ctime?.getTime() ?? 0 };
-}
-
-/** Whether there is anything at a path. */
-export function exists(path: string): boolean {
-  try {
-    Deno.lstatSync(path);
-    return true;
-  } catch (error) {
-    if (isMissing(error)) return false;
-    throw error;
-  }
 }

@@ -2,14 +2,14 @@
  * The folder of a mirror: notices which files may have changed. The system reports most changes. A scan compares all files
  * with the state: at the start, and whenever the watcher (`../folder/folder_watcher.ts`) asks for it.
  */
-import { foldersOf } from "../../protocol/records/name.ts";
+import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { Turns } from "../../turn.ts";
 import type { Clock } from "../clock.ts";
 import type { FolderEvent, WatchFs } from "../folder/folder_events.ts";
 import { FolderWatcher } from "../folder/folder_watcher.ts";
 import type { Reason } from "../folder/selection.ts";
 import type { Alarm } from "./alarm.ts";
-import { type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
+import { type LocalTree, ownFolder } from "./local_tree.ts";
 import type { MirroredNames } from "./mirrored_names.ts";
 import type { Notes } from "./notes.ts";
 import { Seal } from "./seal.ts";

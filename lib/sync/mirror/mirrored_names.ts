@@ -4,17 +4,18 @@
  */
 import { basename } from "node:path";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
-import { foldersOf } from "../../protocol/records/name.ts";
+import { foldersOf, isWithin, parentOf } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
-import { isWithin, ListedPlaces, privateListName } from "../folder/private_list.ts";
+import { ListedPlaces, privateListName } from "../folder/private_list.ts";
 import {
   readIgnoreFile,
   type Reason,
   Selection,
   type SelectionOptions,
 } from "../folder/selection.ts";
-import { exists, factsOf, type LocalTree, ownFolder, parentOf } from "./local_tree.ts";
+import { exists } from "../folder/write_file.ts";
+import { factsOf, type LocalTree, ownFolder } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import { isMirror } from "./nested_mirrors.ts";
 import type { LeftOut, Notes } from "./notes.ts";

@@ -3,11 +3,11 @@
  * files of the other, and two mirrors of one place would copy it into itself without end.
  */
 import { dirname, relative, resolve } from "node:path";
-import { foldersOf, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, quoteText } from "../../protocol/records/name.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { Selection } from "../folder/selection.ts";
+import { exists } from "../folder/write_file.ts";
 import { isMissing, LocalError } from "../local_error.ts";
-import { exists } from "./local_tree.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 
 /**
@@ -22,8 +22,7 @@ export async function assertNotNested(folder: string): Promise<void> {
     if (!isMirror(outer)) continue;
     const name = `${relative(outer, root).normalize()}/`;
     const selection = await readSelection(outer);
-    const parts = [...foldersOf(name).map((part) => `${part}/`), name];
-    if (parts.some((part) => selection.isIgnored(part))) continue;
+    if (foldersAbove(name).some((part) => selection.isIgnored(part))) continue;
     throw nestedError(folder, {
       outer,
       name,

@@ -11,7 +11,8 @@
  */
 import { randomInt } from "node:crypto";
 import { ifFound } from "../../storage/data_directory.ts";
-import { exists, ownFolder } from "./local_tree.ts";
+import { exists } from "../folder/write_file.ts";
+import { ownFolder } from "./local_tree.ts";
 
 /** The dates of seals are between 2000 and 2020, in seconds since 1970. They are random: no clock can repeat one. */
 const secondsMin = 946_684_800;

@@ -2,7 +2,6 @@
  * Moves one file without a list, as into a bucket: copies it, and then deletes it at its old place if it has not changed.
  * So the file always exists in at least one place, and a second try continues.
  */
-import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
@@ -12,7 +11,7 @@ import { nameError, quoteText } from "../../protocol/records/name.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { FileAnswer } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
-import { findRecord } from "../ring_files.ts";
+import { bytesOf, findRecord } from "../ring_files.ts";
 
 /** How often a file is copied again because somebody else has changed it in the meantime. */
 const triesMax = 5;
@@ -74,7 +73,7 @@ async function copyFile({ remote, client, record, name }: SingleMove): Promise<S
       client.close();
       throw error;
     })
-    : await client.put(name, { ...options, body: Buffer.concat(await Array.fromAsync(body)) });
+    : await client.put(name, { ...options, body: await bytesOf(body) });
   if (stamp !== undefined) return stamp;
   throw new RingError("failed", `The server did not confirm that it has stored ${quoteText(name)}`);
 }

@@ -45,7 +45,7 @@ export async function findDeletedAsset(
  * The last version of an asset that a deploy has deleted within the last day; `undefined` for all other names.
  * Versions are read only if the tombstone of the name says that there may be one.
  */
-export function lastVersionOfAsset(
+function lastVersionOfAsset(
   backend: Pick<Backend, "look" | "past">,
   name: string,
 ): FileRecord | undefined {

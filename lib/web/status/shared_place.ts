@@ -4,7 +4,7 @@ import type { Backend } from "../../files/server_backend.ts";
 import { isClosing } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
-import { foldersOf, markerFolder } from "../../protocol/records/name.ts";
+import { foldersAbove, markerFolder } from "../../protocol/records/name.ts";
 
 /** How many markers are searched for private folders at a time, and how many of these folders are named. */
 const pageMarkers = 1000;
@@ -73,7 +73,7 @@ function findSite(backend: Backend, place: string): SharedPlace["site"] {
     ? hasStartPage(place) || served.some((folder) => folder.startsWith(place))
     : /(?:^|\/)index\.html$/.test(place);
   if (isWhole) return "whole";
-  const above = ["", ...foldersOf(place).map((folder) => `${folder}/`)];
+  const above = ["", ...foldersAbove(place)];
   return above.some((folder) => served.includes(folder) || hasStartPage(folder))
     ? "part"
     : undefined;

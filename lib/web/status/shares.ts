@@ -6,7 +6,7 @@
  * it, and it ends as soon as the key is removed. The link logs a browser in with this key.
  * It also ends with its folder (`lib/server/access/link_ends.ts`).
  */
-import { markFolder, parentOf, PrivateFolders } from "../../files/access/private_folders.ts";
+import { markFolder, PrivateFolders } from "../../files/access/private_folders.ts";
 import { type ClientFile, findRecord, isInRing } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import { effectOf } from "../../files/place_end.ts";
@@ -24,7 +24,13 @@ import {
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { privacyLines } from "../../protocol/own_files/privacy.ts";
 import { type Acl, withFacts } from "../../protocol/records/facts.ts";
-import { accessFolder, isHeadersFile, isOwnFile, nameError } from "../../protocol/records/name.ts";
+import {
+  accessFolder,
+  folderAbove,
+  isHeadersFile,
+  isOwnFile,
+  nameError,
+} from "../../protocol/records/name.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
@@ -188,7 +194,7 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
   const acl = asked === "private" ? "private" : "public-read";
   const above = acl === "private" || folder === ""
     ? undefined
-    : new PrivateFolders(backend, (name) => backend.look(name)).findHere(parentOf(folder));
+    : new PrivateFolders(backend, (name) => backend.look(name)).findHere(folderAbove(folder));
   if (above !== undefined) {
     return { status: 409, detail: `It stays private, as it is in ${above}, which is private` };
   }
