@@ -1,5 +1,6 @@
 /** Connects to the ring, and prints, for all actions of `ring client`. */
 import type { ConnectOptions } from "../../client/client.ts";
+import { RateLimit } from "../../client/rate_limit.ts";
 import { Remote, type RemoteOptions } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
 import { printable } from "../../protocol/records/name.ts";
@@ -140,10 +141,11 @@ function remoteOptionsOf(options: ClientOptions & FoundRing): RemoteOptions {
 
 /** @throws {LocalError} if the files with the secret or the certificates cannot be read. */
 async function readConnectOptions(
-  { timeoutMs, secretFile, secret, tls }: ClientOptions & FoundRing,
+  { timeoutMs, rateMax, secretFile, secret, tls }: ClientOptions & FoundRing,
 ): Promise<ConnectOptions> {
   return {
     timeoutMs,
+    ...optional("rateLimit", rateMax === undefined ? undefined : new RateLimit(rateMax)),
     ...optional("secret", secretFile === undefined ? secret : await readSecret(secretFile)),
     ...optional("credentials", tls && await readCredentials(tls)),
   };

@@ -1,4 +1,5 @@
 /** The flags of `ring client` and of the commands that are short for its actions: how to read them, and their help. */
+import { rateMin } from "../../client/rate_limit.ts";
 import { optional } from "../../protocol/field.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { portDefault } from "../../ring/address.ts";
@@ -30,6 +31,8 @@ export interface ClientOptions {
   readonly ip?: string;
   readonly port?: number;
   readonly timeoutMs: number;
+  /** The most bytes per second in each direction. */
+  readonly rateMax?: number;
   /** The file with the ring's secret. */
   readonly secretFile?: string;
   /** The ring's secret, if it is in the environment. */
@@ -69,6 +72,13 @@ export const connectionFlags: readonly Flag<ClientOptions>[] = withVariables([
     value: "TIME",
     help: "give up if the server does not respond for this long (10s)",
     sets: (value) => ({ timeoutMs: value.milliseconds({ min: 1, max: 3_600_000 }) }),
+  },
+  {
+    name: "limit-rate",
+    synonyms: ["bwlimit", "limit-upload", "limit-download"],
+    value: "SIZE",
+    help: "send, and receive, at most this much per second, such as 500kB",
+    sets: (value) => ({ rateMax: value.bytesPerSecond(rateMin) }),
   },
   clientSecretFlag,
   publicFlag,

@@ -59,6 +59,13 @@ export class FlagValue {
     return bytes;
   }
 
+  /** A rate: `500kB`, `2MB/s`; or `500K` and `2M` for units of 1,024, as in curl and rsync. */
+  bytesPerSecond(min: number): number {
+    const rate = parseByteCount(this.text.replace(/\/s$/, "").replace(/[kmg]$/i, "$&iB"));
+    if (rate !== undefined && rate >= min) return rate;
+    throw this.mustBe(`at least ${min / 1000}kB per second, such as 500kB or 2MB`);
+  }
+
   /** A duration in milliseconds: `500ms`, `10s`, `2m`. */
   milliseconds({ min, max }: Range): number {
     const isAllowed = (ms = NaN) => ms >= min && ms <= max;
