@@ -11,36 +11,25 @@
 import { commandTime } from "../protocol/records/command_id.ts";
 import { commandKindOf, undoneBy } from "../protocol/records/command_kind.ts";
 import { factOf } from "../protocol/records/facts.ts";
-import { isLongerThan } from "../protocol/records/name.ts";
 import {
   isMirrorCommand,
   mirrorSaveText,
   type Origin,
   originOf,
 } from "../protocol/records/origin.ts";
-import { logCommandsMax, logNamesMax, logRecordsMax } from "../protocol/wire/history_messages.ts";
+import { logCommandsMax, logRecordsMax } from "../protocol/wire/history_messages.ts";
 import { isLoopback } from "../ring/address.ts";
-import {
-  describeFile,
-  type FileRecord,
-  nameBytesMax,
-  pageBytesMax,
-  pageOf,
-  pageRecordsMax,
-  purgedFolder,
-} from "../ring/file_record.ts";
+import { type FileRecord, pageOf, pageRecordsMax } from "../ring/file_record.ts";
 import type {
-  FileAnswer,
   HistoryRequest,
   LogAnswer,
-  LoggedCommand,
   PlanAnswer,
   PlannedStep,
   VersionsAnswer,
 } from "../ring/request.ts";
 import { type Stamp, stampMillis } from "../ring/stamp.ts";
 import { utcText } from "../ring/utc_text.ts";
-import type { Answered, BodyReader, LogPage, Store } from "../storage/store.ts";
+import type { LogPage, Store } from "../storage/store.ts";
 import { compareName } from "../storage/store_rules.ts";
 import {
   compareStamps,
@@ -49,11 +38,11 @@ import {
   readLogCursor,
 } from "../storage/version_rules.ts";
 import { Turns } from "../turn.ts";
-import { type FileBackend, findRecord } from "./backend.ts";
-import { nameForms, receiveFile, sourceOf } from "./file_request.ts";
+import { findRecord } from "./backend.ts";
+import { clockSkewMs, CommandList, mayHaveWritten } from "./command_list.ts";
+import { nameForms } from "./file_request.ts";
 import { folderOf } from "./folder.ts";
 import {
-  factsToRestore,
   fileAt,
   haveSameContent,
   type PastFile,
@@ -61,6 +50,7 @@ import {
   stepTo,
   undoStep,
 } from "./past_steps.ts";
+import { PlanPage } from "./plan_page.ts";
 
 /** Finds files, also those in buckets. */
 type MountedFiles = Parameters<typeof findRecord>[0];
@@ -93,23 +83,11 @@ const plannedAtOnce = 32;
 /** How many files a plan looks for in buckets at the same time. */
 const checkedAtOnce = 16;
 
-/**
- * How far the clocks of clients and servers may differ, in milliseconds. With a greater difference, the log may count
- * too few writes of a command.
- */
-const clockSkewMs = 600_000;
-
 /** How long a request may be on its way, in milliseconds. */
 const transitMsMax = 1000;
 
 /** How many files of a command are looked at for one page of a plan that has only lost ones. */
 const plannedMax = 2000;
-
-/** The longest pause between two writes of a command, in milliseconds: a large file takes long. */
-const commandPauseMs = 600_000;
-
-/** Writes without a command ID count as one command if the pauses between them are not longer, in milliseconds. */
-const unnamedPauseMs = 10_000;
 
 /**
  * A command may have run earlier than its ID says, by up to this many milliseconds: the client's clock may be wrong.
@@ -127,13 +105,6 @@ type VersionsRequest = Omit<Extract<HistoryRequest, { type: "VERSIONS" }>, "type
 type PlanRequest = Extract<HistoryRequest, { type: "PLAN" }>;
 type UndoRequest = Omit<Extract<PlanRequest, { undo: string }>, "type">;
 type RestoreRequest = Omit<Extract<PlanRequest, { prefix: string }>, "type">;
-
-/** A server with the older versions of its files. */
-export interface PastBackend extends FileBackend {
-  readonly past: History;
-  /** Opens a body on this server's disk; `undefined` if the disk does not have it. */
-  openBody(sha256: string): BodyReader | undefined;
-}
 
 /** Names in alphabetical order, each with its current record and its versions, the newest first. */
 export interface PastFiles {
@@ -607,189 +578,4 @@ export function readFiles(
   for (const record of lists.flat()) files.get(record.name)?.push(record);
   for (const records of files.values()) records.sort(compareStamps);
   return { files, ...(next === undefined ? {} : { next }) };
-}
-
-/** A version of a file. */
-interface Version {
-  readonly item: string;
-  readonly stamp: Stamp;
-}
-
-/** Answers a GET of one version of a file. */
-export function openVersion(backend: PastBackend, version: Version): Answered {
-  const type = "GET";
-  const { item, stamp } = version;
-  const record = backend.past.versions(item).find((record) => record.stamp === stamp);
-  const body = record?.deleted ? undefined : record && backend.openBody(record.sha256);
-  if (record === undefined || body === undefined) {
-    const error = "This server no longer has this version";
-    return { answer: { type, item, status: 404, error } };
-  }
-  return { answer: { type, item, status: 200, ...describeFile(record) }, body };
-}
-
-/** Stores an older version of a file again. */
-export async function restoreVersion(
-  backend: PastBackend,
-  { item, stamp, replaces }: Extract<HistoryRequest, { type: "RESTORE" }>,
-): Promise<FileAnswer> {
-  const type = "RESTORE";
-  const { answer: version, body } = openVersion(backend, { item, stamp });
-  // Sends only a small body: a large one is on every server that has the version, and the others fetch it.
-  const bytes = body?.bytes;
-  body?.close();
-  const { sha256, size = 0, contentType = "", modified } = version;
-  if (sha256 === undefined) return { ...version, type };
-  const refusal = backend.putRefusal(item, size);
-  if (refusal !== undefined) return { type, item, ...refusal };
-  const versions = backend.past.versions(item);
-  const record = versions.find((record) => record.stamp === stamp);
-  // The current version is only written again, with its permission.
-  const more = record === versions[0] ? record?.more : record && factsToRestore(record, { stamp });
-  const { answer } = await backend.request({
-    ...{ type: "PUT", item, sha256, size, contentType, replaces },
-    ...(modified === undefined ? {} : { modified }),
-    ...(more === undefined ? {} : { more }),
-    ...(bytes === undefined ? {} : { body: bytes }),
-  });
-  return { ...answer, type };
-}
-
-/**
- * Deletes a file, and marks it, so that no server keeps an older version of it.
- *
- * 1. The first mark removes the older versions, and the content from the staging area, where `ring put` has uploaded it.
- * 2. The file is deleted. As it is older than the mark, it does not become a version.
- * 3. The second mark counts for what others have written in between.
- */
-export async function purgeFile(
-  backend: PastBackend,
-  { item }: Extract<HistoryRequest, { type: "PURGE" }>,
-): Promise<FileAnswer> {
-  const type = "PURGE";
-  if (nameForms(item).some((form) => isLongerThan(purgedFolder + form, nameBytesMax))) {
-    const error =
-      "Its name is too long for that: delete the file, and its versions end after 30 days (--keep-versions)";
-    return { type, item, status: 409, error };
-  }
-  const isKnown = backend.past.versions(item).some(({ deleted }) => !deleted);
-  // Another server may have more room, and still have versions.
-  const marked = await markPurged(backend, item);
-  if (marked.status >= 400) return { ...marked, type, item };
-  if (!isKnown) {
-    return { type, item, status: 404, error: "There is no such file, and no older version of it" };
-  }
-  const { answer } = await backend.request({ type: "DELETE", item });
-  if (answer.status >= 400 && answer.status !== 404) return { ...answer, type };
-  return { ...await markPurged(backend, item), type, item };
-}
-
-/** Marks a name as purged, in all its Unicode forms. */
-async function markPurged(backend: PastBackend, item: string): Promise<FileAnswer> {
-  let answer: FileAnswer = { type: "PUT", item, status: 200 };
-  for (const form of nameForms(item)) {
-    const mark = { name: purgedFolder + form, size: 0 };
-    ({ answer } = await backend.request(
-      await receiveFile(backend, mark, sourceOf(new Uint8Array(0))),
-    ));
-    if (answer.status >= 400) break;
-  }
-  return answer;
-}
-
-/**
- * Whether a file was purged since a time, in milliseconds since 1970: its content from before must not come back.
- * `mark` is the record of its name in `purgedFolder`.
- */
-export function isPurgedSince(
-  since: number,
-  mark: Pick<FileRecord, "stamp" | "deleted"> | undefined,
-): boolean {
-  return mark !== undefined && mark.deleted !== true && stampMillis(mark.stamp) >= since;
-}
-
-/** Whether a command may have made a write at this time. `from` is the time of its earliest write so far. */
-function mayHaveWritten({ id, from }: Pick<LoggedCommand, "id" | "from">, time: number): boolean {
-  if (id === "") return time >= from - unnamedPauseMs;
-  return time >= from - commandPauseMs || time >= commandTime(id) - clockSkewMs;
-}
-
-/** Whether a write may have copied or moved its content from a bucket. */
-function mayBeCopy(record: FileRecord): boolean {
-  return factOf(record, "from") !== undefined || commandKindOf(originOf(record)).type === "move";
-}
-
-/** Steps for one answer. */
-class PlanPage {
-  readonly #steps: PlannedStep[] = [];
-  #bytes = 0;
-  /** The files that steps would replace or delete, and whose content may have come from a bucket. */
-  readonly copied: string[] = [];
-
-  get isFull(): boolean {
-    return this.#steps.length >= pageRecordsMax || this.#bytes >= pageBytesMax;
-  }
-
-  /** Adds a step for a file with these records. */
-  add(step: PlannedStep, records: readonly FileRecord[] = []): void {
-    this.#steps.push(step);
-    const removes = !step.changed && !step.lost && step.replaces !== "";
-    if (removes && records.some(mayBeCopy)) this.copied.push(step.item);
-    // UTF-8 has at most three bytes for a UTF-16 unit.
-    this.#bytes += 3 * JSON.stringify(step).length;
-  }
-
-  answer(rest: Pick<PlanAnswer, "command" | "undone" | "next"> = {}): PlanAnswer {
-    return { type: "PLAN", status: 200, steps: this.#steps, ...rest };
-  }
-}
-
-/** The innermost folder that has a file, and another file or folder. */
-function folderWith(name: string, other: string): string {
-  let length = 0;
-  while (length < other.length && name[length] === other[length]) length++;
-  return other.slice(0, other.slice(0, length).lastIndexOf("/") + 1);
-}
-
-/** Groups writes by their commands, for one page of the log. */
-class CommandList {
-  readonly list: LoggedCommand[] = [];
-  readonly #max: number;
-
-  constructor(max: number) {
-    this.#max = max;
-  }
-
-  /**
-   * Counts a write, which must be older than all before. Returns `false` if its command is not listed, as the list is
-   * full.
-   */
-  add(record: FileRecord): boolean {
-    const { command: id = "", by, what } = originOf(record);
-    const time = stampMillis(record.stamp);
-    const index = this.list.findIndex((command) =>
-      command.id === id && (id !== "" || mayHaveWritten(command, time))
-    );
-    const known = this.list[index];
-    if (known === undefined && this.list.length >= this.#max) return false;
-    const folder = folderWith(record.name, known === undefined ? record.name : known.folder ?? "");
-    const isPicture = !record.deleted && record.contentType.startsWith("image/");
-    const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
-    this.list[known === undefined ? this.list.length : index] = {
-      ...{ id, from: time, until: known?.until ?? time },
-      ...(by === undefined ? {} : { by }),
-      ...(what === undefined ? {} : { what }),
-      put: (known?.put ?? 0) + (record.deleted ? 0 : 1),
-      deleted: (known?.deleted ?? 0) + (record.deleted ? 1 : 0),
-      names: [record.name, ...(known?.names ?? [])].slice(0, logNamesMax),
-      ...(folder === "" ? {} : { folder }),
-      ...(pictures === 0 ? {} : { pictures }),
-    };
-    return true;
-  }
-
-  /** Whether one of the listed commands may have more writes at this time or earlier. */
-  mayGoOn(time: number): boolean {
-    return this.list.some((command) => mayHaveWritten(command, time));
-  }
 }

@@ -220,7 +220,7 @@ export function readAll(world: World, name: string): Client {
 }
 
 /**
- * Purges a file as `lib/files/history.ts` does: deletes it, and then puts the mark that lets all servers drop its older
+ * Purges a file as `lib/files/version_requests.ts` does: deletes it, and then puts the mark that lets all servers drop its older
  * versions. Before that, its content may be put under another name, where it has to stay.
  */
 export function purge(

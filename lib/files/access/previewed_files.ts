@@ -7,8 +7,8 @@ import type { Answered } from "../../storage/store.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { type ClientFile, findRecord, isInRing } from "../backend.ts";
 import { lookForms } from "../file_request.ts";
-import { isPurgedSince } from "../history.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
+import { isPurgedSince } from "../version_requests.ts";
 import { withMembers } from "./visible_files.ts";
 
 /**

@@ -11,7 +11,7 @@ import { MountError, type Refusal } from "../../files/backend.ts";
 import { bucketRefusal } from "../../files/change.ts";
 import { besideRequest } from "../../files/change.ts";
 import { FileRefusedError, receiveFile } from "../../files/file_request.ts";
-import { openVersion } from "../../files/history.ts";
+import { openVersion } from "../../files/version_requests.ts";
 import type { Bound, Refusals } from "../../load/activity.ts";
 import { handleFor } from "../../load/client_changes.ts";
 import { logger } from "../../log.ts";
@@ -57,7 +57,7 @@ import {
 } from "../../storage/store.ts";
 import { isBeside } from "../../storage/version_rules.ts";
 import type { Keys } from "../../web/auth/keys.ts";
-import { type ServerBackend, stoppingAnswer } from "../backend.ts";
+import type { ServerBackend } from "../backend.ts";
 import type { BodyTransfers } from "../bodies/body_transfers.ts";
 import { PageBodies } from "../bodies/page_bodies.ts";
 import type { Scrub } from "../bodies/scrub.ts";
@@ -67,6 +67,7 @@ import { describeMessage, post } from "../peers/peers.ts";
 import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
 import { accessWith, type ClientAccess } from "./client_access.ts";
 import type { RefusedHostLog } from "./ring_port.ts";
+import { stoppingAnswer } from "./stopping_answer.ts";
 import type { TlsAcceptor } from "./tls_acceptor.ts";
 
 /** How long a connection may be silent, in milliseconds. */

@@ -30,8 +30,8 @@ import {
   type StoredNames,
 } from "../../files/change.ts";
 import { isFile, receiveFile, sourceOf } from "../../files/file_request.ts";
-import { isPurgedSince } from "../../files/history.ts";
 import type { ListedPreview, Preview } from "../../files/server_backend.ts";
+import { isPurgedSince } from "../../files/version_requests.ts";
 import { type ChangeCounter, currentRequester } from "../../load/client_changes.ts";
 import { logger } from "../../log.ts";
 import {

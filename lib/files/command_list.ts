@@ -1,0 +1,78 @@
+/** Groups the writes in the log into commands. */
+import { commandTime } from "../protocol/records/command_id.ts";
+import { originOf } from "../protocol/records/origin.ts";
+import { logNamesMax } from "../protocol/wire/history_messages.ts";
+import type { FileRecord } from "../ring/file_record.ts";
+import type { LoggedCommand } from "../ring/request.ts";
+import { stampMillis } from "../ring/stamp.ts";
+
+/**
+ * How far the clocks of clients and servers may differ, in milliseconds. With a greater difference, the log may count
+ * too few writes of a command.
+ */
+export const clockSkewMs = 600_000;
+
+/** The longest pause between two writes of a command, in milliseconds: a large file takes long. */
+const commandPauseMs = 600_000;
+
+/** Writes without a command ID count as one command if the pauses between them are not longer, in milliseconds. */
+const unnamedPauseMs = 10_000;
+
+/** Groups writes by their commands, for one page of the log. */
+export class CommandList {
+  readonly list: LoggedCommand[] = [];
+  readonly #max: number;
+
+  constructor(max: number) {
+    this.#max = max;
+  }
+
+  /**
+   * Counts a write, which must be older than all before. Returns `false` if its command is not listed, as the list is
+   * full.
+   */
+  add(record: FileRecord): boolean {
+    const { command: id = "", by, what } = originOf(record);
+    const time = stampMillis(record.stamp);
+    const index = this.list.findIndex((command) =>
+      command.id === id && (id !== "" || mayHaveWritten(command, time))
+    );
+    const known = this.list[index];
+    if (known === undefined && this.list.length >= this.#max) return false;
+    const folder = folderWith(record.name, known === undefined ? record.name : known.folder ?? "");
+    const isPicture = !record.deleted && record.contentType.startsWith("image/");
+    const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
+    this.list[known === undefined ? this.list.length : index] = {
+      ...{ id, from: time, until: known?.until ?? time },
+      ...(by === undefined ? {} : { by }),
+      ...(what === undefined ? {} : { what }),
+      put: (known?.put ?? 0) + (record.deleted ? 0 : 1),
+      deleted: (known?.deleted ?? 0) + (record.deleted ? 1 : 0),
+      names: [record.name, ...(known?.names ?? [])].slice(0, logNamesMax),
+      ...(folder === "" ? {} : { folder }),
+      ...(pictures === 0 ? {} : { pictures }),
+    };
+    return true;
+  }
+
+  /** Whether one of the listed commands may have more writes at this time or earlier. */
+  mayGoOn(time: number): boolean {
+    return this.list.some((command) => mayHaveWritten(command, time));
+  }
+}
+
+/** Whether a command may have made a write at this time. `from` is the time of its earliest write so far. */
+export function mayHaveWritten(
+  { id, from }: Pick<LoggedCommand, "id" | "from">,
+  time: number,
+): boolean {
+  if (id === "") return time >= from - unnamedPauseMs;
+  return time >= from - commandPauseMs || time >= commandTime(id) - clockSkewMs;
+}
+
+/** The innermost folder that has a file, and another file or folder. */
+function folderWith(name: string, other: string): string {
+  let length = 0;
+  while (length < other.length && name[length] === other[length]) length++;
+  return other.slice(0, other.slice(0, length).lastIndexOf("/") + 1);
+}

@@ -1,0 +1,116 @@
+/** Answers the requests about the older versions of one file: to read one, to restore one, and to purge all. */
+import { isLongerThan } from "../protocol/records/name.ts";
+import { describeFile, type FileRecord, nameBytesMax, purgedFolder } from "../ring/file_record.ts";
+import type { FileAnswer, HistoryRequest } from "../ring/request.ts";
+import { type Stamp, stampMillis } from "../ring/stamp.ts";
+import type { Answered, BodyReader } from "../storage/store.ts";
+import type { FileBackend } from "./backend.ts";
+import { nameForms, receiveFile, sourceOf } from "./file_request.ts";
+import { factsToRestore } from "./past_steps.ts";
+import type { History } from "./history.ts";
+
+/** A server with the older versions of its files. */
+export interface PastBackend extends FileBackend {
+  readonly past: History;
+  /** Opens a body on this server's disk; `undefined` if the disk does not have it. */
+  openBody(sha256: string): BodyReader | undefined;
+}
+
+/** A version of a file. */
+interface Version {
+  readonly item: string;
+  readonly stamp: Stamp;
+}
+
+/** Answers a GET of one version of a file. */
+export function openVersion(backend: PastBackend, version: Version): Answered {
+  const type = "GET";
+  const { item, stamp } = version;
+  const record = backend.past.versions(item).find((record) => record.stamp === stamp);
+  const body = record?.deleted ? undefined : record && backend.openBody(record.sha256);
+  if (record === undefined || body === undefined) {
+    const error = "This server no longer has this version";
+    return { answer: { type, item, status: 404, error } };
+  }
+  return { answer: { type, item, status: 200, ...describeFile(record) }, body };
+}
+
+/** Stores an older version of a file again. */
+export async function restoreVersion(
+  backend: PastBackend,
+  { item, stamp, replaces }: Extract<HistoryRequest, { type: "RESTORE" }>,
+): Promise<FileAnswer> {
+  const type = "RESTORE";
+  const { answer: version, body } = openVersion(backend, { item, stamp });
+  // Sends only a small body: a large one is on every server that has the version, and the others fetch it.
+  const bytes = body?.bytes;
+  body?.close();
+  const { sha256, size = 0, contentType = "", modified } = version;
+  if (sha256 === undefined) return { ...version, type };
+  const refusal = backend.putRefusal(item, size);
+  if (refusal !== undefined) return { type, item, ...refusal };
+  const versions = backend.past.versions(item);
+  const record = versions.find((record) => record.stamp === stamp);
+  // The current version is only written again, with its permission.
+  const more = record === versions[0] ? record?.more : record && factsToRestore(record, { stamp });
+  const { answer } = await backend.request({
+    ...{ type: "PUT", item, sha256, size, contentType, replaces },
+    ...(modified === undefined ? {} : { modified }),
+    ...(more === undefined ? {} : { more }),
+    ...(bytes === undefined ? {} : { body: bytes }),
+  });
+  return { ...answer, type };
+}
+
+/**
+ * Deletes a file, and marks it, so that no server keeps an older version of it.
+ *
+ * 1. The first mark removes the older versions, and the content from the staging area, where `ring put` has uploaded it.
+ * 2. The file is deleted. As it is older than the mark, it does not become a version.
+ * 3. The second mark counts for what others have written in between.
+ */
+export async function purgeFile(
+  backend: PastBackend,
+  { item }: Extract<HistoryRequest, { type: "PURGE" }>,
+): Promise<FileAnswer> {
+  const type = "PURGE";
+  if (nameForms(item).some((form) => isLongerThan(purgedFolder + form, nameBytesMax))) {
+    const error =
+      "Its name is too long for that: delete the file, and its versions end after 30 days (--keep-versions)";
+    return { type, item, status: 409, error };
+  }
+  const isKnown = backend.past.versions(item).some(({ deleted }) => !deleted);
+  // Another server may have more room, and still have versions.
+  const marked = await markPurged(backend, item);
+  if (marked.status >= 400) return { ...marked, type, item };
+  if (!isKnown) {
+    return { type, item, status: 404, error: "There is no such file, and no older version of it" };
+  }
+  const { answer } = await backend.request({ type: "DELETE", item });
+  if (answer.status >= 400 && answer.status !== 404) return { ...answer, type };
+  return { ...await markPurged(backend, item), type, item };
+}
+
+/** Marks a name as purged, in all its Unicode forms. */
+async function markPurged(backend: PastBackend, item: string): Promise<FileAnswer> {
+  let answer: FileAnswer = { type: "PUT", item, status: 200 };
+  for (const form of nameForms(item)) {
+    const mark = { name: purgedFolder + form, size: 0 };
+    ({ answer } = await backend.request(
+      await receiveFile(backend, mark, sourceOf(new Uint8Array(0))),
+    ));
+    if (answer.status >= 400) break;
+  }
+  return answer;
+}
+
+/**
+ * Whether a file was purged since a time, in milliseconds since 1970: its content from before must not come back.
+ * `mark` is the record of its name in `purgedFolder`.
+ */
+export function isPurgedSince(
+  since: number,
+  mark: Pick<FileRecord, "stamp" | "deleted"> | undefined,
+): boolean {
+  return mark !== undefined && mark.deleted !== true && stampMillis(mark.stamp) >= since;
+}
