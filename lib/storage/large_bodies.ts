@@ -22,6 +22,7 @@ import {
   type BodyRange,
   type BodyReader,
   type BodyWriter,
+  type ChunkOptions,
   randomId,
   type WrittenBody,
 } from "./store.ts";
@@ -34,6 +35,9 @@ export const flushBytes = 8 * 1024 * 1024;
 
 /** The memory for the chunks of all readers, in bytes. So many slow clients get smaller chunks. */
 export const readBytesMax = 32 * 1024 * 1024;
+
+/** How many chunks are kept for the next readers. */
+const spareChunksMax = 16;
 
 /** The store that a new body belongs to. */
 export interface CreateOptions {
@@ -51,6 +55,8 @@ export class LargeBodies {
   readonly #temporary: string;
   /** Open readers and writers. */
   readonly #open = new Set<{ close(): void }>();
+  /** The memory of chunks that were lent, and are free again. Each has `chunkBytesMax` bytes. */
+  readonly #spareChunks: Uint8Array[] = [];
   /** For each folder, the sum of the {@linkcode changeMark}s of its files, as far as this process knows. */
   readonly #marks = new Map<string, number>();
 
@@ -108,6 +114,7 @@ export class LargeBodies {
     const reader = new FileReader(file, {
       sha256,
       chunkBytes: () => Math.min(Math.ceil(readBytesMax / this.#open.size), chunkBytesMax),
+      spareChunks: this.#spareChunks,
       onClose: () => this.#open.delete(reader),
     });
     this.#open.add(reader);
@@ -222,6 +229,7 @@ interface FileReaderOptions {
   readonly sha256: string;
   /** The size of the next chunk. */
   readonly chunkBytes: () => number;
+  readonly spareChunks: Uint8Array[];
   readonly onClose: () => void;
 }
 
@@ -239,12 +247,15 @@ class FileReader implements BodyReader {
   }
 
   /** Checks the hash while it reads, and throws instead of returning the last chunk if it is wrong. */
-  async *chunks(range?: BodyRange): AsyncGenerator<Uint8Array> {
+  async *chunks(range?: BodyRange, { isLent }: ChunkOptions = {}): AsyncGenerator<Uint8Array> {
     const { start, end } = rangeWithin(this.size, range);
+    const { spareChunks } = this.#options;
     const hash = start === 0 && end === this.size ? createHash("sha256") : undefined;
     await this.#file.seek(start, Deno.SeekMode.Start);
     for (let left = end - start; left > 0;) {
-      const chunk = new Uint8Array(Math.min(left, this.#options.chunkBytes()));
+      const size = Math.min(left, this.#options.chunkBytes());
+      const isSpare = isLent && size === chunkBytesMax;
+      const chunk = (isSpare && spareChunks.pop()) || new Uint8Array(size);
       const count = await this.#read(chunk);
       if (count === null) {
         throw new BodyDamagedError(`Cannot read a body: ${left} bytes are missing at its end`);
@@ -256,6 +267,8 @@ class FileReader implements BodyReader {
         throw new BodyDamagedError("Cannot read a body: it is damaged, its hash is wrong");
       }
       yield bytes;
+      // A caller that stops early does not get here: its socket may still have the chunk.
+      if (isSpare && spareChunks.length < spareChunksMax) spareChunks.push(chunk);
     }
   }
 
@@ -287,7 +300,7 @@ class FileReader implements BodyReader {
 /** Reads a body to its end, and returns whether it is undamaged. */
 async function isWhole(reader: BodyReader): Promise<boolean> {
   try {
-    for await (const _ of reader.chunks());
+    for await (const _ of reader.chunks(undefined, { isLent: true }));
     return reader.size > 0;
   } catch (error) {
     if (error instanceof BodyDamagedError) return false;
