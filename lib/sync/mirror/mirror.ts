@@ -130,7 +130,7 @@ export class Mirror {
   async compare(): Promise<Plan> {
     await this.#parts.selection.refresh();
     await this.#parts.folder.findChanges();
-    // Otherwise a doubt would change the state.
+    // Otherwise `doubtFolders` would change the state.
     this.#parts.folder.changedFolders.clear();
     this.#doubted.collect();
     return await this.#plan(await this.#withOlderVersions(await this.#names.collect(Infinity)));
