@@ -14,6 +14,7 @@
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { countText, namesText } from "../words.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
+import { withoutDeletedWrites } from "./deleted_writes.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
 import { apartBytesMin, type Due, DueNames, togetherMin } from "./due_names.ts";
 import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
@@ -145,7 +146,8 @@ export class Mirror {
   }
 
   async #plan({ entries, contents, waiting, leftCount }: Due): Promise<Plan> {
-    return planMirror(await this.#doubted.correct(entries, contents), {
+    const corrected = await this.#doubted.correct(entries, contents);
+    return planMirror(await withoutDeletedWrites(corrected, this.#parts), {
       leftCount,
       doubted: this.#doubted.missing,
       waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),

@@ -215,7 +215,7 @@ function nextSeries({ local, synced, remote }: Entry): Series {
 }
 
 /** Whether another mirror has replaced or deleted this folder's write without having received it. */
-function isOverlooked({ synced, remote }: Entry): boolean {
+export function isOverlooked({ synced, remote }: Entry): boolean {
   if (synced?.series === undefined || remote === undefined) return false;
   const series = isMirrorCommand(originOf(remote)) ? factOf(remote, "series") : undefined;
   if (series === undefined || remote.stamp <= synced.stamp) return false;
