@@ -19,6 +19,8 @@ export interface MirroredRing {
   readonly secret: Secret | undefined;
   /** It is another object whenever the ring may have changed. */
   readonly files: RingFiles;
+  /** Whether an empty folder of the ring has this name, or is below it. */
+  hasMarker?(name: string): boolean;
 }
 
 /** How a mirror spends some time. */
@@ -204,7 +206,7 @@ export class Machine implements Host {
     const here = [...this.folder.files.keys()];
     // A file and a folder of the same name stay apart.
     const clashes = (name: string) =>
-      this.folder.typeOf(name) === "folder" ||
+      this.folder.typeOf(name) === "folder" || this.#ring.hasMarker?.(name) === true ||
       [...here, ...this.#ring.files.keys()]
         .some((other) => name.startsWith(`${other}/`) || other.startsWith(`${name}/`));
     // The old name of a renamed file waits with the new one.

@@ -63,7 +63,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly #saved = new Map<Content, string>();
   /** The contents that people have removed from folders since all mirrors have rested. That may still reach the ring. */
   readonly #released = new Set<Content>();
-  /** The content and the name of each file that the ring has had. */
+  /** The content and the name of each file and older version that the ring has had. */
   readonly #everInRing = new Set<string>();
   readonly #unasked: string[] = [];
   readonly #unequal: string[] = [];
@@ -95,6 +95,10 @@ export class Machines implements MirroredRing, AsyncDisposable {
 
   get secret(): Secret {
     return new Secret(this.#ring.at(0).owner.login?.password ?? "");
+  }
+
+  hasMarker(name: string): boolean {
+    return this.emptyFolders.isMarked(this.prefix + name);
   }
 
   get(name: MachineName): Machine {
@@ -221,7 +225,10 @@ export class Machines implements MirroredRing, AsyncDisposable {
       }
       this.lookAtRing({ isByMirror });
     }
-    for (const { name, stamp } of after.stored) {
+    for (const { name, stamp, content } of after.stored) {
+      if (isWithin(name, this.prefix)) {
+        this.#everInRing.add(`${content} ${name.slice(this.prefix.length)}`);
+      }
       const isKnown = before.stored.some((other) => other.name === name && other.stamp === stamp);
       if (!isKnown && after.files.get(name)?.stamp !== stamp) this.withLosers.add(name);
     }
@@ -253,13 +260,11 @@ export class Machines implements MirroredRing, AsyncDisposable {
   #readRing(): RingFiles {
     const records = this.#ring.at(0).store.scan({ limit: 1000, tombstones: false })
       .filter(({ name }) => isWithin(name, this.prefix) && !isOwnFile(name));
-    const files = new Map(
+    return new Map(
       records.map((
         { name, sha256, stamp },
       ) => [name.slice(this.prefix.length), { content: contentOf(sha256), stamp }]),
     );
-    for (const [name, { content }] of files) this.#everInRing.add(`${content} ${name}`);
-    return files;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
