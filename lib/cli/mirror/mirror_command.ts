@@ -15,7 +15,12 @@ import { FolderWriter, makeOwnFolder, prepareDisk } from "../../sync/mirror/fold
 import { checkRing, findJoined, serversIn } from "../../sync/mirror/known_servers.ts";
 import { LocalBodies } from "../../sync/mirror/local_bodies.ts";
 import { LocalTree } from "../../sync/mirror/local_tree.ts";
-import { identifyFolder, regainState } from "../../sync/mirror/lost_state.ts";
+import {
+  guardState,
+  identifyFolder,
+  LostStateError,
+  regainState,
+} from "../../sync/mirror/lost_state.ts";
 import { Mirror } from "../../sync/mirror/mirror.ts";
 import { MirroredFolder } from "../../sync/mirror/mirrored_folder.ts";
 import { MirroredNames } from "../../sync/mirror/mirrored_names.ts";
@@ -78,7 +83,7 @@ export async function mirrorFolder(
   const opening = { choose, clock, watchFs };
   if (dryRun) return await showPlan(context, action, opening);
   // Before the signals are caught: Ctrl-C has to end a question.
-  let opened = await openMirror(context, action, opening);
+  let opened = await openAtStart(context, action, { ...opening, signal });
   const end = signal ?? abortAtSignal();
   // The end does not wait for transfers: the next start finishes them.
   const ended = new Promise((resolve) => end.addEventListener("abort", resolve));
@@ -159,8 +164,13 @@ async function prepareRing(
     if (joined !== undefined) context.useJoined(joined);
   }
   const before = placeIn(state);
-  const waits = before !== undefined && !action.dryRun;
-  status ??= await (waits ? waitForRing(context, { signal, clock }) : reachRing(context));
+  status ??= before === undefined || action.dryRun
+    ? await reachRing(context)
+    : await waitForRing(context, {
+      signal,
+      clock,
+      assertState: guardState(path, { state, place: before }),
+    });
   const check = { path, prefix: before?.prefix ?? "", state, status, acceptsNewRing };
   const isNew = await context.ask((client) => checkRing(client, check)) === "new";
   const canAsk = !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();
@@ -188,15 +198,22 @@ function askPrivate(prefix: string): boolean {
 /** Tries to reach the ring until it answers: a laptop starts its mirror before it has a network. */
 async function waitForRing(
   context: ClientContext,
-  { signal, clock }: { signal: AbortSignal | undefined; clock: Clock },
+  { signal, clock, assertState }: {
+    signal: AbortSignal | undefined;
+    clock: Clock;
+    assertState: () => void;
+  },
 ): Promise<StatusAnswer> {
   for (;;) {
     try {
-      return await reachRing(context);
+      const status = await reachRing(context);
+      assertState();
+      return status;
     } catch (error) {
       if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
       context.remarkOnce(`Waiting for the ring. ${error.message}`);
       await clock.sleep(reachMs, signal);
+      assertState();
       signal?.throwIfAborted();
     }
   }
@@ -262,6 +279,25 @@ function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
 interface Opening extends Pick<MirrorParts, "clock" | "watchFs"> {
   /** Decides about the place of a mirror with this state. */
   choose(state: MirrorState): MirroredPlace | Promise<MirroredPlace>;
+}
+
+/** Opens a mirror at its start. While it waits for the ring, a backup may be restored, or the disk taken away. */
+async function openAtStart(
+  context: ClientContext,
+  action: MirrorAction,
+  { signal = new AbortController().signal, ...opening }: Opening & Pick<MirrorOptions, "signal">,
+): Promise<MirrorParts & Disposable> {
+  const { folder: path } = action;
+  for (;;) {
+    try {
+      return await openMirror(context, action, opening);
+    } catch (error) {
+      if (!(error instanceof LostStateError)) throw error;
+      await regainState({ ...opening, report: context, path }, { ...error.belonging, signal });
+      signal.throwIfAborted();
+      makeOwnFolder(path);
+    }
+  }
 }
 
 /** Opens the state of a mirror, and puts its parts together. */

@@ -20,6 +20,7 @@ import { MirroredFolder } from "./mirrored_folder.ts";
 import { type MirroredPlace, notePlace } from "./mirrored_place.ts";
 import { type Entry, isExecutable } from "./plan.ts";
 import { findNewest, findPurge, findVersion } from "./ring_versions.ts";
+import { Seal } from "./seal.ts";
 import { MirrorState } from "./state.ts";
 
 /** How often to look whether the folder is back, in milliseconds. */
@@ -37,6 +38,26 @@ export interface Belonging {
   readonly ignored: string;
   /** The result of {@linkcode identifyFolder}. */
   readonly folderId: string | undefined;
+}
+
+/** The state was replaced or deleted while a start waited for the ring. */
+export class LostStateError extends Error {
+  constructor(readonly belonging: Belonging) {
+    super("The state of the mirror is lost");
+  }
+}
+
+/** Returns a function that throws a {@linkcode LostStateError} unless a folder still has this open state. */
+export function guardState(
+  folder: string,
+  { state, place }: { readonly state: MirrorState; readonly place: MirroredPlace },
+): () => void {
+  const [servers, ignored] = [state.fact("servers"), state.fact("ignored")];
+  const belonging = { place, servers, ignored, folderId: identifyFolder(folder) };
+  const seal = new Seal(folder, MirroredFolder.statePath(folder));
+  return () => {
+    if (!seal.isIntact) throw new LostStateError(belonging);
+  };
 }
 
 /** Identifies the folder at a path. The empty mount point of a disk has another ID than the disk. */

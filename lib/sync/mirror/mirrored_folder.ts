@@ -75,7 +75,6 @@ export class MirroredFolder implements Disposable {
   /** The folders to read again, and when. */
   #again: { readonly name: string; readonly at: number }[] = [];
   #watcher: FolderWatcher | undefined;
-  #stateInode: number | null | undefined;
   #seal: Seal | undefined;
   #touchedAt = -Infinity;
   #isScanned = false;
@@ -92,8 +91,7 @@ export class MirroredFolder implements Disposable {
   /** Begins to follow the folder, until it is disposed of. */
   open(): void {
     const { tree: { root }, notes, clock, watchFs } = this.#options;
-    this.#stateInode = Deno.statSync(MirroredFolder.statePath(root)).ino;
-    this.#seal = new Seal(root);
+    this.#seal = new Seal(root, MirroredFolder.statePath(root));
     this.#watcher = new FolderWatcher(root, {
       ...{ clock, watchFs, pauseMs },
       takesPart: (path) => this.#isWatched(path),
@@ -128,12 +126,7 @@ export class MirroredFolder implements Disposable {
 
   /** Whether the folder is still the one with the state: its disk may have been taken away, or a backup restored. */
   get isThere(): boolean {
-    try {
-      const { ino } = Deno.statSync(MirroredFolder.statePath(this.#options.tree.root));
-      return ino === this.#stateInode && this.#seal?.isIntact === true;
-    } catch {
-      return false;
-    }
+    return this.#seal?.isIntact === true;
   }
 
   /** The milliseconds until {@linkcode findChanges} has to be called, even without an event. */

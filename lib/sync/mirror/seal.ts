@@ -42,17 +42,21 @@ export function dropForeignLog(root: string, statePath: string): void {
 /** The seal of one folder. */
 export class Seal {
   readonly #path: string;
+  readonly #statePath: string;
   #facts: string | undefined;
 
-  constructor(root: string) {
+  /** The state at `statePath` is open. */
+  constructor(root: string, statePath: string) {
     this.#path = pathIn(root);
+    this.#statePath = statePath;
     Deno.writeTextFileSync(this.#path, "");
     this.#facts = this.#read();
     this.renew();
   }
 
-  /** Whether nobody else has changed the seal. */
+  /** Whether nobody else has changed the seal, or replaced the file of the state. */
   get isIntact(): boolean {
+    if (this.#facts === undefined) return false;
     return this.#read() === this.#facts;
   }
 
@@ -67,7 +71,7 @@ export class Seal {
   #read(): string | undefined {
     try {
       const { ino, mtime } = Deno.statSync(this.#path);
-      return `${ino} ${mtime?.getTime()}`;
+      return `${ino} ${mtime?.getTime()} ${Deno.statSync(this.#statePath).ino}`;
     } catch {
       return undefined; // the disk may be gone
     }
