@@ -5,6 +5,7 @@ import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
 import { handshakeMs } from "../../lib/protocol/wire/handshake.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
+import { Session } from "../../lib/server/port/session.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { listenersMax } from "../../lib/web/status/event_stream.ts";
 import { eventually } from "../eventually.ts";
@@ -13,6 +14,7 @@ import { bytesOf } from "../storage/sample.ts";
 import { TestClock } from "../test_clock.ts";
 import { encodeRequest } from "../web/exchange.ts";
 import { Client } from "./crowd.ts";
+import { replaceMethod } from "./double.ts";
 import { refused } from "./metric.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";
 import { Wire } from "./wire.ts";
@@ -269,6 +271,24 @@ for (const { what, ms, begin, ...options } of silences) {
     },
   });
 }
+
+Deno.test({
+  name: "a handshake goes on after the server itself has stood still",
+  ...needs("net"),
+  fn: async () => {
+    using clock = new TestClock();
+    await using ring = await Ring.start({ server: { ...webPort, secret } });
+    using _ = await Wire.connect(ring.server().address);
+    assertEquals(await refused(ring, "silence"), 0);
+    // Only one late look in a row is skipped, and the second of these looks is in time.
+    clock.advance(1000);
+    clock.advance(1000);
+    let closedCount = 0;
+    using _close = replaceMethod(Session.prototype, "close", () => () => void closedCount++);
+    clock.advance(2 * handshakeMs);
+    assertEquals(closedCount, 0);
+  },
+});
 
 Deno.test({
   name:

@@ -26,6 +26,9 @@ const acceptPauseMs = 100;
 /** How often silent connections are looked for, in milliseconds. */
 const lookMs = 1000;
 
+/** A look after a longer pause is late, in milliseconds. */
+const lateMs = 2 * lookMs;
+
 /** The shortest time between two log lines about the same host, in milliseconds. */
 const noteIntervalMs = 60_000;
 
@@ -57,6 +60,8 @@ export class RingPort {
   readonly #sessions = new Map<Session, Promise<void>>();
   #accepting: Promise<void> = Promise.resolve();
   #stopLooking: (() => void) | undefined;
+  /** The last look for silent connections. */
+  #look = { at: performance.now(), wasSkipped: false };
 
   constructor(options: RingPortOptions) {
     this.#options = options;
@@ -130,6 +135,10 @@ export class RingPort {
 
   /** Closes connections whose handshake takes too long, and those that have been idle for long. */
   #closeSilent(): void {
+    // A late look means that this process stood still. It first has to read the data that has arrived meanwhile.
+    const at = performance.now();
+    this.#look = { at, wasSkipped: !this.#look.wasSkipped && at - this.#look.at > lateMs };
+    if (this.#look.wasSkipped) return;
     for (const session of this.#sessions.keys()) {
       if (session.isClosed || !session.isSilent) continue;
       this.#options.session.refusals.note("silence");
