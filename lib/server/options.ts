@@ -42,6 +42,8 @@ export interface ServerOptions {
   readonly partialBodyMs?: number;
   /** The shortest time from the start of one check of all files to the next, in milliseconds. */
   readonly scrubIntervalMs?: number;
+  /** How long requests that are under way may take when the server stops, in milliseconds; five seconds if absent. */
+  readonly stopTimeoutMs?: number;
   /** The secret that servers and clients must know. If absent, anybody may connect. */
   readonly secret?: Secret;
   /**

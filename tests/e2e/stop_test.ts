@@ -71,54 +71,6 @@ testOnMachine("SIGTERM lets a server complete a running PUT first", async (machi
   assertEquals(sha256(got.bytes), sha256(bytes), got.stderr);
 });
 
-testOnMachine("a server that is stopping refuses new requests", async (machine) => {
-  const server = await machine.startServer(["-v"]);
-  const body = new HaltingBody(sampleBytes(1024 * 1024));
-  const client = await RingClient.connect(server.address, { timeoutMs });
-  try {
-    const answer = client.put("large", { size: body.size, body });
-    await body.halfSent;
-    await askToStop(server);
-    // At the same time: the server waits for the PUT for only five seconds.
-    const requests = [["--list"], ["--get", "large"], ["--gc"]];
-    for (
-      const { code, stderr } of await Promise.all(requests.map((one) => server.runClient(one)))
-    ) {
-      assertEquals(code, 5, stderr);
-      assertMatch(stderr, /leaving the ring; ask another/);
-    }
-    body.resume();
-    assertEquals((await answer).status, 201);
-  } finally {
-    body.resume();
-    client.close();
-  }
-  assertEquals(await server.exited, 0);
-});
-
-testOnMachine("a server that is stopping still stores files until it leaves", async (machine) => {
-  const [first, second] = await machine.startRing(2, ["-v"]);
-  assert(first && second);
-  const body = new HaltingBody(sampleBytes(1024 * 1024));
-  const client = await RingClient.connect(second.address, { timeoutMs });
-  try {
-    const answer = client.put("large", { size: body.size, body });
-    await body.halfSent;
-    await askToStop(second);
-    // The third server has no connections from the others yet.
-    const third = await machine.startServer(["--port", "4045", "--prev-port", "4044"]);
-    await waitForRing([first, second, third]);
-    body.resume();
-    assertEquals((await answer).copies, 3);
-    assertEquals(await second.exited, 0);
-    await waitForRing([first, third]);
-    assertEquals(/is (suspect|dead)/.exec(first.stderr + third.stderr), null);
-  } finally {
-    body.resume();
-    client.close();
-  }
-});
-
 testOnMachine("a second signal ends a server immediately, even during a PUT", async (machine) => {
   const server = await machine.startServer(["-v"]);
   const body = new HaltingBody(sampleBytes(1024 * 1024));
@@ -134,7 +86,7 @@ testOnMachine("a second signal ends a server immediately, even during a PUT", as
     await eventually(() => {
       server.kill("SIGTERM");
       return !server.isRunning;
-    }, { what: "the end of the server", withinMs: 4000 });
+    }, { what: "the end of the server" });
     assertEquals(await server.exited, 130);
     body.resume();
     assertEquals(await answer, "failed");

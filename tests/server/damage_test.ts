@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import type { RunningServer } from "../../lib/server/options.ts";
-import { startServer, stopTimeoutMs } from "../../lib/server/server.ts";
+import { startServer } from "../../lib/server/server.ts";
 import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import { pageBytes } from "../../lib/storage/schema.ts";
 import { eventually } from "../eventually.ts";
@@ -161,7 +161,8 @@ test("VERIFY reports files that no server has", async () => {
 });
 
 test("a server that stops does not wait for a VERIFY", async () => {
-  const ring = await Ring.start();
+  // Longer than the test waits for an answer.
+  const ring = await Ring.start({ server: { stopTimeoutMs: 120_000 } });
   // A pass that never ends.
   const step = { damaged: [], totalsRepaired: false, next: "a" };
   using _ = replaceMethod(MemoryStore.prototype, "scrub", () => () => Promise.resolve(step));
@@ -169,13 +170,11 @@ test("a server that stops does not wait for a VERIFY", async () => {
   await wire.send({ type: "VERIFY" });
   using other = await ring.connect();
   assertEquals((await other.ask({ type: "STATUS" })).status, 200);
-  const began = performance.now();
   const [answer] = await Promise.all([wire.answer(), ring.server().stop()]);
   assertEquals([answer.status, "error" in answer && answer.error], [
     503,
     "This server is stopping",
   ]);
-  assert(performance.now() - began < stopTimeoutMs);
 });
 
 for (const size of [1, 3]) {
@@ -199,7 +198,7 @@ for (const size of [1, 3]) {
     await eventually(isKept, { what: "the damaged database to be set aside" });
     // A single server loses the records on that page.
     const countMin = names.length + 1 - (size === 1 ? pageRowsMax : 0);
-    await eventually(() => hasFiles(ring, countMin), { what: "the files", withinMs: 20_000 });
+    await eventually(() => hasFiles(ring, countMin), { what: "the files" });
   });
 }
 
@@ -223,7 +222,6 @@ test("a server gets all files back after any damage to ring.db", async () => {
     });
     await eventually(() => hasFiles(ring, names.length + 1), {
       what: `the files after seed ${seed}`,
-      withinMs: 30_000,
     });
   }
 });
@@ -338,7 +336,7 @@ function flipped(body: Uint8Array): Uint8Array {
 
 /** Waits until the first server has all files on its disk, and all servers have the same. */
 async function untilWhole(ring: Ring): Promise<void> {
-  const options = { what: "the first server to be whole", withinMs: 20_000 };
+  const options = { what: "the first server to be whole" };
   await eventually(async () => await isWhole(ring) && await areEqual(ring), options);
 }
 

@@ -1,21 +1,57 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { configureLog } from "../../lib/log.ts";
 import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
+import { startServer } from "../../lib/server/server.ts";
+import { main } from "../../main.ts";
 import { eventually, untilRefused } from "../eventually.ts";
 import { needs } from "../permission.ts";
 import { bytesOf as textOf } from "../protocol/bytes.ts";
 import { bytesOf, sha256Of } from "../storage/sample.ts";
 import { ask } from "../web/exchange.ts";
-import { Ring } from "./ring.ts";
+import { replaceMethod } from "./double.ts";
+import { ip, Ring, untilAlive } from "./ring.ts";
 import { Wire } from "./wire.ts";
 
 const large = bytesOf(1 << 20);
+
+/** A server that stops waits for the test, however slow that is. */
+const patient = { stopTimeoutMs: 120_000 };
+
+/** Sends the start of a large file to a server on disk, and waits until it arrives. */
+async function beginPut(ring: Ring, index: number): Promise<Wire> {
+  const wire = await ring.connect(index);
+  await wire.send({ type: "PUT", item: "a", size: large.length }, large.subarray(0, 1000));
+  await eventually(() => ring.bodies(index).temporary.length === 1, { what: "the body to arrive" });
+  return wire;
+}
+
+/** Sends the rest of that file, and returns the status and the number of copies. */
+async function finishPut(wire: Wire): Promise<readonly unknown[]> {
+  await wire.sendBytes(large.subarray(1000));
+  const answer = await wire.answer();
+  assert(answer.type === "PUT");
+  return [answer.status, answer.copies];
+}
+
+/** Waits until the server with `index` knows that the one at `address` has left, and is not dead. */
+async function untilLeft(
+  ring: Ring,
+  { index, address }: { index: number; address: string },
+): Promise<void> {
+  using wire = await ring.connect(index);
+  await eventually(async () => {
+    const status = await wire.ask({ type: "STATUS" });
+    if (status.type !== "STATUS") return false;
+    return status.members.find((member) => member.address === address)?.status === "left";
+  }, { what: "the others to know that it has left" });
+}
 
 Deno.test({
   name: "stop() answers pending requests, then closes every connection and the port",
   ...needs("net"),
   fn: async () => {
     // Uses a separate address: another test could soon use a released port.
-    await using ring = await Ring.start({ size: 3, server: { ip: "127.0.66.1" } });
+    await using ring = await Ring.start({ size: 3, server: { ...patient, ip: "127.0.66.1" } });
     using wire = await ring.connect();
     using idle = await ring.connect();
     const count = 100;
@@ -41,26 +77,52 @@ Deno.test({
 });
 
 Deno.test({
-  name: "stop() waits for a large file that is still arriving",
-  ...needs("net", "read", "write"),
+  name: "stop() waits for a large file that is still arriving, and refuses new requests meanwhile",
+  ...needs("net", "read", "write", "env"),
   fn: async () => {
-    await using ring = await Ring.start({ size: 2, onDisk: true });
-    using wire = await ring.connect();
-    await wire.send({ type: "PUT", item: "a", size: large.length }, large.subarray(0, 1000));
-    await eventually(() => ring.bodies().temporary.length === 1, { what: "the body to arrive" });
+    await using ring = await Ring.start({ size: 2, onDisk: true, server: patient });
+    using wire = await beginPut(ring, 0);
     const stopped = ring.server().stop();
     await eventually(async () => {
       using late = await ring.connect();
       const answer = await late.ask({ type: "GET", item: "a" });
       return answer.type === "GET" && answer.status === 503;
     }, { what: "requests to be refused" });
-    await wire.sendBytes(large.subarray(1000));
-    const answer = await wire.answer();
-    assert(answer.type === "PUT");
-    assertEquals([answer.status, answer.copies], [201, 2]);
+    for (const words of [["list"], ["get", "a"], ["gc"]]) {
+      const lines: string[] = [];
+      using _ = replaceMethod(console, "error", () => (line) => void lines.push(`${line}`));
+      const port = ring.server().address.slice(ip.length + 1);
+      assertEquals(await main([...words, "--ip", ip, "--port", port]), 5);
+      assertMatch(lines.join(), /leaving the ring; ask another/);
+    }
+    assertEquals(await finishPut(wire), [201, 2]);
     await stopped;
     using other = await ring.connect(1);
     assertEquals(sha256Of((await other.ask({ type: "GET", item: "a" })).body), sha256Of(large));
+  },
+});
+
+Deno.test({
+  name: "a server that is stopping lets another one join, and stores files until it leaves",
+  ...needs("net", "read", "write"),
+  fn: async () => {
+    await using ring = await Ring.start({ size: 2, onDisk: true, server: patient });
+    const lines: string[] = [];
+    using _ = replaceMethod(console, "error", () => (line) => void lines.push(`${line}`));
+    configureLog({ verbose: false, format: "text" });
+    using stack = new DisposableStack();
+    stack.defer(() => configureLog({ verbose: false, format: "text", quiet: true }));
+    using wire = await beginPut(ring, 1);
+    const { address: previous } = ring.server(1);
+    const stopped = ring.server(1).stop();
+    // The third server has no connections from the others yet.
+    ring.servers.push(await startServer({ ip, port: 0, previous }));
+    for (const { address } of ring.servers) await untilAlive(address, 3);
+    assertEquals(await finishPut(wire), [201, 3]);
+    await stopped;
+    for (const index of [0, 2]) await untilLeft(ring, { index, address: previous });
+    assertMatch(lines.join(), /has left the ring/);
+    assertEquals(/is (suspect|dead)/.exec(lines.join()), null);
   },
 });
 
@@ -71,14 +133,7 @@ Deno.test({
     await using ring = await Ring.start({ size: 3 });
     const { address } = ring.server(1);
     await Promise.all([ring.server(1).stop(), ring.server(1).stop()]);
-    for (const server of [0, 2]) {
-      using wire = await ring.connect(server);
-      await eventually(async () => {
-        const status = await wire.ask({ type: "STATUS" });
-        if (status.type !== "STATUS") return false;
-        return status.members.find((member) => member.address === address)?.status === "left";
-      }, { what: "the others to know that it has left" });
-    }
+    for (const index of [0, 2]) await untilLeft(ring, { index, address });
   },
 });
 
