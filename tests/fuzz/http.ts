@@ -10,8 +10,8 @@ import type { Target } from "./target.ts";
 const attackersCount = 8;
 const warmUpRequests = 1000;
 
-/** How long a server may take to answer a request and close, in milliseconds. */
-const closeMsMax = 20_000;
+/** How long a server may be silent before it closes the connection, in milliseconds. One connection may get 100 answers. */
+const silenceMsMax = 45_000;
 
 /** How much of an answer is read, in bytes. */
 const answerBytesMax = 64 * 1024;
@@ -95,16 +95,20 @@ export function judge(answer: string, isRefused: boolean): string | undefined {
 async function exchange(port: number, bytes: Uint8Array): Promise<string> {
   using connection = await Deno.connect({ hostname: "127.0.0.1", port });
   let isLate = false;
-  const timer = setTimeout(() => {
-    isLate = true;
-    connection.close();
-  }, closeMsMax);
+  const startTimer = () =>
+    setTimeout(() => {
+      isLate = true;
+      connection.close();
+    }, silenceMsMax);
+  let timer = startTimer();
   let answer = "";
   try {
     const sending = send(connection, bytes);
     const buffer = new Uint8Array(answerBytesMax);
     const decoder = new TextDecoder("latin1");
     for (let count = await connection.read(buffer); count !== null;) {
+      clearTimeout(timer);
+      timer = startTimer();
       if (answer.length < answerBytesMax) answer += decoder.decode(buffer.subarray(0, count));
       count = await connection.read(buffer);
     }
@@ -112,7 +116,7 @@ async function exchange(port: number, bytes: Uint8Array): Promise<string> {
   } catch (error) {
     // A server that refuses a request may reset the connection while the client is still sending.
     if (isLate) {
-      throw new Error(`the server did not close the connection within ${closeMsMax} ms`, {
+      throw new Error(`the server was silent for ${silenceMsMax} ms, and did not close`, {
         cause: error,
       });
     }

@@ -84,6 +84,8 @@ async function idle(
   const end = performance.now() + (length === "long" ? patienceMsMax : shortMs);
   while (performance.now() < end) {
     await new Promise((resolve) => setTimeout(resolve, 1000));
+    // Only a long run needs the answer, and the table of sockets takes long to read.
+    if (drip === "" && length === "short") continue;
     if (!await isOpen(connection, port, drip)) return true;
   }
   return false;
