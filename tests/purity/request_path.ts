@@ -10,8 +10,9 @@
 import { Session } from "node:inspector/promises";
 import { Ring } from "../server/ring.ts";
 
-/** How many times each request is sent. */
-const rounds = 8;
+/** How many times each request is sent: at least, and at most while it seems to go through too many files. */
+const roundsMin = 8;
+const roundsMax = 100;
 
 /** How long to look for the functions that timers call, in milliseconds: longer than the intervals of most. */
 const idleMs = 2000;
@@ -71,7 +72,8 @@ async function callsInEveryRound(
   filesMax: number,
 ): Promise<CalledFiles> {
   let common: Map<string, string[]> | undefined;
-  for (let round = 0; round < rounds; round++) {
+  for (let round = 0; round < roundsMax; round++) {
+    if (round >= roundsMin && (common?.size ?? 0) <= filesMax) break;
     await takeCalls(session); // starts the counts again
     await send(request);
     const calls = await takeCalls(session);
