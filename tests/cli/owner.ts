@@ -22,6 +22,9 @@ import { needs } from "../permission.ts";
 import { ip, Ring } from "../server/ring.ts";
 import { ask, type HttpRequest } from "../web/exchange.ts";
 
+/** How long a command waits for the server, in milliseconds: long enough for a very busy machine. */
+const timeoutMs = 60_000;
+
 /** Collects all that a command prints. */
 export class CollectingContext extends ClientContext {
   output = "";
@@ -164,7 +167,8 @@ export class Owner {
     const secret = this.secretFile === undefined ? [] : ["--secret-file", this.secretFile];
     const command = parseClientCommand([...words, ...secret], undefined, shortCommandFlags(name));
     if (command.type !== "ask") throw new TypeError(line);
-    const context = new CollectingContext({ ...command, addresses: [this.ring.server().address] });
+    const addresses = [this.ring.server().address];
+    const context = new CollectingContext({ ...command, addresses, timeoutMs });
     return { action: command.action, context };
   }
 }

@@ -59,7 +59,7 @@ export async function waitForSameDigest(servers: readonly ServerProcess[]): Prom
   await eventually(async () => {
     const all = await Promise.all(servers.map(statusOf));
     return new Set(all.map(({ digest }) => digest)).size === 1;
-  }, { what: "the same files on all servers", withinMs: 20_000 });
+  }, { what: "the same files on all servers" });
 }
 
 async function ask<T>(

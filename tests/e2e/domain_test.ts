@@ -33,7 +33,6 @@ testOnMachine(
     assertEquals(put.code, 0, put.stderr);
     await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid to"), {
       what: "a certificate",
-      withinMs: 30_000,
     });
     const ca = await pebble.root();
     const answer = await get({ origin: webOrigin(server), ca });
@@ -67,7 +66,6 @@ testOnMachine(
       ]);
       await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid to"), {
         what: "a certificate",
-        withinMs: 30_000,
       });
       return server;
     };

@@ -39,7 +39,7 @@ testOnMachine("servers that join at once at different servers form one ring", as
   const newcomers = ["4043", "4044", "4043", "4044"].map((port) =>
     machine.spawnServer(["--prev-port", port])
   );
-  await waitForOneRing([...ring, ...newcomers], { withinMs: 20_000 });
+  await waitForOneRing([...ring, ...newcomers]);
 });
 
 testOnMachine("two servers started at the same moment get two ports", async (machine) => {
@@ -55,7 +55,7 @@ testOnMachine(
     const servers = ports.map((port, index) =>
       machine.spawnServer(["--port", port, "--prev-port", ports[(index + 1) % 3] ?? ""])
     );
-    await waitForOneRing(servers, { withinMs: 20_000 });
+    await waitForOneRing(servers);
   },
 );
 

@@ -38,7 +38,7 @@ Deno.test({
     await eventually(async () => {
       const lists = await Promise.all(ring.servers.map((_, index) => namesAt(ring, index)));
       return lists.every((names) => names === "kept,replaced");
-    }, { what: "the file to be gone everywhere", withinMs: 20_000 });
+    }, { what: "the file to be gone everywhere" });
     await Deno.remove(backup, { recursive: true });
   },
 });

@@ -21,7 +21,6 @@ Deno.test({
     }
     await eventually(() => answers(port), {
       what: "the web front to accept connections again",
-      withinMs: 20_000,
     });
     using wire = await child.connect();
     const status = await wire.ask({ type: "STATUS" });

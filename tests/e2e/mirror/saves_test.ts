@@ -58,9 +58,9 @@ testOnRing(
     );
     assertEquals(await versionsOf(first, "plan.txt"), ["of b", "of a", "first"]);
     await Promise.all([a.stop(), b.stop()]);
+    b.save({ "plan.txt": "older" });
     a.save({ "plan.txt": "newest" });
     await Deno.utime(a.path("plan.txt"), new Date(), Date.now() / 1000 + 2);
-    b.save({ "plan.txt": "older" });
     await b.start(second);
     await b.says(/put plan\.txt 5 B/);
     // The loser is told even if its mirror was not running.

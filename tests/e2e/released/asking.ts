@@ -23,7 +23,7 @@ export async function waitForSameFiles(servers: readonly ServerProcess[]): Promi
       members.filter(({ status }) => status === "alive").length === servers.length
     );
     return alive && new Set(all.map(({ digest }) => digest)).size === 1;
-  }, { what: "the same files on all servers", withinMs: 20_000 });
+  }, { what: "the same files on all servers" });
 }
 
 /** Encodes a file name for a URL. */

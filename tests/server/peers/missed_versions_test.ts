@@ -42,7 +42,7 @@ async function untilSame(ring: Ring, index: number): Promise<void> {
   await eventually(async () => {
     const isSame = (await keysAt(ring, index)).join("\n") === expected.join("\n");
     return isSame && (await versionsAt(ring, index)).keptFrom <= first;
-  }, { what: `the versions at server ${index}`, withinMs: 20_000 });
+  }, { what: `the versions at server ${index}` });
 }
 
 Deno.test({

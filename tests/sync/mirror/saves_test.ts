@@ -60,7 +60,8 @@ testAsOwner("a closed database never meets its old log in another folder", async
   owner.save({ "a/x.db": "no rows", "a/x.db-wal": "10 rows" });
   await using _ = await owner.mirror("~/a");
   await using b = await owner.mirror("~/b");
-  owner.save({ "a/x.db": "100 rows", "a/x.db-wal": undefined });
+  // In this order, a late event cannot make the database look complete while its log is still there.
+  owner.save({ "a/x.db-wal": undefined, "a/x.db": "100 rows" });
   await b.says(/got x\.db 8 B/);
   assertMatch(b.output, /deleted x\.db-wal.*got x\.db 8 B/s);
 });

@@ -142,7 +142,6 @@ Deno.test({
     // Waits for the server to close the connection first: the timeout of `receive` could be too short.
     await eventually(() => fixture.traffic.connections === 0, {
       what: "the slow client to be closed",
-      withinMs: 15_000,
     });
     assertEquals((await slow.receive()).status, 408);
     assert(await begun.isEnded());

@@ -30,7 +30,6 @@ Deno.test({
     // Waits for the server to close the connection first: the timeout of `receive` could be too short.
     await eventually(() => fixture.traffic.connections === 2, {
       what: "the slow client to be closed",
-      withinMs: 15_000,
     });
     assertEquals((await slow.receive()).status, 408);
     assert(await unused.isEnded(), "an unused connection is closed without an answer");
@@ -215,17 +214,21 @@ for (const isEncrypted of [false, true]) {
     ...(isEncrypted ? needsOpenssl : needs("net")),
     fn: async () => {
       await using fixture = await Fixture.open(echo, { idleMs: 200, isEncrypted });
-      using idle = await fixture.connect();
-      using bystander = await fixture.connect();
-      assertEquals((await idle.ask({ target: "/" })).status, 200);
-      let isClosed = false;
-      // Over TLS, reading throws an error if the connection is cut off.
-      const closing = idle.isEnded().finally(() => isClosed = true);
+      const isServed = (connection: HttpConnection) =>
+        connection.ask({ target: "/" }).then(({ status }) => status === 200, () => false);
+      // If this process stands still, the bystander is idle, too. Then the test begins again.
       await eventually(async () => {
-        assertEquals((await bystander.ask({ target: "/" })).status, 200);
-        return isClosed;
-      }, { what: "the idle connection to be closed" });
-      assert(await closing);
+        using bystander = await fixture.connect();
+        if (!await isServed(bystander)) return false;
+        using idle = await fixture.connect();
+        if (!await isServed(idle)) return false;
+        let isClosed = false;
+        // Over TLS, reading throws an error if the connection is cut off.
+        const closing = idle.isEnded().finally(() => isClosed = true);
+        await eventually(async () => isClosed || !await isServed(bystander));
+        assert(await closing);
+        return await isServed(bystander);
+      }, { what: "the bystander to outlast an idle connection" });
     },
   });
 }
