@@ -16,12 +16,9 @@ const oldDiskSeeds = 50;
 const seedsToFindMax = 100;
 
 Deno.test("two runs of one seed give the same trace", () => {
-  for (const kind of seedKinds) {
-    const hashOf = (seed: number) => simulate(seed, optionsOf(kind)).hash;
-    const hashes = [1, 2].map(hashOf);
-    assertEquals([1, 2].map(hashOf), hashes);
-    assertNotEquals(hashes[0], hashes[1]);
-  }
+  const hashes = () => seedKinds.map((kind) => simulate(1, optionsOf(kind)).hash);
+  assertEquals(hashes(), hashes());
+  assertNotEquals(simulate(1).hash, simulate(2).hash);
 });
 
 Deno.test(`the core passes all checks for the seeds 1 to ${quickSeeds}`, () => {

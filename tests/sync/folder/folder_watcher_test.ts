@@ -161,7 +161,7 @@ Deno.test("a folder is watched whose event was lost in an overflow", onDisk, asy
   await folder.scan();
   // Deno's queue has 1,024 events, and this loop keeps its reader waiting.
   for (let index = 0; index < 5000; index++) {
-    Deno.writeTextFileSync(folder.path(`${index % 2}`), "a");
+    Deno.writeTextFileSync(folder.path(`${index % 2}`), "a", { append: true });
   }
   Deno.mkdirSync(folder.path("new"));
   await eventually(() => folder.watcher.nextScanMs <= 0);
