@@ -13,13 +13,14 @@ testOnRing("an unpacked archive arrives, and a renamed folder is not sent again"
   await using b = await MirroredFolder.start(machine, "b", { server: second });
   const source = new MirroredFolder(machine, "source");
   const texts = {
-    ...manyTexts("many", 5000, "text "),
+    // More files than Deno's queue has events.
+    ...manyTexts("many", 1200, "text "),
     "many/large.txt": "large".repeat(1_000_000),
   };
   source.save(texts);
   await source.run("tar cf ../many.tar many");
   await a.run("tar xf ../many.tar");
-  await b.until(() => b.output.split("got many/").length > 5001, "all files");
+  await b.until(() => b.output.split("got many/").length > 1201, "all files");
   await b.gets(texts);
   await a.stop();
   const inodeOf = (name: string) => Deno.statSync(b.path(name)).ino;
@@ -31,8 +32,8 @@ testOnRing("an unpacked archive arrives, and a renamed folder is not sent again"
   });
   await watched.isEqual();
   await watched.run("mv many moved");
-  await b.gets({ "many": undefined, "moved/4999.txt": "text 4999" });
-  await watched.says(/5,001 put, 5,001 deleted in the ring/);
+  await b.gets({ "many": undefined, "moved/1199.txt": "text 1199" });
+  await watched.says(/1,201 put, 1,201 deleted in the ring/);
   assertEquals(await countCommands(first), before + 1);
   const requests = new Set(watched.output.match(/"type":"(PUT|PACK|CHANGE)"/g));
   assertEquals([...requests], ['"type":"CHANGE"']);
@@ -54,8 +55,12 @@ testOnRing("a checkout of git is one change, and rsync leaves no temporary files
   await a.start(first);
   await using b = await MirroredFolder.start(machine, "b", { server: second });
   await b.gets(old);
+  await a.isEqual();
   const before = await countCommands(first);
+  // On a busy machine, git may pause for longer than the mirror waits. `deletions_test.ts` has shorter pauses.
+  a.signal("SIGSTOP");
   await a.run("git checkout -q new");
+  a.signal("SIGCONT");
   await b.gets({ ...fresh, "old": undefined, ".git": undefined });
   assertEquals(await countCommands(first), before + 1);
   const copied = { ...manyTexts("both", 64, "copied "), "both/large.txt": "large".repeat(100_000) };

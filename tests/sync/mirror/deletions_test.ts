@@ -25,6 +25,30 @@ testWithMirrors(
   },
 );
 
+testWithMirrors(
+  "a checkout that deletes and writes with short pauses is one change",
+  async (mirrors) => {
+    const { owner } = mirrors;
+    const countCommands = async () =>
+      (await owner.context().ask((client) => Array.fromAsync(client.log()))).length;
+    owner.save({ ...manyTexts("a/same", 30), ...manyTexts("a/old", 10) });
+    await mirrors.pass(1000);
+    const before = await countCommands();
+    const added = ["a/one", "a/two", "a/three"].map((folder) => manyTexts(folder, 10));
+    for (const texts of [{ "a/old": undefined }, ...added]) {
+      owner.save(texts);
+      // This passes twice for `a`.
+      await mirrors.pass(100);
+    }
+    await mirrors.pass(30_000);
+    mirrors.assertTexts({
+      ...manyTexts("b/old", 10, { isGone: true }),
+      ...manyTexts("b/three", 10),
+    });
+    assertEquals(await countCommands(), before + 1);
+  },
+);
+
 testWithMirrors("a folder that is empty or gone deletes nothing in the ring", async (mirrors) => {
   const { owner, a, b } = mirrors;
   owner.save(manyTexts("a/many", 20));
