@@ -236,8 +236,10 @@ const embedded: readonly { main: string; texts: readonly string[] }[] = [
 for (const { main, texts } of embedded) {
   testBuild(`deno compile embeds ${basename(main)} and its permissions`, async (directory) => {
     const output = join(directory, "ring");
+    const [compile = "", ...words] = compileArguments({ main, output, permissions });
     const { code, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: [...compileArguments({ main, output, permissions })],
+      // `deno task check` checks the types.
+      args: [compile, "--no-check", ...words],
       cwd: dirname(main),
       // Any executable serves as the base for making the archive.
       env: { DENORT_BIN: "/bin/sh", NO_COLOR: "1" },
