@@ -167,7 +167,7 @@ export class Machine implements AsyncDisposable {
 
   #spawn(
     args: readonly string[],
-    { stdin, env, program = ringCommand(args[0]) }: {
+    { stdin, env, program = withCodeCache(ringCommand(args[0])) }: {
       stdin: "null" | "piped";
       env?: Readonly<Record<string, string>> | undefined;
       program?: readonly string[] | undefined;
@@ -410,6 +410,15 @@ export function ringCommand(command = "server"): readonly string[] {
   // As in `lib/build/network.sh`.
   const flags = [...runtimeFlags(), ...(command === "grade" ? ["--allow-run"] : [])];
   return [Deno.execPath(), "run", "--quiet", "--no-config", ...flags, bundle];
+}
+
+/**
+ * Lets a program of a test use V8's cache of compiled code, which halves the CPU time of its start. Measurements start it
+ * without, as the executable does.
+ */
+export function withCodeCache(program: readonly string[]): readonly string[] {
+  const isTest = Deno.mainModule.endsWith("_test.ts");
+  return isTest ? program.filter((word) => word !== "--no-code-cache") : program;
 }
 
 /** Sends a signal to a process. Does nothing if the process has already ended. */

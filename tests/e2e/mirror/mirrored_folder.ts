@@ -3,7 +3,13 @@ import { assert } from "@std/assert";
 import { dirname, relative } from "node:path";
 import { RingClient } from "../../../lib/client/client.ts";
 import { eventually } from "../../eventually.ts";
-import { type Machine, ringCommand, sendSignal, type ServerProcess } from "../ring_process.ts";
+import {
+  type Machine,
+  ringCommand,
+  sendSignal,
+  type ServerProcess,
+  withCodeCache,
+} from "../ring_process.ts";
 
 /** The content of each file; `undefined` deletes it. */
 export type Texts = Readonly<Record<string, string | undefined>>;
@@ -47,7 +53,7 @@ export class MirroredFolder implements AsyncDisposable {
     const { flags = [], wrapper = [], isFar = false } = this.options;
     const cwd = this.machine.path(isFar ? "far" : "");
     await Deno.mkdir(cwd, { recursive: true });
-    const [program = "", ...words] = [...wrapper, ...ringCommand("mirror")];
+    const [program = "", ...words] = [...wrapper, ...withCodeCache(ringCommand("mirror"))];
     this.#output = "";
     this.#child = new Deno.Command(program, {
       args: [...words, "mirror", relative(cwd, this.path("")), ...server.clientFlags, ...flags],

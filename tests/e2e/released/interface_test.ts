@@ -48,9 +48,9 @@ testReleases(
 
 testReleases(
   "every HTTP route, JSON field and metric of a release still exists",
-  async (machine, { program }) => {
-    const servers = await startPair(machine, program);
-    const source = await Deno.readTextFile(machine.path("ring.js"));
+  async (machine, released) => {
+    const servers = await startPair(machine, released.program);
+    const source = await Deno.readTextFile(released.source);
     // Ignores the scripts and styles of the page, which are not a public interface.
     const routes = new Set(
       [...source.matchAll(/"\/?(_ring\/[a-z.]*)"/g)].map(([, route = ""]) => route)

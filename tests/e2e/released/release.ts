@@ -12,7 +12,7 @@
  */
 import { fileURLToPath } from "node:url";
 import { runtimeFlags } from "../../../lib/build/permissions.ts";
-import type { Machine } from "../ring_process.ts";
+import { type Machine, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 
 /** The commits of the releases. */
@@ -30,6 +30,8 @@ export const releasedIp = "127.15.0.2";
 /** A released program on a machine. */
 export interface Released {
   readonly release: Release;
+  /** The path of its `ring.js`. */
+  readonly source: string;
   /** The command that runs it. */
   readonly program: readonly string[];
 }
@@ -42,8 +44,8 @@ export function testReleases(
 ): void {
   for (const release of only) {
     testOnMachine(`${name} (${release})`, async (machine) => {
-      await unpackProgram(machine, release);
-      await body(machine, { release, program: programIn(machine) });
+      const source = await sharedProgram(release);
+      await body(machine, { release, source, program: withCodeCache(commandFor(source)) });
     }, options);
   }
 }
@@ -66,8 +68,25 @@ export async function unpackData(
 
 /** Returns the command that runs `ring.js` in the directory of a machine. */
 export function programIn(machine: Machine): readonly string[] {
+  return commandFor(machine.path("ring.js"));
+}
+
+function commandFor(source: string): readonly string[] {
   const flags = [...runtimeFlags(), "--no-config", "--no-lock", "--no-npm"];
-  return [Deno.execPath(), "run", "--quiet", ...flags, machine.path("ring.js")];
+  return [Deno.execPath(), "run", "--quiet", ...flags, source];
+}
+
+/** Unpacks the program of a release to a path that is the same in all tests: Deno parses each new path again. */
+async function sharedProgram(release: Release): Promise<string> {
+  const cache = fileURLToPath(new URL("../../../.cache", import.meta.url));
+  await Deno.mkdir(cache, { recursive: true });
+  // Other tests may be reading the file.
+  const directory = await Deno.makeTempDir({ dir: cache });
+  await unpackProgram({ directory }, release);
+  const path = `${cache}/released-${release}.js`;
+  await Deno.rename(`${directory}/ring.js`, path);
+  await Deno.remove(directory);
+  return path;
 }
 
 /** Unpacks a file or folder of the archive of a release into a directory. */
