@@ -144,10 +144,12 @@ export class ConflictCopies {
 
   /** Finds a free name, or the copy that an earlier try has made. */
   async #chooseName(name: string, loser: Loser): Promise<{ copy: string; isThere: boolean }> {
-    const { tree } = this.#parts;
+    const { tree, folder, ring } = this.#parts;
     for (let number = 1; number <= numberMax; number++) {
       const copy = conflictName(name, { ...loser, number });
       const { type } = tree.look(copy);
+      // The plan may have a step for this name, such as the deletion of an earlier copy.
+      if (ring.changed.has(copy) || (type === "absent" && folder.changed.has(copy))) continue;
       const isThere = type === "file" && await hashFile(tree.pathOf(copy)) === loser.sha256;
       if (isThere || type === "absent") return { copy, isThere };
     }
