@@ -213,10 +213,8 @@ export class FolderChanges {
   async keepLateWrite(path: string, winner: FileRecord): Promise<void> {
     const remote = this.#parts.remote.another(`mirror ${this.#parts.path}`);
     const name = this.#parts.ring.localName(winner);
-    const { size, mtime } = Deno.statSync(path);
-    const modified = Math.max(0, mtime?.getTime() ?? 0);
-    const sha256 = await hashFile(path);
-    const copy = await this.#copies.keepLocal(name, { source: path, winner, sha256, modified })
+    const { size } = Deno.statSync(path);
+    const copy = await this.#copyLateWrite(path, winner)
       .catch((error) => {
         // The program is still writing, or the folder of the file has become something else.
         if (error instanceof FileChangedError) return `ring versions ${winner.name}`;
@@ -225,6 +223,30 @@ export class FolderChanges {
     const { report } = this.#parts;
     const upload = { type: "upload", name: winner.name, path, size, before: winner.stamp } as const;
     await sendAll(remote, [upload], { mode: "alone", report });
-    report.note(`${name} was changed after it was replaced; this is kept: ${copy}`);
+    report.note(lateWriteText(name, copy));
   }
+
+  /** Keeps the late writes at the end of the mirror. They become only copies: the end does not wait for the ring. */
+  async keepLateWritesHere(): Promise<void> {
+    const { writer, ring, notes } = this.#parts;
+    for (const [path, winner] of writer.findLateWrites()) {
+      const name = ring.localName(winner);
+      try {
+        notes.note(lateWriteText(name, await this.#copyLateWrite(path, winner)));
+      } catch (error) {
+        notes.noteFailure(name, error);
+      }
+    }
+  }
+
+  async #copyLateWrite(path: string, winner: FileRecord): Promise<string> {
+    const name = this.#parts.ring.localName(winner);
+    const modified = Math.max(0, Deno.statSync(path).mtime?.getTime() ?? 0);
+    const sha256 = await hashFile(path);
+    return await this.#copies.keepLocal(name, { source: path, winner, sha256, modified });
+  }
+}
+
+function lateWriteText(name: string, copy: string): string {
+  return `${name} was changed after it was replaced; this is kept: ${copy}`;
 }

@@ -212,11 +212,21 @@ export class FolderWriter {
       this.#replaced.delete(path);
       this.#keepReplaced(path, { record, facts });
       if (exists(path)) {
-        const { size, modified } = factsOf(Deno.statSync(path));
-        if (size !== facts.size || modified !== facts.modified) await keep(path, record);
+        if (isWritten(path, facts)) await keep(path, record);
         Deno.removeSync(path);
       }
       this.#replaced.delete(path);
     }
   }
+
+  /** The replaced files that a program has written to so far, by their paths. The next start removes them. */
+  findLateWrites(): readonly (readonly [path: string, record: FileRecord])[] {
+    return [...this.#replaced].filter(([path, { facts }]) => exists(path) && isWritten(path, facts))
+      .map(([path, { record }]) => [path, record]);
+  }
+}
+
+function isWritten(path: string, before: FileFacts): boolean {
+  const { size, modified } = factsOf(Deno.statSync(path));
+  return size !== before.size || modified !== before.modified;
 }

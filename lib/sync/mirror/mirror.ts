@@ -122,8 +122,9 @@ export class Mirror {
     await following;
   }
 
-  /** Saves what was done so far. */
+  /** Saves what was done so far, at the end of the mirror. */
   async save(): Promise<void> {
+    await this.#folderChanges.keepLateWritesHere();
     await this.#books.save();
   }
 

@@ -7,6 +7,7 @@ import {
 import { isFromGuest } from "../../../lib/protocol/records/guest_files.ts";
 import { conflictName } from "../../../lib/sync/mirror/conflict_copies.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { testWithMirrors } from "./played_mirrors.ts";
 
 Deno.test("a copy is named by machine and date, fits on a disk, and is left out only by sites", () => {
   const modified = new Date(2026, 11, 19, 14, 30).getTime();
@@ -68,4 +69,16 @@ testAsOwner("the copy of a guest's file stays a guest's", async (owner) => {
   assertEquals(textsIn(owner, "docs"), ["of a guest", "mine"]);
   const [copy] = await owner.context().ask((client) => Array.fromAsync(client.list("docs/a (")));
   assert(copy !== undefined && isFromGuest(copy));
+});
+
+testWithMirrors("a write into a replaced file is kept when the mirror ends", async (mirrors) => {
+  const { owner, b } = mirrors;
+  owner.save({ "a/text.txt": "one" });
+  await mirrors.pass(1000);
+  using late = Deno.openSync(owner.path("b/text.txt"), { append: true });
+  owner.save({ "a/text.txt": "two" });
+  await mirrors.pass(1000);
+  late.writeSync(new TextEncoder().encode(" and more"));
+  await b.stop();
+  assertEquals(textsIn(owner, "b"), ["one and more", "two"]);
 });
