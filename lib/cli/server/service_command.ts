@@ -43,6 +43,9 @@ To keep a folder equal with the ring while you are logged in, with flags of \`ri
 /** The path of the program, if it does not know its own. */
 const programDefault = "/usr/local/bin/ring";
 
+/** The file with the variables of a service that other users must not read. Everybody can read a unit. */
+const variablesFile = "/etc/ring.env";
+
 /** Only privileged programs can listen on lower ports. */
 const unprivilegedPortMin = 1024;
 
@@ -79,6 +82,12 @@ export async function runService(args: readonly string[]): Promise<ExitCode> {
       user: basename(Deno.env.get("HOME") ?? "") || "nobody",
     });
     await printText(text);
+    if (text.includes(" --notify ")) {
+      printNote(
+        "All users of this machine can read the webhook's URL in the unit. To hide it, leave out " +
+          `--notify, and write RING_NOTIFY=URL into ${variablesFile}, with chmod 600`,
+      );
+    }
     const privatePart = Deno.build.os === "linux" ? privatePartOf(program) : undefined;
     if (privatePart !== undefined) {
       printNote(
@@ -163,6 +172,8 @@ export function wordsOf(
 
 function systemdUnit({ words, dataFolder, logFolder, needsPrivilege }: Service): string {
   const directory = dataFolder === undefined ? undefined : quoteWord(dataFolder);
+  // Without its disk, the server would begin an empty ring in the folder below the mount point.
+  const mounts = directory === undefined ? "" : `RequiresMountsFor=${directory}\n`;
   const lines = [
     // The plus sign lets systemd create the folder as root.
     ...(directory === undefined ? [] : [
@@ -185,12 +196,13 @@ Description=ring server: a web server that keeps a copy of every file of its rin
 After=network-online.target
 Wants=network-online.target
 StartLimitIntervalSec=0
-
+${mounts}
 [Service]
 User=ring
 StateDirectory=ring
 CacheDirectory=ring
 Environment=XDG_CACHE_HOME=/var/cache
+EnvironmentFile=-${variablesFile}
 WorkingDirectory=${serviceFolderOf("linux")}
 ExecStart=${words.map(quoteWord).join(" ")}
 ExecReload=/bin/kill -HUP $MAINPID

@@ -79,6 +79,12 @@ Deno.test("a service can use a port below 1024, and write to its data folder", (
   );
 });
 
+Deno.test("a service waits for the disk of its data folder, and reads variables from a file", () => {
+  const [head = "", service = ""] = unitOf(["--data", "/mnt/my disk/ring"]).split("[Service]");
+  assertEquals(valueOf(head, "RequiresMountsFor"), '"/mnt/my disk/ring"');
+  assertEquals(valueOf(service, "EnvironmentFile"), "-/etc/ring.env");
+});
+
 Deno.test("on macOS the service is described by a property list for launchd", () => {
   const listOf = (args: readonly string[]) =>
     serviceUnit(args, { ...place, os: "darwin", user: "ada", variables: () => undefined });
