@@ -47,6 +47,13 @@ const roundsMax = 5;
 /** Only the owner has access to a new backup: it also has the private files. */
 const folderMode = 0o700;
 
+/** The folders that Linux, macOS and Windows create at the top of an empty disk. */
+const newDiskFolders: ReadonlySet<string> = new Set([
+  "lost+found",
+  ...[".fseventsd", ".Spotlight-V100", ".Trashes"],
+  ...["System Volume Information", "$RECYCLE.BIN"],
+]);
+
 /** Collects the files that were fetched, and those that have failed. */
 export interface BackupTally {
   readonly files: Record<string, unknown>[];
@@ -83,7 +90,7 @@ export async function makeBackup(
   await makeFolder(folder);
   using _lock = lockFolder(folder);
   const backup = new Backup(context, {
-    folder: keep === undefined ? folder : await beginBackup(folder),
+    folder: keep === undefined ? folder : await beginBackup(folder, context),
     tally,
   });
   const result = await backup.update({ yes });
@@ -166,6 +173,7 @@ class Backup {
   /** Begins a backup in an empty folder. */
   async #begin(): Promise<readonly BackedFile[]> {
     for (const { name } of Deno.readDirSync(this.#folder)) {
+      if (newDiskFolders.has(name)) continue;
       const hint = listBackups(this.#folder).length === 0
         ? "use a new folder"
         : "to go on with the backups in it, add --keep";

@@ -8,17 +8,22 @@
  * ```
  *
  * Each folder has all files. Those that have not changed are hard links to the same file, and take no more room, as with
- * `rsync --link-dest`. So a file in a backup is never changed, only replaced.
+ * `rsync --link-dest`. So a file in a backup is never changed, only replaced. On a disk without hard links, each backup
+ * downloads all files.
  */
 import { dirname, join } from "node:path";
 import { logger } from "../../log.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { LocalError, localFailure } from "../local_error.ts";
-import { backupListName, readBackupList } from "./backup_list.ts";
+import type { Report } from "../report.ts";
+import { backupListName, readBackupList, writeBackupList } from "./backup_list.ts";
 
 const log = logger("client");
 
 const incompleteName = "incomplete";
+
+/** The folder in which hard links are tried. */
+const probeName = ".ringlinks";
 
 const backupNames = /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/;
 
@@ -37,9 +42,9 @@ export function listBackups(folder: string): readonly string[] {
 /**
  * Returns the folder for the next backup, with the files of the last one. If a backup was interrupted, it goes on there.
  *
- * @throws {LocalError} If the disk has no hard links, or the folder itself is a backup.
+ * @throws {LocalError} If the folder itself is a backup.
  */
-export async function beginBackup(folder: string): Promise<string> {
+export async function beginBackup(folder: string, report: Pick<Report, "note">): Promise<string> {
   if (await readBackupList(folder) !== undefined) {
     throw new LocalError(
       `Cannot keep earlier backups in ${quoteText(folder)}: it is a backup without --keep; use ` +
@@ -53,8 +58,17 @@ export async function beginBackup(folder: string): Promise<string> {
   if (!isBegun) removeFolder(incomplete);
   Deno.mkdirSync(incomplete, { recursive: true });
   closeFolder(incomplete);
+  const canLink = hasHardLinks(folder);
+  if (!canLink) {
+    report.note(
+      `The disk with ${quoteText(folder)} has no hard links, so each backup downloads all files, ` +
+        "and takes their full room",
+    );
+  }
   if (isBegun) return incomplete;
   const files = await readBackupList(last) ?? [];
+  // The list alone still shows whether the ring has lost most of its files.
+  if (!canLink) return await writeBackupList(incomplete, files).then(() => incomplete);
   const paths = files.filter(({ text }) => text === undefined).map(({ path }) => path);
   const folders = new Set<string>();
   for (const path of [...paths, backupListName]) {
@@ -66,10 +80,27 @@ export async function beginBackup(folder: string): Promise<string> {
     } catch (error) {
       // Somebody has deleted it from the last backup.
       if (error instanceof Deno.errors.NotFound) continue;
-      throw localFailure(error, `keep earlier backups, which needs a disk with hard links`);
+      throw localFailure(error, `link ${quoteText(join(last, path))} into the next backup`);
     }
   }
   return incomplete;
+}
+
+/** Tries to make a hard link in a folder. FAT and many network drives cannot. */
+function hasHardLinks(folder: string): boolean {
+  const probe = join(folder, probeName);
+  removeFolder(probe);
+  try {
+    Deno.mkdirSync(probe);
+    Deno.writeTextFileSync(join(probe, "file"), "");
+    Deno.linkSync(join(probe, "file"), join(probe, "link"));
+    return true;
+  } catch (error) {
+    log.debug(() => `cannot make a hard link in ${folder}: ${error}`);
+    return false;
+  } finally {
+    removeFolder(probe);
+  }
 }
 
 /** Lets only its owner open the folder of a backup, which also has the private files. Call it before the first file. */

@@ -1,5 +1,6 @@
 /** `ring backup`, and the other users of its machine. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
+import { replaceMethod } from "../../server/double.ts";
 import { testAsOwner } from "../owner.ts";
 
 testAsOwner("only its owner can open a backup in a folder that existed", async (owner) => {
@@ -25,4 +26,27 @@ testAsOwner("a new backup is kept after the clock was set back", async (owner) =
     .sort();
   assertEquals(others, later.slice(1));
   assertEquals(Deno.readTextFileSync(owner.path(`many/${made}/a.txt`)), "a");
+});
+
+testAsOwner("--keep works every night on a disk without hard links, and says so", async (owner) => {
+  using _ = replaceMethod(Deno, "linkSync", () => () => {
+    throw new Error("Function not implemented (os error 38)");
+  });
+  owner.save({ "a.txt": "a" });
+  await owner.run("put ~/a.txt");
+  for (let night = 0; night < 3; night++) {
+    const { exitCode, output } = await owner.run("backup ~/share --keep 2");
+    assertEquals(exitCode, 0);
+    assertMatch(output, /has no hard links, so each backup downloads all files/);
+  }
+  const kept = Array.from(Deno.readDirSync(owner.path("share")), ({ name }) => `share/${name}`);
+  assertEquals(kept.map((name) => Deno.readTextFileSync(owner.path(`${name}/a.txt`))), ["a", "a"]);
+});
+
+testAsOwner("a backup can be at the top of a new disk", async (owner) => {
+  Deno.mkdirSync(owner.path("disk/lost+found"), { recursive: true });
+  owner.save({ "a.txt": "a" });
+  await owner.run("put ~/a.txt");
+  assertEquals((await owner.run("backup ~/disk")).exitCode, 0);
+  assertEquals(Deno.readTextFileSync(owner.path("disk/a.txt")), "a");
 });
