@@ -7,10 +7,30 @@ const executablePath = "/usr/bin/chromium";
 
 const windowsLookVariable = "__IS_WSL_TEST__";
 
+/**
+ * The parts of Chromium's window that are web pages themselves. No test sees them, and each new profile would load them,
+ * which takes several times as long as the page under test.
+ */
+const windowFeatures = [
+  "WebUIOmniboxPopup",
+  "WebUIOmniboxAimPopup",
+  "PreloadTopChromeWebUI",
+  "InitialWebUI",
+];
+
+/** The features that Playwright 1.65 disables in Chromium on Linux. A second `--disable-features` replaces its list. */
+const playwrightFeatures = [
+  ...["AvoidUnnecessaryBeforeUnloadCheckSync", "DestroyProfileOnBrowserClose", "HttpsUpgrades"],
+  ...["HttpsFirstBalancedModeAutoEnable", "LensOverlay", "MediaRouter", "PaintHolding"],
+  ...["ThirdPartyStoragePartitioning", "AvoidCorsURLLoaderRestartOnRedirect", "OptimizationHints"],
+  ...["NetworkTimeServiceQuerying", "AimEnabled", "PreconnectToSearch"],
+];
+
 /** Disables the browser's own background requests: the tests check which servers the page contacts. */
 const args = [
   ...["--disable-gpu", "--disable-quic", "--no-first-run"],
   ...["--disable-background-networking", "--disable-component-update", "--disable-sync"],
+  `--disable-features=${[...playwrightFeatures, ...windowFeatures].join()}`,
 ];
 
 /** Options in the definition of a test that needs the browser. */
