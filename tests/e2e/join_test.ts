@@ -5,7 +5,7 @@ import { pageRecordsMax } from "../../lib/ring/file_record.ts";
 import type { StatusAnswer } from "../../lib/ring/request.ts";
 import { eventually } from "../eventually.ts";
 import { residentMiB } from "./process_cost.ts";
-import type { ServerProcess } from "./ring_process.ts";
+import { ringCommand, type ServerProcess } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
 
 const largeMiB = 192;
@@ -15,14 +15,16 @@ const memoryMiBMax = 192;
 testOnMachine(
   "a server that joins a ring with large files needs little memory",
   async (machine) => {
-    const first = await machine.startServer();
+    // With the flags of the executable.
+    const options = { program: ringCommand() };
+    const first = await machine.startServer([], options);
     {
       using file = await Deno.create(machine.path("large"));
       await file.truncate(largeMiB * 2 ** 20);
     }
     const put = await first.runClient(["--put", "large"]);
     assertEquals(put.code, 0, put.stderr);
-    const second = await machine.startServer(["--prev-port", `${first.port}`]);
+    const second = await machine.startServer(["--prev-port", `${first.port}`], options);
     await untilAlive(second);
     assertEquals((await statusOf(second)).bytes, largeMiB * 2 ** 20);
     for (const server of [first, second]) {
