@@ -9,6 +9,7 @@
  * locks and limits hold for both.
  */
 import { Buffer } from "node:buffer";
+import { unescape } from "node:querystring";
 import { storedFieldNames } from "../../protocol/records/facts.ts";
 import { encodeReference } from "../../protocol/records/name.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
@@ -99,9 +100,9 @@ async function readFields(reader: FormReader): Promise<Fields> {
   await reader.readText(reader.delimiter, left);
   for (;;) {
     const head = await reader.readText(endOfHead, left);
-    const [, name = ""] = /;\s*name="([^"]*)"/i.exec(head) ?? [];
+    const name = parameterIn(head, "name") ?? "";
     if (name.toLowerCase() === "file") {
-      const [, path = ""] = /;\s*filename="([^"]*)"/i.exec(head) ?? [];
+      const path = encodedFileNameIn(head) ?? parameterIn(head, "filename") ?? "";
       const fileName = path.replace(/^.*[/\\]/s, "");
       return new Map(
         fields.entries().map((
@@ -113,6 +114,19 @@ async function readFields(reader: FormReader): Promise<Fields> {
     left -= head.length + text.length;
     fields.set(name.toLowerCase(), text);
   }
+}
+
+/** A parameter in the header of a part. Browsers put it in quotes, and .NET only if it needs them. */
+function parameterIn(head: string, name: string): string | undefined {
+  const parameters = head.matchAll(/;\s*([\w*-]+)=(?:"([^"]*)"|([^;\s]*))/g);
+  const [, , quoted, plain] = parameters.find(([, key]) => key?.toLowerCase() === name) ?? [];
+  return quoted ?? plain;
+}
+
+/** The name in `filename*` (RFC 8187). .NET writes a name with accents only there in a readable form. */
+function encodedFileNameIn(head: string): string | undefined {
+  const [, encoded] = /^utf-8'[^']*'(.+)/i.exec(parameterIn(head, "filename*") ?? "") ?? [];
+  return encoded && unescape(encoded);
 }
 
 /** The content of the file. Fields after it are ignored. */

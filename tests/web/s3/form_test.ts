@@ -89,6 +89,24 @@ testWithNet("a web page uploads a file that a signed policy allows", async () =>
   }
 });
 
+testWithNet("a form may have names without quotes, as .NET sends them", async () => {
+  await using ring = await startS3Ring();
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/photos" });
+  const policy = policyOf([free, credential]);
+  const form = formOf(sign({ "key": "anna/${filename}" }, { policy, version: 4 }));
+  const names = [
+    ["filename=a.txt", "a.txt"],
+    [`filename="=?utf-8?B?w7YudHh0?="; filename*=utf-8''%C3%B6.txt`, "%C3%B6.txt"],
+  ] as const;
+  for (const [parameters, stored] of names) {
+    const body = form.body.replace('filename="a.png"', parameters)
+      .replace(/ name="([^"]*)"/g, " name=$1");
+    assertEquals((await ask(portOf(ring), { ...form, body })).status, 204);
+    assertEquals((await s3(`/photos/anna/${stored}`)).text, "content");
+  }
+});
+
 testWithNet("the answer to a form is a status, XML, or another page", async () => {
   await using ring = await startS3Ring();
   await clientOf(ring)({ method: "PUT", target: "/photos" });
