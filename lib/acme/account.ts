@@ -8,6 +8,7 @@
 import { Buffer } from "node:buffer";
 import { createHash, sign } from "node:crypto";
 import type { DerivedKey } from "../certificate/certificate.ts";
+import { fetchFailureText } from "./fetch_failure.ts";
 
 /** How often a request is repeated because its nonce was rejected. */
 const triesMax = 20;
@@ -183,7 +184,9 @@ export async function request(
 ): Promise<RawAnswer> {
   const response = await fetch(url, { ...init, client, redirect: "error" }).catch((cause) => {
     if (cause instanceof Deno.errors.NotCapable) throw cause;
-    throw new AcmeError(`Cannot reach ${new URL(url).host}: ${reasonOf(cause)}`, {}, { cause });
+    throw new AcmeError(`Cannot reach ${new URL(url).host}: ${fetchFailureText(cause)}`, {}, {
+      cause,
+    });
   });
   const text = await readText(response, url);
   const retryAfterMs = parseRetryAfter(response.headers.get("Retry-After"));
@@ -253,12 +256,6 @@ async function readText(response: Response, url: string): Promise<string> {
     }
   }
   return text;
-}
-
-/** The message of the innermost cause. The message of `fetch` itself only says that the request failed. */
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? reasonOf(error.cause) : error.message;
 }
 
 /** The certificate authority has not issued a certificate; the message says why. */

@@ -4,6 +4,7 @@
  * The URL shows which program it is. Each program has its own escapes for plain text: otherwise the name of a machine
  * could mention everybody in a chat.
  */
+import { fetchFailureText } from "../../acme/fetch_failure.ts";
 import type { Part, State } from "../../page/state.js";
 import { printable } from "../../protocol/records/name.ts";
 
@@ -70,6 +71,8 @@ export async function postMessage(url: URL, message: Message, signal: AbortSigna
     // Does not follow redirects: a POST could become a GET.
     redirect: "manual",
     signal: AbortSignal.any([signal, AbortSignal.timeout(answerMsMax)]),
+  }).catch((cause) => {
+    throw new Error(fetchFailureText(cause), { cause });
   });
   await response.body?.cancel();
   if (!response.ok) throw new Error(`it answered with status ${response.status}`);

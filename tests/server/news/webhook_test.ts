@@ -1,6 +1,8 @@
-/** Message formats of webhooks. These tests send nothing. */
-import { assertEquals, assertStringIncludes } from "@std/assert";
-import { formatFor, type Message } from "../../../lib/server/news/webhook.ts";
+/** Message formats of webhooks. Nothing arrives anywhere. */
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { formatFor, type Message, postMessage } from "../../../lib/server/news/webhook.ts";
+import { freePort } from "../../free_port.ts";
+import { testWithNet } from "../../permission.ts";
 
 const message: Message = {
   states: [{
@@ -97,4 +99,12 @@ Deno.test("a long message is cut before its signature, to what Discord accepts",
   const long = { ...message, states: [{ tone: "warn", title: "a", why }] } as const;
   const { content } = jsonFor("https://discord.com/api/webhooks/1/a", long);
   assertEquals([content.length < 2000, content.endsWith("…\n\nSent by a")], [true, true]);
+});
+
+testWithNet("the error of a webhook has the reason, and not the token", async () => {
+  const ip = "127.0.77.1";
+  const url = new URL(`http://${ip}:${freePort(ip)}/message?token=hidden`);
+  const sending = postMessage(url, message, new AbortController().signal);
+  const error = await assertRejects(() => sending, Error, "refused");
+  assert(!error.message.includes("hidden"), error.message);
 });
