@@ -33,6 +33,8 @@ export interface RemoteOptions {
   readonly readOptions: () => Promise<ConnectOptions>;
   /** Returns the advice for the user if none of so many servers answers. */
   readonly hintFor?: (serverCount: number) => string | undefined;
+  /** Gets the addresses of all servers: at the first connection, and whenever {@linkcode Remote.noteServers} is called. */
+  readonly onServers?: (addresses: readonly Address[]) => void;
 }
 
 /** Options of {@linkcode Remote.each}. */
@@ -50,6 +52,7 @@ export class Remote {
   #connectOptions: Promise<ConnectOptions> | undefined;
   #command: Required<InCommand> | undefined;
   #answering: Address | undefined;
+  #hasAskedForServers = false;
   /** How many calls of {@linkcode keepConnection} are in force. */
   #keepers = 0;
   /** The connection for the next request, and since when it is unused. */
@@ -83,6 +86,7 @@ export class Remote {
   another(what: string): Remote {
     const remote = new Remote({ ...this.#options, answering: this.#answering });
     remote.#connectOptions = this.connectOptions();
+    remote.#hasAskedForServers = true;
     remote.remark = (text) => this.remark(text);
     remote.beginCommand(what);
     return remote;
@@ -91,6 +95,19 @@ export class Remote {
   /** Uses the servers at these addresses from now on, all of one ring: if one fails, another one answers. */
   useServers(addresses: readonly Address[]): void {
     this.#options = { ...this.#options, addresses: [...new Set(addresses)] };
+  }
+
+  /** Passes on the servers that a status names, so that later commands know them. */
+  noteServers({ members }: StatusAnswer): void {
+    this.#options.onServers?.(members.map(({ address }) => address));
+  }
+
+  /** Asks for the servers ahead of the first request. That request does not wait for the answer. */
+  #askForServers(client: RingClient): void {
+    if (this.#hasAskedForServers || this.#options.onServers === undefined) return;
+    this.#hasAskedForServers = true;
+    // If the connection fails, the first request reports it.
+    client.status().then((status) => this.noteServers(status), () => {});
   }
 
   /** Uses another ring from now on. */
@@ -168,6 +185,7 @@ export class Remote {
         this.remark(`${preferred} does not answer, using ${address}`);
       }
       this.#answering = address;
+      this.#askForServers(client);
       return client;
     } catch (error) {
       if (!(error instanceof RingError && error.kind === "unavailable")) throw error;

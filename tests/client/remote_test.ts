@@ -24,6 +24,20 @@ testAsOwner("the requests of a sync of two files share their connections", async
   assert(wire.connections < 3, `${wire.connections} connections`);
 });
 
+testWithNet("Remote: learns the servers once, along with any request", async () => {
+  await using ring = await Ring.start({ size: 2 });
+  const learned: (readonly string[])[] = [];
+  const remote = new Remote({
+    addresses: [ring.server(0).address],
+    readOptions: () => Promise.resolve({ timeoutMs: 20_000 }),
+    onServers: (addresses) => learned.push(addresses.toSorted()),
+  });
+  for (const one of [remote, remote, remote.another("list")]) {
+    await one.ask((client) => Array.fromAsync(client.list()));
+  }
+  assertEquals(learned, [[ring.server(0).address, ring.server(1).address].sort()]);
+});
+
 testRemote("a connection is not kept after an error, nor for another command", async (remote) => {
   const connection = () => remote.ask((client) => Promise.resolve(client));
   assert((await connection()).closed);

@@ -11,7 +11,7 @@ import type { ExitCode } from "../errors.ts";
 import { describeFailure } from "../failure.ts";
 import type { ClientOptions } from "../flags/client_flags.ts";
 import { OutputClosedError, printLine, printNote } from "../output.ts";
-import type { FoundRing, JoinedRing } from "./find_ring.ts";
+import { type FoundRing, type JoinedRing, JoinedRings } from "./find_ring.ts";
 import { ProgressBar } from "./progress.ts";
 
 /** The result of an action. */
@@ -136,6 +136,7 @@ function remoteOptionsOf(options: ClientOptions & FoundRing): RemoteOptions {
     ...{ addresses, isJoined: joined !== undefined, answering: joined?.answering },
     readOptions: () => readConnectOptions(options),
     hintFor: (serverCount) => hintFor(serverCount, options),
+    ...(joined && { onServers: (servers) => JoinedRings.ofUser().noteServers(joined, servers) }),
   };
 }
 

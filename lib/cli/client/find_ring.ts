@@ -178,6 +178,21 @@ export class JoinedRings {
     return path;
   }
 
+  /** Notes the servers that a ring has now: the one in the invitation may be replaced. It is no error if that fails. */
+  noteServers({ secret }: Pick<JoinedRing, "secret">, servers: readonly Address[]): void {
+    try {
+      // A mirror runs for months, and the user may have joined this ring again, or removed its file.
+      const ring = this.read().find((other) => fileOf(other) === fileOf({ secret }));
+      if (ring === undefined || servers.length === 0) return;
+      const addresses = withFirst(ring.addresses[0] ?? "", servers);
+      if (addresses.join() !== ring.addresses.join()) this.write({ ...ring, addresses });
+    } catch (error) {
+      if (!(error instanceof LocalError || error instanceof Deno.errors.PermissionDenied)) {
+        throw error;
+      }
+    }
+  }
+
   /** Notes which server answers, for the commands of the next minutes. It is no error if that cannot be written. */
   noteAnswering(ring: JoinedRing, address: Address): void {
     try {
@@ -237,19 +252,6 @@ export async function joinRing(
     return { exitCode: exitCode.done, json: { command: "join", address, path } };
   } finally {
     client.close();
-  }
-}
-
-/**
- * Updates the addresses of a joined ring after `ring status`, as the server in the invitation may be removed
- * one day.
- */
-export function updateAddresses({ joined }: FoundRing, { json: { members } }: Outcome): void {
-  if (joined === undefined || !Array.isArray(members)) return;
-  const [first = ""] = joined.addresses;
-  const addresses = withFirst(first, members.map(({ address }) => String(address)));
-  if (addresses.join() !== joined.addresses.join()) {
-    JoinedRings.ofUser().write({ ...joined, addresses });
   }
 }
 

@@ -223,6 +223,7 @@ export class MirroredRing {
     const live = status.members.filter(({ status }) => status === "alive");
     // A server that is away may be the only one later.
     const addresses = [...live, ...status.members].map(({ address }) => address);
+    this.#remote.noteServers(status);
     this.#remote.useServers([client.address, ...addresses]);
   }
 

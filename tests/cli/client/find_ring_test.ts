@@ -11,6 +11,7 @@ import { readServiceSettings, saveSettings } from "../../../lib/cli/server/serve
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { openDiskStore } from "../../../lib/storage/disk_store.ts";
 import { needs } from "../../permission.ts";
+import { testInDirectory } from "../../storage/in_directory.ts";
 
 const [kept, last, earlier] = ["kept", "last", "earlier"].map((name) => `the-secret-of-${name}`);
 const loopback = ["127.0.1.1:4043", "127.0.0.1:4043"];
@@ -224,6 +225,17 @@ Deno.test({
       await Deno.remove(home, { recursive: true });
     }
   },
+});
+
+testInDirectory("a joined ring gets the servers that a command has seen", (home) => {
+  const rings = new JoinedRings({ home });
+  const [first = ""] = one.addresses;
+  rings.noteServers(one, ["10.9.9.9:4043"]);
+  assertEquals(rings.read(), []);
+  rings.write(one);
+  rings.noteServers(one, ["10.9.9.9:4043", first]);
+  rings.noteServers(one, []);
+  assertEquals(rings.read().map(({ addresses }) => addresses), [[first, "10.9.9.9:4043"]]);
 });
 
 Deno.test("without a home folder no joined rings are found or saved", () => {
