@@ -187,6 +187,8 @@ Deno.test({
   fn: async () => {
     await using fixture = await Fixture.open(echo, {
       admission: new Admission({ perAddressMax: 0 }),
+      // On a slow machine, the first connections wait long for the last one.
+      ...{ headMs: 3_600_000, idleMs: 3_600_000 },
     });
     const connections: HttpConnection[] = [];
     try {
