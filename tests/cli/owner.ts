@@ -49,6 +49,8 @@ export interface RunningMirror extends AsyncDisposable {
 export class Owner {
   /** The file of `--secret-file`; `undefined` in a ring without a secret. */
   secretFile: string | undefined;
+  /** Where the commands connect, if not to the first server. */
+  address: string | undefined;
 
   constructor(readonly ring: Ring, readonly home: string, readonly secret: Secret | undefined) {
     if (secret === undefined) return;
@@ -167,7 +169,7 @@ export class Owner {
     const secret = this.secretFile === undefined ? [] : ["--secret-file", this.secretFile];
     const command = parseClientCommand([...words, ...secret], undefined, shortCommandFlags(name));
     if (command.type !== "ask") throw new TypeError(line);
-    const addresses = [this.ring.server().address];
+    const addresses = [this.address ?? this.ring.server().address];
     const context = new CollectingContext({ ...command, addresses, timeoutMs });
     return { action: command.action, context };
   }

@@ -21,6 +21,7 @@ export function statusForGuest(status: StatusAnswer, key: Key): StatusAnswer {
     members: members.filter((member) => member.id === id).map(withoutAddress),
     // The page warns before it deletes files in a bucket.
     mounts: mounts.filter((folder) => key.mayRead(folder) || key.leadsFrom(folder)),
+    ...(status.pieces && { pieces: true }),
     ...(readOnly && { readOnly }),
     ...(undoBytes !== undefined && { undoBytes }),
     ...(isPrivate && { isPrivate }),

@@ -72,6 +72,7 @@ import {
   inCommand,
   requestReaders as historyRequests,
 } from "./history_messages.ts";
+import { pieceAnswers, pieceRequests, readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { isServerName, serverNameRule } from "./server_name.ts";
 
@@ -341,7 +342,11 @@ const readList: Reader<ClientRequest> = (value, at) => {
 
 const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | FetchMessage>>([
   ...historyRequests,
-  ["GET", objectOf({ type: oneOf(["GET"]), item: readName }, { stamp: readStamp })],
+  ...pieceRequests,
+  [
+    "GET",
+    objectOf({ type: oneOf(["GET"]), item: readName }, { stamp: readStamp, brief: readTrue }),
+  ],
   [
     "PUT",
     objectOf(
@@ -356,6 +361,8 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
         mirrored: readTrue,
         series: readSeries,
         before: readStamp,
+        transfer: readDigest,
+        patch: readPatch,
         ...inCommand,
       },
     ),
@@ -403,7 +410,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
       upload: readLabel,
       visited: listOf(readId, membersMax),
       size: readBodySize,
-    }),
+    }, { label: readDigest }),
   ],
   ["FETCH", objectOf({ type: oneOf(["FETCH"]), sha256: readDigest }, { offset: readCount })],
 ]);
@@ -440,7 +447,7 @@ const readDamagedNames = listOf(textUpTo(nameBytesMax), verifyNamesMax);
 /** The answer to a successful GET. The file follows as the body. */
 const readFound = objectOf(
   { type: oneOf(["GET"]), ...fileFields, status: oneOf([200]), size: readBodySize },
-  fileOptions,
+  { ...fileOptions, length: readCount },
 );
 const readNotFound = objectOf({ type: oneOf(["GET"]), ...fileFields }, fileOptions);
 const readGetStatus = objectOf({ status: readStatus });
@@ -470,6 +477,7 @@ const readFetchAnswer: Reader<FetchAnswer> = (value, at) =>
 
 const answerReaders = new Map<string, Reader<ClientAnswer>>([
   ...historyAnswers,
+  ...pieceAnswers,
   [
     "GET",
     (value, at) =>
@@ -541,6 +549,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
       namesObjects: readTrue,
       mirrors: readTrue,
       packs: readTrue,
+      pieces: readTrue,
       deployed: emptyOr(readStamp),
       mounts: readMounts,
       mirrorDigest: readDigest,
@@ -672,6 +681,7 @@ function checkBody(message: Incoming | Reply | ClientAnswer, size: number): void
     case "BODY":
       return;
     case "GET":
+    case "READ":
     case "FETCH":
       if ("status" in message && message.status === 200) return;
       break;
@@ -743,7 +753,7 @@ export function encodeRequest(request: ClientRequest | BodyMessage | FetchMessag
 }
 
 /**
- * Encodes an answer. The caller sends the body of a successful GET or FETCH after it. Other answers have no `size`, as
+ * Encodes an answer. The caller sends the body of a successful GET, READ or FETCH after it. Other answers have no `size`, as
  * that would announce a body.
  */
 export function encodeAnswer(answer: ClientAnswer | FetchAnswer): Uint8Array {
@@ -753,5 +763,5 @@ export function encodeAnswer(answer: ClientAnswer | FetchAnswer): Uint8Array {
 }
 
 function hasBody(answer: ClientAnswer | FetchAnswer): boolean {
-  return answer.status === 200 && (answer.type === "GET" || answer.type === "FETCH");
+  return answer.status === 200 && ["GET", "READ", "FETCH"].includes(answer.type);
 }

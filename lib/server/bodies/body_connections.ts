@@ -54,6 +54,12 @@ export class BodyConnection implements Disposable {
     return this.#next;
   }
 
+  /** Receives the answer to the next of several requests in one use. */
+  receiveNext(): Promise<Received | undefined> {
+    if (this.#isAsked) this.#next = this.#listen();
+    return this.receive();
+  }
+
   /** Prepares the connection for the next use. */
   reset(): void {
     this.connection.stallMs = stallMs;

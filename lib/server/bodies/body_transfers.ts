@@ -8,12 +8,19 @@
  *
  * If a transfer is interrupted, this server keeps the received part for a while (`partial_bodies.ts`), and asks another
  * source for the rest. If the client has interrupted its upload, there will be no record: this server sends an empty
- * body with the same upload name to the next server, which then discards its part.
+ * body with the same upload name to the next server, which then discards its part. But if the upload has a label, all
+ * servers keep their parts, and the client can go on at any of them.
+ *
+ * A body that a client has sent as a patch does not go round the ring. Each server fetches the pieces that it lacks when
+ * the record arrives (`fetch_pieces.ts`).
  */
 import { createHash } from "node:crypto";
 import type { ReceivedBody } from "../../files/backend.ts";
+import type { Transfer } from "../../files/file_request.ts";
 import type { Refusals } from "../../load/activity.ts";
 import { logger } from "../../log.ts";
+import { optional } from "../../protocol/field.ts";
+import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
 import { decodeReply, encodeRequest } from "../../protocol/wire/messages.ts";
 import { stallMs } from "../../protocol/wire/stall.ts";
@@ -31,8 +38,10 @@ import {
 } from "../../storage/store.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { type BodyConnection, BodyConnections } from "./body_connections.ts";
+import { fetchPieces, mayHaveBase } from "./fetch_pieces.ts";
 import { GrowingBody, type StoredBody } from "./growing_body.ts";
 import { PartialBodies } from "./partial_bodies.ts";
+import { PieceLists } from "./piece_lists.ts";
 
 /**
  * How long a record waits for the upload of its body to begin, in milliseconds. Record and body arrive on two
@@ -74,8 +83,12 @@ export interface Upload {
   readonly size: number;
   /** The servers that have the body or are receiving it; none, if it comes from a client. */
   readonly visited: readonly MemberId[];
-  /** The connection on which another server sends it. */
+  /** The connection on which another server sends it, or a client that can go on after a break. */
   readonly source?: FrameConnection;
+  /** Present if its client can go on after a break. */
+  readonly label?: string | undefined;
+  /** False if it stays on this server. */
+  readonly isPassedOn?: boolean;
 }
 
 /** Which body to fetch, and from where. */
@@ -103,6 +116,8 @@ interface Fetch {
   body: GrowingBody;
   /** Whether an attempt was `mixed`. Then the fetch is not repeated: a damaged source could send wrong parts again. */
   isMixed: boolean;
+  /** Whether the next attempt asks only for the pieces that a base lacks. */
+  usesPieces: boolean;
 }
 
 /** An upload that arrives. */
@@ -130,6 +145,7 @@ export interface BodyTransfersOptions {
 
 /** Receives, sends and fetches the large bodies of one server. */
 export class BodyTransfers {
+  readonly lists = new PieceLists();
   readonly #options: BodyTransfersOptions;
   readonly #connections: BodyConnections;
   readonly #partialBodies: PartialBodies;
@@ -149,12 +165,18 @@ export class BodyTransfers {
 
   /**
    * Stores the body of a file that a client puts, and sends it to the next server: while it arrives if its size is
-   * known, otherwise afterwards. If the source or the store fails, removes the body and throws the error.
+   * known, otherwise afterwards. If the source or the store fails, throws the error. It removes the body then, unless
+   * the client can go on with its `transfer`.
    */
-  async receiveFile(chunks: AsyncIterable<Uint8Array>, size?: number): Promise<ReceivedBody> {
+  async receiveFile(
+    chunks: AsyncIterable<Uint8Array>,
+    size?: number,
+    transfer?: Transfer,
+  ): Promise<ReceivedBody> {
     const { self, boot, store } = this.#options;
     const upload = `${self}-${boot}-${++this.#count}`;
     if (size !== undefined) {
+      if (transfer) return await this.#receiveTransfer(chunks, { name: upload, size, transfer });
       return { ...await this.receive(chunks, { name: upload, size, visited: [] }), upload };
     }
     const body = new GrowingBody(store);
@@ -173,16 +195,58 @@ export class BodyTransfers {
     return { ...stored, upload };
   }
 
-  /** Stores the body of an upload, and sends it on while it arrives. Throws if the source or the store fails. */
-  receive(chunks: AsyncIterable<Uint8Array>, upload: Upload): Promise<StoredBody> {
+  /**
+   * Ends the upload with this label if it still arrives: its client has given up that connection. Returns how many bytes
+   * of the upload are kept.
+   */
+  async interrupt(label: string): Promise<number> {
+    for (const { upload, received } of [...this.#arrivals.values()]) {
+      if (upload.label !== label) continue;
+      upload.source?.close();
+      await received.catch(() => {});
+    }
+    return this.#partialBodies.find(label)?.body.size ?? 0;
+  }
+
+  /** Deletes the parts that are kept for clients. Returns whether there were any. */
+  dropInterrupted(): boolean {
+    return this.#partialBodies.dropResumable();
+  }
+
+  /** @throws {PatchError} If the kept part has another size than the client expects, or the body another hash. */
+  async #receiveTransfer(
+    chunks: AsyncIterable<Uint8Array>,
+    { transfer, ...fresh }: { name: string; size: number; transfer: Transfer },
+  ): Promise<ReceivedBody> {
+    const { label, offset, sha256, connection: source } = transfer;
+    const part = offset === 0 ? undefined : this.#partialBodies.find(label);
+    if ((part?.body.size ?? 0) !== offset) throw new PatchError("the first part is gone");
+    // With the same name, the other servers find their parts when the record arrives.
+    const { name, isPassedOn } = part ?? { ...fresh, ...transfer };
+    const upload = { name, size: fresh.size, visited: [], source, label, isPassedOn };
+    const stored = await this.receive(chunks, upload, this.#partialBodies.take(name));
+    if ((sha256 ?? stored.sha256) !== stored.sha256) throw new PatchError("its hash is wrong");
+    return { ...stored, ...(isPassedOn && { upload: name }) };
+  }
+
+  /**
+   * Stores the body of an upload, or its rest after a `part`, and sends it on while it arrives. Throws if the source or the
+   * store fails.
+   */
+  receive(
+    chunks: AsyncIterable<Uint8Array>,
+    upload: Upload,
+    part?: GrowingBody,
+  ): Promise<StoredBody> {
     const { name, size } = upload;
     if (size === 0) {
       this.#partialBodies.abandon(name);
       this.#sendNothing(upload);
       return Promise.resolve({ sha256: emptySha256, size });
     }
+    if (upload.label !== undefined) this.#partialBodies.dropFile(upload.label);
     const isRead = this.#receivers(upload).length > 0;
-    const body = new GrowingBody(this.#options.store, { isRead });
+    const body = part ?? new GrowingBody(this.#options.store, { isRead });
     const received = this.#receive(chunks, body, upload);
     const arrival = { upload, body, received, isAwaited: false };
     this.#arrivals.set(name, arrival);
@@ -208,7 +272,8 @@ export class BodyTransfers {
     const { record, sources, upload } = task;
     if (upload !== undefined) await this.#untilArrived(upload, onMoving);
     if (store.hasBody(record.sha256)) return "stored";
-    const fetch = { record, onMoving, body: this.#partOf(task), isMixed: false };
+    const usesPieces = record.size >= piecedBytesMin && mayHaveBase(store, record);
+    const fetch = { record, onMoving, body: this.#partOf(task), isMixed: false, usesPieces };
     do {
       for (const address of sources) {
         const fetched = await this.#fetchFrom(address, fetch);
@@ -262,10 +327,11 @@ export class BodyTransfers {
     upload: Upload,
   ): Promise<StoredBody> {
     const { store, others } = this.#options;
-    const { name, visited, source } = upload;
+    const { name, visited, source, label, isPassedOn = true } = upload;
     const isFromClient = visited.length === 0;
     const members = others().map(({ id }) => id);
-    const begun = this.#send(body, upload);
+    // A part is being sent already. If that has failed, the next server fetches the rest.
+    const begun = body.size === 0 ? this.#send(body, upload) : undefined;
     try {
       await body.add(chunks);
       const stored = await body.commit();
@@ -279,7 +345,9 @@ export class BodyTransfers {
       return stored;
     } catch (error) {
       if (error instanceof StoreFullError) this.#partialBodies.clear();
-      if (isFromClient) {
+      if (label !== undefined && !body.isOver && body.size > 0) {
+        this.#partialBodies.keepResumable({ name, label, isPassedOn }, body);
+      } else if (isFromClient) {
         await body.abort();
         this.#sendNothing(upload);
       } else if (others().some(({ id }) => id === visited[0])) {
@@ -295,7 +363,8 @@ export class BodyTransfers {
   }
 
   /** The servers to which an upload may go next, in order. */
-  #receivers({ visited }: Upload): readonly Member[] {
+  #receivers({ visited, isPassedOn = true }: Upload): readonly Member[] {
+    if (!isPassedOn) return [];
     return this.#options.others().filter(({ id }) => !visited.includes(id));
   }
 
@@ -315,7 +384,9 @@ export class BodyTransfers {
         const next = connections.take(address) ?? await connections.dial(address);
         log.debug(() => `sent BODY of ${size} bytes to ${address}`);
         const head = { type: "BODY", from: self, to: id, upload: name, visited, size } as const;
-        next.connection.send(encodeRequest(head)).catch(() => {});
+        next.connection.send(encodeRequest({ ...head, ...optional("label", upload.label) })).catch(
+          () => {},
+        );
         next.connection.sendBody(size, body.chunks()).then(
           () => connections.keep(next),
           (error) => {
@@ -386,27 +457,57 @@ export class BodyTransfers {
 
   async #fetchFrom(address: Address, fetch: Fetch): Promise<Attempted> {
     const connections = this.#connections;
+    if (fetch.usesPieces) {
+      const patched = await this.#attempt(fetch, () => this.#addPieces(address, fetch));
+      if (patched !== "mixed" && patched !== "missing") return patched;
+      fetch.usesPieces = false;
+    }
     const kept = connections.take(address);
+    const attempt = (opened: Promise<BodyConnection>) =>
+      this.#attempt(fetch, () => this.#addRest(opened, fetch));
     // The other side may be closing a connection that was kept: then a new one is tried.
-    let fetched = kept === undefined ? "broken" : await this.#attempt(Promise.resolve(kept), fetch);
+    let fetched = kept === undefined ? "broken" : await attempt(Promise.resolve(kept));
     if (fetched === "broken" && !this.#isClosed) {
-      fetched = await this.#attempt(connections.dial(address), fetch);
+      fetched = await attempt(connections.dial(address));
     }
     // If the parts did not match, asks the same source for the whole body.
     return fetched === "mixed" ? await this.#fetchFrom(address, fetch) : fetched;
   }
 
-  async #attempt(opened: Promise<BodyConnection>, fetch: Fetch): Promise<Attempted> {
+  /** Adds the rest of a body as the source has it. Returns whether it has. */
+  async #addRest(opened: Promise<BodyConnection>, { record, body }: Fetch): Promise<boolean> {
+    using source = await opened;
+    source.connection.stallMs = fetchStallMs;
+    const chunks = await request(source, record, body.size);
+    if (chunks === undefined) return false;
+    await body.add(chunks);
+    this.#connections.keep(source);
+    return true;
+  }
+
+  /** Adds the rest of a body from a base, and from the pieces that the base lacks. Returns whether that was possible. */
+  async #addPieces(address: Address, { record, body, onMoving }: Fetch): Promise<boolean> {
+    using source = await this.#connections.dial(address);
+    source.connection.stallMs = fetchStallMs;
+    const { store } = this.#options;
+    try {
+      const options = { record, offset: body.size, store, lists: this.lists, onMoving };
+      await body.add(fetchPieces(source, options));
+      return true;
+    } catch (error) {
+      if (!(error instanceof PatchError)) throw error;
+      log.debug(() => `fetches all of ${JSON.stringify(record.name)}, as ${error.message}`);
+      return false;
+    }
+  }
+
+  /** Completes the body of a fetch with `add`, and checks its hash. */
+  async #attempt(fetch: Fetch, add: () => Promise<boolean>): Promise<Attempted> {
     const { record, body, onMoving } = fetch;
     const start = body.size;
     body.onMoving = onMoving;
     try {
-      using source = await opened;
-      source.connection.stallMs = fetchStallMs;
-      const chunks = await request(source, record, start);
-      if (chunks === undefined) return "missing";
-      await body.add(chunks);
-      this.#connections.keep(source);
+      if (!await add()) return "missing";
       const { sha256 } = await body.commit();
       if (sha256 === record.sha256) return "stored";
       fetch.body = new GrowingBody(this.#options.store);

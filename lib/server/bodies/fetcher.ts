@@ -86,6 +86,11 @@ export class Fetcher {
     return undefined;
   }
 
+  /** Deletes the parts of interrupted uploads, as they may have pieces of the purged file. */
+  handlePurge(): void {
+    this.#transfers.dropInterrupted();
+  }
+
   /** Closes the connections for small bodies that have not been used for long. */
   sweep(): void {
     this.arrived.clear();

@@ -1,7 +1,9 @@
 /**
  * Partial bodies: parts of large bodies whose transfer was interrupted. They are kept for a while, so that only the
  * rest has to be sent. They are found by the name of their upload, or by the expected hash of the whole body.
+ * A client finds the part of its own upload by a label, at each server that the upload has reached.
  */
+import { hash } from "node:crypto";
 import { logger } from "../../log.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import type { GrowingBody } from "./growing_body.ts";
@@ -12,6 +14,12 @@ export const partialBodiesMax = 16;
 /** How long a partial body is kept by default, in milliseconds. */
 export const partialBodyMs = 60_000;
 
+/** How long the part of an upload is kept for its client, in milliseconds. */
+export const resumableMs = 3_600_000;
+
+/** How many digits of a label stand for the file, and how many for its content. */
+const labelDigits = 32;
+
 /** How many abandoned uploads are remembered. */
 const abandonedMax = 256;
 
@@ -21,6 +29,20 @@ interface Kept {
   readonly body: GrowingBody;
   /** The server that will send the record, if the body belongs to an upload. */
   readonly creator: MemberId | undefined;
+  readonly resumable?: Resumable;
+}
+
+/** An upload with which its client can go on. */
+export interface Resumable {
+  readonly name: string;
+  readonly label: string;
+  /** Whether the other servers have got its first bytes. */
+  readonly isPassedOn: boolean;
+}
+
+/** The label of an upload. `file` names the client and the file: of each file, only the part of one content is kept. */
+export function labelOf({ file, content }: { file: string; content: string }): string {
+  return [file, content].map((text) => hash("sha256", text, "hex").slice(0, labelDigits)).join("");
 }
 
 /** Keeps the partial bodies of one server. */
@@ -37,11 +59,44 @@ export class PartialBodies {
 
   /** Keeps a body whose transfer was interrupted, unless it is empty or its upload was abandoned. */
   keep(name: string, body: GrowingBody, creator?: MemberId): void {
+    this.#keep(name, { body, creator });
+  }
+
+  /** Keeps the part of an upload for its client, even if the server that has sent the part is gone. */
+  keepResumable(resumable: Resumable, body: GrowingBody): void {
+    this.dropFile(resumable.label);
+    this.#keep(resumable.name, { body, creator: undefined, resumable });
+  }
+
+  /** Finds the part of an upload by its label. */
+  find(label: string): (Resumable & { readonly body: GrowingBody }) | undefined {
+    for (const { resumable, body } of this.#kept.values()) {
+      if (resumable?.label === label) return { ...resumable, body };
+    }
+    return undefined;
+  }
+
+  /** Deletes the parts of earlier uploads of the file that has this label. */
+  dropFile(label: string): void {
+    for (const [name, { resumable }] of this.#kept) {
+      if (resumable?.label.startsWith(label.slice(0, labelDigits))) this.#drop(name);
+    }
+  }
+
+  /** Deletes the parts that are kept for clients. Returns whether there were any. */
+  dropResumable(): boolean {
+    const count = this.#kept.size;
+    for (const [name, { resumable }] of this.#kept) if (resumable !== undefined) this.#drop(name);
+    return this.#kept.size < count;
+  }
+
+  #keep(name: string, kept: Kept): void {
+    const { body } = kept;
     this.#drop(name);
     if (this.#isClosed || this.#abandoned.has(name) || body.isOver || body.size === 0) {
       return this.discard(body);
     }
-    this.#kept.set(name, { body, creator });
+    this.#kept.set(name, kept);
     const [oldest] = this.#kept.keys();
     if (oldest !== undefined && this.#kept.size > partialBodiesMax) this.#drop(oldest);
   }
@@ -68,8 +123,8 @@ export class PartialBodies {
 
   /** Deletes the partial bodies that have been kept for too long. */
   sweep(): void {
-    for (const [name, { body }] of this.#kept) {
-      if (body.stillForMs > this.#keptMs) this.#drop(name);
+    for (const [name, { body, resumable }] of this.#kept) {
+      if (body.stillForMs > (resumable ? resumableMs : this.#keptMs)) this.#drop(name);
     }
   }
 

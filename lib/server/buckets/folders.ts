@@ -258,11 +258,13 @@ export class RingFiles implements ServedFolder {
   }
 
   putRefusal(name: string, size = 0, options?: NameOptions): Refusal | undefined {
-    const { activity, driver } = this.#options;
+    const { activity, driver, transfers } = this.#options;
     // `request` refuses a small file early enough.
     const conflict = size > inlineBytesMax ? this.#conflict(name, options) : undefined;
     if (conflict !== undefined) return conflict;
-    const lack = driver.read((store) => store.lacksRoomFor(name, size));
+    const findLack = () => driver.read((store) => store.lacksRoomFor(name, size));
+    let lack = findLack();
+    if (lack === "disk" && transfers.dropInterrupted()) lack = findLack();
     if (lack !== undefined) {
       activity.refusals.note("room");
       return lack === "disk" ? diskFull : quotaReached;
@@ -271,9 +273,12 @@ export class RingFiles implements ServedFolder {
     return error === undefined ? undefined : { status: 503, error };
   }
 
-  async receive(chunks: AsyncIterable<Uint8Array>, { size }: NewFile): Promise<ReceivedBody> {
+  async receive(
+    chunks: AsyncIterable<Uint8Array>,
+    { size, transfer }: NewFile,
+  ): Promise<ReceivedBody> {
     try {
-      return await this.#options.transfers.receiveFile(chunks, size);
+      return await this.#options.transfers.receiveFile(chunks, size, transfer);
     } catch (error) {
       if (error instanceof StoreFailedError) this.#options.driver.fail(error);
       throw error;

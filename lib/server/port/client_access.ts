@@ -61,7 +61,11 @@ function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
     case "PUT":
     case "DELETE":
       return refuseFile(key, changedFolder(message) ?? message.item, "write");
+    case "PIECES":
+    case "READ":
+      return refuseFile(key, message.item, "read");
     case "KEEP":
+    case "OFFER":
       return refuseFile(key, message.item, "write");
     case "VERSIONS": {
       // A mirror asks for the mark of a purge, so that it does not send the file again.

@@ -16,6 +16,7 @@ import type { Bound, Refusals } from "../../load/activity.ts";
 import { handleFor } from "../../load/client_changes.ts";
 import { logger } from "../../log.ts";
 import { listBytesMax } from "../../protocol/change_list.ts";
+import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import {
   ConnectionError,
@@ -66,6 +67,7 @@ import type { Driver } from "../driver.ts";
 import { describeMessage, post } from "../peers/peers.ts";
 import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
 import { accessWith, type ClientAccess } from "./client_access.ts";
+import { PieceRequests } from "./piece_requests.ts";
 import type { RefusedHostLog } from "./ring_port.ts";
 import { stoppingAnswer } from "./stopping_answer.ts";
 import type { TlsAcceptor } from "./tls_acceptor.ts";
@@ -241,6 +243,10 @@ export class Session {
     }
   }
 
+  get #pieces(): PieceRequests {
+    return new PieceRequests({ ...this.#options, access: this.#access });
+  }
+
   /** The IP address of the other side. */
   get #client(): string {
     const { remote } = this.#options;
@@ -262,13 +268,22 @@ export class Session {
     if (refusal !== undefined) return await this.#answerUnread(refusal);
     switch (message.type) {
       case "GET":
-        return await this.#answers.add(this.#get(message));
+        return await this.#answers.add(
+          message.brief ? this.#getBrief(message) : this.#get(message),
+        );
       case "DELETE":
         return await this.#answers.add(
           this.#handle(message, async () => await files.request(message)),
         );
       case "PUT":
         return await this.#put(message);
+      case "OFFER":
+        return await this.#answers.add(answerOf(this.#pieces.offer(message)));
+      case "PIECES":
+        // Waits for the answer, so that one connection cuts one page at a time.
+        return await this.#answers.add({ answer: await this.#pieces.pieces(message) });
+      case "READ":
+        return await this.#answers.add(this.#pieces.read(message));
       case "PACK": {
         const bodies = await this.#receiving(() => connection.readBody(message.size));
         return await this.#answers.add(
@@ -360,25 +375,40 @@ export class Session {
       : await this.#access.files.request(get);
   }
 
+  /** Leaves out the content of a large file, if the client can READ it here. */
+  async #getBrief(get: Extract<ClientRequest, { type: "GET" }>): Promise<Answered> {
+    const answered = await this.#get(get);
+    const { answer, answer: { size = 0, sha256 = "" }, body } = answered;
+    const isBrief = body !== undefined && size >= piecedBytesMin &&
+      this.#pieces.has({ item: get.item, sha256, size });
+    if (!isBrief) return answered;
+    body.close();
+    return { answer: { ...answer, size: 0, length: size } };
+  }
+
   async #put(put: Extract<ClientRequest, { type: "PUT" }>): Promise<void> {
-    const { item, replaces, beside, before, source: copied, readers, mirrored, series, ...rest } =
-      put;
+    const { item, replaces, beside, before, source: copied, readers, mirrored, series } = put;
+    const { size, contentType, modified, transfer, patch } = put;
     const { connection, backend } = this.#options;
     const refuse = (refusal: Refusal) => this.#answerUnread({ type: "PUT", item, ...refusal });
     const inBucket = (beside || before) && bucketRefusal(backend, item);
     const refusal = inBucket
       ? { ...inBucket, status: 409 as const }
       // The change that uses a staged file checks its name against the folders.
-      : backend.putRefusal(item, rest.size, { areKeys: beside === true });
+      : backend.putRefusal(item, patch?.size ?? size, {
+        areKeys: beside === true,
+      });
     if (refusal !== undefined) return await refuse(refusal);
     const source = {
       whole: () => connection.readBody(inlineBytesMax),
       chunks: () => connection.body(),
     };
     try {
-      const file = { name: item, ...rest };
-      const receive = () => this.#handle(put, () => receiveFile(backend, file, source));
-      const ask = await this.#receiving(receive);
+      const receive = () =>
+        (transfer ?? patch) === undefined
+          ? receiveFile(backend, { name: item, size, contentType, modified }, source)
+          : this.#pieces.receive(put);
+      const ask = await this.#receiving(() => this.#handle(put, receive));
       const condition = {
         ...(replaces === undefined ? {} : { replaces }),
         ...(before === undefined ? {} : { before }),
@@ -398,6 +428,10 @@ export class Session {
         }),
       );
     } catch (error) {
+      if (error instanceof PatchError) {
+        const reason = `The patch cannot be applied, as ${error.message}: send the whole file`;
+        return await this.#answerUnread({ type: "PUT", item, status: 422, error: reason });
+      }
       if (!(error instanceof FileRefusedError)) throw error;
       await refuse(error.refusal);
     }
@@ -420,7 +454,7 @@ export class Session {
   }
 
   /** Stores another server's large body, and sends it on. */
-  async #receiveBody({ upload, visited, size, from, to }: BodyMessage): Promise<void> {
+  async #receiveBody({ upload, visited, size, label, from, to }: BodyMessage): Promise<void> {
     const { connection, store, driver, transfers } = this.#options;
     const isMember = driver.node.members.some(({ id }) => id === from);
     if (to !== store.id || !isMember) {
@@ -429,7 +463,13 @@ export class Session {
       );
     }
     try {
-      const arrival = { name: upload, size, visited: [...visited, from], source: connection };
+      const arrival = {
+        name: upload,
+        size,
+        label,
+        visited: [...visited, from],
+        source: connection,
+      };
       await this.#receiving(() => transfers.receive(connection.body(), arrival));
     } catch (error) {
       const refusal = storeRefusal(error);

@@ -27,6 +27,7 @@ export function stoppingAnswer(message: Incoming): ClientAnswer | undefined {
     case "PURGE":
     case "ENDED":
     case "KEEP":
+    case "OFFER":
     case "PACK":
     case "CHANGE":
     case "PUBLISH":

@@ -2,8 +2,10 @@
 import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { partBytesOf } from "../../protocol/own_files/mount.ts";
+import type { ReadRange } from "../../protocol/pieces.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
+import type { ByteRange } from "../../ring/request.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 
 /** How much of stdin is kept in memory, in bytes. More goes to a temporary file. */
@@ -22,6 +24,8 @@ export interface UploadSource extends Disposable {
   /** In bytes. */
   readonly size: number;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
+  /** Reads a range of a large file, in place of `body`. Only one call may be under way. */
+  readonly read?: ReadRange;
   /** The modification date, in milliseconds since 1970; absent for a stream. */
   readonly modified?: number;
 }
@@ -93,7 +97,6 @@ export async function openStdin(): Promise<UploadSource> {
       if (count === null) break;
       await writeAll(file, buffer.subarray(0, count));
     }
-    await file.seek(0, Deno.SeekMode.Start);
     return fileSource(file, { path, info: await file.stat() });
   } catch (error) {
     file.close();
@@ -234,7 +237,8 @@ function encodingOf([first, second]: Uint8Array): string {
 
 function fileSource(file: Deno.FsFile, opened: OpenedFile): UploadSource {
   const { size } = opened.info;
-  return { size, body: readChunks(file, opened), [Symbol.dispose]: () => file.close() };
+  const read = (range: ByteRange) => readChunks(file, { ...opened, ...range });
+  return { size, body: read({ start: 0, end: size }), read, [Symbol.dispose]: () => file.close() };
 }
 
 /** A file when it was opened. */
@@ -244,7 +248,7 @@ interface OpenedFile {
 }
 
 /**
- * Reads as many bytes of a file as it had when it was opened. Bytes that are appended later, as to a log, are left out.
+ * Reads a range of the bytes that a file had when it was opened. Bytes that are appended later, as to a log, are left out.
  * All chunks use the same buffer.
  *
  * @throws {LocalError} instead of the last chunk if the file was overwritten in the meantime, so that the ring never
@@ -252,10 +256,11 @@ interface OpenedFile {
  */
 async function* readChunks(
   file: Deno.FsFile,
-  { path, info }: OpenedFile,
+  { path, info, start, end }: OpenedFile & ByteRange,
 ): AsyncGenerator<Uint8Array, void, void> {
   const buffer = new Uint8Array(chunkBytes);
-  for (let left = info.size; left > 0;) {
+  await file.seek(start, Deno.SeekMode.Start);
+  for (let left = end - start; left > 0;) {
     const count = await file.read(buffer.subarray(0, Math.min(left, chunkBytes)));
     left -= count ?? 0;
     if (count === null || (left === 0 && await isOverwritten(file, info))) {

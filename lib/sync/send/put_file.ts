@@ -1,12 +1,15 @@
-/** Uploads one file with a single PUT. Many small files travel in packs instead: see `packs.ts`. */
+/** Uploads one file with a single PUT. Many small files travel in packs instead (`packs.ts`), and a large one in pieces (`put_pieces.ts`). */
 import type { RingClient } from "../../client/client.ts";
+import type { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
+import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { FileAnswer } from "../../ring/request.ts";
 import type { BucketTags } from "../folder/bucket_tags.ts";
 import { BucketHash, hashFile, openFile, type UploadSource } from "../folder/read_file.ts";
 import { localFailure } from "../local_error.ts";
 import { counted, type Progress } from "../report.ts";
+import { putInPieces } from "./put_pieces.ts";
 import type { Upload } from "./step.ts";
 
 /**
@@ -50,6 +53,8 @@ export async function putFile(
 }
 
 interface PutFileOptions {
+  /** Gives the next connection if that of a large file breaks. */
+  readonly remote: Remote;
   readonly progress: Progress;
   readonly beside?: boolean;
   readonly tags?: BucketTags | undefined;
@@ -58,21 +63,19 @@ interface PutFileOptions {
 async function putSource(
   client: RingClient,
   step: Upload & { readonly source: UploadSource },
-  { progress, beside = false, tags }: PutFileOptions,
+  { remote, progress, beside = false, tags }: PutFileOptions,
 ): Promise<FileAnswer> {
-  const { name, path, expected, mirrored, source: { size, modified, body: bytes } } = step;
+  const { name, path, expected, mirrored, source: { size, modified, body: bytes, read } } = step;
+  let sha256 = expected?.sha256;
   if (beside && size >= keptBytesMin) {
-    const answer = await client.keep(name, expected?.sha256 ?? await hashFile(path));
+    const answer = await client.keep(name, sha256 ??= await hashFile(path));
     if (answer !== undefined) {
       progress.add(size);
       return { ...answer, ...optional("modified", modified) };
     }
   }
-  const md5 = tags && new BucketHash(size);
-  if (bytes instanceof Uint8Array) md5?.update(bytes);
-  const answer = await client.put(name, {
+  const put = {
     size,
-    body: bytes instanceof Uint8Array ? bytes : hashed(counted(bytes, progress), md5),
     ...optional("modified", modified),
     ...(mirrored && { mirrored: true }),
     ...(beside ? { beside } : {
@@ -82,7 +85,14 @@ async function putSource(
       ...optional("before", step.before),
       ...optional("series", mirrored?.series),
     }),
-  });
+  };
+  if (size >= piecedBytesMin && read !== undefined && tags === undefined) {
+    return await putInPieces(client, { name, path, read, sha256, put }, { remote, progress });
+  }
+  const md5 = tags && new BucketHash(size);
+  if (bytes instanceof Uint8Array) md5?.update(bytes);
+  const body = bytes instanceof Uint8Array ? bytes : hashed(counted(bytes, progress), md5);
+  const answer = await client.put(name, { ...put, body });
   if (bytes instanceof Uint8Array) progress.add(size);
   if (md5 && answer.etag !== undefined) tags.noteTag(md5.digest(), answer.etag);
   return answer;

@@ -211,7 +211,8 @@ class Sender {
     const failed = new Set<Step>();
     const act = async (client: RingClient, step: Upload): Promise<Result | undefined> => {
       try {
-        this.#staged.set(step, stagedOf(await putFile(client, step, { progress, beside: true })));
+        const options = { remote: this.#remote, progress, beside: true };
+        this.#staged.set(step, stagedOf(await putFile(client, step, options)));
         return undefined;
       } catch (error) {
         // A whole change cannot succeed then, so the other files are not sent.
@@ -405,6 +406,7 @@ class Sender {
         }
         const { readers } = this.#private.protect(step);
         const answer = await putFile(client, { ...step, ...optional("readers", readers) }, {
+          remote: this.#remote,
           progress,
           tags: this.#options.tags,
         });

@@ -2,9 +2,11 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Member } from "../../../lib/ring/membership/member.ts";
 import { GrowingBody } from "../../../lib/server/bodies/growing_body.ts";
 import {
+  labelOf,
   PartialBodies,
   partialBodiesMax,
   partialBodyMs,
+  resumableMs,
 } from "../../../lib/server/bodies/partial_bodies.ts";
 import { MemoryStore } from "../../../lib/storage/memory_store.ts";
 import { bytesOf } from "../../storage/sample.ts";
@@ -81,4 +83,20 @@ Deno.test("PartialBodies keeps a limited number for a limited time", async () =>
   );
   bodies.sweep();
   assert(all.every(({ isOver }) => isOver));
+});
+
+Deno.test("PartialBodies keeps one part of each file for its client, for a longer time", async () => {
+  const bodies = new PartialBodies();
+  const [older, newer] = [await partOf(100), await partOf(200)];
+  const label = labelOf({ file: "a", content: "newer" });
+  const upload = { name: "1", label: labelOf({ file: "a", content: "older" }), isPassedOn: true };
+  bodies.keepResumable(upload, older);
+  bodies.keepResumable({ ...upload, name: "2", label }, newer);
+  bodies.handleCircle([]);
+  assertEquals([older.isOver, bodies.find(upload.label)], [true, undefined]);
+  for (const [ms, size] of [[partialBodyMs, 200], [resumableMs, undefined]] as const) {
+    using _ = replaceMethod(performance, "now", (now) => () => now.call(performance) + ms + 1000);
+    bodies.sweep();
+    assertEquals(bodies.find(label)?.body.size, size);
+  }
 });
