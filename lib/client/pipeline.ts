@@ -90,15 +90,19 @@ export class Pipeline {
    * Reads the body of the last answer, which was the answer to `request`. If the caller stops early, the connection is
    * closed.
    *
-   * @param expected The SHA-256 of the body; empty if it is not known, because the file is in a mounted folder.
+   * @param expected The SHA-256 of the body; empty if it is not known, as for a file in a mounted folder.
+   * @param hash Gets each chunk, if a hash is expected.
    * @throws {RingError} `failed` if the body has another hash, and `unavailable` if the connection breaks.
    */
-  async *body(request: ClientRequest, expected: string): AsyncGenerator<Uint8Array, void, void> {
-    const hash = createHash("sha256");
+  async *body(
+    request: ClientRequest,
+    expected: string,
+    hash = createHash("sha256"),
+  ): AsyncGenerator<Uint8Array, void, void> {
     let complete = false;
     try {
       for await (const chunk of this.#connection.body()) {
-        hash.update(chunk);
+        if (expected !== "") hash.update(chunk);
         yield chunk;
       }
       complete = true;

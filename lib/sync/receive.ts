@@ -4,13 +4,16 @@
  * 1. It requests several files ahead over one connection, so that a distant server does not cost a round trip for each.
  * 2. It writes each file under a temporary name. The caller renames the complete file.
  * 3. If the connection ends, it connects again, perhaps to another server, and goes on with the same file.
+ * 4. Of a large file, it gets only the pieces that this machine lacks (`receive_pieces.ts`).
  */
-import type { Download, RingClient } from "../client/client.ts";
+import type { Download, GetOptions, RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
+import { PatchError } from "../protocol/pieces.ts";
 import { inlineBytesMax } from "../ring/file_record.ts";
 import { writeAll } from "./folder/read_file.ts";
-import { removeIfExists } from "./folder/write_file.ts";
+import { removeIfExists, removePart } from "./folder/write_file.ts";
+import { type Bases, contentOf, hasBase } from "./receive_pieces.ts";
 import { counted, noProgress, type Progress } from "./report.ts";
 import { bytesOf } from "./ring_files.ts";
 
@@ -30,13 +33,15 @@ const syncedBytesMin = 1024 * 1024;
 const writtenBytes = 1024 * 1024;
 
 /** Sends the request for a file. */
-type Request<File> = (client: RingClient, file: File) => Promise<Download>;
+type Request<File> = (client: RingClient, file: File, options?: GetOptions) => Promise<Download>;
 
 /** Options of {@linkcode receive}. */
 export interface ReceiveOptions<File> {
   readonly request: Request<File>;
   /** A free temporary path for a file, on the same disk as its destination. */
   readonly temporaryPath: (file: File) => string | Promise<string>;
+  /** The local files that may have pieces of a file; `undefined` if it is known to be small. */
+  readonly basesOf?: (file: File) => Bases | undefined;
   readonly progress?: Progress;
   /** Whether large files are on the disk before they are passed on. A power failure may still damage a small one. */
   readonly syncsLarge?: boolean;
@@ -66,14 +71,22 @@ export async function* receive<File>(
   let [next, endings] = [0, 0];
   /** The error of the file that is tried again. It tells more than a failure to connect. */
   let interruption: unknown;
+  /** The files whose bases were of no use. */
+  const wholes = new Set<File>();
+  const request = (client: RingClient, file: File) => {
+    const isBrief = !wholes.has(file) && hasBase(options.basesOf?.(file));
+    return options.request(client, file, isBrief ? { brief: true } : {});
+  };
   while (next < files.length) {
     const client = await remote.connect().catch((error) => Promise.reject(interruption ?? error));
     interruption = undefined;
     try {
-      for (const { file, download } of pipelined(client, files.slice(next), options.request)) {
+      for (const { file, download } of pipelined(client, files.slice(next), request)) {
+        const bases = options.basesOf?.(file);
         let path: string | undefined;
         try {
-          const { answer, body } = await download;
+          const { answer } = await download;
+          const body = contentOf(await download, { remote, client, bases });
           // A small file is read first: then a failure of the disk does not cost the connection.
           const bytes = counted(body, options.progress ?? noProgress);
           const content = answer.size <= inlineBytesMax ? await bytesOf(bytes) : bytes;
@@ -88,11 +101,19 @@ export async function* receive<File>(
             if (content === bytes && !(error instanceof RingError)) client.close();
             throw error;
           }
+          if (bases !== undefined) removeIfExists(bases.kept);
           endings = 0;
           options.progress?.addFile();
           next++;
           yield { type: "done", file, path, answer };
+          // A large file has gone on over another connection.
+          if (client.closed) break;
         } catch (error) {
+          if (error instanceof PatchError && !wholes.has(file)) {
+            wholes.add(file);
+            break;
+          }
+          if (path !== undefined && error instanceof RingError) removePart(path, bases?.kept);
           endings = error instanceof RingError && client.closed ? endings + 1 : 0;
           if (endings === endingsMax.all) throw error;
           if (endings > 0 && endings < endingsMax.file) {
@@ -116,8 +137,9 @@ export async function* receive<File>(
 export function currentVersion(
   client: RingClient,
   { name }: { readonly name: string },
+  options?: GetOptions,
 ): Promise<Download> {
-  return client.get(name);
+  return client.get(name, options);
 }
 
 /** Requests several files ahead. The caller has to read each body before it awaits the next download. */

@@ -1,13 +1,16 @@
 /** `ring get`: downloads files. */
-import { dirname, join } from "node:path";
-import type { Download, RingClient } from "../../client/client.ts";
+import { basename, dirname, join } from "node:path";
+import type { Download, GetOptions, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
 import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
 import {
   findOutput,
   findTarget,
+  keptPathIn,
+  outputOf,
   partPathBeside,
   removeAtInterrupt,
   saveFile,
@@ -15,6 +18,7 @@ import {
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { currentVersion, receive } from "../../sync/receive.ts";
+import { type Bases, contentOf, hasBase } from "../../sync/receive_pieces.ts";
 import { counted } from "../../sync/report.ts";
 import { countHidden } from "../../sync/ring_files.ts";
 import { countText, sizeText } from "../../sync/words.ts";
@@ -29,15 +33,40 @@ import { expandNames, type RemoteFile } from "./list.ts";
 import { Tally } from "./tally.ts";
 
 /** Writes one file to stdout, or saves it. */
-export function getFile(
+export async function getFile(
+  context: ClientContext,
+  action: ClientAction & { type: "get" },
+): Promise<Outcome> {
+  const { name, output } = action;
+  const bases = output === undefined ? undefined : basesAt(await outputOf(output, name));
+  try {
+    return await getOnce(context, action, {
+      bases,
+      options: hasBase(bases) ? { brief: true } : {},
+    });
+  } catch (error) {
+    if (!(error instanceof PatchError)) throw error;
+    return await getOnce(context, action, { bases, options: {} });
+  }
+}
+
+/** The bases for a file that is saved at a path. */
+function basesAt(path: string): Bases {
+  return { older: path, kept: keptPathIn(dirname(path), basename(path)) };
+}
+
+function getOnce(
   context: ClientContext,
   { name, output: path, at }: ClientAction & { type: "get" },
+  { bases, options }: { readonly bases: Bases | undefined; readonly options: GetOptions },
 ): Promise<Outcome> {
   return context.ask(async (client) => {
     const time = at === undefined ? undefined : await resolveTime(client, at);
     if (time !== undefined) context.remark(`${name} as of ${formatTime(time)}`);
-    const download = time === undefined ? client.get(name) : getPast(client, { name }, time);
-    const { answer, body } = await download.catch(async (error) => {
+    const download = time === undefined
+      ? client.get(name, options)
+      : getPast(client, { name }, { time, ...options });
+    const { answer } = await download.catch(async (error) => {
       if (await isFolder(client, { name, error })) {
         const text = `Cannot get ${
           quoteText(name)
@@ -52,16 +81,18 @@ export function getFile(
     const hidden = output === undefined && Deno.stdout.isTerminal();
     const progress = context.progress("get", { totalBytes: size, hidden });
     try {
+      const body = contentOf(await download, { remote: context, client, bases });
       const bytes = counted(body, progress);
       if (output === undefined) await printFile(name, bytes);
-      else await saveFile(output, bytes);
+      else await saveFile(output, bytes, { kept: bases?.kept });
     } finally {
       progress.clear();
     }
     if (output !== undefined) {
       context.print(`got ${name} ${sizeText(size)}, in ${output}`);
       // Only folders get a private list: a single file is not a backup.
-      if (await isProtected(client, name)) {
+      const ask = (client: RingClient) => isProtected(client, name);
+      if (await (client.closed ? context.ask(ask) : ask(client))) {
         context.print(
           `not everybody can read it in the ring: \`ring put ${output}\` does not keep it private`,
         );
@@ -82,13 +113,13 @@ export function getFile(
 async function getPast(
   client: RingClient,
   { name, record }: Pick<RemoteFile, "name" | "record">,
-  time: number,
+  { time, ...options }: GetOptions & { readonly time: number },
 ): Promise<Download> {
-  if (record !== undefined) return await client.get(name, { stamp: record.stamp });
+  if (record !== undefined) return await client.get(name, { ...options, stamp: record.stamp });
   const { steps: [step] } = await client.plan({ prefix: name, at: time }, `get ${quoteText(name)}`);
   // Without a step, the file has not changed since then.
-  if (step === undefined) return await client.get(name);
-  if (step.to !== undefined) return await client.get(name, { stamp: step.to.stamp });
+  if (step === undefined) return await client.get(name, options);
+  if (step.to !== undefined) return await client.get(name, { ...options, stamp: step.to.stamp });
   const text = `Cannot get ${quoteText(name)}: it did not exist on ${formatTime(time)}`;
   throw new RingError("notFound", text);
 }
@@ -159,15 +190,20 @@ async function saveFiles(
   const totalBytes = files.reduce((sum, { record }) => sum + (record?.size ?? 0), 0);
   const progress = context.progress("get", { totalBytes, totalFiles: files.length });
   /** The file that is being received. */
-  let target = { path: "", replace: true, part: "" };
-  using _ = removeAtInterrupt(() => target.part || undefined);
+  let target = { path: "", replace: true, part: "", kept: "" };
+  using _ = removeAtInterrupt(() => target.part || undefined, () => target.kept);
   const results = receive(context, files, {
     progress,
-    request: time === undefined ? currentVersion : (client, file) => getPast(client, file, time),
+    request: time === undefined
+      ? currentVersion
+      : (client, file, options) => getPast(client, file, { time, ...options }),
+    basesOf: ({ path, record }) =>
+      (record?.size ?? Infinity) < piecedBytesMin ? undefined : basesAt(join(folder, path)),
     async temporaryPath({ path }) {
       await makeFolder(dirname(join(folder, path)));
       const found = await findTarget(join(folder, path));
-      target = { ...found, part: partPathBeside(found.replace ? found.path : join(folder, path)) };
+      const part = partPathBeside(found.replace ? found.path : join(folder, path));
+      target = { ...found, part, kept: basesAt(join(folder, path)).kept };
       return target.part;
     },
   });

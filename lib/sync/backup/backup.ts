@@ -14,6 +14,7 @@ import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { diskError } from "../../storage/disk_error.ts";
@@ -21,7 +22,7 @@ import { StoreFullError } from "../../storage/store.ts";
 import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
 import { writePrivateList } from "../folder/private_list.ts";
 import { hashFile } from "../folder/read_file.ts";
-import { removeAtInterrupt } from "../folder/write_file.ts";
+import { keptPathIn, removeAtInterrupt, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { isDrasticDeletion } from "../plan.ts";
 import { currentVersion, receive } from "../receive.ts";
@@ -137,7 +138,7 @@ class Backup {
   }
 
   async update({ yes }: { readonly yes: boolean }): Promise<Omit<MadeBackup, "folder">> {
-    this.#removeParts();
+    removeIfExists(join(this.#folder, partName));
     const before = await readBackupList(this.#folder) ?? await this.#begin();
     const ring = await this.#context.ask(listRing);
     const disk = await findDiskRules(this.#folder);
@@ -154,6 +155,7 @@ class Backup {
       from: "",
     });
     await this.#get(wanted);
+    this.#removeParts();
     this.#makeFolders(disk);
     await this.#writeList();
     for (const sentence of ring.missing) this.#context.remark(sentence);
@@ -163,7 +165,7 @@ class Backup {
     return { fileCount, bytes: this.#bytes, deleted: old.map(({ name }) => name) };
   }
 
-  /** Removes what is left of a backup that was killed. */
+  /** Removes what is left of a backup that was interrupted. */
   #removeParts(): void {
     for (const { name } of Deno.readDirSync(this.#folder)) {
       if (partNames.test(name)) Deno.removeSync(join(this.#folder, name));
@@ -172,6 +174,7 @@ class Backup {
 
   /** Begins a backup in an empty folder. */
   async #begin(): Promise<readonly BackedFile[]> {
+    this.#removeParts();
     for (const { name } of Deno.readDirSync(this.#folder)) {
       if (newDiskFolders.has(name)) continue;
       const hint = listBackups(this.#folder).length === 0
@@ -272,9 +275,19 @@ class Backup {
   /** Gets files. Returns those that have another content than expected. */
   async #receive(files: readonly BackedFile[], progress: Progress): Promise<readonly BackedFile[]> {
     const part = join(this.#folder, partName);
-    using _ = removeAtInterrupt(() => part);
+    /** Where the current file stays if it is interrupted. */
+    let kept: string | undefined;
+    using _ = removeAtInterrupt(() => part, () => kept);
+    const basesOf = ({ path, size }: BackedFile) =>
+      size < piecedBytesMin
+        ? undefined
+        : { older: join(this.#folder, path), kept: keptPathIn(this.#folder, path) };
+    const temporaryPath = (file: BackedFile) => {
+      kept = basesOf(file)?.kept;
+      return part;
+    };
     const changed: BackedFile[] = [];
-    const options = { request: currentVersion, temporaryPath: () => part, progress };
+    const options = { request: currentVersion, temporaryPath, basesOf, progress };
     for await (const result of receive(this.#context, files, options)) {
       const { file } = result;
       try {

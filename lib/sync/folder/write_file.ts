@@ -1,6 +1,8 @@
 /** Writes local files. A file is written under a temporary name and then renamed, so it is never incomplete. */
-import { randomBytes } from "node:crypto";
+import { hash, randomBytes } from "node:crypto";
 import { basename, dirname, join } from "node:path";
+import { RingError } from "../../client/ring_error.ts";
+import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { interruptedExitCode, isMissing, LocalError, localFailure } from "../local_error.ts";
 import { writeAll } from "./read_file.ts";
@@ -9,23 +11,26 @@ import { writeAll } from "./read_file.ts";
 const privateFileMode = 0o600;
 const privateFolderMode = 0o700;
 
+/** The path at which to save the file `name` if the user gave `path`: in that folder, if it is one, or ends in a slash. */
+export async function outputOf(path: string, name: string): Promise<string> {
+  return path.endsWith("/") || await isFolder(path) ? join(path, basename(name)) : path;
+}
+
 /**
- * The path at which to save the file `name` if the user gave `path`: in that folder, if it is one, or ends in a slash.
- * Creates a folder that ends in a slash.
+ * Like {@linkcode outputOf}, and creates a folder that ends in a slash.
  *
  * @throws {LocalError} if the folder cannot be created.
  */
 export async function findOutput(path: string, name: string): Promise<string> {
-  const within = join(path, basename(name));
+  const output = await outputOf(path, name);
   if (path.endsWith("/")) {
     try {
       await Deno.mkdir(path, { recursive: true });
     } catch (error) {
-      throw localFailure(error, `write ${quoteText(within)}`);
+      throw localFailure(error, `write ${quoteText(output)}`);
     }
-    return within;
   }
-  return await isFolder(path) ? within : path;
+  return output;
 }
 
 async function isFolder(path: string): Promise<boolean> {
@@ -39,12 +44,17 @@ async function isFolder(path: string): Promise<boolean> {
 
 /**
  * Saves `body` at `path`. If that fails, an existing file stays as it was. Devices and pipes are written to directly.
+ * An interrupted download leaves its part at `kept`, and a complete one removes that.
  *
  * @throws {LocalError} if the file cannot be written. Errors of `body` are passed on.
  */
-export async function saveFile(path: string, body: AsyncIterable<Uint8Array>): Promise<void> {
+export async function saveFile(
+  path: string,
+  body: AsyncIterable<Uint8Array>,
+  { kept }: { readonly kept?: string | undefined } = {},
+): Promise<void> {
   const target = await findTarget(path);
-  if (target.replace) await replaceFile(target.path, body);
+  if (target.replace) await replaceFile(target.path, body, { kept });
   else await writeFile({ path: target.path, options: { write: true } }, body);
 }
 
@@ -66,14 +76,19 @@ export async function findTarget(path: string): Promise<{ path: string; replace:
   }
 }
 
-async function replaceFile(path: string, body: AsyncIterable<Uint8Array>): Promise<void> {
+async function replaceFile(
+  path: string,
+  body: AsyncIterable<Uint8Array>,
+  { kept }: { readonly kept: string | undefined },
+): Promise<void> {
   const temporary = partPathBeside(path);
-  using _ = removeAtInterrupt(() => temporary);
+  using _ = removeAtInterrupt(() => temporary, () => kept);
   try {
     await writeFile({ path: temporary, options: { write: true, createNew: true } }, body);
     await Deno.rename(temporary, path);
+    if (kept !== undefined) removeIfExists(kept);
   } catch (error) {
-    removeIfExists(temporary);
+    removePart(temporary, error instanceof RingError ? kept : undefined);
     throw localFailure(error, `write ${quoteText(path)}`);
   }
 }
@@ -83,11 +98,32 @@ export function partPathBeside(path: string): string {
   return join(dirname(path), `.ring-${randomBytes(8).toString("hex")}.part`);
 }
 
-/** Lets Ctrl-C remove the incomplete file before it ends the program, until the result is disposed of. */
-export function removeAtInterrupt(partPath: () => string | undefined): Disposable {
+/** The path in a folder at which an interrupted download of a file leaves its part. */
+export function keptPathIn(folder: string, name: string): string {
+  return join(folder, `.ring-${hash("sha256", name, "hex").slice(0, 16)}.part`);
+}
+
+/** Removes an incomplete file. Moves a large one to `kept` instead, for the next download, unless a larger one is there. */
+export function removePart(path: string, kept: string | undefined): void {
+  const sizeOf = (path: string) => exists(path) ? Deno.statSync(path).size : 0;
+  try {
+    if (kept !== undefined && sizeOf(path) >= Math.max(piecedBytesMin, sizeOf(kept))) {
+      Deno.renameSync(path, kept);
+    }
+  } catch {
+    // `kept` may be on another disk. Then the next download begins at the first byte.
+  }
+  removeIfExists(path);
+}
+
+/** Lets Ctrl-C call {@linkcode removePart} before it ends the program, until the result is disposed of. */
+export function removeAtInterrupt(
+  partPath: () => string | undefined,
+  keptPath: () => string | undefined = () => undefined,
+): Disposable {
   const interrupt = () => {
     const path = partPath();
-    if (path !== undefined) removeIfExists(path);
+    if (path !== undefined) removePart(path, keptPath());
     Deno.exit(interruptedExitCode);
   };
   const signals = ["SIGINT", "SIGTERM"] as const;

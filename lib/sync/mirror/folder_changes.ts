@@ -1,5 +1,6 @@
 /** Carries out the changes of the folder. */
 import { conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
+import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
@@ -113,7 +114,14 @@ export class FolderChanges {
     steps: readonly Get[],
     use: (result: Received<Get>) => Promise<void>,
   ): Promise<void> {
-    const { remote, writer } = this.#parts;
+    const { remote, writer, state, tree } = this.#parts;
+    const isPieced = ({ record }: Get) => record.size >= piecedBytesMin;
+    const copies = state.findContents(steps.filter(isPieced).map(({ record }) => record.sha256));
+    const basesOf = (step: Get) => {
+      if (!isPieced(step)) return undefined;
+      const older = tree.pathOf(copies.get(step.record.sha256) ?? step.name);
+      return { older, kept: writer.keptPathOf(step.name) };
+    };
     let largeCount = 0;
     const lanes = Map.groupBy(
       steps,
@@ -122,7 +130,8 @@ export class FolderChanges {
     const results = await Promise.allSettled(
       lanes.values().map(async (files) => {
         const received = receive(remote, files, {
-          request: (client, { record }) => currentVersion(client, record),
+          request: (client, { record }, options) => currentVersion(client, record, options),
+          basesOf,
           temporaryPath: () => writer.newTemporaryPath(),
           syncsLarge: true,
         });

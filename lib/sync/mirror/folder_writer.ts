@@ -7,7 +7,7 @@
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Clock } from "../clock.ts";
-import { exists } from "../folder/write_file.ts";
+import { exists, keptPathIn } from "../folder/write_file.ts";
 import { isMissing, localFailure } from "../local_error.ts";
 import {
   type DiskTraits,
@@ -80,6 +80,11 @@ export class FolderWriter {
   /** The path for a new temporary file. */
   newTemporaryPath(): string {
     return `${this.#tree.root}/${temporaryFolder}/${++this.#temporaryCount}`;
+  }
+
+  /** Where an interrupted download of a file leaves its part. */
+  keptPathOf(name: string): string {
+    return keptPathIn(`${this.#tree.root}/${temporaryFolder}`, name);
   }
 
   /** Creates the folders that a file is in. Returns what is in the way, if that is not possible. */

@@ -82,6 +82,7 @@ export class MirrorState {
   readonly #database: DatabaseSync;
   readonly #get: StatementSync;
   readonly #page: StatementSync;
+  readonly #withContents: StatementSync;
   readonly #put: StatementSync;
   readonly #putSeries: StatementSync;
   readonly #delete: StatementSync;
@@ -126,6 +127,9 @@ export class MirrorState {
     this.#page = database.prepare(
       "SELECT name FROM files WHERE name > ? AND name < ? AND sha256 != '' ORDER BY name LIMIT ?",
     );
+    this.#withContents = database.prepare(
+      "SELECT sha256, name FROM files WHERE sha256 IN (SELECT value FROM json_each(?)) GROUP BY sha256",
+    );
     this.#put = database.prepare("REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
     this.#delete = database.prepare("DELETE FROM files WHERE name = ?");
     this.#putSeries = database.prepare("REPLACE INTO series VALUES (?, ?, ?, ?)");
@@ -169,6 +173,17 @@ export class MirrorState {
     for (const [name, synced] of this.#unsaved) {
       if (synced?.sha256 !== undefined && name.startsWith(prefix)) yield name;
     }
+  }
+
+  /** For each of these contents that both sides have, the name of a file with it. Reads all rows. */
+  findContents(hashes: readonly string[]): ReadonlyMap<string, string> {
+    if (hashes.length === 0) return new Map();
+    const rows = this.#withContents.all(JSON.stringify(hashes));
+    const names = new Map(rows.map(({ sha256, name }) => [String(sha256), String(name)]));
+    for (const [name, synced] of this.#unsaved) {
+      if (synced?.sha256 !== undefined) names.set(synced.sha256, name);
+    }
+    return names;
   }
 
   /** Whether both sides have files below a folder. */
