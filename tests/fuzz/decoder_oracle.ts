@@ -170,6 +170,9 @@ function encode(message: Message): Uint8Array {
     case "VERSIONS":
     case "PLAN":
     case "KEEP":
+    case "OFFER":
+    case "PIECES":
+    case "READ":
     case "PACK":
     case "CHANGE":
     case "PUBLISH":
