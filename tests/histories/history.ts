@@ -318,7 +318,7 @@ class History implements AsyncDisposable {
       },
       ...{ sent: [...sent, ...read], listed: [...listed, ...heard] },
       wrongLinks,
-      mirrors: this.machines?.follow({ before, after, isByMirror }),
+      mirrors: this.machines?.follow({ before, after, views: views.values(), isByMirror }),
       visits: await tryBrowsers(this.#ring.live, model),
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),
     };

@@ -213,7 +213,12 @@ export class Machines implements MirroredRing, AsyncDisposable {
 
   /** Follows a step. If it is no mirror's, a person has made its changes of the ring. */
   follow(
-    { before, after, isByMirror }: { before: View; after: View; isByMirror: boolean },
+    { before, after, views, isByMirror }: {
+      before: View;
+      after: View;
+      views: Iterable<View>;
+      isByMirror: boolean;
+    },
   ): MirrorFindings {
     if (!isByMirror) {
       const names = changedNames(before, after)
@@ -225,7 +230,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
       }
       this.lookAtRing({ isByMirror });
     }
-    for (const { name, stamp, content } of after.stored) {
+    // A large loser of a conflict is at first only at the server that has got it.
+    const stored = isByMirror ? [...views].flatMap(({ stored }) => stored) : after.stored;
+    for (const { name, stamp, content } of stored) {
       if (isWithin(name, this.prefix)) {
         this.#everInRing.add(`${content} ${name.slice(this.prefix.length)}`);
       }
