@@ -293,7 +293,9 @@ export class Session {
       case "CHANGE":
         return await this.#change(message);
       case "KEEP":
-        return await this.#answers.add(answerOf(backend.siteChanges.keep(message)));
+        return await this.#answers.add(
+          answerOf(this.#handle(message, () => backend.siteChanges.keep(message, refusalToWrite))),
+        );
       case "PUBLISH":
         return await this.#answers.add(
           answerOf(
@@ -424,6 +426,7 @@ export class Session {
             return await this.#access.files.request({ ...ask, ...facts, ...condition }, limits);
           }
           const { answer } = await this.#access.files.request(besideRequest(ask));
+          if (this.#access.key !== undefined) backend.siteChanges.staged.noteUpload(ask);
           return { answer: { ...answer, item, isNew: backend.siteChanges.isNew(item) } };
         }),
       );

@@ -81,6 +81,7 @@ import type { Dialler } from "../peers/dialler.ts";
 import type { RefusalToWrite } from "../port/client_access.ts";
 import { type ChangeLists, readBody } from "./change_lists.ts";
 import { addDeploy, decodeDeploys, deployAfter, deploysName } from "./deploys.ts";
+import { StagedFiles } from "./staged_files.ts";
 
 /**
  * How many previews are searched on other servers at the same time. There is a limit because anybody can ask for one
@@ -155,6 +156,7 @@ interface FoundPreview {
 
 /** Changes many files for the clients of one server. */
 export class SiteChanges {
+  readonly staged: StagedFiles;
   readonly #options: SiteChangesOptions;
   readonly #names: StoredNames;
   #searches = 0;
@@ -164,6 +166,7 @@ export class SiteChanges {
   constructor(options: SiteChangesOptions) {
     const { driver } = options;
     this.#options = options;
+    this.staged = new StagedFiles(options);
     this.#names = {
       look: (name) => driver.look(name),
       scan: (query) => driver.read((store) => store.scan(query)),
@@ -232,7 +235,7 @@ export class SiteChanges {
 
   /**
    * The answer to a change that has files which cannot change with the others; `undefined` if there are none. With
-   * `isUploaded`, the contents must be in the staging area (`besideFolder`), unless the client may read all files:
+   * `isUploaded`, the contents must be in the staging area (`besideFolder`), unless the client has the ring's secret:
    * otherwise it could read any file whose hash it knows.
    */
   async #refusalOf(
@@ -241,6 +244,7 @@ export class SiteChanges {
     { isUploaded = false } = {},
   ): Promise<FileAnswer | undefined> {
     const { backend } = this.#options;
+    const findStaged = this.staged.finderFor(files, refusalToWrite);
     const refused = await findRefused(files, (file) => {
       const { name, sha256 } = file;
       if (isPrivacyLine(file)) return refusalToWrite && onlyOwner;
@@ -251,7 +255,9 @@ export class SiteChanges {
       const { stamp, undoes } = (refusalToWrite && factOf(file, "restores")) ?? {};
       // An undo may change who reads other folders.
       if (stamp ?? undoes) return { status: 403, error: "An undo needs the ring's secret" };
-      if (refusalToWrite && isUploaded && sha256 !== undefined && !this.#isBeside(sha256)) {
+      if (
+        refusalToWrite && isUploaded && sha256 !== undefined && findStaged(sha256) === undefined
+      ) {
         return { status: 409, error: `Upload the content of ${quoteText(name)} first` };
       }
       const error = `${quoteText(name)} belongs to the ring itself`;
@@ -398,9 +404,12 @@ export class SiteChanges {
   }
 
   /** Keeps a body in the staging area for longer. */
-  async keep({ item, sha256 }: { item: string; sha256: string }): Promise<FileAnswer> {
+  async keep(
+    { item, sha256 }: { item: string; sha256: string },
+    refusalToWrite?: RefusalToWrite,
+  ): Promise<FileAnswer> {
     const name = besideFolder + sha256;
-    const [record] = this.#options.driver.read((store) => store.versions({ name, limit: 1 }));
+    const record = this.staged.finderFor([{ name: item }], refusalToWrite)(sha256);
     if (record === undefined) {
       return { type: "KEEP", item, status: 404, error: "This server does not have this file" };
     }
@@ -556,11 +565,6 @@ export class SiteChanges {
   }
 
   /** Whether the staging area has a content. */
-  #isBeside(sha256: string): boolean {
-    const name = besideFolder + sha256;
-    return this.#options.driver.read((store) => store.versions({ name, limit: 1 })).length > 0;
-  }
-
   /** Reads a preview. Gets missing files from other servers. */
   async #read(
     start: string,
