@@ -87,6 +87,9 @@ function rowsFor({ stamp, preview }: Prepared): Readonly<
   Record<Exclude<Incoming["type"], (typeof memberMessages)[number]["type"]>, readonly Row[]>
 > {
   const put = (item: string, more = {}) => [{ type: "PUT", item, size, ...more }, content] as const;
+  const offer = { length: size, transfer: sha256 };
+  const contentOf = (item: string) => ({ item, sha256: sha256Of(encoder.encode(item)) });
+  const ranges = [{ start: 0, end: 8 }];
   return {
     STATUS: [["- AWRD r", { type: "STATUS" }]],
     LIST: [
@@ -126,6 +129,24 @@ function rowsFor({ stamp, preview }: Prepared): Readonly<
     KEEP: [
       ["- A--- r", { type: "KEEP", item: "open/new", sha256 }],
       ["- AW-- r", { type: "KEEP", item: "team/new", sha256 }],
+    ],
+    OFFER: [
+      ["- A--- r", { type: "OFFER", item: "open/hello", ...offer }],
+      ["- AW-- r", { type: "OFFER", item: "team/budget", ...offer }],
+    ],
+    PIECES: [
+      ["- A--- r", { type: "PIECES", ...contentOf("open/hello"), start: 0 }, undefined, "hash"],
+      ["- AWR- r", { type: "PIECES", ...contentOf("team/budget"), start: 0 }, undefined, "hash"],
+    ],
+    READ: [
+      ["- AWR- r", { type: "READ", ...contentOf("team/budget"), ranges }, undefined, "}team/bud"],
+      // The hash of another file does not open that file.
+      [
+        "- ---- r",
+        { type: "READ", ...contentOf("open/hello"), item: "team/budget", ranges },
+        undefined,
+        "open/hel",
+      ],
     ],
     CHANGE: [
       ["- A--- r", ...change({ name: "team/new" }, { name: "open/new" })],

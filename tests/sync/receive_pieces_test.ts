@@ -3,6 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { piecedBytesMin } from "../../lib/protocol/pieces.ts";
 import { PieceRequests } from "../../lib/server/port/piece_requests.ts";
+import { keptPathIn } from "../../lib/sync/folder/write_file.ts";
 import { sampleBytes, sha256 } from "../e2e/sample.ts";
 import { replaceMethod } from "../server/double.ts";
 import { damage, edited, fewBytes, large, type LargeOwner, testOverLine } from "./large_files.ts";
@@ -67,6 +68,15 @@ testOverLine(
     await owner.assertStored("a", large);
   },
 );
+
+testOverLine("the part of an interrupted download is never uploaded", async (owner) => {
+  owner.write("got/b", Uint8Array.of(1));
+  Deno.writeFileSync(keptPathIn(owner.path("got"), "a"), Uint8Array.of(2));
+  await owner.succeed("put ~/got/");
+  await owner.succeed("sync ~/got/");
+  await owner.mirrorOnce("~/got");
+  assertEquals(await owner.names(), ["b"]);
+});
 
 const faults: Readonly<Record<string, (owner: LargeOwner) => unknown>> = {
   "its older copy changes": (owner) => damage(owner.path("got/a")),

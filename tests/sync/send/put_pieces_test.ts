@@ -283,6 +283,16 @@ testOverLine(
   },
 );
 
+testOverLine("a link that only adds files is told nothing about its folder", async (owner) => {
+  await owner.store("docs/a", Uint8Array.of(1));
+  const rights = { write: [], read: [], add: ["docs/"], isLink: true } as const;
+  owner.logIn(await owner.addKey({ name: "guest", ...rights }));
+  await owner.context().ask(async (client) => {
+    const offer = { length: 1, transfer: "1".repeat(64) };
+    await assertRejects(() => client.offer("docs/a", offer), Error, "may not write");
+  });
+}, { hasSecret: true });
+
 testOverLine("a key cannot take a large file of others from the staging area", async (owner) => {
   const body = sampleBytes(100_000);
   const content = { sha256: sha256(body), size: body.length, contentType: "a/b", modified: 0 };
