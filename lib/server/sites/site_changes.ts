@@ -564,7 +564,6 @@ export class SiteChanges {
     return found.sort((a, b) => b.made - a.made);
   }
 
-  /** Whether the staging area has a content. */
   /** Reads a preview. Gets missing files from other servers. */
   async #read(
     start: string,
