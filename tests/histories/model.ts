@@ -56,6 +56,8 @@ export interface Version {
   /** When it was replaced or deleted, in milliseconds since 1970. */
   endedAt?: number;
   isPurged?: true;
+  /** Whether it is a private copy over a file that was published alone. Only the privacy of the ring hides it. */
+  isUnpublished?: boolean;
   /** Whether it has come out of the mounted folder. */
   readonly isFromBucket?: boolean;
   readonly author: Author;
@@ -222,8 +224,9 @@ export class Model {
   }
 
   /** The visitors who may read a version now. */
-  readersOf({ name, readers }: Version): Readers {
-    return this.privacy.hides(name) ? nobody : readers.intersection(this.rules.readersAt(name));
+  readersOf({ name, readers, isUnpublished }: Version): Readers {
+    const isHidden = isUnpublished ? this.privacy.isPrivate : this.privacy.hides(name);
+    return isHidden ? nobody : readers.intersection(this.rules.readersAt(name));
   }
 
   /** Whether a person may read a version now. A file with passwords is only for those who may change it. */
@@ -296,7 +299,8 @@ export class Model {
       const source = write === undefined ? this.files.get(name) : write.source;
       const isPublishing = source !== undefined && source.name !== name && !write?.isUploaded &&
         this.privacy.hides(source.name) && !privacy.hides(name);
-      const inherited = (isPublishing ? nobody : this.#carriedTo(name, source))
+      const isUnpublished = isPublishing && privacy.hides(parentOf(name));
+      const inherited = (isPublishing && !isUnpublished ? nobody : this.#carriedTo(name, source))
         .intersection(write?.isRestored ? everybody : this.#inheritedAt(name, rules));
       // The ring may close a folder to protect the copies in it. That narrows neither them nor a version that returns.
       const byOwner = !inherited.has("stranger") || write?.isRestored === true;
@@ -312,7 +316,7 @@ export class Model {
       const putBy = putByAfter(write, { replaced: this.files.get(name), person, isRace });
       const isFromBucket = source?.isFromBucket || source?.name.startsWith(mountedFolder) === true;
       files.set(name, {
-        ...{ name, content, stamp, isFromBucket, author, isData, putBy },
+        ...{ name, content, stamp, isFromBucket, author, isData, putBy, isUnpublished },
         readers: isImplied ? everybody : readers,
       });
     }
@@ -376,7 +380,9 @@ export class Model {
   #open(place: string): void {
     const versions = [...this.files.values(), ...this.ended, ...this.#previewed];
     for (const version of [...versions, ...this.backups.values().flatMap((at) => at.values())]) {
-      if (isWithin(version.name, place)) version.readers = everybody;
+      if (!isWithin(version.name, place)) continue;
+      version.readers = everybody;
+      version.isUnpublished = false;
     }
     for (const name of this.#tombstones.keys()) {
       if (isWithin(name, place)) this.#tombstones.delete(name);
