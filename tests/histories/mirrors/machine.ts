@@ -49,6 +49,8 @@ export class Machine implements Host {
    * a name replaces the old one: no mirror could tell it from an edit.
    */
   readonly lacking = new Map<string, Content>();
+  /** The names that the person has renamed, with the contents that they had. */
+  readonly renamed = new Map<string, Content>();
   readonly #ring: MirroredRing;
   #mirror: MirrorProcess | undefined;
   /** How much of the output was taken. */

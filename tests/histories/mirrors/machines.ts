@@ -129,11 +129,20 @@ export class Machines implements MirroredRing, AsyncDisposable {
     for (const [name, content] of before) {
       const isRemoved = after.get(name) !== content &&
         countIn(after, content) < countIn(before, content);
+      if (!isRemoved && after.get(name) !== content) machine.renamed.set(name.normalize(), content);
       if (!isRemoved) continue;
       const hasTwinLeft = before.has(twinOf(name)) &&
         before.get(twinOf(name)) === after.get(name.normalize());
       if (isKept(name, content) && !hasTwinLeft) machine.lacking.set(name.normalize(), content);
       else this.release(content);
+      // If the mirror has not seen a rename, it misses the file under its old name.
+      for (const [old, had] of machine.renamed) {
+        if (had !== content || this.files.get(old)?.content !== content) continue;
+        if (!after.has(old)) machine.lacking.set(old, content);
+        else if (after.get(old) !== content && after.get(old) === before.get(old)) {
+          this.release(content);
+        }
+      }
     }
     for (const [name, content] of lacked) {
       if (after.get(name) !== before.get(name) && after.has(name)) this.release(content);
