@@ -79,6 +79,7 @@ export class DoubtedFiles {
           "copy that file, too, or create an empty one",
       );
     }
+    if (isCopy) state.noteFact("copied", state.lastWrite());
     const isDoubted = isCopy || rules !== this.#seen.rules;
     if (isDoubted) doubtFolders(this.#parts);
     for (const name of isDoubted ? folder.changed.keys() : []) {

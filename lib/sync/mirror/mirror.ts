@@ -151,6 +151,7 @@ export class Mirror {
     return planMirror(await withoutDeletedWrites(corrected, this.#parts), {
       leftCount,
       doubted: this.#doubted.missing,
+      copied: this.#parts.state.fact("copied"),
       waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
     });
   }

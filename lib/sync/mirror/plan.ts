@@ -119,18 +119,19 @@ export const heldMin = 10;
 /**
  * Plans the steps for some names. `leftCount` is the number of files that the folder still has, with all other names.
  * The names in `waiting` have changed, too, but get no steps yet. The files in `doubted` may be missing although nobody
- * has deleted them.
+ * has deleted them. If the folder is a copy, the original has made the writes up to the stamp `copied`.
  */
 export function planMirror(
   entries: Iterable<Entry>,
-  { leftCount, waiting = [], doubted }: {
+  { leftCount, waiting = [], doubted, copied = "" }: {
     leftCount: number;
     waiting?: readonly Entry[];
     doubted?: ReadonlySet<string>;
+    copied?: Stamp;
   },
 ): Plan {
   const all = [...entries];
-  const steps = all.flatMap((entry) => decideStep(entry) ?? []);
+  const steps = all.flatMap((entry) => decideStep(entry, copied) ?? []);
   const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(
     steps,
     ({ type }) => type,
@@ -154,9 +155,9 @@ export function planMirror(
 }
 
 /** Decides about one name; `undefined` if there is nothing to do. */
-function decideStep(entry: Entry): Step | undefined {
+function decideStep(entry: Entry, copied: Stamp): Step | undefined {
   const { name, local, synced, remote } = entry;
-  const series = nextSeries(entry);
+  const series = nextSeries(entry, copied);
   const here = local?.sha256;
   const there = remote === undefined || remote.deleted ? undefined : remote;
   const isExecutableHere = local?.isExecutable === true;
@@ -206,10 +207,14 @@ function decideStep(entry: Entry): Step | undefined {
     : { type: "get", name, sha256: here, record: there, keep: true };
 }
 
-/** The series of the folder's next write. It goes on until somebody else writes the file. */
-function nextSeries({ local, synced, remote }: Entry): Series {
+/**
+ * The series of the folder's next write. It goes on until somebody else writes the file. A copy of a folder begins new
+ * series: otherwise the original would take the copy's writes for its own, and see no conflict.
+ */
+function nextSeries({ local, synced, remote }: Entry, copied: Stamp): Series {
   const after = remote?.stamp ?? "";
-  if (synced?.series !== undefined && after <= synced.stamp) return synced.series;
+  const isOwn = synced !== undefined && after <= synced.stamp && synced.stamp > copied;
+  if (isOwn && synced.series !== undefined) return synced.series;
   const first = local === undefined ? "" : `${local.modified} ${local.sha256.slice(0, 8)}`;
   return { after, first };
 }

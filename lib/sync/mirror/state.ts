@@ -65,6 +65,8 @@ type FactName =
   | "servers"
   /** When a missing file counts as deleted: see `doubted_files.ts`. */
   | "trusted"
+  /** The stamp of the last write that the original had made when this folder was copied from it. */
+  | "copied"
   /** Whether files from a backup are being compared with the versions of the ring: see `lost_state.ts`. */
   | "restored";
 
@@ -184,6 +186,13 @@ export class MirrorState {
       if (synced?.sha256 !== undefined) names.set(synced.sha256, name);
     }
     return names;
+  }
+
+  /** The stamp of this folder's last write that has a series; empty if there is none. */
+  lastWrite(): Stamp {
+    return String(
+      this.#database.prepare("SELECT max(stamp) AS stamp FROM series").get()?.stamp ?? "",
+    );
   }
 
   /** Whether both sides have files below a folder. */
