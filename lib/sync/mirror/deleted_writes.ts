@@ -1,7 +1,9 @@
 /**
- * Finds the writes of a folder that only seem to be overlooked (`plan.ts`). A mirror knows no deletion from before its first
- * start, or from before `ring gc`. If it makes a new file of that name, its series begins before the deleted write. The
- * deleted or purged file would then come back as the loser of a conflict.
+ * Keeps a deleted or purged file from returning as a conflict copy.
+ *
+ * A mirror does not know deletions from before its first start, or from before `ring gc`. If it creates a file with such
+ * a name, the mirror that wrote the deleted file sees a conflict (`isOverlooked` in `plan.ts`). So that mirror first
+ * searches the versions of the file for a deletion.
  */
 import type { RingClient } from "../../client/client.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
