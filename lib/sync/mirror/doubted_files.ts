@@ -28,10 +28,11 @@ interface Circumstances {
 
 /** The doubted files of one mirror. */
 export class DoubtedFiles {
-  /** The missing files that must not be deleted in the ring. */
-  readonly missing = new Set<string>();
-  /** The files of a copy that are shorter than in the state. */
-  readonly #short = new Set<string>();
+  /**
+   * The files that were missing or short. Until they were dealt with, they are not deleted in the ring, and do not replace
+   * a whole file. A short file may be renamed meanwhile, and a missing one may arrive in part.
+   */
+  readonly names = new Set<string>();
   readonly #parts: MirrorParts;
   readonly #stateFile: string;
   /** The circumstances at the last call of {@linkcode collect}. */
@@ -86,27 +87,32 @@ export class DoubtedFiles {
       const synced = state.findFile(name);
       if (synced === undefined) continue;
       const size = tree.findFacts(name)?.size;
-      if (size === undefined) this.missing.add(name);
-      else if (isCopy && size < synced.facts.size) this.#short.add(name);
+      if (size === undefined || (isCopy && size < synced.facts.size)) this.names.add(name);
     }
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }
 
   /** The entries for the planner. A file that is cut off loses a conflict against the whole one. */
   async correct(entries: readonly Entry[], contents: Contents): Promise<readonly Entry[]> {
-    if (this.#short.size === 0) return entries;
+    if (this.names.size === 0) return entries;
     // Only the state shows that a file was renamed, and has to stay private.
     const present = new Set(contents.values().map(({ sha256 }) => sha256));
     const corrected: Entry[] = [];
     for (const entry of entries) {
       const { name, local, synced } = entry;
-      const isCut = local !== undefined && this.#short.has(name) &&
-        !present.has(synced?.sha256 ?? "") && await this.#mayBeCut(entry, contents.get(name));
+      const content = contents.get(name);
+      const isCut = local !== undefined && this.#isShort(name, content) &&
+        !present.has(synced?.sha256 ?? "") && await this.#mayBeCut(entry, content);
       corrected.push(
         isCut ? { ...entry, synced: undefined, local: { ...local, modified: 0 } } : entry,
       );
     }
     return corrected;
+  }
+
+  #isShort(name: string, content: Content | undefined): boolean {
+    const synced = this.names.has(name) ? this.#parts.state.findFile(name) : undefined;
+    return synced !== undefined && (content?.facts.size ?? 0) < synced.facts.size;
   }
 
   /** Whether a shorter file may be cut off: it is the start of the ring's file, or the ring's file has changed and cannot tell. */
@@ -128,10 +134,8 @@ export class DoubtedFiles {
   /** Drops the files that were dealt with. Call this after the state was saved. */
   settle(): void {
     const { folder, state } = this.#parts;
-    for (const names of [this.missing, this.#short]) {
-      for (const name of names) if (!folder.changed.has(name)) names.delete(name);
-    }
-    if (this.missing.size + this.#short.size > 0) return;
+    for (const name of this.names) if (!folder.changed.has(name)) this.names.delete(name);
+    if (this.names.size > 0) return;
     state.noteFact("trusted", JSON.stringify(this.#seen));
   }
 }

@@ -150,7 +150,7 @@ export class Mirror {
     const corrected = await this.#doubted.correct(entries, contents);
     return planMirror(await withoutDeletedWrites(corrected, this.#parts), {
       leftCount,
-      doubted: this.#doubted.missing,
+      doubted: this.#doubted.names,
       copied: this.#parts.state.fact("copied"),
       waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
     });
@@ -325,7 +325,7 @@ export class Mirror {
   #bringBack(names: readonly string[]): void {
     const { report, path, ring, state, folder } = this.#parts;
     const files = countText(names.length, ["file", "files"]);
-    const what = names.every((name) => this.#doubted.missing.has(name))
+    const what = names.every((name) => this.#doubted.names.has(name))
       ? `${path} lacks ${files}${
         namesText(names)
       }. Perhaps nobody has deleted them, so they come back`

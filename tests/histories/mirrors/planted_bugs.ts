@@ -43,8 +43,8 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror sends a file that a copy of its folder has cut off",
     rule: "saves",
     file: "lib/sync/mirror/doubted_files.ts",
-    find: "this.#short.add(name);",
-    replace: "continue;",
+    find: "isCopy && size < synced.facts.size",
+    replace: "false",
   },
   {
     name: "a mirror misses that its folder is restored from a backup while it runs",
