@@ -6,15 +6,17 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
+import { markerNameOf } from "../../protocol/own_files/marker.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { markerFolder, nameError } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import type { Stamp } from "../../ring/stamp.ts";
 import type { Clock } from "../clock.ts";
 import { areInBucket } from "../places.ts";
 import type { Alarm } from "./alarm.ts";
 import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
-import { findNewest } from "./ring_versions.ts";
+import { newestVersions } from "./ring_versions.ts";
 import type { MirrorState } from "./state.ts";
 
 /** The pause before another try to reach a server, in milliseconds: the first, and the longest. */
@@ -23,9 +25,6 @@ const retryMsMax = 5000;
 
 /** How often the list of servers is read again, in milliseconds: a new one may be the only one later. */
 const serversMs = 30_000;
-
-/** How many requests for versions are sent before their answers are read. */
-const askedAtOnceMax = 64;
 
 /** The parts and settings of a {@linkcode MirroredRing}. */
 export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
@@ -244,12 +243,13 @@ export class MirroredRing {
     for (const [name, record] of outdated) {
       if (this.changed.get(name) === record) this.changed.delete(name);
     }
-    // The tombstones were dropped (`ring gc`); or the ring has lost these files, or this server has not got them yet.
-    for await (const { name, newest } of this.#newestVersions(client, missing)) {
-      const { stamp = "" } = this.#state.find(name) ?? {};
-      if (newest !== undefined && newest.stamp >= stamp && (isWhole || newest.deleted)) {
-        this.changed.set(name, { ...newest, deleted: true });
-      } else if (isWhole) this.#forget(name);
+    const namesInRing = missing.values().map((name) => this.nameInRing(name));
+    for await (const { name, newest } of newestVersions(client, namesInRing)) {
+      const local = this.localName({ name });
+      const { stamp = "" } = this.#state.find(local) ?? {};
+      if (wasDeleted(newest, { stamp, isWhole })) {
+        this.changed.set(local, { ...newest, deleted: true });
+      } else if (isWhole) this.#forget(local);
     }
   }
 
@@ -265,13 +265,19 @@ export class MirroredRing {
       const name = this.#folderOf(record);
       if (record.stamp >= (lost.get(name) ?? "")) lost.delete(name);
     }
-    // The ring was restored from a backup, or is a new one. The next scan finds the empty folders.
-    for (const [name, stamp] of isWhole ? lost : []) if (stamp !== "") state.forgetFolder(name);
+    const markers = lost.entries().filter(([, stamp]) => stamp !== "")
+      .map(([name]) => markerNameOf(this.nameInRing(`${name}/`)));
+    for await (const { name, newest } of newestVersions(client, markers)) {
+      const folder = this.#folderOf({ name });
+      if (wasDeleted(newest, { stamp: lost.get(folder) ?? "", isWhole })) {
+        this.markers.set(folder, { stamp: newest.stamp, deleted: true });
+      } else if (isWhole) state.forgetFolder(folder); // The next scan finds the empty folder.
+    }
     for (const record of records) this.#noteMarker(record);
   }
 
   /** The name of the folder of a marker; empty for the folder of the mirror itself. */
-  #folderOf({ name }: FileRecord): string {
+  #folderOf({ name }: Pick<FileRecord, "name">): string {
     return this.localName({ name: name.slice(markerFolder.length) });
   }
 
@@ -291,25 +297,11 @@ export class MirroredRing {
   /** Reads the newest records of files that others have changed. */
   async refresh(names: Iterable<string>): Promise<void> {
     await this.#remote.ask(async (client) => {
-      for await (const { newest } of this.#newestVersions(client, names)) {
+      const namesInRing = [...names].map((name) => this.nameInRing(name));
+      for await (const { newest } of newestVersions(client, namesInRing)) {
         if (newest !== undefined) this.#note(newest);
       }
     });
-  }
-
-  async *#newestVersions(
-    client: RingClient,
-    names: Iterable<string>,
-  ): AsyncGenerator<{ name: string; newest: FileRecord | undefined }, void, void> {
-    const all = [...names];
-    for (let start = 0; start < all.length; start += askedAtOnceMax) {
-      yield* await Promise.all(
-        all.slice(start, start + askedAtOnceMax).map(async (name) => ({
-          name,
-          newest: await findNewest(client, this.nameInRing(name)),
-        })),
-      );
-    }
   }
 
   /** The name of a file of the ring in the folder. */
@@ -325,6 +317,18 @@ export class MirroredRing {
     if (known !== undefined && known.stamp >= record.stamp) return;
     this.changed.set(name, record);
   }
+}
+
+/**
+ * Whether a name that the ring does not list was deleted after the mirror had its record with `stamp`: `ring gc` has
+ * dropped the tombstone. Otherwise the ring was restored from a backup, or this server has not got the record yet.
+ * `isWhole` tells that all servers are alive.
+ */
+function wasDeleted(
+  newest: FileRecord | undefined,
+  { stamp, isWhole }: { stamp: Stamp; isWhole: boolean },
+): newest is FileRecord {
+  return newest !== undefined && newest.stamp >= stamp && (isWhole || newest.deleted === true);
 }
 
 /** Closes a connection when `signal` is aborted, as it may be waiting for an answer. */

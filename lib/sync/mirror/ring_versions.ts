@@ -4,6 +4,9 @@ import { RingError } from "../../client/ring_error.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 
+/** How many requests for versions are sent before their answers are read. */
+const askedAtOnceMax = 64;
+
 /** The newest version of a file that `isWanted`. It may be a tombstone. */
 export function findVersion(
   client: RingClient,
@@ -22,6 +25,20 @@ export async function findNewest(
   name: string,
 ): Promise<FileRecord | undefined> {
   return await ifAllowed(() => client.newestVersion(name)) ?? await findPurge(client, name);
+}
+
+/** Calls {@linkcode findNewest} for many names. */
+export async function* newestVersions(
+  client: RingClient,
+  names: Iterable<string>,
+): AsyncGenerator<{ name: string; newest: FileRecord | undefined }, void, void> {
+  const all = [...names];
+  for (let start = 0; start < all.length; start += askedAtOnceMax) {
+    const some = all.slice(start, start + askedAtOnceMax);
+    yield* await Promise.all(
+      some.map(async (name) => ({ name, newest: await findNewest(client, name) })),
+    );
+  }
 }
 
 /** A tombstone for the last purge of a file. The mark of a purge stays when `ring gc` drops the real tombstone. */
