@@ -188,7 +188,9 @@ export class MirrorProcess {
     const isWatch = request.type === "WATCH";
     // Nothing waits for this answer, so it would arrive at any time. A server would also store the report at any time.
     if (isWatch && request.mirror !== undefined) {
+      // A report gets lost only with its connection.
       if (host.isOnline) this.report = request.mirror;
+      else pipeline.close(networkDown);
       return { type: "WATCH", status: 200, files: [], next: "" };
     }
     if (isWatch && request.after !== "") await this.#wait({ pipeline, until: Infinity });
