@@ -77,9 +77,11 @@ export function decodePack(pack: Uint8Array): readonly PackedFile[] | undefined 
 export function unpack(write: RecordWrite): readonly RecordWrite[] {
   const { record, body } = write;
   if (body === undefined || !isPack(record)) return [write];
-  const { stamp } = record;
+  // The facts name the uploader.
+  const { stamp, more } = record;
+  const fields = { contentType: "", stamp, ...(more !== undefined && { more }) };
   return decodePack(body)?.map(({ sha256, size, body }) => ({
-    record: { name: besideFolder + sha256, sha256, size, contentType: "", stamp },
+    record: { name: besideFolder + sha256, sha256, size, ...fields },
     body,
   })) ?? [{ record }];
 }

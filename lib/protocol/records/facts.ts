@@ -125,6 +125,11 @@ export interface Facts {
   readonly executable?: true | undefined;
   /** Only in a write or a deletion of a mirror (`lib/sync/mirror/plan.ts`). Older releases copy it into other writes. */
   readonly series?: Series | undefined;
+  /**
+   * Only in the staging area: a client has chosen these bytes, as the content of a file. So they are no preview, whatever
+   * they look like: a preview may name any hash.
+   */
+  readonly isContent?: true | undefined;
   /** Whether the file is in a bucket. Only lists for clients have this; `etag` is then the tag from the bucket. */
   readonly mounted?: true | undefined;
 }
@@ -165,6 +170,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     putBy: oneOf(["sync", "mirror", "link"] as const),
     executable: readTrue,
     series: readSeries,
+    isContent: readTrue,
     mounted: readTrue,
   } satisfies { readonly [Key in keyof Facts]-?: Reader<Facts[Key]> },
 ));

@@ -285,10 +285,9 @@ export class Session {
       case "READ":
         return await this.#answers.add(this.#pieces.read(message));
       case "PACK": {
-        const bodies = await this.#receiving(() => connection.readBody(message.size));
-        return await this.#answers.add(
-          answerOf(this.#handle(message, () => backend.siteChanges.keepPack(message, bodies))),
-        );
+        const bytes = await this.#receiving(() => connection.readBody(message.size));
+        const keep = () => backend.siteChanges.keepPack(message, { bytes, refusalToWrite });
+        return await this.#answers.add(answerOf(this.#handle(message, keep)));
       }
       case "CHANGE":
         return await this.#change(message);
@@ -426,7 +425,7 @@ export class Session {
             return await this.#access.files.request({ ...ask, ...facts, ...condition }, limits);
           }
           const { answer } = await this.#access.files.request(besideRequest(ask));
-          if (this.#access.key !== undefined) backend.siteChanges.staged.noteUpload(ask);
+          backend.siteChanges.staged.noteUploads([ask], this.#access.refusalToWrite);
           return { answer: { ...answer, item, isNew: backend.siteChanges.isNew(item) } };
         }),
       );

@@ -3,7 +3,9 @@
  *
  * A list may have 100,000 files and 64 MiB. So it is read in parts, and other work can run in between.
  */
+import { contentFacts } from "../../files/change.ts";
 import { hasChanged, ListDecoder, recordOfListed } from "../../protocol/change_list.ts";
+import { optional } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Address } from "../../ring/address.ts";
 import {
@@ -58,6 +60,9 @@ export interface PreparedChange extends StoreWrite {
   /** The files that they replace, in the same order. */
   readonly previous: readonly (Replaced | undefined)[];
 }
+
+/** A body for the staging area. */
+type Staged = Pick<FileRecord, "sha256" | "size" | "more">;
 
 /** Reads lists for one store. */
 export class ChangeLists {
@@ -147,10 +152,10 @@ export class ChangeLists {
   /** Fetches the list of a change, and all bodies that are missing here. */
   async fetch(list: BodyName, sources: readonly Address[]): Promise<Fetched> {
     if (!this.#store.hasBody(list.sha256)) await this.#fetchBeside(list, sources);
-    const missing = new Map<string, BodyName>();
+    const missing = new Map<string, Staged>();
     const isRead = await this.#read(list, (file) => {
       const { sha256 = "", size = 0 } = file;
-      if (!this.#hasBody(file)) missing.set(sha256, { sha256, size });
+      if (!this.#hasBody(file)) missing.set(sha256, { sha256, size, more: contentFacts });
     });
     let isWhole = isRead;
     const queue = missing.values();
@@ -171,11 +176,12 @@ export class ChangeLists {
 
   /** Fetches a body into the staging area (`besideFolder`). Returns whether this server has the body now. */
   async #fetchBeside(
-    { sha256, size }: BodyName,
+    { sha256, size, ...facts }: Staged,
     sources: readonly Address[],
   ): Promise<boolean> {
     const name = besideFolder + sha256;
-    const record = { name, sha256, size, contentType: "", stamp: stampZero };
+    const more = optional("more", facts.more);
+    const record = { name, sha256, size, contentType: "", stamp: stampZero, ...more };
     const fetched = await this.#fetcher?.fetch({ record, sources });
     if (fetched?.ok !== true) return false;
     const { body } = fetched;

@@ -14,6 +14,7 @@ import type { KeptPermissions } from "../../files/access/kept_permissions.ts";
 import { permittedFolder, withPrivate } from "../../files/access/private_folders.ts";
 import { refuseHeaders } from "../../files/access/site_rules.ts";
 import {
+  besideRequest,
   bucketRefusal,
   changeFiles,
   type ChangeOptions,
@@ -166,7 +167,7 @@ export class SiteChanges {
   constructor(options: SiteChangesOptions) {
     const { driver } = options;
     this.#options = options;
-    this.staged = new StagedFiles(options);
+    this.staged = new StagedFiles(driver);
     this.#names = {
       look: (name) => driver.look(name),
       scan: (query) => driver.read((store) => store.scan(query)),
@@ -373,7 +374,10 @@ export class SiteChanges {
   }
 
   /** Uploads many small files to the staging area; `bytes` has their bodies, one after the other. */
-  async keepPack({ files }: PackRequest, bytes: Uint8Array): Promise<PackAnswer> {
+  async keepPack(
+    { files }: PackRequest,
+    { bytes, refusalToWrite }: { bytes: Uint8Array; refusalToWrite: RefusalToWrite | undefined },
+  ): Promise<PackAnswer> {
     const { backend, driver } = this.#options;
     const type = "PACK";
     if (!driver.node.acceptsPacks) {
@@ -395,12 +399,11 @@ export class SiteChanges {
     }
     const body = encodePack(packed);
     const [sha256, size] = [sha256Of(body), body.length];
-    const { answer: { status, error } } = await backend.request({
-      ...{ type: "PUT", item: besideFolder + sha256, sha256, size, contentType: packType, body },
-    });
-    return status < 300
-      ? { type, status: 200, files: facts }
-      : { type, status, ...(error !== undefined && { error }) };
+    const put = { type: "PUT", item: "", sha256, size, contentType: packType, body } as const;
+    const { answer: { status, error } } = await backend.request(besideRequest(put));
+    if (status >= 300) return { type, status, ...(error !== undefined && { error }) };
+    this.staged.noteUploads(packed, refusalToWrite);
+    return { type, status: 200, files: facts };
   }
 
   /** Keeps a body in the staging area for longer. */
@@ -408,7 +411,6 @@ export class SiteChanges {
     { item, sha256 }: { item: string; sha256: string },
     refusalToWrite?: RefusalToWrite,
   ): Promise<FileAnswer> {
-    const name = besideFolder + sha256;
     const record = this.staged.finderFor([{ name: item }], refusalToWrite)(sha256);
     if (record === undefined) {
       return { type: "KEEP", item, status: 404, error: "This server does not have this file" };
@@ -419,9 +421,8 @@ export class SiteChanges {
     const byName = storedContentType(item, { isUtf8: true });
     const withoutCharset = withoutUtf8(byName);
     const contentType = record.contentType === withoutCharset ? withoutCharset : byName;
-    const { answer } = await this.#options.backend.request({
-      ...{ type: "PUT", item: name, sha256, size, contentType },
-    });
+    const put = { type: "PUT", item, sha256, size, contentType } as const;
+    const { answer } = await this.#options.backend.request(besideRequest(put));
     return { ...answer, type: "KEEP", item, sha256, contentType, isNew: this.isNew(item) };
   }
 
@@ -545,10 +546,11 @@ export class SiteChanges {
       const page = driver.read((store) =>
         store.versions({ prefix: besideFolder, after, limit: lookedAtOnce })
       );
-      for (const { name, sha256, size, contentType } of page) {
+      for (const record of page) {
+        const { name, sha256, size, contentType } = record;
         after = name;
         if (contentType !== listType) continue;
-        const { folder = "", files, by, key, until = 0 } = await this.#factsIn(sha256) ?? {};
+        const { folder = "", files, by, key, until = 0 } = await this.#factsIn(record) ?? {};
         if (key === undefined || until < Date.now() || this.#isPublished({ sha256, size })) {
           continue;
         }
@@ -626,15 +628,16 @@ export class SiteChanges {
     if (found === undefined) return missing(start);
     if (other !== undefined) return { status: 409, error: `Several previews begin with ${start}` };
     const { sha256, size } = found;
-    const facts = await this.#factsIn(sha256);
+    const facts = await this.#factsIn(found);
     const { key, until = 0 } = facts ?? {};
     if (facts === undefined || key === undefined || until < Date.now()) return missing(start);
     return { list: { sha256, size }, facts };
   }
 
   /** The facts in the first line of a list; `undefined` for every other file, which may be large. */
-  async #factsIn(sha256: string): Promise<PreviewFacts | undefined> {
-    const body = this.#options.driver.read((store) => store.openBody(sha256));
+  async #factsIn(record: FileRecord): Promise<PreviewFacts | undefined> {
+    if (factOf(record, "isContent")) return undefined;
+    const body = this.#options.driver.read((store) => store.openBody(record.sha256));
     if (body === undefined) return undefined;
     try {
       for await (

@@ -1,43 +1,53 @@
 /**
  * Decides which contents of the staging area a client may use in a change.
  *
- * A hash proves nothing. So a client with a key gets a large content only if the key has uploaded it, or if a file that the
- * client changes has it already. Small contents are open to all keys that write: a pack does not record who has sent it.
+ * A hash proves nothing. So a client with a key gets a content only if the key has uploaded it, or if a file that the client
+ * changes has it already. Any other content gets the same answer as one that does not exist.
+ *
+ * The record of a staged content names its first uploader, at every server. Only the server that has got them remembers
+ * later uploads.
  */
 import { currentRequester } from "../../load/client_changes.ts";
+import { keyFileOf } from "../../protocol/own_files/access_key.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { besideFolder, type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
+import { besideFolder, type FileRecord } from "../../ring/file_record.ts";
+import { stampLast } from "../../ring/stamp.ts";
 import type { Driver } from "../driver.ts";
 import type { RefusalToWrite } from "../port/client_access.ts";
 
-/** How many uploads of keys are remembered. The record of a staged content names only one of its uploaders. */
+/** How many later uploads are remembered. */
 export const uploadsMax = 100_000;
 
-/** Dependencies of {@linkcode StagedFiles}. */
-export interface StagedFilesOptions {
-  readonly driver: Driver;
-  /** How records name a client. */
-  readonly machineOf: (client: string) => string;
-}
+/** A key. Its stamp tells it from an earlier key of the same name. */
+type Uploader = Pick<FileRecord, "name" | "stamp">;
 
 /** The staging area of one server, as the client of the current request may use it. */
 export class StagedFiles {
-  readonly #options: StagedFilesOptions;
-  /** The name of a key and a hash, the oldest first. */
+  readonly #driver: Driver;
+  /** The later uploads ({@linkcode uploadOf}), the oldest first. */
   readonly #uploads = new Set<string>();
 
-  constructor(options: StagedFilesOptions) {
-    this.#options = options;
+  constructor(driver: Driver) {
+    this.#driver = driver;
   }
 
-  /** Notes that the key of the current request has sent a content. */
-  noteUpload({ sha256, size }: Pick<FileRecord, "sha256" | "size">): void {
-    if (size <= inlineBytesMax) return;
-    const upload = `${this.#client} ${sha256}`;
-    this.#uploads.delete(upload);
-    this.#uploads.add(upload);
-    const [oldest] = this.#uploads;
-    if (oldest !== undefined && this.#uploads.size > uploadsMax) this.#uploads.delete(oldest);
+  /** Notes that the client of the current request has uploaded these contents. */
+  noteUploads(
+    contents: readonly Pick<FileRecord, "sha256">[],
+    refusalToWrite: RefusalToWrite | undefined,
+  ): void {
+    const key = this.#keyOf(refusalToWrite);
+    if (key === undefined) return;
+    for (const { sha256 } of contents) {
+      const record = this.#find(sha256);
+      if (record !== undefined && isFirstUploader(key, record)) continue;
+      this.#uploads.delete(uploadOf(key, sha256));
+      this.#uploads.add(uploadOf(key, sha256));
+    }
+    for (const oldest of this.#uploads) {
+      if (this.#uploads.size <= uploadsMax) break;
+      this.#uploads.delete(oldest);
+    }
   }
 
   /** Returns a function that finds a staged content by its hash, for a client that changes these files. */
@@ -45,23 +55,36 @@ export class StagedFiles {
     files: readonly { readonly name: string }[],
     refusalToWrite: RefusalToWrite | undefined,
   ): (sha256: string) => FileRecord | undefined {
-    const { driver } = this.#options;
-    const client = this.#client;
-    const mayWrite = (name: string) => refusalToWrite?.(name) === undefined;
+    const key = this.#keyOf(refusalToWrite);
     const contentOf = ({ name }: { name: string }) =>
-      mayWrite(name) ? driver.look(name)?.sha256 : undefined;
+      refusalToWrite?.(name) === undefined ? this.#driver.look(name)?.sha256 : undefined;
     let current: ReadonlySet<string | undefined> | undefined;
     return (sha256) => {
-      const name = besideFolder + sha256;
-      const [record] = driver.read((store) => store.versions({ name, limit: 1 }));
-      if (record === undefined || record.size <= inlineBytesMax || mayWrite("")) return record;
-      const isOwn = factOf(record, "by") === client || this.#uploads.has(`${client} ${sha256}`) ||
+      const record = this.#find(sha256);
+      if (record === undefined || key === undefined) return record;
+      const isOwn = isFirstUploader(key, record) || this.#uploads.has(uploadOf(key, sha256)) ||
         (current ??= new Set(files.map(contentOf))).has(sha256);
       return isOwn ? record : undefined;
     };
   }
 
-  get #client(): string {
-    return this.#options.machineOf(currentRequester()?.by ?? "");
+  #find(sha256: string): FileRecord | undefined {
+    const name = besideFolder + sha256;
+    return this.#driver.read((store) => store.versions({ name, limit: 1 }))[0];
   }
+
+  /** The key of the current request; `undefined` if the client may write all files, and so may use all contents. */
+  #keyOf(refusalToWrite: RefusalToWrite | undefined): Uploader | undefined {
+    if (refusalToWrite?.("") === undefined) return undefined;
+    const name = currentRequester()?.by ?? "";
+    return { name, stamp: this.#driver.look(keyFileOf(name))?.stamp ?? stampLast };
+  }
+}
+
+function isFirstUploader({ name, stamp }: Uploader, record: FileRecord): boolean {
+  return factOf(record, "by") === name && record.stamp > stamp;
+}
+
+function uploadOf({ name, stamp }: Uploader, sha256: string): string {
+  return `${name} ${stamp} ${sha256}`;
 }

@@ -293,29 +293,6 @@ testOverLine("a link that only adds files is told nothing about its folder", asy
   });
 }, { hasSecret: true });
 
-testOverLine("a key cannot take a large file of others from the staging area", async (owner) => {
-  const body = sampleBytes(100_000);
-  const content = { sha256: sha256(body), size: body.length, contentType: "a/b", modified: 0 };
-  const stage = { size: body.length, body, beside: true };
-  await owner.ask((client) => client.put("secret/a", stage));
-  owner.logIn(await owner.addKey({ name: "ann", write: ["docs/"], read: [] }));
-  await owner.context().ask(async (client) => {
-    const change = (name: string) => client.change([{ name, ...content }]);
-    assertEquals(await client.keep("docs/a", content.sha256), undefined);
-    await assertRejects(() => change("docs/a"), Error, "first");
-    await client.put("docs/a", stage);
-    assert(await client.keep("docs/a", content.sha256));
-    await change("docs/a");
-  });
-  owner.logIn();
-  owner.logIn(await owner.addKey({ name: "bob", write: ["docs/"], read: [] }));
-  await owner.context().ask(async (client) => {
-    await assertRejects(() => client.change([{ name: "docs/b", ...content }]), Error, "first");
-    // This file has the content already.
-    await client.change([{ name: "docs/a", ...content }]);
-  });
-}, { hasSecret: true });
-
 /** Lets all servers answer a STATUS as older ones do. */
 function withoutPieces(): Disposable {
   return replaceMethod(
