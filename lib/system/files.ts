@@ -1,0 +1,48 @@
+/** Calls of the file system that differ between the systems. */
+import { type System, system } from "./system.ts";
+
+/** The absolute path without links, with slashes. */
+export function realPath(path: string): string {
+  return system.portablePath(Deno.realPathSync(path));
+}
+
+/** The user's folder for settings or for caches, by the environment of this process. */
+export function userFolder(kind: "config" | "cache"): string | undefined {
+  return system.userFolder(kind, (name) => Deno.env.get(name));
+}
+
+/** Whether an error of the system is of this kind. Deno has the number only in the message. */
+export function isSystemError(
+  error: unknown,
+  kind: keyof System["errors"],
+): boolean {
+  const number = error instanceof Error
+    ? / \(os error (\d+)\)/.exec(error.message)?.[1]
+    : undefined;
+  return system.errors[kind].includes(Number(number));
+}
+
+/** Throws the error of a sync, unless the disk cannot sync at all. Many network shares cannot. */
+export function assertSyncUnsupported(error: unknown): void {
+  if (!isSystemError(error, "noSync")) throw error;
+}
+
+/** Makes a file, or the entries of a folder, durable, if the disk can do that. */
+export async function syncPath(path: string): Promise<void> {
+  try {
+    using file = await Deno.open(path, { read: true, write: system.syncNeedsWrite });
+    await file.sync();
+  } catch (error) {
+    assertSyncUnsupported(error);
+  }
+}
+
+/** The names in a folder; none if it is missing, closed, or no folder. */
+export function readableNames(folder: string): readonly string[] {
+  try {
+    return Array.from(Deno.readDirSync(folder), ({ name }) => name);
+  } catch (error) {
+    if (error instanceof Error && "code" in error) return [];
+    throw error;
+  }
+}
