@@ -11,6 +11,7 @@ import {
 import { Secret, SecretError } from "../protocol/wire/secret.ts";
 import { readTextFile } from "../sync/folder/read_file.ts";
 import { LocalError } from "../sync/local_error.ts";
+import { system } from "../system/system.ts";
 import type { Flag, GivenFlags } from "./flags/parse_flags.ts";
 import { readVariable, type Variables } from "./flags/variables.ts";
 
@@ -151,5 +152,5 @@ export async function readCredentials(files: TlsFiles): Promise<Credentials> {
 /** Whether other users may read the file. Always `false` on systems without file modes. */
 export async function isReadableByOthers(path: string): Promise<boolean> {
   const { mode } = await Deno.stat(path);
-  return mode !== null && (mode & 0o077) !== 0;
+  return system.hasModes && mode !== null && (mode & 0o077) !== 0;
 }

@@ -1,8 +1,9 @@
 /** The data directory of a server: creates it durably, and locks it for one process. */
 import { dirname } from "node:path";
 import type { MemberId } from "../ring/membership/member.ts";
+import { type System, system } from "../system/system.ts";
 import { ifRoom } from "./disk_error.ts";
-import { StoreInUseError } from "./store.ts";
+import { StoreInUseError, StoreOpenError } from "./store.ts";
 
 /** Only the owner may read the files of a ring. */
 const directoryMode = 0o700;
@@ -14,6 +15,12 @@ const idDigits = 32;
 
 /** The length of the process id in the lock file. It follows the id of the server; older versions do not write it. */
 const processDigits = 10;
+
+/** @throws {StoreOpenError} If a data directory is not safe on this system. */
+export function assertSystemStores({ whyNoStore }: System = system): void {
+  if (whyNoStore === undefined) return;
+  throw new StoreOpenError(`Cannot store files on a disk: ${whyNoStore}`);
+}
 
 /** Whether a directory with these entries is a data directory. */
 export function isDataDirectory(names: readonly string[]): boolean {

@@ -11,7 +11,14 @@
  * ```
  */
 import type { MemberId } from "../ring/membership/member.ts";
-import { ifFound, lockDirectory, makeDirectory, readLock, writeLock } from "./data_directory.ts";
+import {
+  assertSystemStores,
+  ifFound,
+  lockDirectory,
+  makeDirectory,
+  readLock,
+  writeLock,
+} from "./data_directory.ts";
 import { DiskStore, type DiskStoreOptions } from "./database_store.ts";
 import { hasUnreadPages } from "./database_pages.ts";
 import { attempt, isDamage, isFull, isMisfit, openError } from "./disk_error.ts";
@@ -41,6 +48,7 @@ export { DiskStore, type DiskStoreOptions };
  * store that this version can read.
  */
 export function openDiskStore(directory: string, options: DiskStoreOptions = {}): DiskStore {
+  assertSystemStores();
   try {
     return openOnFullDisk(directory, options);
   } catch (error) {

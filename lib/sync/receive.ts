@@ -11,6 +11,7 @@ import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
 import { PatchError } from "../protocol/pieces.ts";
 import { inlineBytesMax } from "../ring/file_record.ts";
+import { assertSyncUnsupported } from "../system/files.ts";
 import { writeAll } from "./folder/read_file.ts";
 import { removeIfExists, removePart } from "./folder/write_file.ts";
 import { type Bases, contentOf, hasBase } from "./receive_pieces.ts";
@@ -170,7 +171,7 @@ async function write(
   if (content instanceof Uint8Array) return Deno.writeFileSync(path, content, { createNew: true });
   using file = await Deno.open(path, { write: true, createNew: true });
   for await (const piece of joined(content)) await writeAll(file, piece);
-  if (syncs) await file.syncData();
+  if (syncs) await file.syncData().catch(assertSyncUnsupported);
 }
 
 /** Joins chunks to pieces of `writtenBytes`. All pieces use the same buffer. */

@@ -1,6 +1,7 @@
 /** Formats numbers, sizes, dates and names for the user. */
 import { format as formatBytes } from "@std/fmt/bytes";
 import { quoteText } from "../protocol/records/name.ts";
+import { system } from "../system/system.ts";
 
 /** How many names of a long list are shown. */
 const namesShownMax = 5;
@@ -22,7 +23,7 @@ export function countText(count: number, [one, many]: readonly [string, string])
 
 /** Quotes a word of a command that the user may copy into a shell. */
 export function shellWord(word: string): string {
-  return /^[\p{L}\p{M}\p{N}_@%+:,./-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return system.shellWord(word);
 }
 
 /** The first of `count` names, after a colon: `: "a", "b" and 3 more`. Empty if there are no names. */

@@ -17,6 +17,7 @@ import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, formatAddress, parseAddress, portDefault } from "../../ring/address.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
+import { userFolder } from "../../system/files.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { isLoopback } from "../flags/flag_value.ts";
@@ -109,13 +110,6 @@ export function findRing(
 /** How long commands begin with the server that has answered in place of the first one, in milliseconds. */
 const answeringMs = 5 * 60_000;
 
-/** The environment variables that determine the configuration folder. */
-export interface ConfigurationEnvironment {
-  /** XDG_CONFIG_HOME */
-  readonly configurationHome?: string | undefined;
-  readonly home?: string | undefined;
-}
-
 /** A ring that the user has joined. */
 export interface JoinedRing {
   /** The addresses of its servers, beginning with the one in the invitation. */
@@ -134,17 +128,14 @@ export interface JoinedRing {
 export class JoinedRings {
   readonly #folder: string | undefined;
 
-  constructor({ configurationHome, home }: ConfigurationEnvironment) {
-    const configuration = configurationHome || (home && `${home}/.config`);
+  /** `configuration` is the user's configuration folder, if there is one. */
+  constructor(configuration: string | undefined) {
     this.#folder = configuration && `${configuration}/ring`;
   }
 
   /** Finds the configuration folder by the environment of this process. */
   static ofUser(): JoinedRings {
-    return new JoinedRings({
-      configurationHome: Deno.env.get("XDG_CONFIG_HOME"),
-      home: Deno.env.get("HOME"),
-    });
+    return new JoinedRings(userFolder("config"));
   }
 
   /**

@@ -6,8 +6,12 @@ import {
   parseInvitation,
 } from "../../protocol/wire/invitation.ts";
 import { formatAddress, parseAddress } from "../../ring/address.ts";
+import { readableNames } from "../../system/files.ts";
+import { expandPattern } from "../../system/patterns.ts";
+import { system } from "../../system/system.ts";
 import { UsageError } from "../errors.ts";
 import { formatTime, parsePastTime, timeExamples } from "./past_time.ts";
+import { readVariable } from "./variables.ts";
 
 export { isLoopback } from "../../ring/address.ts";
 
@@ -43,6 +47,21 @@ export class FlagValue {
   /** The value as it was typed. */
   get text(): string {
     return this.texts[0] ?? "";
+  }
+
+  /** The path of a local file or folder, with slashes. */
+  get path(): string {
+    return system.typedPath(this.text, readVariable);
+  }
+
+  /** The paths of local files and folders, with slashes. Expands patterns if the shell has not. */
+  paths(): readonly string[] {
+    return this.texts.flatMap((text) => {
+      const path = system.typedPath(text, readVariable);
+      const paths = system.expandsPatterns ? [path] : expandPattern(path, readableNames);
+      if (paths.length > 0) return paths;
+      throw this.error(`No file or folder matches ${JSON.stringify(path)}`);
+    });
   }
 
   wholeNumber({ min, max }: Range): number {

@@ -11,7 +11,12 @@ import { exists } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { Alarm } from "../../sync/mirror/alarm.ts";
 import type { MirrorParts } from "../../sync/mirror/bookkeeping.ts";
-import { FolderWriter, makeOwnFolder, prepareDisk } from "../../sync/mirror/folder_writer.ts";
+import {
+  FolderWriter,
+  guessDisk,
+  makeOwnFolder,
+  prepareDisk,
+} from "../../sync/mirror/folder_writer.ts";
 import { checkRing, findJoined, serversIn } from "../../sync/mirror/known_servers.ts";
 import { LocalBodies } from "../../sync/mirror/local_bodies.ts";
 import { LocalTree } from "../../sync/mirror/local_tree.ts";
@@ -38,6 +43,7 @@ import type { FolderStep, RingStep } from "../../sync/mirror/plan.ts";
 import { dropForeignLog, noteClosed } from "../../sync/mirror/seal.ts";
 import { MirrorState } from "../../sync/mirror/state.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
+import { realPath } from "../../system/files.ts";
 import type { ClientContext, Outcome } from "../client/client_context.ts";
 import { thisMachine } from "../client/find_ring.ts";
 import { exitCode } from "../errors.ts";
@@ -315,7 +321,7 @@ async function openMirror(
       context.remark(`Cannot close the state of ${path}: ${error}`);
     }
   });
-  const root = Deno.realPathSync(path);
+  const root = realPath(path);
   // The folder may have been moved or copied into another mirror.
   if (![root, ""].includes(state.fact("root"))) await assertNotNested(path);
   const place = await choose(state);
@@ -323,8 +329,7 @@ async function openMirror(
     notePlace(state, place);
     state.noteFact("root", root);
   }
-  // A dry run cannot try out the disk.
-  const traits = dryRun ? { ignoresCase: false, keepsModes: true } : prepareDisk(root);
+  const traits = dryRun ? guessDisk(root) : prepareDisk(root);
   const tree = new LocalTree(root, traits);
   const alarm = new Alarm(clock);
   const notes = new Notes(context, { ...place, clock });

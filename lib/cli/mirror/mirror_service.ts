@@ -1,6 +1,6 @@
 /**
  * `ring service mirror FOLDER`: prints the file with which the system runs `ring mirror` for one person: a unit of systemd
- * for that user, or on macOS a property list of launchd.
+ * for that user, on macOS a property list of launchd, and on Windows a task for the Task Scheduler.
  */
 import { resolve } from "node:path";
 import { escapeXml } from "../../protocol/xml.ts";
@@ -10,7 +10,7 @@ import { parseClientCommand, shortCommandFlags } from "../flags/client_flags.ts"
 import { helpText } from "../flags/help.ts";
 import { parseFlags } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
-import { quoteWord, wordsOf } from "../server/service_command.ts";
+import { quoteWord, windowsTask, wordsOf } from "../server/service_command.ts";
 
 /**
  * The file for a mirror with these arguments; with `--help`, the help. Their paths are relative to `folder`.
@@ -38,9 +38,13 @@ export function mirrorUnit(
   // The first start has to be by hand. Later, a missing state means that the disk is not mounted, or that a
   // private mirror could start as a public one.
   const state = MirroredFolder.statePath(path);
-  return os === "darwin"
-    ? launchdList(["/bin/sh", "-c", 'test -e "$0" && exec "$@"', state, ...words])
-    : systemdUnit(words, { state, folder });
+  if (os === "windows") {
+    return windowsTask({ name: "ring-mirror", words, folder, needs: state }, variables);
+  }
+  if (os !== "darwin") return systemdUnit(words, { state, folder });
+  const log = `${variables?.("HOME") ?? folder}/Library/Logs/ring-mirror.log`;
+  const checked = ["/bin/sh", "-c", 'test -e "$0" && exec "$@"', state, ...words];
+  return launchdList(checked, { folder, log });
 }
 
 function systemdUnit(
@@ -71,7 +75,10 @@ WantedBy=default.target
 `;
 }
 
-function launchdList(words: readonly string[]): string {
+function launchdList(
+  words: readonly string[],
+  { folder, log }: { folder: string; log: string },
+): string {
   return `\
 <?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
@@ -84,6 +91,9 @@ function launchdList(words: readonly string[]): string {
   <key>ProgramArguments</key>
   <array>
 ${words.map((word) => `    <string>${escapeXml(word)}</string>\n`).join("")}  </array>
+  <key>WorkingDirectory</key><string>${escapeXml(folder)}</string>
+  <key>StandardOutPath</key><string>${escapeXml(log)}</string>
+  <key>StandardErrorPath</key><string>${escapeXml(log)}</string>
   <key>RunAtLoad</key><true/>
   <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
 </dict>

@@ -11,6 +11,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { type RunningServer, ServerError } from "../../server/options.ts";
 import { isInUse, lockDirectory } from "../../storage/data_directory.ts";
 import { StoreInUseError } from "../../storage/store.ts";
+import { system } from "../../system/system.ts";
 import { isNewcomer, type ServeCommand } from "../flags/server_flags.ts";
 import { folderOf, isServerFolder, portsWithData, readSettings } from "./server_folder.ts";
 
@@ -101,8 +102,8 @@ function explain(error: ServerError, { folder, port }: Home): ServerError {
       : `; to start another server in the same ring, add --prev-port ${port}`;
     return new ServerError("store", `${cause.message}${hint}`, { cause });
   }
-  const list = Deno.build.os === "darwin" ? "lsof -nP -iTCP -sTCP:LISTEN" : "ss -ltnp";
-  const remedy = `stop the program that has it, which \`${list}\` shows, or add --port PORT ` +
+  const remedy =
+    `stop the program that has it, which \`${system.portsCommand}\` shows, or add --port PORT ` +
     `--data ${quoteText(folder)}`;
   return new ServerError(error.kind, `${error.message}: ${remedy}`, { cause: error.cause });
 }

@@ -1,12 +1,16 @@
 /**
- * `ring service`: prints the file with which the system runs `ring server` with the same flags: a unit of systemd, or on
- * macOS a property list of launchd.
+ * `ring service`: prints the file with which the system runs `ring server` with the same flags: a unit of systemd, on
+ * macOS a property list of launchd, and on Windows a task for the Task Scheduler.
  *
  * Source: launchd.plist(5).
  */
 import { basename, dirname, resolve } from "node:path";
 import { quoteText } from "../../protocol/records/name.ts";
 import { escapeXml } from "../../protocol/xml.ts";
+import { assertSystemStores } from "../../storage/data_directory.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { systemOf } from "../../system/system.ts";
+import { findUnusable, type ScheduledTask, taskXml } from "../../system/task_scheduler.ts";
 import { type ExitCode, exitCode } from "../errors.ts";
 import { reportFailure } from "../failure.ts";
 import {
@@ -38,6 +42,9 @@ On macOS it prints a property list for launchd:
 
 To keep a folder equal with the ring while you are logged in, with flags of \`ring mirror\`:
   ring service mirror ~/shared > ~/.config/systemd/user/ring-mirror.service
+
+On Windows it prints a task for the Task Scheduler:
+  ring service mirror Documents > ring-mirror.xml
 `;
 
 /** The path of the program, if it does not know its own. */
@@ -153,7 +160,31 @@ export function serviceUnit(
     ...(accessLog === undefined ? {} : { logFolder: dirname(resolve(folder, accessLog)) }),
     needsPrivilege,
   };
+  if (data !== "memory") assertSystemStores(systemOf(os));
+  if (os === "windows") {
+    return windowsTask({ name: "ring", words: service.words, folder }, variables);
+  }
   return os === "darwin" ? launchdList(service, user) : systemdUnit(service);
+}
+
+/**
+ * The task for the Task Scheduler that runs a command for this user.
+ *
+ * @throws {LocalError} if a task cannot have this command.
+ */
+export function windowsTask(
+  command: Omit<ScheduledTask, "user">,
+  variables: Variables = readVariable,
+): string {
+  const user = [variables("USERDOMAIN"), variables("USERNAME")].filter(Boolean).join("\\");
+  const task = { ...command, user };
+  const word = findUnusable(task);
+  if (word === undefined) return taskXml(task);
+  throw new LocalError(
+    `Cannot make a task with ${
+      quoteText(word)
+    }: Windows would change a % or a quote; use another name`,
+  );
 }
 
 /** The flags that are given, as words of a command. Their paths are relative to `folder`. */

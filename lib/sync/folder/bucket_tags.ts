@@ -6,7 +6,7 @@
  */
 import { dirname } from "node:path";
 import { logger } from "../../log.ts";
-import { userCacheFolder } from "./known_hashes.ts";
+import { userFolder } from "../../system/files.ts";
 
 const log = logger("client");
 
@@ -19,7 +19,7 @@ export class BucketTags {
   #lines: Set<string> | undefined;
 
   /** `cache` is the user's cache folder; empty if there is none. */
-  constructor(cache = userCacheFolder()) {
+  constructor(cache = userFolder("cache")) {
     this.#path = cache ? `${cache}/ring/known-files` : undefined;
   }
 

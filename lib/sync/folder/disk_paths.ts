@@ -14,8 +14,10 @@
 import { hash } from "node:crypto";
 import { join } from "node:path";
 import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
+import { ifFound } from "../../storage/data_directory.ts";
+import { system } from "../../system/system.ts";
+import { withoutReserved } from "../../system/windows.ts";
 import { localFailure } from "../local_error.ts";
-import { exists } from "./write_file.ts";
 
 /** How a disk treats names. */
 export interface DiskRules {
@@ -33,15 +35,21 @@ const partBytesMax = 255;
 
 const digitsLength = 8;
 
+/** The rules that every disk of this system has. */
+export function systemRules(): DiskRules {
+  return { ...openRules, isStrict: !system.allowsName("?") };
+}
+
 /** Finds out how the disk with this folder treats names. */
 export async function findDiskRules(folder: string): Promise<DiskRules> {
   const [odd = "", plain = ""] = [".ring-Aa?.part", ".ring-Aa.part"];
-  const isStrict = !await canWrite(join(folder, odd));
+  const isStrict = systemRules().isStrict || !await canWrite(join(folder, odd));
   const name = isStrict ? plain : odd;
   try {
     await Deno.writeTextFile(join(folder, name), "");
     try {
-      return { isStrict, foldsCase: exists(join(folder, name.toLowerCase())) };
+      const other = ifFound(() => Deno.lstatSync(join(folder, name.toLowerCase())));
+      return { isStrict, foldsCase: other !== undefined };
     } finally {
       await Deno.remove(join(folder, name));
     }
@@ -93,12 +101,6 @@ export function pathOn(disk: DiskRules, name: string): string {
     const clean = disk.isStrict ? withoutReserved(part) : part;
     return clean === part && !isLongerThan(part, partBytesMax) ? part : withDigits(clean, part);
   }).join("/");
-}
-
-/** Replaces what Windows refuses (learn.microsoft.com, "Naming Files, Paths, and Namespaces"). */
-function withoutReserved(part: string): string {
-  return part.replace(/[<>:"|?*]|[ .]$/g, "_")
-    .replace(/^(con|prn|aux|nul|com\d|lpt\d)(?=\.|$)/i, "$1_");
 }
 
 /** Adds digits from the hash of `name` to the last part of a path, before its ending. */

@@ -1,11 +1,12 @@
 /** Finds out from events which files of a folder are still being written. */
+import { system } from "../../system/system.ts";
 import type { FolderEvent } from "./folder_events.ts";
 
 /**
  * How long a program may pause while it writes a file, in milliseconds. Only Linux reports that a file was closed. On
  * other systems, a file is complete after such a pause.
  */
-const pauseMsMax = Deno.build.os === "linux" ? 60_000 : 1000;
+const pauseMsMax = system.watcher.reportsClose ? 60_000 : 1000;
 
 /** How long after it was closed a file may get its date and its permissions, in milliseconds. */
 const attributesMs = 1000;

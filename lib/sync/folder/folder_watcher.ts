@@ -7,9 +7,12 @@
  * 1. `watched_tree.ts` watches the folders that take part, and `folder_activity.ts` finds the files that are being written.
  * 2. The command scans all files as often as that is cheap, and more often where events are known to be missing.
  * 3. If a scan finds a change that no event has reported, all folders are watched again.
+ * 4. On Windows a burst of changes ends the watch silently, after its first events. So a new watch and a scan follow all
+ *    events there.
  *
  * The watcher has no timer: the loop of the command asks it when the next scan is due.
  */
+import { system } from "../../system/system.ts";
 import type { Clock } from "../clock.ts";
 import { countText } from "../words.ts";
 import { FolderActivity, isJustWritten } from "./folder_activity.ts";
@@ -62,6 +65,7 @@ export interface FolderWatcherOptions extends Omit<WatchedTreeOptions, "onEvent"
 class Reported {
   readonly paths = new Set<string>();
   count = 0;
+  firstAt = Infinity;
 }
 
 /** Watches one folder, and decides when it is scanned. */
@@ -100,7 +104,10 @@ export class FolderWatcher implements Disposable {
   /** Resolves when the folders are watched that take part. Call this before their files are read. */
   async watch(): Promise<void> {
     await this.#tree.settle();
-    if (!this.#tree.isStale || this.nextScanMs > 0) return;
+    if (this.#tree.isStale && this.nextScanMs <= 0) await this.#renew();
+  }
+
+  async #renew(): Promise<void> {
     const { clock } = this.#options;
     const begunAt = clock.now();
     this.#isRenewed = true;
@@ -123,14 +130,23 @@ export class FolderWatcher implements Disposable {
   /** The milliseconds until the next scan is due. */
   get nextScanMs(): number {
     if (this.#isRenewed) return 0;
-    return this.#scan.endedAt + this.#pauseMs(this.#pace) - this.#options.clock.now();
+    const dueAt = Math.min(this.#scan.endedAt + this.#pauseMs(this.#pace), this.#renewalAt);
+    return dueAt - this.#options.clock.now();
+  }
+
+  /** When to replace a watch that may have stopped. The change of its first event is sent before that. */
+  get #renewalAt(): number {
+    if (!system.watcher.mayStop) return Infinity;
+    const restedAt = this.#scan.endedAt + this.#pauseMs("often");
+    return Math.max(restedAt, this.#reported.firstAt + paces.often.msMin);
   }
 
   /** Scans the folder, if that is due. `compare` reads all files, and returns the paths of those that have changed. */
   async scanIfDue(compare: () => Promise<Iterable<string>> | Iterable<string>): Promise<void> {
     if (this.nextScanMs > 0) return;
     const { clock } = this.#options;
-    await this.watch();
+    if (system.watcher.mayStop && this.#reported.count > 0 && !this.#isRenewed) await this.#renew();
+    else await this.watch();
     const [before, wasRenewed, begunAt] = [this.#reported, this.#isRenewed, clock.now()];
     this.#reported = new Reported();
     this.#isRenewed = false;
@@ -168,6 +184,7 @@ export class FolderWatcher implements Disposable {
     const { clock, onEvent } = this.#options;
     // Events about new folders may be among the lost ones.
     this.#tree.isStale ||= event.flag === "rescan" || this.#reported.count === overflowEvents;
+    if (this.#reported.count === 0) this.#reported.firstAt = clock.now();
     if (++this.#reported.count < burstEvents) {
       for (const path of event.paths) this.#reported.paths.add(path);
     }
@@ -204,7 +221,7 @@ function adviceFor(failure: unknown): string {
 
 /** Whether other machines may change the files of a folder. On other systems than Linux, only a scan finds out. */
 function isShare(path: string): boolean {
-  if (Deno.build.os !== "linux" || infoOf(path) === undefined) return false;
+  if (system.name !== "Linux" || infoOf(path) === undefined) return false;
   // An import of `node:fs` would make every client start 20 ms later.
   return shareTypes.includes(process.getBuiltinModule("node:fs").statfsSync(path).type >>> 0);
 }

@@ -11,6 +11,7 @@
 import { hash } from "node:crypto";
 import { dirname, resolve } from "node:path";
 import { logger } from "../../log.ts";
+import { userFolder } from "../../system/files.ts";
 
 const log = logger("client");
 
@@ -38,7 +39,8 @@ export class KnownHashes {
   /** `cache` is the user's cache folder; `now` returns the time in milliseconds since 1970. */
   constructor(
     folder: string,
-    { cache = userCacheFolder(), now = Date.now }: { cache?: string; now?: () => number } = {},
+    { cache = userFolder("cache") ?? "", now = Date.now }: { cache?: string; now?: () => number } =
+      {},
   ) {
     this.#path = cache && `${cache}/ring/known-hashes/${hash("sha256", resolve(folder), "hex")}`;
     this.#now = now;
@@ -123,15 +125,10 @@ function removeOldest(folder: string): void {
   for (const { path } of files.slice(foldersMax)) Deno.removeSync(path);
 }
 
-/** The user's cache folder, by the environment of this process; empty if there is none. */
-export function userCacheFolder(): string {
-  const home = Deno.env.get("HOME");
-  return Deno.env.get("XDG_CACHE_HOME") || (home ? `${home}/.cache` : "");
-}
-
-/** Whether every write after the time `now` gives a file another identity. */
-function isSettled({ ctime }: Deno.FileInfo, now: number): boolean {
-  return ctime !== null && ctime.getTime() < now - settledMs;
+/** Whether every write after the time `now` gives a file another identity, and no other file has the same. */
+function isSettled({ ctime, ino }: Deno.FileInfo, now: number): boolean {
+  // The file numbers of NTFS can be too large for JavaScript: then neighbours get the same one.
+  return Number.isSafeInteger(ino) && ctime !== null && ctime.getTime() < now - settledMs;
 }
 
 /** The identity of a file with its present content: any write changes it. */

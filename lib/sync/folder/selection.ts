@@ -184,8 +184,13 @@ export class SecretFiles {
     this.#files = this.#paths.flatMap((path) => ifFound(() => Deno.statSync(path)) ?? []);
   }
 
-  has({ dev, ino }: Deno.FileInfo): boolean {
-    return this.#files.some((file) => file.dev === dev && file.ino === ino);
+  has({ dev, ino, birthtime }: Deno.FileInfo): boolean {
+    // The file numbers of NTFS can be too large for JavaScript: then neighbours get the same one.
+    const isExact = Number.isSafeInteger(ino);
+    return this.#files.some((file) =>
+      file.dev === dev && file.ino === ino &&
+      (isExact || Number(file.birthtime) === Number(birthtime))
+    );
   }
 }
 

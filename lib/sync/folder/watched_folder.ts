@@ -3,6 +3,7 @@
  * another one. `folder_watcher.ts` has the events, and decides when all files are scanned.
  */
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import { realPath } from "../../system/files.ts";
 import { type Clock, systemClock } from "../clock.ts";
 import { LocalError } from "../local_error.ts";
 import { ignoreFileName } from "./excluded_files.ts";
@@ -100,7 +101,7 @@ export class WatchedFolder implements Disposable {
   }
 
   #open(): Current {
-    const root = Deno.realPathSync(this.#path);
+    const root = realPath(this.#path);
     const onEvent = ({ kind, paths }: FolderEvent, { isComplete }: { isComplete: boolean }) => {
       // A new folder may get the inode of the deleted one, and would look like the same folder.
       if (kind === "remove" && paths.includes(root)) current.id = undefined;

@@ -6,6 +6,7 @@
  * plain part (`folder_survey.ts`) has one recursive watch. Other systems watch a whole tree by themselves.
  */
 import { dirname } from "node:path";
+import { system } from "../../system/system.ts";
 import type { FolderEvent, WatchFs } from "./folder_events.ts";
 import {
   infoOf,
@@ -19,7 +20,7 @@ import { type Depth, Watches } from "./watches.ts";
 /** Up to this number of folders, each has a watch of its own. */
 export const singleWatchesMax = 256;
 
-const watchesTrees = Deno.build.os !== "linux";
+const watchesTrees = system.watcher.coversTrees;
 
 /** The settings of a {@linkcode WatchedTree}. */
 export interface WatchedTreeOptions {

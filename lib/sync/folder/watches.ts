@@ -10,6 +10,7 @@
  * Deno counts the watchers of each path. So a new holder can replace an old one without a gap. But a new folder at the
  * path of an old one is watched only after that path was released.
  */
+import { system } from "../../system/system.ts";
 import { isMissing } from "../local_error.ts";
 import type { FolderEvent, WatchFs } from "./folder_events.ts";
 
@@ -126,7 +127,12 @@ export class Watches implements Disposable {
   async #listen(listener: Watcher, onEvent: WatchesOptions["onEvent"]): Promise<void> {
     for (;;) {
       try {
-        for await (const event of listener) onEvent(event);
+        for await (const event of listener) {
+          onEvent({
+            ...event,
+            paths: event.paths.map((path) => system.eventPath(this.#root, path)),
+          });
+        }
         return;
       } catch (error) {
         // Deno cannot report a name that is not UTF-8, and goes on with the next event.

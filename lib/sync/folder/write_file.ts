@@ -1,10 +1,11 @@
 /** Writes local files. A file is written under a temporary name and then renamed, so it is never incomplete. */
 import { hash, randomBytes } from "node:crypto";
-import { basename, dirname, join } from "node:path";
+import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { interruptedExitCode, isMissing, LocalError, localFailure } from "../local_error.ts";
+import { pathOn, systemRules } from "./disk_paths.ts";
 import { writeAll } from "./read_file.ts";
 
 /** The modes of a private file, and of the folder that is created for it: only the owner has access. */
@@ -13,7 +14,8 @@ const privateFolderMode = 0o700;
 
 /** The path at which to save the file `name` if the user gave `path`: in that folder, if it is one, or ends in a slash. */
 export async function outputOf(path: string, name: string): Promise<string> {
-  return path.endsWith("/") || await isFolder(path) ? join(path, basename(name)) : path;
+  if (!path.endsWith("/") && !await isFolder(path)) return path;
+  return join(path, pathOn(systemRules(), name.slice(name.lastIndexOf("/") + 1)));
 }
 
 /**

@@ -11,6 +11,7 @@ import { isLongerThan, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { syncPath } from "../../system/files.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { exists } from "../folder/write_file.ts";
 import { hostName } from "../host_name.ts";
@@ -88,8 +89,7 @@ export class ConflictCopies {
         // A file that only its owner can read gets no copy that others can.
         Deno.chmodSync(path, (Deno.statSync(tree.pathOf(name)).mode ?? 0o600) & 0o777);
       }
-      using file = await Deno.open(path);
-      await file.sync();
+      await syncPath(path);
       if (!place.isPrivate || !isFromGuest(record)) return true;
       // The upload names its source, so the copy keeps the guest mark. Otherwise a guest's page could run scripts.
       Deno.utimeSync(path, new Date(), new Date(modified));

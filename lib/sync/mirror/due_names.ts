@@ -10,7 +10,7 @@ import { isMissing } from "../local_error.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { withDatabaseLogs } from "./database_logs.ts";
 import { makeRoom } from "./empty_folders.ts";
-import { type FoundFile } from "./local_tree.ts";
+import { type FoundFile, obstacles } from "./local_tree.ts";
 import { choiceFor, type LeftOut } from "./notes.ts";
 import { type Entry, heldMin } from "./plan.ts";
 import { type FileFacts, isSameFile, type SyncedFile } from "./state.ts";
@@ -155,6 +155,7 @@ export class DueNames {
       return skipped;
     }
     const found = tree.look(name);
+    if (found.type === "reserved") return this.#leaveReserved(name);
     const isChanged = synced !== undefined &&
       (found.type !== "file" || !isSameFile(found.facts, synced.facts));
     // The event of this change has not arrived yet, and may show a rename. The name waits until the event resets its time.
@@ -225,6 +226,20 @@ export class DueNames {
     const isInner = reason === "mirror";
     this.#books.leftInRing.set(name, isInner ? text : `${text}. ${choiceFor(missed.name)}`);
     return isInner ? skipped : { ...skipped, missed };
+  }
+
+  /** Skips a name that this system cannot have. The ring keeps its file, which is stuck, and is not tried again. */
+  #leaveReserved(name: string): Examined {
+    const { ring } = this.#parts;
+    const remote = ring.find(name);
+    const isInRing = remote === undefined ? this.#books.leftInRing.has(name) : !remote.deleted;
+    if (remote?.deleted) this.#books.noteEqual(name, remote);
+    else this.#books.settle(name);
+    if (!isInRing) return skipped;
+    const text = `${name} stays only in the ring: ${obstacles.reserved}`;
+    this.#books.leftInRing.set(name, text);
+    this.#parts.notes.note(text);
+    return skipped;
   }
 
   /** Skips a file that the ring cannot have. `stuck_files.ts` tells the user. */

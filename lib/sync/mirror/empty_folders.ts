@@ -27,6 +27,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { Turns } from "../../turn.ts";
 import { LocalError } from "../local_error.ts";
 import type { MirrorParts } from "./bookkeeping.ts";
+import { obstacles } from "./local_tree.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { RingStep } from "./plan.ts";
 
@@ -58,7 +59,10 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
         const isNew = tree.look(name).type !== "folder";
         // A file in the way may be about to be deleted.
         if (isNew && foldersOf(`${name}/`).some((file) => ring.changed.has(file))) continue;
-        if (writer.makeFolders(`${name}/`) === undefined) {
+        const obstacle = writer.makeFolders(`${name}/`);
+        if (obstacle === "reserved") {
+          notes.note(`The folder ${name}/ stays only in the ring: ${obstacles.reserved}`);
+        } else if (obstacle === undefined) {
           if (isNew) await writer.syncFolder(parentOf(name));
           state.noteFolder(name, { stamp: marker.stamp, isOwn: false });
           if (isNew) report.printFile(`got ${name}/`);

@@ -6,6 +6,8 @@
  */
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { isSystemError, readableNames, syncPath } from "../../system/files.ts";
+import { system } from "../../system/system.ts";
 import type { Clock } from "../clock.ts";
 import { exists, keptPathIn } from "../folder/write_file.ts";
 import { isMissing, localFailure } from "../local_error.ts";
@@ -40,8 +42,7 @@ export function makeOwnFolder(root: string): void {
     if (!exists(path) || Deno.statSync(path).size === 0) Deno.writeTextFileSync(path, "*\n");
   } catch (error) {
     // A mirror starts on a full disk, too. The next start tries again.
-    const isFull = error instanceof Error && /\(os error (28|69|122)\)/.test(error.message);
-    if (!isFull) throw error;
+    if (!isSystemError(error, "full")) throw error;
   }
 }
 
@@ -62,6 +63,27 @@ export function prepareDisk(root: string): DiskTraits {
   const ignoresCase = exists(`${folder}/A`);
   Deno.removeSync(probe);
   return { ignoresCase, keepsModes };
+}
+
+/** Finds out without a write what the disk can probably do, for a dry run. */
+export function guessDisk(root: string): DiskTraits {
+  const names = new Set(readableNames(root));
+  const other = names.values().map((name) =>
+    name.replace(/[a-z]/g, (letter) => letter.toUpperCase())
+  )
+    .find((name) => !names.has(name));
+  const ignoresCase = other !== undefined && exists(`${root}/${other}`);
+  return { ignoresCase, keepsModes: system.hasModes };
+}
+
+/** Gives a file a second name. Returns whether that was possible: FAT has no links. */
+function tryLink(path: string, link: string): boolean {
+  try {
+    Deno.linkSync(path, link);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Changes the files of one folder. */
@@ -128,12 +150,8 @@ export class FolderWriter {
     const facts = factsOf(Deno.lstatSync(path));
     if (replaces !== undefined) {
       const old = this.newTemporaryPath();
-      try {
-        Deno.linkSync(target, old);
-      } catch {
-        // FAT has no links: for a moment there is no file.
-        Deno.renameSync(target, old);
-      }
+      // Without a link, for a moment there is no file. On Windows, the rename fails while a program has the file open.
+      if (!system.unlinksOpenFiles || !tryLink(target, old)) Deno.renameSync(target, old);
       this.#keepReplaced(old, { record, facts: replaces });
     }
     Deno.renameSync(path, target);
@@ -190,12 +208,9 @@ export class FolderWriter {
   /** Makes the entries of a folder durable, if it is still there. */
   async syncFolder(folder: string): Promise<void> {
     try {
-      using directory = await Deno.open(this.#tree.pathOf(folder));
-      await directory.sync();
+      await syncPath(this.#tree.pathOf(folder));
     } catch (error) {
-      // Some network file systems cannot sync a folder.
-      const isUnsupported = error instanceof Error && /\(os error (22|38|95)\)/.test(error.message);
-      if (!isMissing(error) && !isUnsupported) throw error;
+      if (!isMissing(error)) throw error;
     }
   }
 

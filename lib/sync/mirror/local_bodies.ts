@@ -14,6 +14,8 @@ import { dirname } from "node:path";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { syncDirectory } from "../../storage/data_directory.ts";
 import { randomId } from "../../storage/store.ts";
+import { syncPath } from "../../system/files.ts";
+import { system } from "../../system/system.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { exists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
@@ -103,8 +105,7 @@ export async function copyChecked(
     await Deno.copyFile(source, path);
     // A copy has the permissions of its source.
     if (mode !== null && Deno.statSync(path).mode !== mode) Deno.chmodSync(path, mode & 0o777);
-    using file = await Deno.open(path);
-    const [found] = await Promise.all([hashFile(path), file.sync()]);
+    const [found] = await Promise.all([hashFile(path), syncPath(path)]);
     isWhole = found === sha256;
   } catch (error) {
     if (!isMissing(error)) throw error;
@@ -116,7 +117,7 @@ export async function copyChecked(
 
 /** A text that is the same for all folders of a disk that shares blocks; `undefined` for other disks. */
 function sharingDiskOf(folder: string): string | undefined {
-  if (Deno.build.os !== "linux") return undefined;
+  if (system.name !== "Linux") return undefined;
   // The subvolumes of btrfs have different device numbers, and share blocks all the same.
   // An import of `node:fs` would make every client start 20 ms later.
   const { type, blocks } = process.getBuiltinModule("node:fs").statfsSync(folder);

@@ -5,6 +5,7 @@
  * name in two encodings, these are twins. Neither is mirrored: either could replace the other, or seem to delete its files.
  */
 import { parentOf } from "../../protocol/records/name.ts";
+import { system } from "../../system/system.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { type FileFacts, isSameFile } from "./state.ts";
 
@@ -29,6 +30,7 @@ export const obstacles = {
   belowLink: "a part of its path is a link or a file here",
   otherDisk: "another disk is mounted at its place",
   spelling: "the disk takes its name for that of another file",
+  reserved: `${system.name} does not allow this name; rename it on another machine`,
   twin: "two names here differ only by the encoding of an accent; rename one of them",
 } as const;
 
@@ -74,6 +76,8 @@ export class LocalTree {
    * @throws {LocalError} if that cannot be read.
    */
   look(name: string): Found {
+    // Never "absent": the file would count as deleted. Windows would also take `a.` for the file `a`.
+    if (!system.allowsName(name)) return { type: "reserved" };
     const parent = parentOf(name);
     if (parent !== "" && !this.#folders.has(parent)) {
       const { type } = this.look(parent);

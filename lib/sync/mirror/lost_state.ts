@@ -11,6 +11,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/data_directory.ts";
+import { realPath } from "../../system/files.ts";
 import { WatchedTree } from "../folder/watched_tree.ts";
 import { exists } from "../folder/write_file.ts";
 import { LocalError } from "../local_error.ts";
@@ -100,7 +101,7 @@ async function waitForRest(
 ): Promise<void> {
   const begunAt = clock.now();
   let changedAt = begunAt;
-  const root = ifFound(() => Deno.realPathSync(path));
+  const root = ifFound(() => realPath(path));
   if (root === undefined) return;
   const onEvent = () => changedAt = clock.now();
   using tree = new WatchedTree(root, { watchFs, takesPart: () => true, onEvent });

@@ -3,6 +3,7 @@
  * with the state: at the start, and whenever the watcher (`../folder/folder_watcher.ts`) asks for it.
  */
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
+import { system } from "../../system/system.ts";
 import { Turns } from "../../turn.ts";
 import type { Clock } from "../clock.ts";
 import type { FolderEvent, WatchFs } from "../folder/folder_events.ts";
@@ -42,7 +43,7 @@ export interface MirroredFolderOptions {
   readonly watchFs: WatchFs;
 }
 
-/** The events about one name: when the last one came, and whether a program has closed the file after writing. */
+/** The events about one name: when the last one came, and whether a program has written the file. */
 interface Touch {
   readonly at: number;
   readonly isWritten: boolean;
@@ -167,8 +168,9 @@ export class MirroredFolder implements Disposable {
     const paths = event.paths.filter((path) => !path.startsWith(own));
     if (paths.length === 0 && event.flag !== "rescan") return;
     const at = this.#touchedAt = this.#options.clock.now();
+    const endsWrite = event.kind === (system.watcher.reportsClose ? "access" : "modify");
     for (const name of paths.map((path) => tree.nameOf(path)).filter((name) => name !== "")) {
-      const isWritten = event.kind === "access" || this.#touched.get(name)?.isWritten === true;
+      const isWritten = endsWrite || this.#touched.get(name)?.isWritten === true;
       this.#touched.set(name, { at, isWritten });
     }
     alarm.ring();
@@ -241,6 +243,7 @@ export class MirroredFolder implements Disposable {
       }
       if (isKnown || (type === "file" && this.#takesPart(name, search))) this.changed.set(name, at);
       if (type === "file") search.seen.add(name);
+      if (type === "reserved") this.passedOver.add(name);
       if (type === "folder" && this.#takesPart(`${name}/`, search)) {
         for (const ms of againMs) this.#again.push({ name, at: at + ms });
         // The folder may have been closed: its files need not wait for their next try.
@@ -298,7 +301,11 @@ export class MirroredFolder implements Disposable {
     const reason = name.endsWith("/")
       ? selection.reasonForFolder(name.slice(0, -1))
       : selection.reasonForFile(name);
-    if (reason === undefined) return true;
+    if (reason === undefined && system.allowsName(name)) return true;
+    if (reason === undefined) {
+      this.passedOver.add(name);
+      return false;
+    }
     const parent = parentOf(name.replace(/\/$/, ""));
     const isOutermost = parent === "" || selection.reasonForFolder(parent) === undefined;
     if (isOutermost && (reason === "unfinished" || reason === "mirror")) this.passedOver.add(name);

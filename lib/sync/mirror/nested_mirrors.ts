@@ -4,6 +4,7 @@
  */
 import { dirname, relative, resolve } from "node:path";
 import { foldersAbove, quoteText } from "../../protocol/records/name.ts";
+import { system } from "../../system/system.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { Selection } from "../folder/selection.ts";
 import { exists } from "../folder/write_file.ts";
@@ -20,7 +21,7 @@ export async function assertNotNested(folder: string): Promise<void> {
   for (let outer = root; outer !== dirname(outer);) {
     outer = dirname(outer);
     if (!isMirror(outer)) continue;
-    const name = `${relative(outer, root).normalize()}/`;
+    const name = `${system.portablePath(relative(outer, root)).normalize()}/`;
     const selection = await readSelection(outer);
     if (foldersAbove(name).some((part) => selection.isIgnored(part))) continue;
     throw nestedError(folder, {

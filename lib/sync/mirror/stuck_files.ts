@@ -2,7 +2,8 @@
  * Finds the files that stay behind although the user has not chosen that, and why. While there is one, the folder is not
  * equal with the ring. Files that the rules leave in the folder, such as `.git/`, are not among them.
  */
-import { nameError } from "../../protocol/records/name.ts";
+import { nameError, parentOf } from "../../protocol/records/name.ts";
+import { system } from "../../system/system.ts";
 import { exclusionSentence, ignoreFileName } from "../folder/excluded_files.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
 import { obstacles, ownFolder } from "./local_tree.ts";
@@ -76,6 +77,10 @@ export class StuckFiles {
     if (rule !== undefined && rule !== "unfinished") return "free";
     const found = name === "" ? { type: "folder" } as const : tree.look(name);
     if (found.type === "twin") return { reason: `${name} is not mirrored: ${obstacles.twin}` };
+    // Some programs, such as those of WSL, can make such a file.
+    if (found.type === "reserved" && tree.list(parentOf(name)).some((one) => one.name === name)) {
+      return { reason: `${name} is not sent: ${system.name} does not allow this name; rename it` };
+    }
     if (rule === "unfinished" && (found.type === "file" || found.type === "folder")) {
       const ageMs = found.type === "file"
         ? Math.abs(clock.date() - found.facts.modified)

@@ -177,7 +177,7 @@ Deno.test({
   fn: async () => {
     const home = await Deno.makeTempDir({ prefix: "ring-home-" });
     try {
-      const rings = new JoinedRings({ home });
+      const rings = new JoinedRings(`${home}/.config`);
       assertEquals(rings.read(), []);
       rings.write(one);
       rings.write(other);
@@ -188,10 +188,6 @@ Deno.test({
         { addresses, secret, joinedAt },
       ) => [addresses[0], secret.reveal().at(0), joinedAt]);
       assertEquals(found, [["10.0.0.3:4043", "a", 3], ["10.0.0.2:4043", "b", 2]]);
-      assertEquals(
-        new JoinedRings({ home: "/nowhere", configurationHome: `${home}/.config` }).read().length,
-        2,
-      );
     } finally {
       await Deno.remove(home, { recursive: true });
     }
@@ -204,7 +200,7 @@ Deno.test({
   fn: async () => {
     const home = await Deno.makeTempDir({ prefix: "ring-home-" });
     try {
-      const rings = new JoinedRings({ home });
+      const rings = new JoinedRings(`${home}/.config`);
       const answering = () => rings.read().map(({ answering }) => answering);
       const path = rings.write(one)?.replace(".json", ".answering") ?? "";
       assertEquals(answering(), [undefined]);
@@ -228,7 +224,7 @@ Deno.test({
 });
 
 testInDirectory("a joined ring gets the servers that a command has seen", (home) => {
-  const rings = new JoinedRings({ home });
+  const rings = new JoinedRings(`${home}/.config`);
   const [first = ""] = one.addresses;
   rings.noteServers(one, ["10.9.9.9:4043"]);
   assertEquals(rings.read(), []);
@@ -239,6 +235,6 @@ testInDirectory("a joined ring gets the servers that a command has seen", (home)
 });
 
 Deno.test("without a home folder no joined rings are found or saved", () => {
-  const rings = new JoinedRings({});
+  const rings = new JoinedRings(undefined);
   assertEquals([rings.read(), rings.write(one)], [[], undefined]);
 });

@@ -2,8 +2,10 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 import { FolderWatcher } from "../../../lib/sync/folder/folder_watcher.ts";
 import { singleWatchesMax } from "../../../lib/sync/folder/watched_tree.ts";
+import { system } from "../../../lib/system/system.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
+import { replaceMethod } from "../../server/double.ts";
 
 const onDisk = needs("read", "write");
 
@@ -93,6 +95,17 @@ class Watched implements Disposable {
 }
 
 const onLinux = { ignore: onDisk.ignore || Deno.build.os !== "linux" };
+
+Deno.test("a watch that may stop is replaced after events, and only then", onLinux, async () => {
+  using _ = replaceMethod(system, "watcher", (rules) => ({ ...rules, mayStop: true }));
+  using folder = new Watched([]);
+  await folder.scan();
+  assertEquals([await folder.scan(), folder.startCount], [15_000, 1]);
+  folder.now += 5000;
+  await folder.save("a.txt");
+  assertEquals([await folder.scan(["a.txt"]), folder.startCount], [3000, 2]);
+  await folder.save("b.txt");
+});
 
 const manyFolders = Array.from({ length: singleWatchesMax }, (_, index) => `many/${index}`);
 
