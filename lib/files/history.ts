@@ -22,6 +22,7 @@ import { isLoopback } from "../ring/address.ts";
 import { type FileRecord, pageOf, pageRecordsMax } from "../ring/file_record.ts";
 import type {
   HistoryRequest,
+  ListAnswer,
   LogAnswer,
   PlanAnswer,
   PlannedStep,
@@ -232,6 +233,16 @@ export class History {
       ...(dropped === undefined ? {} : { dropped }),
       ...(next === undefined ? {} : { next }),
     };
+  }
+
+  /** Answers a LIST with `versions`: the newest older version of each name. */
+  async listNames(query: { prefix: string; after: string }): Promise<ListAnswer> {
+    await this.whenReady();
+    const { prefix, after } = query;
+    const found = this.#read((store) => store.versions({ prefix, after, limit: pageRecordsMax }));
+    const files = pageOf(found.filter(({ name }, index) => name !== found[index - 1]?.name));
+    const next = files.at(-1)?.name;
+    return { type: "LIST", status: 200, files, ...(next === undefined ? {} : { next }) };
   }
 
   /** The state of a file at a time, in milliseconds since 1970. */

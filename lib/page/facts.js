@@ -49,6 +49,7 @@ export function factsOf(ring, { uploads = 0, past, now = Date.now() } = {}) {
     ...(first === undefined || status === undefined || ring.takesInvitations
       ? {}
       : { joinCommand: joinCommand(first, ring) }),
+    alerts: ring.alerts,
     ...(past === undefined ? {} : { past }),
     ...{ uploads, now, isReader: status?.needsLogin === true, isGuest: isGuest(status) },
     lacksStatus: status === undefined,

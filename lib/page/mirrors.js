@@ -1,8 +1,10 @@
-/** Describes mirrors and their events in words: for the page, `ring status`, and `--notify`. */
+/** Describes mirrors, their events, and backups in words: for the page, `ring status`, and `--notify`. */
+import { troubleOf } from "../protocol/own_files/backup_states.ts";
 import { formatCount, formatPast } from "./units.js";
 
 /** @typedef {import("../protocol/own_files/mirror_list.ts").ListedMirror} ListedMirror */
 /** @typedef {import("../protocol/own_files/mirror_list.ts").ListedEvent} ListedEvent */
+/** @typedef {import("../protocol/own_files/backup_states.ts").ListedBackup} ListedBackup */
 
 /**
  * The machine of a mirror, and its key.
@@ -90,4 +92,41 @@ function wordsOf(event) {
         advice: "A private file is gone, and a similar one is new. To close it: ring private NAME",
       };
   }
+}
+
+/**
+ * For example `complete today at 02:00`, with the reason of a failure.
+ *
+ * @param {ListedBackup} backup
+ * @param {number} now milliseconds since 1970
+ */
+export function describeBackup(backup, now) {
+  const { doneAt, triedAt, failure } = backup;
+  const done = doneAt === undefined ? "never complete" : `last complete ${formatPast(doneAt, now)}`;
+  const late = troubleOf(backup, now) === "late" ? "late, " : "";
+  return late + done +
+    (failure === undefined ? "" : `; failed ${formatPast(triedAt, now)}: ${failure}`);
+}
+
+/**
+ * The trouble of a backup, for a webhook and the top of the page; `undefined` if all is well. It names no folder and
+ * no reason, which may name files: others may read these messages.
+ *
+ * @param {ListedBackup} backup
+ * @param {number} now milliseconds since 1970
+ * @returns {import("./state.js").State | undefined}
+ */
+export function alertOf(backup, now) {
+  const trouble = troubleOf(backup, now);
+  if (trouble === undefined) return undefined;
+  const { machine, doneAt, triedAt } = backup;
+  const days = formatCount(Math.floor((now - (doneAt ?? triedAt)) / 86_400_000), "day");
+  const what = trouble === "failed" ? "has failed" : `has not succeeded for ${days}`;
+  return {
+    tone: "late",
+    title: `The backup on ${machine} ${what}`,
+    why: ["Is that machine on, and its disk mounted? For the folder and the reason: ", {
+      code: "ring status",
+    }],
+  };
 }

@@ -1,6 +1,12 @@
-/** Shows the mirrors below the servers, to users with the ring's secret. */
+/** Shows the mirrors and the backups below the servers, to users with the ring's secret. */
 import { element, find } from "./element.js";
-import { describeEvent, describeMirror, describeStuck, nameMirror } from "./mirrors.js";
+import {
+  describeBackup,
+  describeEvent,
+  describeMirror,
+  describeStuck,
+  nameMirror,
+} from "./mirrors.js";
 import { readJson } from "./read_json.js";
 
 /** How often the list is read while it is shown, in milliseconds. */
@@ -35,10 +41,11 @@ export class MirrorsView {
     this.#readAt = performance.now();
     /** @type {import("../protocol/own_files/mirror_list.ts").MirrorList | undefined} */
     const list = await readJson("mirrors.json");
-    const { mirrors = [], events = [] } = list ?? {};
+    const { mirrors = [], events = [], backups = [] } = list ?? {};
     this.#render([
       ...mirrors.toSorted((a, b) => (a.machine + a.path).localeCompare(b.machine + b.path))
         .map(mirrorItem),
+      ...backups.map(backupItem),
       ...events.map((event) => element("li", { class: "soft" }, describeEvent(event))),
     ]);
   }
@@ -50,8 +57,8 @@ export class MirrorsView {
     this.#shown = text;
     this.#root.hidden = items.length === 0;
     this.#root.replaceChildren(
-      element("h2", {}, "Mirrors"),
-      element("ul", { class: "card", "aria-label": "Mirrors" }, ...items),
+      element("h2", {}, "Mirrors and backups"),
+      element("ul", { class: "card", "aria-label": "Mirrors and backups" }, ...items),
     );
   }
 }
@@ -67,4 +74,10 @@ function mirrorItem(mirror) {
     element("span", { class: `mirror-${state}` }, describeMirror(mirror)),
     ...describeStuck(mirror).map((line) => element("p", { class: "soft" }, line)),
   );
+}
+
+/** @param {import("./mirrors.js").ListedBackup} backup */
+function backupItem(backup) {
+  const state = element("span", {}, describeBackup(backup, Date.now()));
+  return element("li", {}, element("b", {}, backup.machine), ` backup in ${backup.path} `, state);
 }

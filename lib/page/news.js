@@ -212,7 +212,7 @@ export function describeTest() {
     title: "This is a test: messages of the ring arrive here",
     why: [
       "You get one when a server stops or returns, when a disk is full, when a certificate expires soon, ",
-      "and when a mirror finds a conflict or deletes many files.",
+      "when a backup fails or is late, and when a mirror finds a conflict or deletes many files.",
     ],
   };
 }

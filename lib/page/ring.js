@@ -19,6 +19,7 @@ import { stampMillis } from "./units.js";
  * @property {number} files
  * @property {number} [storedBytes] the size of all files; like the following properties, absent if the server has an
  *   older version
+ * @property {{ versions: number, log: number }} [pastBytes] the size of older versions, and of the log
  * @property {true} [hidesTotals] whether `files` and `storedBytes` are 0, as this user may not read all files
  * @property {number} [bytesLeft] how many more bytes the server can store
  * @property {string} [version]
@@ -146,6 +147,8 @@ export class Ring {
    * @type {OwnStatus | undefined}
    */
   status;
+  /** @type {readonly import("./state.js").State[]} the backups that have failed, or are late */
+  alerts = [];
   /** @type {readonly Member[]} */
   members = [];
 
@@ -391,7 +394,15 @@ export class Ring {
       this.#loading = undefined;
       this.status = status;
       this.#merge();
+      this.#loadAlerts();
     });
+  }
+
+  /** Requests the troubles of backups, if there may be any and this user may know them. */
+  async #loadAlerts() {
+    const { mirrorDigest, needsLogin, rights } = this.status ?? {};
+    if (mirrorDigest === undefined || needsLogin || rights !== undefined) return;
+    this.alerts = (await readJson("mirrors.json"))?.alerts ?? this.alerts;
   }
 
   #merge() {

@@ -8,7 +8,7 @@ import { icon } from "./icon.js";
 import { ask } from "./question.js";
 import { showDisk } from "./servers_view.js";
 import { formatMs, serverName, startCommand } from "./state.js";
-import { capitalize, formatCount, formatDuration } from "./units.js";
+import { capitalize, formatCount, formatDuration, formatSize } from "./units.js";
 
 /** @typedef {import("./facts.js").ListedFacts} ServerFacts */
 
@@ -125,13 +125,27 @@ function sentenceOf(server) {
  * @param {ServerFacts} server
  * @returns {[string, string][]}
  */
-function factsOf({ address, files, answerMs, version, aheadMs, uptimeSeconds, certifiedUntil }) {
+function factsOf(server) {
+  const {
+    address,
+    files,
+    storedBytes,
+    pastBytes,
+    answerMs,
+    version,
+    aheadMs,
+    uptimeSeconds,
+    certifiedUntil,
+  } = server;
   const clock = aheadMs === undefined || Math.abs(aheadMs) < clockMs
     ? "right"
     : `${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead" : "behind"}`;
   return [
     ["Address", address],
     ...known("Files", files, (files) => files.toLocaleString("en")),
+    ...known("Size of files", storedBytes, formatSize),
+    ...known("Older versions", pastBytes?.versions, formatSize),
+    ...known("Log", pastBytes?.log, formatSize),
     ...known("Answers in", answerMs, formatMs),
     ...known("Version", version, (version) => version),
     ...known("Clock", aheadMs, () => clock),

@@ -45,6 +45,7 @@ import { capitalize, formatCount, formatMoment, formatPast, formatSize } from ".
  * @property {boolean} [lacksStatus] whether the status has not arrived yet, which says who this user is
  * @property {{ at: number, folder: string, files?: number }} [past] the time, the folder and its number of files, if
  *   the list shows the past
+ * @property {readonly State[]} [alerts] the backups that have failed, or are late
  * @property {number} [now] milliseconds since 1970
  */
 
@@ -87,6 +88,7 @@ export function describeState(facts) {
   if (facts.past !== undefined) return describePast(facts.past, facts.now);
   const full = live.filter(({ state }) => state === "full");
   if (full.length > 0) return describeFull({ full, live });
+  if (facts.alerts?.[0] !== undefined) return facts.alerts[0];
   const [slow] = live.filter(({ state }) => state === "slow");
   if (slow !== undefined) return describeSlow(slow, live);
   if (members.length === 1 && members[0]?.state === "alive") return describeAlone(facts);

@@ -326,6 +326,10 @@ export class MemoryStore implements Store {
     return this.#versions.bytes;
   }
 
+  get logBytes(): number {
+    return 0;
+  }
+
   get versionBytesMax(): number {
     if (!this.#versions.areKept) return 0;
     const bytes = versionRoom(this.#room, this.#records.totals.bytes);

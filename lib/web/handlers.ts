@@ -2,6 +2,7 @@
 import type { Key } from "../files/access/key.ts";
 import { keyFiles } from "../files/access/key_files.ts";
 import { withMembers } from "../files/access/visible_files.ts";
+import { statusForMonitors } from "../files/access/totals.ts";
 import type { Backend } from "../files/server_backend.ts";
 import { Admission } from "../load/admission.ts";
 import type { Authorization } from "./auth/authorization.ts";
@@ -24,8 +25,10 @@ export interface Handlers {
 export class HandlersByKey {
   /** For clients without the ring's secret, and without a key. */
   readonly openControl: Control;
-  /** The same with the totals of all files: for the metrics, and for the owner's page of another server. */
+  /** The same with the totals of all files, for the owner's page of another server. */
   readonly countingControl: Control;
+  /** The same for the metrics. */
+  readonly metricsControl: Control;
   readonly #backend: Backend;
   readonly #options: WebOptions;
   readonly #authorization: Authorization;
@@ -59,6 +62,8 @@ export class HandlersByKey {
     this.openControl = new Control(openFiles, forVisitors);
     const countedFiles = withMembers(openFiles, { status: () => backend.status() });
     this.countingControl = new Control(countedFiles, forVisitors);
+    const monitored = withMembers(openFiles, { status: () => statusForMonitors(backend) });
+    this.metricsControl = new Control(monitored, forVisitors);
   }
 
   #makeHandlers(key?: Key): Handlers {

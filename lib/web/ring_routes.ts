@@ -143,8 +143,13 @@ export class RingRoutes {
       return this.#guardPast(request, path, (files) => replyAboutPast(files, request, path));
     }
     const isVisitor = key === undefined && !this.#parts.passwords.hasSecret(request);
-    const getsTotals = path === "_ring/metrics" || control.ticketOf(request, path) === "login";
-    const open = getsTotals ? this.#handlers.countingControl : this.#handlers.openControl;
+    const { metricsControl, countingControl, openControl } = this.#handlers;
+    const isOwner = control.ticketOf(request, path) === "login";
+    const open = path === "_ring/metrics"
+      ? metricsControl
+      : isOwner
+      ? countingControl
+      : openControl;
     const reply = (isVisitor ? open : control).handle(request, path);
     if (reply === undefined) return { status: 404, detail: "There is no such page of the ring" };
     const logins = path === "_ring/events" ? this.#parts.logins : undefined;

@@ -1,5 +1,11 @@
-/** `ring status`: shows the servers of the ring, how much the connected server stores, and the mirrors. */
-import { describeEvent, describeMirror, describeStuck, nameMirror } from "../../page/mirrors.js";
+/** `ring status`: shows the servers of the ring, how much the connected server stores, the mirrors and the backups. */
+import {
+  describeBackup,
+  describeEvent,
+  describeMirror,
+  describeStuck,
+  nameMirror,
+} from "../../page/mirrors.js";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { dayOf } from "../../protocol/wire/credentials.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
@@ -22,14 +28,18 @@ export function showStatus(context: ClientContext): Promise<Outcome> {
     const list = await readMirrorList(client, answer);
     for (const line of [...statusLines(answer), ...mirrorLines(list)]) context.print(line);
     const { type: _type, status: _status, mirrorDigest: _digest, ...json } = answer;
-    const mirrors = { mirroredFolders: list.mirrors, mirrorEvents: list.events };
+    const mirrors = {
+      mirroredFolders: list.mirrors,
+      mirrorEvents: list.events,
+      backups: list.backups,
+    };
     return { exitCode: exitCode.done, json: { command: "status", ...json, ...mirrors } };
   });
 }
 
 /** The lines of a status, for people. */
 export function statusLines(answer: StatusAnswer): string[] {
-  const { readOnly, compared, files, bytes, digest, version, certifiedUntil } = answer;
+  const { readOnly, compared, files, bytes, pastBytes, digest, version, certifiedUntil } = answer;
   const missing = compared === undefined ? "" : ", and some files of the ring are missing";
   return [
     ...memberLines(answer),
@@ -43,6 +53,10 @@ export function statusLines(answer: StatusAnswer): string[] {
     answer.hidesTotals
       ? "files    not counted for this key, as some are private"
       : `files    ${countText(files, ["file", "files"])}, ${sizeText(bytes)}`,
+    ...(pastBytes === undefined ? [] : [
+      `older    ${sizeText(pastBytes.versions)} in older versions of files`,
+      `log      ${sizeText(pastBytes.log)}`,
+    ]),
     `digest   ${digest}`,
     ...(certifiedUntil === undefined
       ? []
@@ -51,8 +65,8 @@ export function statusLines(answer: StatusAnswer): string[] {
   ];
 }
 
-/** A line for each mirror, with its stuck files below it; and the latest events. */
-function mirrorLines({ mirrors, events }: MirrorList): string[] {
+/** A line for each mirror, with its stuck files below it; one for each backup; and the latest events. */
+function mirrorLines({ mirrors, events, backups }: MirrorList): string[] {
   const lines = [
     ...mirrors.flatMap((mirror) => [
       `mirror   ${nameMirror(mirror)}:${mirror.path} of ${mirror.folder || "/"}: ${
@@ -60,6 +74,9 @@ function mirrorLines({ mirrors, events }: MirrorList): string[] {
       }`,
       ...describeStuck(mirror).map((line) => `  stuck  ${line}`),
     ]),
+    ...backups.map((backup) =>
+      `backup   ${backup.machine}:${backup.path}: ${describeBackup(backup, Date.now())}`
+    ),
     ...events.slice(0, eventsShownMax).map(describeEvent),
   ];
   return lines.length === 0 ? [] : ["", ...lines];

@@ -1,5 +1,5 @@
 /**
- * Hides the number and the size of all files from clients that may not read the private folders. To count only the
+ * Hides the number and the size of all files and their versions from clients that may not read the private folders. To count only the
  * files that such a client may read would take a scan of all files.
  */
 import type { StatusAnswer } from "../../ring/request.ts";
@@ -7,8 +7,14 @@ import type { Backend } from "../server_backend.ts";
 
 /** The status for a client that may not read all files. Older clients need the fields `files` and `bytes`. */
 export function statusWithoutPrivateTotals(backend: Backend): StatusAnswer {
-  const status = backend.status();
   const { privacy } = backend;
-  const hasPrivate = privacy.now.isPrivate === true || privacy.hasPrivateFolder;
-  return hasPrivate ? { ...status, files: 0, bytes: 0, hidesTotals: true } : status;
+  if (privacy.now.isPrivate !== true && !privacy.hasPrivateFolder) return backend.status();
+  const { pastBytes: _, ...status } = backend.status();
+  return { ...status, files: 0, bytes: 0, hidesTotals: true };
+}
+
+/** The status for metrics that are read without the secret: monitors of older releases need `files` and `bytes`. */
+export function statusForMonitors(backend: Backend): StatusAnswer {
+  const { files, bytes } = backend.status();
+  return { ...statusWithoutPrivateTotals(backend), files, bytes };
 }

@@ -5,6 +5,8 @@
  *    it runs.
  * 2. Its server writes the report into the list (`lib/server/news/mirror_keeper.ts`), and notes when the connection ends.
  * 3. `ring status` and the page show the list, and `--notify` sends its news.
+ *
+ * Backups report in the same way, once at their end (`backup_states.ts`).
  */
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
@@ -21,6 +23,7 @@ import {
 } from "../field.ts";
 import { isLongerThan, noticeFolder } from "../records/name.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
+import { backupsMax, backupTroubles, currentBackups, type ListedBackup } from "./backup_states.ts";
 
 export const mirrorListName = `${noticeFolder}mirrors.json`;
 
@@ -73,7 +76,10 @@ export interface ListedEvent extends Source, MirrorEvent {
 export interface MirrorList {
   readonly mirrors: readonly ListedMirror[];
   readonly events: readonly ListedEvent[];
+  readonly backups: readonly ListedBackup[];
 }
+
+export const emptyMirrorList: MirrorList = { mirrors: [], events: [], backups: [] };
 
 const readText = textUpTo(textBytesMax);
 const states = ["current", "behind", "stuck"] as const;
@@ -96,6 +102,17 @@ export const readMirrorReport = objectOf({
   events: listOf(objectOf(event, { command: readLabel }), mirrorEventsMax),
 }, { machine: readText });
 
+/** Decodes the report of a backup in a WATCH. */
+export const readBackupReport = objectOf(
+  { path: readText },
+  { machine: readText, failure: readText },
+);
+
+const readBackup = objectOf(
+  { ...source, triedAt: readDate },
+  { failure: readText, doneAt: readDate, intervalMs: readCount, told: oneOf(backupTroubles) },
+);
+
 const readMirror = objectOf(
   { ...source, folder: readText, state: oneOf([...states, "away"]), ...reported, seenAt: readDate },
   { key: readText, server: readId },
@@ -110,7 +127,7 @@ const readList = objectOf({
   version: oneOf([1]),
   mirrors: listOf(readMirror, mirrorsMax),
   events: listOf(readEvent, mirrorEventsMax),
-});
+}, { backups: listOf(readBackup, backupsMax) });
 
 /** Shortens a text so that a report can have it. Keeps its start, which has the folders of a name, and its end. */
 export function fitText(text: string): string {
@@ -125,11 +142,14 @@ export function fitText(text: string): string {
 /** Decodes the file. A missing or damaged one, or one of a later version, is empty. */
 export function decodeMirrorList(text: string | undefined): MirrorList {
   try {
-    const { mirrors, events } = readList(JSON.parse(text ?? ""), "the list of mirrors");
-    return { mirrors, events };
+    const { mirrors, events, backups = [] } = readList(
+      JSON.parse(text ?? ""),
+      "the list of mirrors",
+    );
+    return { mirrors, events, backups };
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof ProtocolError)) throw error;
-    return { mirrors: [], events: [] };
+    return emptyMirrorList;
   }
 }
 
@@ -166,5 +186,9 @@ export function currentList(
       return !(isAway(mirror) && isOver);
     });
   const events = list.events.filter(({ at }) => now - at <= keptMs.event);
-  return { mirrors: mirrors.slice(0, mirrorsMax), events: events.slice(0, mirrorEventsMax) };
+  return {
+    mirrors: mirrors.slice(0, mirrorsMax),
+    events: events.slice(0, mirrorEventsMax),
+    backups: currentBackups(list.backups, now),
+  };
 }

@@ -62,7 +62,8 @@ import {
   textThat,
   textUpTo,
 } from "../field.ts";
-import { readMirrorReport } from "../own_files/mirror_list.ts";
+import { readBackupReport, readMirrorReport } from "../own_files/mirror_list.ts";
+import { readHabits } from "../own_files/store_habits.ts";
 import { publishedMax } from "../own_files/privacy.ts";
 import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
@@ -290,6 +291,8 @@ const readListOptions = objectOf({}, {
   own: readTrue,
   withPrivate: readTrue,
   tombstones: readTrue,
+  versions: readTrue,
+  withHabits: readTrue,
 });
 
 /** Reads the size of the list of a change. */
@@ -393,6 +396,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
     "WATCH",
     objectOf({ type: oneOf(["WATCH"]), prefix: textUpTo(nameBytesMax), after: textUpTo(64) }, {
       mirror: readMirrorReport,
+      backup: readBackupReport,
       markers: readTrue,
     }),
   ],
@@ -509,6 +513,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         next: readName,
         private: listOf(textUpTo(nameBytesMax + 1), 2 * pageRecordsMax),
         lost: listOf(readDigest, pageRecordsMax),
+        habits: readHabits,
       },
     ),
   ],
@@ -546,6 +551,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
       older: listOf(readAddress, membersMax),
       keepsPrivate: readTrue,
       hidesTotals: readTrue,
+      pastBytes: objectOf({ versions: readCount, log: readCount }),
       namesObjects: readTrue,
       mirrors: readTrue,
       packs: readTrue,

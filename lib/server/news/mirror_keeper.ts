@@ -7,6 +7,7 @@
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
+import { withReport } from "../../protocol/own_files/backup_states.ts";
 import {
   asAway,
   currentList,
@@ -14,10 +15,11 @@ import {
   type ListedEvent,
   type ListedMirror,
   mirrorEventsMax,
+  type MirrorList,
   mirrorsMax,
 } from "../../protocol/own_files/mirror_list.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
-import type { MirrorReport } from "../../ring/request.ts";
+import type { BackupReport, MirrorReport } from "../../ring/request.ts";
 import { every } from "../../shared_timer.ts";
 import { MirrorFile } from "../../web/status/mirror_file.ts";
 
@@ -100,6 +102,22 @@ export class MirrorKeeper {
     this.#save();
   }
 
+  /** Stores the result of a backup. `client` is the IP address of its machine. The backup is valid even if this fails. */
+  async handleBackup({ machine, ...report }: BackupReport, client: string): Promise<void> {
+    const tried = { ...report, machine: machine ?? client, triedAt: Date.now() };
+    try {
+      await this.#file.change((list) =>
+        this.#current({ ...list, backups: withReport(list.backups, tried) })
+      );
+    } catch (error) {
+      log.warn(`Cannot note the backup of ${tried.machine}: ${String(error)}`);
+    }
+  }
+
+  #current(list: MirrorList): MirrorList {
+    return currentList(list, { members: this.#backend.status().members, now: Date.now() });
+  }
+
   /** Handles the end of a connection. */
   handleEnd(session: object): void {
     const mirror = this.#connected.get(session);
@@ -147,10 +165,8 @@ export class MirrorKeeper {
     this.#writesLeft--;
     await this.#file.change((list) => {
       const others = list.mirrors.map((mirror) => isOwn(mirror) ? asAway(mirror) : mirror);
-      return currentList(
-        { mirrors: [...connected, ...left, ...others], events: withEvents(list.events, events) },
-        { members: this.#backend.status().members, now: Date.now() },
-      );
+      const mirrors = [...connected, ...left, ...others];
+      return this.#current({ ...list, mirrors, events: withEvents(list.events, events) });
     });
     this.#left = this.#left.filter((mirror) => !left.includes(mirror));
     this.#events = this.#events.filter((event) => !events.includes(event));

@@ -5,7 +5,7 @@
  * them in a file that every server has, so no message is repeated after a restart, or by the next server. The file also
  * lists the servers that have the flag.
  *
- * The events of mirrors are in the list of mirrors, which also notes that they were sent.
+ * The events of mirrors, and the backups, are in the list of mirrors, which also notes that they were sent.
  *
  * Each server sends a test message to a new webhook when it starts. So a wrong URL is noticed at once, and not when
  * something breaks.
@@ -13,7 +13,7 @@
 import { createHash } from "node:crypto";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
-import { describeForWebhook } from "../../page/mirrors.js";
+import { alertOf, describeForWebhook } from "../../page/mirrors.js";
 import {
   describeEnding,
   describeNews,
@@ -23,6 +23,11 @@ import {
   type Told,
 } from "../../page/news.js";
 import type { State } from "../../page/state.js";
+import {
+  currentBackups,
+  type ListedBackup,
+  troubleOf,
+} from "../../protocol/own_files/backup_states.ts";
 import { noticeFolder } from "../../protocol/records/name.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
@@ -37,6 +42,8 @@ import { postMessage } from "./webhook.ts";
 /** The webhook, and when to send news to it. */
 export interface NotifyOptions {
   readonly url: string;
+  /** The certificate of the webhook's authority, in PEM, if that is no public one. */
+  readonly authority?: string;
   /** How often to look, in milliseconds; a second if absent. */
   readonly lookMs?: number;
   /** How long a change must last to be news, in milliseconds; 30 s if absent. */
@@ -118,7 +125,7 @@ export class Notifier {
   #sendAt = -Infinity;
   /** Whether the webhook has accepted the test message, or the last attempt has failed. */
   #isTested = false;
-  /** The events of mirrors that this server has sent, as the ring may be unable to store that; and when to send more. */
+  /** The IDs of the news from the list of mirrors that this server has sent, as the ring may be unable to store that; and when to send more. */
   #sentEvents: readonly string[] = [];
   #eventsAt = -Infinity;
 
@@ -201,26 +208,35 @@ export class Notifier {
     });
   }
 
-  /** Sends the events of mirrors that no server has sent yet. */
+  /** Sends the events of mirrors, and the troubles of backups, that no server has sent yet. */
   async #sendEvents(notify: NotifyOptions, rank: number): Promise<void> {
-    const { events } = await this.#mirrors.read();
-    const due = events.filter(({ id, at, isTold }) => {
-      const ageMs = Math.max(0, Date.now() - at);
-      return !isTold && !this.#sentEvents.includes(id) && ageMs >= rank * eventMs.turn &&
-        ageMs <= eventMs.ageMax;
-    });
+    const { events, backups } = await this.#mirrors.read();
+    const date = Date.now();
+    const untold = [
+      ...events.filter(({ at, isTold }) => {
+        const ageMs = Math.max(0, date - at);
+        return !isTold && ageMs >= rank * eventMs.turn && ageMs <= eventMs.ageMax;
+      }).map((event) => ({ id: event.id, state: describeForWebhook(event) })),
+      ...(rank === 0 ? currentBackups(backups, date) : []).flatMap((backup) => {
+        const state = backup.told === troubleOf(backup, date) ? undefined : alertOf(backup, date);
+        return state === undefined ? [] : [{ id: troubleIdOf(backup, date), state }];
+      }),
+    ];
+    const due = untold.filter(({ id }) => !this.#sentEvents.includes(id));
     if (due.length === 0) this.#failures = 0;
     if (due.length === 0 || this.#now() < this.#eventsAt) return;
-    if (await this.#send(notify, due.map(describeForWebhook)) === "later") return;
+    if (await this.#send(notify, due.map(({ state }) => state)) === "later") return;
     this.#eventsAt = this.#now() + (notify.settleMs ?? eventMs.pause);
-    const ids = events.filter((event) => due.includes(event) || this.#sentEvents.includes(event.id))
-      .map(({ id }) => id);
-    this.#sentEvents = ids;
+    const ids = this.#sentEvents = untold.map(({ id }) => id);
     await this.#mirrors.change((list) => ({
       ...list,
       events: list.events.map((event) =>
         ids.includes(event.id) ? { ...event, isTold: true } : event
       ),
+      backups: list.backups.map((backup) => {
+        const told = troubleOf(backup, date);
+        return told && ids.includes(troubleIdOf(backup, date)) ? { ...backup, told } : backup;
+      }),
     }));
   }
 
@@ -253,7 +269,7 @@ export class Notifier {
 
   /** Sends a message, unless it is too early for the next attempt. After `later`, call this again. */
   async #send(
-    { url: text, pausesMs = pausesMsDefault }: NotifyOptions,
+    { url: text, authority, pausesMs = pausesMsDefault }: NotifyOptions,
     states: readonly State[],
   ): Promise<"sent" | "later" | "failed"> {
     if (this.#now() < this.#sendAt) return "later";
@@ -263,14 +279,17 @@ export class Notifier {
     const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" });
     const signature = `Sent by ${address} on ${date.format(Date.now())}`;
     try {
-      await postMessage(url, { states, page, signature }, this.#abort.signal);
+      await postMessage(url, { states, page, signature }, {
+        authority,
+        signal: this.#abort.signal,
+      });
       log.info(`Sent to ${url.host}: ${what}`);
       this.#failures = 0;
       return "sent";
     } catch (error) {
       if (this.#abort.signal.aborted) return "later";
       const pauseMs = pausesMs[this.#failures++];
-      const reason = error instanceof Error ? error.message.replaceAll(text, url.host) : "";
+      const reason = error instanceof Error ? error.message : "";
       if (pauseMs !== undefined) {
         const text = `Cannot send to ${url.host} (--notify): ${reason}. Trying again`;
         // A user who has just started the server may still look at its log.
@@ -351,4 +370,9 @@ function markOf({ url }: NotifyOptions): string {
 
 function textsIn(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.filter((item) => typeof item === "string") : [];
+}
+
+/** Identifies the trouble of a backup at a date. It stays the same until the backup is complete again. */
+function troubleIdOf(backup: ListedBackup, date: number): string {
+  return JSON.stringify([backup.machine, backup.path, backup.doneAt, troubleOf(backup, date)]);
 }

@@ -4,6 +4,8 @@
  * The URL shows which program it is. Each program has its own escapes for plain text: otherwise the name of a machine
  * could mention everybody in a chat.
  */
+import { Buffer } from "node:buffer";
+import { unescape } from "node:querystring";
 import { fetchFailureText } from "../../acme/fetch_failure.ts";
 import type { Part, State } from "../../page/state.js";
 import { printable } from "../../protocol/records/name.ts";
@@ -58,24 +60,40 @@ export function formatFor(url: URL, message: Message): WebhookBody {
 }
 
 /**
- * Sends a message.
+ * Sends a message. A name and a password in the URL are sent in `Authorization`.
  *
  * @throws {Error} if the webhook does not accept it in time. The error does not contain the address: it may be secret.
  */
-export async function postMessage(url: URL, message: Message, signal: AbortSignal): Promise<void> {
+export async function postMessage(
+  url: URL,
+  message: Message,
+  { authority, signal }: { readonly authority?: string | undefined; readonly signal: AbortSignal },
+): Promise<void> {
   const { contentType, body } = formatFor(url, message);
-  const response = await fetch(url, {
-    method: "POST",
-    headers: { "Content-Type": contentType },
-    body,
+  const target = Object.assign(new URL(url), { username: "", password: "" });
+  using client = Deno.createHttpClient(authority === undefined ? {} : { caCerts: [authority] });
+  const response = await fetch(target, {
+    ...{ method: "POST", body, client },
+    headers: { "Content-Type": contentType, ...authorizationIn(url) },
     // Does not follow redirects: a POST could become a GET.
     redirect: "manual",
     signal: AbortSignal.any([signal, AbortSignal.timeout(answerMsMax)]),
   }).catch((cause) => {
-    throw new Error(fetchFailureText(cause), { cause });
+    const reason = fetchFailureText(cause).replaceAll(target.href, url.host);
+    const advice = reason.endsWith("UnknownIssuer")
+      ? "; name the certificate of its authority with --notify-ca"
+      : "";
+    throw new Error(reason + advice, { cause });
   });
   await response.body?.cancel();
   if (!response.ok) throw new Error(`it answered with status ${response.status}`);
+}
+
+/** The header field for the name and the password in a URL. ntfy takes a token as the password. */
+function authorizationIn({ username, password }: URL): Record<string, string> {
+  if (username === "" && password === "") return {};
+  const login = Buffer.from(`${unescape(username)}:${unescape(password)}`);
+  return { "Authorization": `Basic ${login.toString("base64")}` };
 }
 
 function json(value: unknown): WebhookBody {

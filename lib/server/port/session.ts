@@ -307,6 +307,9 @@ export class Session {
         );
       case "WATCH":
         this.#noteMirror(message);
+        if (message.backup !== undefined && this.#access.key === undefined) {
+          await backend.mirrors.handleBackup(message.backup, this.#client);
+        }
         return await this.#answers.add(answerOf(backend.feed.watch(message, files)));
       case "STATUS":
         return await this.#answers.add({ answer: files.status() });

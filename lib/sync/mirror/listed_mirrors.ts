@@ -4,6 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import {
   currentList,
   decodeMirrorList,
+  emptyMirrorList,
   type MirrorList,
   mirrorListName,
 } from "../../protocol/own_files/mirror_list.ts";
@@ -15,15 +16,14 @@ export async function readMirrorList(
   client: RingClient,
   { id, members }: StatusAnswer,
 ): Promise<MirrorList> {
-  const none = { mirrors: [], events: [] };
   const hasAllFiles = members.some((member) => member.id === id && member.status === "alive");
-  if (!hasAllFiles || client.secret?.user !== undefined) return none;
+  if (!hasAllFiles || client.secret?.user !== undefined) return emptyMirrorList;
   try {
     const text = await readText(client, mirrorListName);
     return currentList(decodeMirrorList(text), { members, now: Date.now() });
   } catch (error) {
     // The status of the servers matters most when they cannot serve files.
-    if (error instanceof RingError) return none;
+    if (error instanceof RingError) return emptyMirrorList;
     throw error;
   }
 }

@@ -78,7 +78,8 @@ function ringMetrics(activity: Activity): Metric[] {
 }
 
 function stateMetrics(backend: Backend, now: number): Metric[] {
-  const { files, bytes, members, readOnly, version, id, certifiedUntil } = backend.status();
+  const { files, bytes, pastBytes, members, readOnly, version, id, certifiedUntil } = backend
+    .status();
   const isReady = members.some((member) => member.id === id && member.status === "alive");
   const byStatus = memberStatuses.filter((status) => status !== "forgotten").map((status) =>
     [{ status }, members.filter((member) => member.status === status).length] as const
@@ -87,6 +88,10 @@ function stateMetrics(backend: Backend, now: number): Metric[] {
   return [
     gauge("ring_files", "Files on this server.", files),
     gauge("ring_stored_bytes", "Bytes in the files on this server.", bytes),
+    ...(pastBytes === undefined ? [] : [
+      gauge("ring_version_bytes", "Bytes in older versions of files.", pastBytes.versions),
+      gauge("ring_log_bytes", "Bytes in the log of changes.", pastBytes.log),
+    ]),
     gauge("ring_members", "Servers on the list, by status.", byStatus),
     gauge("ring_ready", "Whether this server is a full copy.", isReady ? 1 : 0),
     gauge("ring_disk_full", "Whether the disk has no room for files.", readOnly ? 1 : 0),

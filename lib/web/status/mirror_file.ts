@@ -1,8 +1,10 @@
 /** Reads and changes the list of mirrors (`lib/protocol/own_files/mirror_list.ts`) at a server. */
 import type { Backend } from "../../files/server_backend.ts";
+import { alertOf } from "../../page/mirrors.js";
 import {
   currentList,
   decodeMirrorList,
+  emptyMirrorList,
   encodeMirrorList,
   type MirrorList,
   mirrorListName,
@@ -27,7 +29,7 @@ export class MirrorFile {
   /** The list as it is stored here. Reads the file only if it has changed. */
   async read(): Promise<MirrorList> {
     const stamp = this.#backend.look(mirrorListName)?.stamp;
-    if (stamp === undefined) return { mirrors: [], events: [] };
+    if (stamp === undefined) return emptyMirrorList;
     if (this.#read?.stamp !== stamp) {
       this.#read = { stamp, list: decodeMirrorList(await this.#resources.text(mirrorListName)) };
     }
@@ -53,7 +55,7 @@ export async function listMirrors(
 ): Promise<Reply> {
   try {
     const list = await new MirrorFile(backend).read();
-    const { mirrors, events } = currentList(list, {
+    const { mirrors, events, backups } = currentList(list, {
       members: backend.status().members,
       now: Date.now(),
     });
@@ -63,6 +65,8 @@ export async function listMirrors(
         stuck: mirror.stuck.filter(({ name }) => !isHidden(mirror.folder + name)),
       })),
       events: events.filter(({ name }) => !isHidden(name)),
+      backups,
+      alerts: backups.flatMap((backup) => alertOf(backup, Date.now()) ?? []),
     });
   } catch (error) {
     if (!(error instanceof ResourceError)) throw error;

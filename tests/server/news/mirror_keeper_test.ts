@@ -145,7 +145,7 @@ Deno.test("the list drops mirrors that are gone for good, and those with keys fi
     { ...current, machine, folder: "", seenAt: now - days * day, ...more }
   );
   const listed = (mirrors: readonly ListedMirror[]) =>
-    currentList({ mirrors, events: [] }, { members, now }).mirrors.map((one) =>
+    currentList({ mirrors, events: [], backups: [] }, { members, now }).mirrors.map((one) =>
       `${one.machine} ${one.state}`
     );
   assertEquals(
