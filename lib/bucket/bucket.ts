@@ -111,7 +111,7 @@ export interface ListOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A part of a list, in the order of the bytes of the keys. */
+/** A part of a list. */
 export interface ListPage {
   readonly objects: readonly BucketObject[];
   /** The common beginnings of several keys, with the delimiter: `2026/`. */
@@ -156,6 +156,11 @@ export class Bucket {
     this.#copyBytesMax = copyBytesMax;
   }
 
+  /** False after the store has refused a write because it has a condition. */
+  get sendsConditions(): boolean {
+    return this.#conditionForm !== "none";
+  }
+
   /** Ends all connections to the store. */
   close(): void {
     this.#client.close();
@@ -165,7 +170,10 @@ export class Bucket {
   uploadsTo(key: string): PartUploads {
     return new PartUploads(this.#client, {
       ...{ key: this.#keyOf(key), headersOf },
-      writeIf: (condition, write) => this.#writeIf(key, condition, write),
+      writeIf: async (condition, write) => {
+        await this.#check(key, condition);
+        return await this.#writeIf(key, condition, write);
+      },
     });
   }
 
@@ -178,7 +186,7 @@ export class Bucket {
       const call = { method: "HEAD", key: this.#keyOf(key), signal } as const;
       return await this.#client.ask(call, async (answer) => {
         await skip(answer);
-        return objectOf(key, answer.headers);
+        return isFolder(answer) ? undefined : objectOf(key, answer.headers);
       });
     } catch (error) {
       if (!(error instanceof BucketError)) throw error;
@@ -186,6 +194,7 @@ export class Bucket {
       if (error.status === undefined || error.kind === "unavailable") throw error;
       // The answer to a HEAD has no reason, that to a GET has one.
       const found = await this.get(key, { range: { start: 0, end: 1 }, signal });
+      if (found === undefined && error.status === 400) return undefined;
       found?.close();
       throw error;
     }
@@ -195,6 +204,7 @@ export class Bucket {
   async get(key: string, options: GetOptions = {}): Promise<Download | undefined> {
     try {
       const first = await this.#open(key, options);
+      if (isFolder(first)) return void first.close();
       const object = objectOf(key, first.headers);
       const range = rangeOf(first.headers, object.size);
       return {
@@ -204,9 +214,7 @@ export class Bucket {
         close: () => first.close(),
       };
     } catch (error) {
-      const isMissing = error instanceof BucketError && error.status === 404 &&
-        error.kind !== "noBucket";
-      if (isMissing) return undefined;
+      if (error instanceof BucketError && error.isMissing) return undefined;
       throw error;
     }
   }
@@ -223,7 +231,7 @@ export class Bucket {
         ...ifMatch !== undefined && { "if-match": `"${ifMatch}"` },
       },
     }, (answer) => {
-      if (range === undefined || answer.status === 206) return answer;
+      if (range === undefined || answer.status === 206 || isFolder(answer)) return answer;
       answer.close();
       throw new BucketError("failed", "The store cannot send a part of an object");
     });
@@ -384,7 +392,7 @@ export class Bucket {
     if (ifMatch === undefined && ifNoneMatch === undefined) return;
     const found = await this.head(key, { signal });
     if (ifNoneMatch === undefined ? found?.etag === ifMatch : found === undefined) return;
-    throw new BucketError("conflict", changedMeanwhile);
+    throw new BucketError("conflict", changedMeanwhile, { code: "PreconditionFailed" });
   }
 
   /**
@@ -451,11 +459,11 @@ export class Bucket {
     }, stored);
   }
 
-  /** Lists objects in the order of the bytes of their keys. */
+  /** Lists objects. Most stores have them in the order of the bytes of their keys. */
   async list(options: ListOptions = {}): Promise<ListPage> {
     const { prefix = "", delimiter, after, next, max = pageMax, signal } = options;
     // An object can have the name of the folder that is listed.
-    const isFolder = after !== undefined && after !== prefix && delimiter !== undefined &&
+    const skipsFolder = after !== undefined && after !== prefix && delimiter !== undefined &&
       after.endsWith(delimiter);
     const root = await this.#client.askXml({
       ...{ method: "GET", signal },
@@ -468,7 +476,7 @@ export class Bucket {
         "prefix": this.#keyOf(prefix),
         ...delimiter !== undefined && { delimiter },
         ...after !== undefined && {
-          "start-after": this.#keyOf(isFolder ? after + lastCharacter : after),
+          "start-after": this.#keyOf(skipsFolder ? after + lastCharacter : after),
         },
         ...next !== undefined && { "continuation-token": next },
       },
@@ -530,6 +538,11 @@ function conditionsOf(
     ...ifMatch !== undefined && { "if-match": form === "quoted" ? `"${ifMatch}"` : ifMatch },
     ...ifNoneMatch !== undefined && { "if-none-match": ifNoneMatch },
   };
+}
+
+/** Whether an answer is about a folder: SeaweedFS sends one as an empty object, with an ETag that no object has. */
+function isFolder({ headers }: StoreAnswer): boolean {
+  return headers["content-length"] === "0" && /^$|-0$/.test(etagIn(headers.etag));
 }
 
 /** The object in the answer to a HEAD or a GET. */

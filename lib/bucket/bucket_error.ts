@@ -34,6 +34,20 @@ export class BucketError extends Error {
     this.code = code;
     this.status = status;
   }
+
+  /** The HTTP status for a client whose write the store will always refuse; `undefined` if it may succeed later. */
+  get lastingStatus(): number | undefined {
+    const { kind, code, status } = this;
+    if (kind === "refused") return 403;
+    if (kind !== "failed") return undefined;
+    if (status === 507 || code === "QuotaExceeded") return 507;
+    return status === 400 || status === 413 ? status : undefined;
+  }
+
+  /** Whether the store has no such object, or cannot have one with this key. */
+  get isMissing(): boolean {
+    return this.status === 404 ? this.kind !== "noBucket" : invalidKeyCodes.has(this.code ?? "");
+  }
 }
 
 /** The reason that a store gives for an error. */
@@ -69,6 +83,11 @@ const kinds: ReadonlyMap<string, BucketErrorKind> = new Map([
   ["SlowDownWrite", "unavailable"],
   ["ThrottlingException", "unavailable"],
 ]);
+
+/** The codes for a key that a store cannot have. */
+const invalidKeyCodes: ReadonlySet<string> = new Set(
+  ["KeyTooLongError", "XMinioInvalidObjectName", "XMinioInvalidResourceName"],
+);
 
 /** The kinds of answers without a known code. */
 function kindOfStatus(status: number): BucketErrorKind {

@@ -39,13 +39,15 @@ export interface ListQuery extends Omit<ScanOptions, "tombstones"> {
 /** A folder for S3, which also passes on uploads in parts. */
 export interface WebFolder extends Folder {
   /**
-   * Calls `act` with the multipart uploads to a file: a bucket has them itself.
+   * Calls `act` with the multipart uploads to a file: a bucket has them itself. `makesObject` is set for the
+   * last step of an upload.
    *
    * @throws {MountError} If the store fails.
    */
   withUploads?<Result>(
     name: string,
     act: (uploads: PartUploads) => Promise<Result>,
+    options?: { readonly makesObject?: boolean },
   ): Promise<Result>;
 }
 

@@ -1,5 +1,6 @@
 /**
- * A small store in memory, which answers as the documentation of different stores says. It checks no signatures.
+ * A small store in memory, which answers as the documentation of different stores says, or as the real ones
+ * do (`deno task stores`). It checks no signatures.
  *
  * Sources: Amazon S3 API Reference; Backblaze, "S3-Compatible API"; Cloudflare, "S3 API compatibility".
  */
@@ -7,13 +8,20 @@ import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { foldersOf } from "../../lib/protocol/records/name.ts";
 import { escapeXml } from "../../lib/protocol/xml.ts";
+import { compareByFolder } from "../../lib/server/buckets/key_order.ts";
+import { compareName } from "../../lib/storage/store_rules.ts";
 import { errorXml } from "./mock_store.ts";
 
 /** How a store differs from the others. */
 export interface StoreHabits {
   /** How it understands `If-Match` and `If-None-Match` of writes; both forms if absent. */
   readonly conditions?: "bare" | "quoted" | "refused" | "ignored";
+  /** The store whose real folders it has: they show in its lists, and in the keys that it refuses. */
+  readonly folders?: "MinIO" | "SeaweedFS";
+  /** Whether the key may only read. */
+  readonly isReadOnly?: boolean;
   /** Refuses lists with more names. */
   readonly pageMax?: number;
   /** Whether each body needs a checksum, as with Object Lock. */
@@ -101,6 +109,9 @@ class Store {
   #check({ method = "", headers }: IncomingMessage, body: Uint8Array): void {
     const { isBusy, sessionToken, region, needsChecksum } = this.#habits;
     if (isBusy) throw new Refusal("SlowDown", 503);
+    if (this.#habits.isReadOnly && method !== "GET" && method !== "HEAD") {
+      throw new Refusal("AccessDenied", 403);
+    }
     const [, , signedRegion] = headers.authorization?.split("/") ?? [];
     if (region !== undefined && signedRegion !== region) {
       throw new Refusal("SignatureDoesNotMatch", 403);
@@ -125,6 +136,21 @@ class Store {
     const key = decodeURIComponent(url.pathname.split("/").slice(2).join("/"));
     const query = url.searchParams;
     if (key === "") return void response.end(this.#list(query));
+    const { folders } = this.#habits;
+    if (folders === "MinIO" && /[^/]{256}/.test(key)) {
+      throw new Refusal("XMinioInvalidObjectName", 400);
+    }
+    if (folders === "SeaweedFS" && /[^/]{256}/.test(key) && method === "PUT") {
+      throw new Refusal("KeyTooLongError", 400);
+    }
+    if (
+      folders === "SeaweedFS" && this.objects.keys().some((other) => other.startsWith(`${key}/`))
+    ) {
+      if (method === "PUT") throw new Refusal("InternalError", 500);
+      if (method === "GET") {
+        return void response.writeHead(200, { "ETag": '""', "Content-Length": 0 }).end();
+      }
+    }
     const upload = this.#uploads.get(query.get("uploadId") ?? "");
     const source = headers["x-amz-copy-source"];
     if (query.has("uploads")) {
@@ -223,10 +249,16 @@ class Store {
     const [prefix, delimiter] = [query.get("prefix") ?? "", query.get("delimiter") ?? ""];
     const after = query.get("continuation-token") ?? query.get("start-after") ?? "";
     const entries = new Map<string, string>();
-    for (const key of [...this.objects.keys()].sort()) {
+    const { folders } = this.#habits;
+    const compare = folders === "SeaweedFS" ? compareByFolder : compareName;
+    for (const key of [...this.objects.keys()].sort(compare)) {
+      if (folders === "MinIO" && foldersOf(key).some((folder) => this.objects.has(folder))) {
+        continue;
+      }
+      if (folders === "SeaweedFS" && key.startsWith(`${after}/`)) continue;
       const end = delimiter === "" ? -1 : key.indexOf(delimiter, prefix.length);
       const name = end === -1 ? key : key.slice(0, end + delimiter.length);
-      if (!key.startsWith(prefix) || name <= after) continue;
+      if (!key.startsWith(prefix) || compare(name, after) <= 0) continue;
       const { bytes, etag } = this.objects.get(key) ?? { bytes: [], etag: "" };
       entries.set(
         name,
@@ -241,7 +273,7 @@ class Store {
     const page = [...entries].slice(0, max);
     const isTruncated = page.length < entries.size;
     const next = isTruncated
-      ? `<NextContinuationToken>${page.at(-1)?.[0]}</NextContinuationToken>`
+      ? `<NextContinuationToken>${escapeXml(page.at(-1)?.[0] ?? "")}</NextContinuationToken>`
       : "";
     return `<ListBucketResult><EncodingType>url</EncodingType><IsTruncated>${isTruncated}</IsTruncated>${next}${
       page.map(([, xml]) => xml).join("")

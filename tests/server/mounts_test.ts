@@ -1,84 +1,28 @@
-/** Mounted folders: one ring mounts a bucket of another ring, which replaces any store with the S3 protocol. */
+/** Mounted folders: one ring mounts a bucket of another ring, or with `deno task stores` one of a real store. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import { encodeMount, mountFileOf } from "../../lib/protocol/own_files/mount.ts";
+import { mountFileOf } from "../../lib/protocol/own_files/mount.ts";
 import { markerFolder } from "../../lib/protocol/records/name.ts";
-import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { Driver } from "../../lib/server/driver.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { eventually } from "../eventually.ts";
 import { testWithNet } from "../permission.ts";
-import { s3Client } from "../web/s3/s3_client.ts";
-import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../web/s3/s3_ring.ts";
+import { textsIn } from "../web/s3/s3_ring.ts";
+import {
+  type Answer,
+  type Mounted,
+  mountFolder,
+  realStore,
+  s3In,
+  s3Of,
+  secret,
+  withMount,
+} from "./buckets/mounted_ring.ts";
 import { replaceMethod } from "./double.ts";
-import { ip, Ring } from "./ring.ts";
+import { ip } from "./ring.ts";
 
-const secret = new Secret(Secret.generate());
-const headers = { "Authorization": `Bearer ${secret.reveal()}` };
-
-/** A ring in which `films/` is mounted, and the store with the bucket. */
-interface Mounted {
-  readonly ring: Ring;
-  readonly store: Ring;
-  /** A client at the ring's port. */
-  readonly client: RingClient;
-  /** Sends a request to a server over HTTP, with the ring's secret. */
-  readonly ask: (
-    path: string,
-    init?: RequestInit & { readonly server?: number },
-  ) => Promise<Answer>;
-}
-
-interface Answer {
-  readonly status: number;
-  readonly headers: Headers;
-  readonly body: Uint8Array;
-  readonly text: string;
-}
-
-async function withMount(act: (mounted: Mounted) => Promise<void>): Promise<void> {
-  await using store = await startS3Ring();
-  await using ring = await Ring.start({
-    size: 2,
-    server: { secret, web: { ip: "127.0.0.1", port: 0, secret, listing: true } },
-  });
-  assertEquals((await clientOf(store)({ method: "PUT", target: "/films" })).status, 200);
-  const { address } = ring.server();
-  const client = await RingClient.connect(address, { timeoutMs: 20_000, secret });
-  const ask: Mounted["ask"] = async (path, { server = 0, ...init } = {}) => {
-    const url = new URL(path, ring.server(server).web);
-    const answer = await fetch(url, { ...init, headers: { ...headers, ...init.headers } });
-    const body = await answer.bytes();
-    const { status, headers: fields } = answer;
-    return { status, headers: fields, body, text: new TextDecoder().decode(body) };
-  };
-  try {
-    await mountFolder({ client, store }, { folder: "films/", prefix: "" });
-    await act({ ring, store, client, ask });
-  } finally {
-    client.close();
-  }
-}
-
-/** Mounts the bucket `films`, or the objects in it that begin with a prefix. */
-async function mountFolder(
-  { client, store }: Pick<Mounted, "client" | "store">,
-  place: { readonly folder: string; readonly prefix: string },
-): Promise<void> {
-  const endpoint = `http://127.0.0.1:${portOf(store)}/`;
-  const credentials = { accessKey: "ring", secretKey };
-  const mount = { ...place, endpoint, bucket: "films", credentials };
-  const body = new TextEncoder().encode(encodeMount(mount, secret));
-  await client.put(mountFileOf(place.folder), { size: body.length, body });
-  const marker = markerFolder + place.folder.slice(0, -1);
-  await client.put(marker, { size: 0, body: new Uint8Array(0) });
-}
-
-/** A client of S3 for the ring with the mounted folder. */
-function s3Of(ring: Ring, server = 0) {
-  return s3Client(portOf(ring, server), { secretKey: secret.reveal() });
-}
+/** Declares a test that stops its store, or needs the whole bucket. */
+const testWithRingStore = realStore === undefined ? testWithNet : () => {};
 
 async function statusOf(answer: Promise<Answer>): Promise<number> {
   return (await answer).status;
@@ -100,7 +44,7 @@ testWithNet(
       assertEquals(put.status, 201);
       const etag = put.headers.get("ETag") ?? "";
       assertEquals(etag, '"8b1a9953c4611296a827abf8c47804d7"');
-      assertEquals((await clientOf(store)({ target: "/films/a.txt" })).text, "Hello");
+      assertEquals((await s3In(store)({ target: "/films/a.txt" })).text, "Hello");
       for (const server of [0, 1, 1]) {
         const got = await ask("films/a.txt", { server });
         assertEquals([got.text, got.headers.get("ETag")], ["Hello", etag]);
@@ -201,12 +145,12 @@ testWithNet(
     }),
 );
 
-testWithNet(
+testWithRingStore(
   "if the store does not answer, only the mounted folder fails",
   () =>
     withMount(async ({ ask, ring, store }) => {
       await statusOf(ask("a.txt", { method: "PUT", body: "a" }));
-      await store.server().stop();
+      await store[Symbol.asyncDispose]();
       const answer = await ask("films/a.txt");
       assertEquals(answer.status, 502);
       assertMatch(
@@ -338,7 +282,7 @@ testWithNet(
     withMount(async ({ ask, store }) => {
       const body = Uint8Array.of(0x47, 0x72, 0xfc, 0xdf, 0x65);
       const headers = { "content-type": "text/plain; charset=utf-8" };
-      await clientOf(store)({ method: "PUT", target: "/films/a.txt", headers, body });
+      await s3In(store)({ method: "PUT", target: "/films/a.txt", headers, body });
       for (let count = 0; count < 3; count++) {
         const { headers } = await ask("films/a.txt");
         assertEquals(headers.get("Content-Type"), "text/plain");
@@ -352,16 +296,16 @@ const oddKeys = [
   ...[["Fi\u0301lm/u\u0308.mp4", "Fi\u0301lm/u\u0308.mp4"]],
 ] as const;
 
-testWithNet(
+testWithRingStore(
   "each object in the bucket has a name, by which every door reads and deletes it",
   () =>
     withMount(async (mounted) => {
       const { ask, client, ring, store } = mounted;
       const target = (key: string) => `/films/${key.split("/").map(encodeURIComponent).join("/")}`;
-      const list = async (s3: ReturnType<typeof clientOf>) =>
+      const list = async (s3: ReturnType<typeof s3In>) =>
         textsIn(await s3("/films?list-type=2"), "Key");
       const keys = oddKeys.map(([key]) => key).sort();
-      const [inStore, inRing] = [clientOf(store), s3Of(ring)];
+      const [inStore, inRing] = [s3In(store), s3Of(ring)];
       // Programs put them into the store, or into the ring.
       for (const [index, s3] of [inStore, inRing].entries()) {
         for (const key of keys) {
@@ -406,7 +350,7 @@ testWithNet(
       await statusOf(ask("films/a", { method: "PUT", body: "a" }));
       await client.delete(mountFileOf("films/"));
       await eventually(async () => await statusOf(ask("films/a", { server: 1 })) === 404);
-      assertEquals((await clientOf(store)({ target: "/films/a" })).text, "a");
+      assertEquals((await s3In(store)({ target: "/films/a" })).text, "a");
     }),
 );
 
@@ -595,6 +539,6 @@ testWithNet(
       assertEquals(statuses, [201, 201]);
       const read = async (path: string) => (await ask(path, { server: 1 })).text;
       assertEquals([await read("/films/a.txt"), await read("/b.txt")], ["1", "22"]);
-      assertEquals((await clientOf(store)({ method: "GET", target: "/films/a.txt" })).text, "1");
+      assertEquals((await s3In(store)({ method: "GET", target: "/films/a.txt" })).text, "1");
     }),
 );

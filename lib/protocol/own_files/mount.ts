@@ -7,8 +7,11 @@
  */
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { Buffer } from "node:buffer";
+import type { StoreHabits } from "../../ring/request.ts";
 import { accessFolder, nameError, quoteText } from "../records/name.ts";
+import { ProtocolError } from "../wire/protocol_error.ts";
 import type { Secret } from "../wire/secret.ts";
+import { readHabits } from "./store_habits.ts";
 
 /** The folder of the files with the mounts. The names of access keys have no slash, so no key has a file here. */
 export const mountFolder = `${accessFolder}mounts/`;
@@ -59,6 +62,8 @@ export interface Mount extends MountPlace {
   readonly folder: string;
   /** Absent if the credentials are encrypted with an older secret, which the ring does not have any more. */
   readonly credentials?: MountCredentials;
+  /** Absent if the store was not tested: the key may only read, or an older version has mounted the folder. */
+  readonly habits?: StoreHabits | undefined;
 }
 
 const cipher = "aes-256-gcm";
@@ -77,7 +82,9 @@ export function mountedFolderOf(name: string): string {
 
 /** The content of the file with a mount. */
 export function encodeMount(
-  { folder, endpoint, bucket, prefix, credentials }: Required<Mount>,
+  { folder, endpoint, bucket, prefix, credentials, habits }: Mount & {
+    readonly credentials: MountCredentials;
+  },
   secret: Secret,
 ): string {
   const place = { endpoint, bucket, prefix };
@@ -86,7 +93,7 @@ export function encodeMount(
   encryption.setAAD(Buffer.from(JSON.stringify(place)));
   const text = Buffer.concat([encryption.update(JSON.stringify(credentials)), encryption.final()]);
   const key = Buffer.concat([iv, encryption.getAuthTag(), text]).toString("base64");
-  return `${JSON.stringify({ version: 1, ...place, key })}\n`;
+  return `${JSON.stringify({ version: 1, ...place, key, habits })}\n`;
 }
 
 /** Reads the file with a mount; `undefined` if it is damaged, or from a later version. */
@@ -103,7 +110,7 @@ export function decodeMount(
     throw error;
   }
   if (typeof value !== "object" || value === null) return undefined;
-  const { version, endpoint, bucket, prefix, key }: Partial<Record<string, unknown>> = {
+  const { version, endpoint, bucket, prefix, key, habits }: Partial<Record<string, unknown>> = {
     ...value,
   };
   const isValid = version === 1 && typeof endpoint === "string" && URL.canParse(endpoint) &&
@@ -113,9 +120,19 @@ export function decodeMount(
   const place = { endpoint, bucket, prefix };
   for (const one of secret?.all ?? []) {
     const credentials = decrypt(Buffer.from(key, "base64"), { key: keyOf(one, folder), place });
-    if (credentials !== undefined) return { folder, ...place, credentials };
+    if (credentials !== undefined) return { folder, ...place, credentials, ...habitsIn(habits) };
   }
   return { folder, ...place };
+}
+
+/** Ignores habits that cannot be read: the mount is safe without them. */
+function habitsIn(value: unknown): Pick<Mount, "habits"> {
+  try {
+    return value === undefined ? {} : { habits: readHabits(value, "habits") };
+  } catch (error) {
+    if (error instanceof ProtocolError) return {};
+    throw error;
+  }
 }
 
 function keyOf(secret: Secret, folder: string): Uint8Array {

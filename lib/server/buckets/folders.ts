@@ -23,7 +23,7 @@ import { isOwnFile } from "../../protocol/records/name.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import { mountsMax } from "../../protocol/wire/messages.ts";
 import { type FileRecord, inlineBytesMax, modifiedAt, ownFolder } from "../../ring/file_record.ts";
-import type { ClientAnswer } from "../../ring/request.ts";
+import type { ClientAnswer, StoreHabits } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
@@ -72,6 +72,8 @@ export interface ServedFolder
   search?(options: SearchOptions): SearchPage | undefined;
   /** Answers a client's LIST with the files that `files.list` returns, if the folder has a way of its own. */
   listPage?(files: Pick<Backend, "list">, query: ListQuery): Promise<ClientAnswer>;
+  /** Tests the store, if the folder is mounted. */
+  findHabits?(): Promise<StoreHabits | undefined>;
   /** The answer to a request about older versions, if there are none. */
   readonly withoutVersions?: ClientAnswer;
 }

@@ -3,25 +3,18 @@
  *
  * - Names, lists and conditions are those of the bucket. This server keeps no index, and asks the bucket each time. The
  *   stamp of a file is computed from its entity tag.
+ * - `ring mount` notes how the store differs from Amazon S3 (`find_habits.ts`), and this server makes up for that.
  * - Small objects that were read are kept in memory, by their entity tags.
  * - A large upload is sent to the bucket in parts while it arrives. The last step, which makes the object visible,
  *   waits for the PUT request, because only that has the condition.
  */
 import { Buffer } from "node:buffer";
-import { hash } from "node:crypto";
-import {
-  Bucket,
-  type BucketObject,
-  type Download,
-  type ObjectFields,
-} from "../../bucket/bucket.ts";
+import { Bucket, type BucketObject, type ObjectFields } from "../../bucket/bucket.ts";
 import { BucketError } from "../../bucket/bucket_error.ts";
 import type { PartUploads } from "../../bucket/part_uploads.ts";
 import { patienceDefault } from "../../bucket/store_connection.ts";
 import {
   type BucketFile,
-  type ClientFile,
-  isInRing,
   MountError,
   type NameOptions,
   type ReceivedBody,
@@ -32,21 +25,21 @@ import { isAscii, type NewFile, type PutRequest, sourceOf } from "../../files/fi
 import type { Backend, ListQuery } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
 import { type Mount, mountedFileBytesMax } from "../../protocol/own_files/mount.ts";
-import { contentTypeOf } from "../../protocol/records/content_type.ts";
-import { factsOf, withFacts } from "../../protocol/records/facts.ts";
 import { keyOfName, nameOfKey } from "../../protocol/s3/object_key.ts";
 import { emptySha256, type FileRecord, inlineBytesMax, pageOf } from "../../ring/file_record.ts";
-import type { ClientAnswer, FileAnswer, Replaceable } from "../../ring/request.ts";
-import { type Stamp, stampOwner } from "../../ring/stamp.ts";
+import type { ClientAnswer, FileAnswer, Replaceable, StoreHabits } from "../../ring/request.ts";
+import { stampOwner } from "../../ring/stamp.ts";
 import type { FileRequest } from "../../ring/step.ts";
-import { BytesReader, rangeWithin } from "../../storage/body.ts";
+import { BytesReader } from "../../storage/body.ts";
 import { type Answered, type BodyRange, type BodyReader } from "../../storage/store.ts";
-import { compareName } from "../../storage/store_rules.ts";
+import { BucketBody, type FoundObject } from "./bucket_body.ts";
+import { describe, fieldsOf, listedRecord, recordOf, stampOf } from "./bucket_file.ts";
+import { findHabits } from "./find_habits.ts";
 import type { ServedFolder } from "./folders.ts";
+import { type KeyQuery, listInAnyStore, listInOrderedStore } from "./key_order.ts";
+import { findFolderConflict, isAmbiguous } from "./key_rules.ts";
 import type { UploadSlots } from "./upload_slots.ts";
-
-/** The largest object that is kept in memory after it was read, in bytes. */
-const keptBytesMax = 1024 * 1024;
+import { WriteQueues } from "./write_queues.ts";
 
 /** How many uploads wait for their PUT request at most, and for how long, in milliseconds. */
 const heldMax = 64;
@@ -65,9 +58,6 @@ const busyMs = 7000;
  */
 const pauseMs = 3000;
 
-/** Generic content types: stores use them if a client has not sent one. */
-const unknownType = /^(?:application|binary)\/octet-stream$/i;
-
 const log = logger("web");
 
 /** Which object a write may replace: the one with this entity tag, none, or any. */
@@ -79,9 +69,6 @@ interface HeldUpload {
   readonly complete: (condition: Condition, put: PutRequest) => Promise<BucketObject>;
   readonly abort: () => void;
 }
-
-/** An object, with its content if a client needs that. */
-type FoundObject = Download | Pick<Download, "object">;
 
 /** An object in memory. */
 export interface KeptObject {
@@ -116,6 +103,7 @@ export class MountedFolder implements ServedFolder {
   readonly #options: MountedFolderOptions;
   readonly #bucket: Bucket | undefined;
   readonly #held = new Map<string, HeldUpload>();
+  readonly #writes = new WriteQueues();
   #lastUpload = 0;
   /** The last request that the store did not answer. */
   #failure: { readonly error: MountError; readonly at: number } | undefined;
@@ -146,9 +134,9 @@ export class MountedFolder implements ServedFolder {
         case "GET":
           return await this.#get(item, options?.part);
         case "PUT":
-          return { answer: await this.#put(ask, options) };
+          return { answer: await this.#writes.run(item, () => this.#put(ask, options)) };
         case "DELETE":
-          return { answer: await this.#delete(item, ask.replaces) };
+          return { answer: await this.#writes.run(item, () => this.#delete(item, ask.replaces)) };
         case "CHANGE":
           throw new TypeError("A CHANGE cannot be sent to a mounted folder");
       }
@@ -180,7 +168,7 @@ export class MountedFolder implements ServedFolder {
         after: last,
         ...query,
       });
-      return found.map((object) => this.#recordOf(object, folder + object.key));
+      return found.map((object) => recordOf(object, folder + object.key));
     }
     const end = prefix.lastIndexOf("/") + 1;
     const [parent, start] = [prefix.slice(folder.length, end), prefix.slice(end)];
@@ -195,7 +183,7 @@ export class MountedFolder implements ServedFolder {
         const isGroup = object.etag === "" && object.key.endsWith("/");
         const rest = object.key.slice(parentKey.length, isGroup ? -1 : undefined);
         const name = folder + parent + nameOfKey(rest) + (isGroup ? "/" : "");
-        return this.#recordOf(object, name);
+        return recordOf(object, name);
       }).filter(({ name }) => name.startsWith(prefix));
     };
     const found = await listIn(keyOfName(parent));
@@ -204,29 +192,25 @@ export class MountedFolder implements ServedFolder {
   }
 
   /** The next objects, and the groups of objects. */
-  async #listKeys(
-    { prefix, after, limit, delimiter }: Pick<ListQuery, "limit" | "delimiter"> & {
-      readonly prefix: string;
-      readonly after: string;
-    },
-  ): Promise<readonly BucketObject[]> {
-    const found: BucketObject[] = [];
-    let next: string | undefined;
-    do {
-      const page = await this.#ask((bucket) =>
-        bucket.list({
-          ...{ prefix, max: limit - found.length },
-          ...(next === undefined ? { after: after || undefined } : { next }),
-          ...(delimiter !== undefined && { delimiter }),
-        })
-      );
-      const groups = page.folders.map((key) => ({
-        ...{ key, size: 0, etag: "", modifiedMs: this.#options.since, type: "" },
-      }));
-      found.push(...[...page.objects, ...groups].sort((a, b) => compareName(a.key, b.key)));
-      next = page.next;
-    } while (next !== undefined && found.length < limit);
-    return found;
+  async #listKeys(query: KeyQuery): Promise<readonly BucketObject[]> {
+    if (this.#isRefused(query.prefix.replace(/[^/]*$/, ""))) return [];
+    const list = this.mount.habits?.listsInOrder ? listInOrderedStore : listInAnyStore;
+    const found = await list((options) => this.#ask((bucket) => bucket.list(options)), query);
+    const group = { size: 0, etag: "", modifiedMs: this.#options.since, type: "" };
+    return found.map((entry) => "etag" in entry ? entry : { ...entry, ...group });
+  }
+
+  /** Whether the store would take this key for that of another object. */
+  #isRefused(key: string): boolean {
+    return this.mount.habits?.hasFlatKeys === false && isAmbiguous(key);
+  }
+
+  /** @throws {MountError} If a new object with this key would hide others, or be hidden. */
+  async #assertFree(key: string, { areKeys = false }: NameOptions): Promise<void> {
+    // S3 allows such keys, so its clients are refused only if the store is known to fail.
+    if (this.mount.habits?.hasFlatKeys ?? areKeys) return;
+    const error = await this.#ask((bucket) => findFolderConflict(bucket, key));
+    if (error !== undefined) throw new MountError(error, { status: 409 });
   }
 
   /**
@@ -251,6 +235,16 @@ export class MountedFolder implements ServedFolder {
       }
     }
     return found[0];
+  }
+
+  /** Tests the store; `undefined` if that fails, as with a key that may only read. */
+  async findHabits(): Promise<StoreHabits | undefined> {
+    try {
+      return await this.#ask(findHabits);
+    } catch (error) {
+      log.info(`Cannot test the store of ${this.mount.folder}: ${this.#errorFor(error).message}`);
+      return undefined;
+    }
   }
 
   /** Answers a client's LIST with the files that `files.list` returns. */
@@ -293,7 +287,7 @@ export class MountedFolder implements ServedFolder {
       Object.assign(options, await decided.promise);
     }
     const give = await this.#options.slots.take(size);
-    const done = this.#ask((bucket) => bucket.put(key, held(), options)).finally(give);
+    const done = this.#change((bucket) => bucket.put(key, held(), options)).finally(give);
     const bytes = await Promise.race([received.promise, done.then(({ size }) => size)]);
     const upload = `${name} ${++this.#lastUpload}`;
     const abort = () => decided.reject(new MountError("The upload was not completed in time"));
@@ -328,7 +322,7 @@ export class MountedFolder implements ServedFolder {
         drop();
         const fields = fieldsOf(copy.item, copy);
         const [from, to] = [this.#keyOf(name), this.#keyOf(copy.item)];
-        const object = await this.#ask((bucket) => bucket.copy(from, to, { fields }));
+        const object = await this.#change((bucket) => bucket.copy(from, to, { fields }));
         if (object === undefined) throw new MountError(`${name} was deleted in the meantime`);
         return object;
       },
@@ -336,11 +330,18 @@ export class MountedFolder implements ServedFolder {
     return { sha256: emptySha256, size, upload };
   }
 
-  withUploads<Result>(
+  async withUploads<Result>(
     name: string,
     act: (uploads: PartUploads) => Promise<Result>,
+    { makesObject = false } = {},
   ): Promise<Result> {
-    return this.#ask((bucket) => act(bucket.uploadsTo(this.#keyOf(name))));
+    const key = this.#keyOf(name);
+    const pass = () => this.#change((bucket) => act(bucket.uploadsTo(key)));
+    if (!makesObject) return await pass();
+    return await this.#writes.run(name, async () => {
+      await this.#assertFree(key, { areKeys: true });
+      return await pass();
+    });
   }
 
   /** Ends the uploads that wait for their PUT request, and the connections. */
@@ -405,6 +406,17 @@ export class MountedFolder implements ServedFolder {
     }
   }
 
+  /** As `#ask`, for a write. A lasting refusal gets a status that clients do not retry. */
+  async #change<Result>(ask: (bucket: Bucket) => Promise<Result>): Promise<Result> {
+    try {
+      return await this.#ask(ask);
+    } catch (error) {
+      if (!(error instanceof MountError && error.cause instanceof BucketError)) throw error;
+      const { message, cause } = error;
+      throw new MountError(message, { cause, status: cause.lastingStatus });
+    }
+  }
+
   async #get(item: string, part: string | undefined): Promise<Answered> {
     const kept = this.#options.kept.get(item);
     const range = rangeIn(part);
@@ -426,7 +438,7 @@ export class MountedFolder implements ServedFolder {
     const [key, found] = other === undefined ? [asked, first] : [other, await read(other)];
     if (found === undefined) return { answer: { type: "GET", item, status: 404, error: missing } };
     const { etag, size } = found.object;
-    const record = this.#recordOf(found.object, item);
+    const record = recordOf(found.object, item);
     let bytes = kept?.etag === etag ? contentOf(kept) : undefined;
     const body = new BucketBody(found, {
       open: (range) => this.#ask((bucket) => bucket.get(key, { range, ifMatch: etag })),
@@ -471,6 +483,7 @@ export class MountedFolder implements ServedFolder {
     const { key, object: before } = await this.#find(item, options);
     const condition = this.#conditionOf(before, replaces);
     if (condition === undefined) return this.#conflict("PUT", item, before);
+    if (before === undefined) await this.#assertFree(key, options);
     const fields = { ...fieldsOf(item, ask), ...condition, size };
     const inRing = held === undefined && body === undefined && size > 0
       ? this.#options.openBody(sha256)
@@ -481,7 +494,7 @@ export class MountedFolder implements ServedFolder {
     }
     try {
       const object = await (held?.complete(condition, ask) ??
-        this.#ask((bucket) =>
+        this.#change((bucket) =>
           bucket.put(key, inRing?.chunks() ?? sourceOf(body ?? new Uint8Array(0)).chunks(), fields)
         ));
       const record = this.#recordOf(object);
@@ -504,7 +517,7 @@ export class MountedFolder implements ServedFolder {
     const condition = this.#conditionOf(before, replaces);
     if (condition === undefined) return this.#conflict("DELETE", item, before);
     try {
-      await this.#ask((bucket) => bucket.delete(key, condition));
+      await this.#change((bucket) => bucket.delete(key, condition));
       if (before !== undefined) {
         const { name, stamp } = this.#recordOf({ ...before, modifiedMs: Date.now() });
         const deletion = { name, stamp, size: 0, contentType: "", deleted: true } as const;
@@ -537,69 +550,25 @@ export class MountedFolder implements ServedFolder {
     return current === undefined ? answer : { ...answer, ...describe(this.#recordOf(current)) };
   }
 
+  /** @throws {MountError} If the store cannot have this key. */
   #keyOf(name: string): string {
-    return keyOfName(name.slice(this.mount.folder.length));
+    const key = keyOfName(name.slice(this.mount.folder.length));
+    if (!this.#isRefused(key)) return key;
+    const message = `The store of ${this.mount.folder} cannot have keys with //, /./ or /../`;
+    throw new MountError(message, { status: 400 });
   }
 
-  #recordOf(
-    object: BucketObject,
-    name: string = this.mount.folder + nameOfKey(object.key),
-  ): BucketFile {
-    const { size, etag, modifiedMs, type, headers, meta } = object;
-    return {
-      ...{ name, size, etag, stamp: stampOf(object), modified: wholeSeconds(modifiedMs) },
-      contentType: type === undefined || unknownType.test(type) ? contentTypeOf(name) : type,
-      // The ring does not store it, so it may be longer than `moreBytesMax`.
-      more: withFacts(undefined, { etag, headers, meta }),
-    };
+  #recordOf(object: BucketObject): BucketFile {
+    return recordOf(object, this.mount.folder + nameOfKey(object.key));
   }
 }
 
 const missing = "There is no such file";
 
-/** The fields of an answer that describe a file. */
-function describe({ size, etag, contentType, modified, stamp }: BucketFile): Partial<FileAnswer> {
-  return { size, etag, contentType, ...(modified !== undefined && { modified }), stamp };
-}
-
-/**
- * The record of a file for a LIST. In place of the hash of its content, which nobody knows, it has the hash of its entity
- * tag: clients of every version expect a `sha256`.
- */
-export function listedRecord(file: ClientFile): FileRecord {
-  if (isInRing(file)) return file;
-  const { etag, ...record } = file;
-  return {
-    ...record,
-    sha256: file.size === 0 ? emptySha256 : hash("sha256", etag, "hex"),
-    more: withFacts(undefined, { etag, mounted: true }),
-  };
-}
-
 /** The content of an object in memory. Joins its chunks the first time. */
 function contentOf(kept: KeptObject): Uint8Array | undefined {
   if (kept.chunks.length !== 1) kept.chunks = [Buffer.concat(kept.chunks)];
   return kept.chunks[0];
-}
-
-/** A stamp for an object: the same for the same content and date. */
-function stampOf({ etag, modifiedMs }: Pick<BucketObject, "etag" | "modifiedMs">): Stamp {
-  const time = wholeSeconds(modifiedMs).toString(16).padStart(12, "0");
-  return `${time}-0000-${hash("sha256", etag, "hex").slice(0, 32)}`;
-}
-
-/** Lists have dates with milliseconds, header fields have not. */
-function wholeSeconds(milliseconds: number): number {
-  return milliseconds - milliseconds % 1000;
-}
-
-/** The fields that the bucket stores with a file. For S3 clients, they are in `more`. */
-function fieldsOf(
-  name: string,
-  { contentType, more }: Pick<NewFile, "contentType" | "more">,
-): ObjectFields {
-  const { type = contentType ?? contentTypeOf(name), headers = {}, meta = {} } = factsOf({ more });
-  return { type, headers, meta };
 }
 
 /** The part of a file that the field `Range` asks for; `undefined` for all of it. */
@@ -613,59 +582,4 @@ function rangeIn(part: string | undefined): BodyRange | "invalid" | undefined {
 function isConflict(error: unknown): boolean {
   const { cause } = error instanceof Error ? error : {};
   return cause instanceof BucketError && cause.kind === "conflict";
-}
-
-/** Reads an object, or a part of it. */
-class BucketBody implements BodyReader {
-  readonly size: number;
-  readonly #open: (range: BodyRange) => Promise<Download | undefined>;
-  readonly #onWhole: (chunks: readonly Uint8Array[]) => void;
-  /** The content that was requested together with the record. */
-  #download: Download | undefined;
-
-  /** Calls `onWhole` when the whole of an object was read, if it is small enough to keep in memory. */
-  constructor(
-    found: FoundObject,
-    { open, onWhole }: {
-      readonly open: (range: BodyRange) => Promise<Download | undefined>;
-      readonly onWhole: (chunks: readonly Uint8Array[]) => void;
-    },
-  ) {
-    this.size = found.object.size;
-    this.#download = "body" in found ? found : undefined;
-    this.#open = open;
-    this.#onWhole = onWhole;
-  }
-
-  async *chunks(range?: BodyRange): AsyncGenerator<Uint8Array> {
-    const { start, end } = rangeWithin(this.size, range);
-    if (start === end) return;
-    const isKept = end - start === this.size && this.size <= keptBytesMax;
-    const kept: Uint8Array[] = [];
-    try {
-      const download = await this.#openRange({ start, end });
-      for await (const chunk of download.body) {
-        if (isKept) kept.push(chunk);
-        yield chunk;
-      }
-    } catch (error) {
-      if (!(error instanceof MountError || error instanceof BucketError)) throw error;
-      throw new MountError(`Cannot read a file to its end: ${error.message}`, { cause: error });
-    }
-    if (isKept) this.#onWhole(kept);
-  }
-
-  close(): void {
-    this.#download?.close();
-  }
-
-  async #openRange(range: BodyRange): Promise<Download> {
-    const ready = this.#download;
-    this.#download = undefined;
-    if (ready?.range.start === range.start && ready.range.end === range.end) return ready;
-    ready?.close();
-    const download = await this.#open(range);
-    if (download === undefined) throw new MountError("it was deleted in the meantime");
-    return download;
-  }
 }

@@ -11,6 +11,8 @@ import {
 } from "../../bucket/mock_store.ts";
 import { testWithNet } from "../../permission.ts";
 
+const habits = { checksConditions: true, listsInOrder: true, hasFlatKeys: true };
+
 async function withFolder(
   answers: readonly MockAnswer[],
   act: (folder: MountedFolder, slots: UploadSlots, store: MockStore) => Promise<void>,
@@ -20,7 +22,7 @@ async function withFolder(
   const credentials = { accessKey: "me", secretKey: "secret" };
   const slots = new UploadSlots();
   const folder = new MountedFolder({
-    mount: { folder: "films/", endpoint: endpoint.href, bucket, prefix, credentials },
+    mount: { folder: "films/", endpoint: endpoint.href, bucket, prefix, credentials, habits },
     since: 0,
     kept: new ByteCache(1024 * 1024),
     slots,

@@ -1,0 +1,65 @@
+/** Converts between the objects of a bucket and the records of files. */
+import { hash } from "node:crypto";
+import type { BucketObject, ObjectFields } from "../../bucket/bucket.ts";
+import { type BucketFile, type ClientFile, isInRing } from "../../files/backend.ts";
+import type { NewFile } from "../../files/file_request.ts";
+import { contentTypeOf } from "../../protocol/records/content_type.ts";
+import { factsOf, withFacts } from "../../protocol/records/facts.ts";
+import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import type { FileAnswer } from "../../ring/request.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+
+/** Generic content types: stores use them if a client has not sent one. */
+const unknownType = /^(?:application|binary)\/octet-stream$/i;
+
+/** The record of the file that has an object. */
+export function recordOf(object: BucketObject, name: string): BucketFile {
+  const { size, etag, modifiedMs, type, headers, meta } = object;
+  return {
+    ...{ name, size, etag, stamp: stampOf(object), modified: wholeSeconds(modifiedMs) },
+    contentType: type === undefined || unknownType.test(type) ? contentTypeOf(name) : type,
+    // The ring does not store it, so it may be longer than `moreBytesMax`.
+    more: withFacts(undefined, { etag, headers, meta }),
+  };
+}
+
+/** The fields of an answer that describe a file. */
+export function describe(
+  { size, etag, contentType, modified, stamp }: BucketFile,
+): Partial<FileAnswer> {
+  return { size, etag, contentType, ...(modified !== undefined && { modified }), stamp };
+}
+
+/**
+ * The record of a file for a LIST. In place of the hash of its content, which nobody knows, it has the hash of its entity
+ * tag: clients of every version expect a `sha256`.
+ */
+export function listedRecord(file: ClientFile): FileRecord {
+  if (isInRing(file)) return file;
+  const { etag, ...record } = file;
+  return {
+    ...record,
+    sha256: file.size === 0 ? emptySha256 : hash("sha256", etag, "hex"),
+    more: withFacts(undefined, { etag, mounted: true }),
+  };
+}
+
+/** A stamp for an object: the same for the same content and date. */
+export function stampOf({ etag, modifiedMs }: Pick<BucketObject, "etag" | "modifiedMs">): Stamp {
+  const time = wholeSeconds(modifiedMs).toString(16).padStart(12, "0");
+  return `${time}-0000-${hash("sha256", etag, "hex").slice(0, 32)}`;
+}
+
+/** Lists have dates with milliseconds, header fields have not. */
+function wholeSeconds(milliseconds: number): number {
+  return milliseconds - milliseconds % 1000;
+}
+
+/** The fields that the bucket stores with a file. For S3 clients, they are in `more`. */
+export function fieldsOf(
+  name: string,
+  { contentType, more }: Pick<NewFile, "contentType" | "more">,
+): ObjectFields {
+  const { type = contentType ?? contentTypeOf(name), headers = {}, meta = {} } = factsOf({ more });
+  return { type, headers, meta };
+}
