@@ -1,5 +1,7 @@
 /** Connects to the first of several servers that answers. */
-import type { Address } from "../ring/address.ts";
+import { firstSuccess } from "../protocol/wire/first_success.ts";
+import { nearbyMs } from "../protocol/wire/ways.ts";
+import { type Address, isHidden } from "../ring/address.ts";
 import type { RingClient } from "./client.ts";
 import { RingError } from "./ring_error.ts";
 
@@ -9,6 +11,8 @@ export interface FirstAnswerOptions {
   readonly connect: (address: Address, signal: AbortSignal) => Promise<RingClient>;
   /** How long to wait for an answer before the next server is asked, too, in milliseconds. */
   readonly delayMs: number;
+  /** Whether hidden servers come first, for a moment. One that answers is in the network of this machine. */
+  readonly prefersNearby?: boolean;
 }
 
 /**
@@ -19,64 +23,20 @@ export interface FirstAnswerOptions {
  */
 export async function connectToFirst(
   addresses: readonly Address[],
-  { connect, delayMs }: FirstAnswerOptions,
+  { connect, delayMs, prefersNearby = false }: FirstAnswerOptions,
 ): Promise<RingClient> {
-  const attempts = new Map<
-    Address,
-    { readonly abort: AbortController; readonly end: Promise<End> }
-  >();
-  const failures = new Map<Address, RingError>();
-  let first: RingClient | undefined;
+  const nearby = prefersNearby ? addresses.filter(isHidden) : [];
+  const order = [...new Set([...nearby, ...addresses])];
+  const attempts = order.map((address, index) => ({
+    start: (signal: AbortSignal) => connect(address, signal),
+    headStartMs: index >= nearby.length ? delayMs : address === nearby.at(-1) ? nearbyMs : 0,
+  }));
   try {
-    for (const address of addresses) {
-      const abort = new AbortController();
-      attempts.set(address, { abort, end: endOf(address, connect(address, abort.signal)) });
-      const isLast = address === addresses.at(-1);
-      do {
-        const ends = [...attempts.values()].map(({ end }) => end);
-        const end = await (isLast ? Promise.race(ends) : within(delayMs, ends));
-        if (end === undefined) break;
-        attempts.delete(end.address);
-        if ("client" in end) return first = end.client;
-        if (!(end.error instanceof RingError)) throw end.error;
-        failures.set(end.address, end.error);
-      } while (isLast && attempts.size > 0);
-    }
-    throw addresses.flatMap((address) => failures.get(address) ?? [])[0];
-  } finally {
-    for (const { abort, end } of attempts.values()) {
-      abort.abort();
-      void end.then((end) => "client" in end && end.client !== first && end.client.close());
-    }
-  }
-}
-
-/** The end of an attempt to connect. */
-type End =
-  & { readonly address: Address }
-  & (
-    | { readonly client: RingClient }
-    | { readonly error: unknown }
-  );
-
-async function endOf(address: Address, connecting: Promise<RingClient>): Promise<End> {
-  try {
-    return { address, client: await connecting };
+    return await firstSuccess(attempts, {
+      discard: (client) => client.close(),
+      isFatal: (error) => !(error instanceof RingError),
+    });
   } catch (error) {
-    return { address, error };
-  }
-}
-
-/** The first result within this time, in milliseconds; `undefined` if there is none. */
-async function within<Value>(
-  milliseconds: number,
-  promises: readonly Promise<Value>[],
-): Promise<Value | undefined> {
-  const { promise, resolve } = Promise.withResolvers<undefined>();
-  const timer = setTimeout(() => resolve(undefined), milliseconds);
-  try {
-    return await Promise.race([...promises, promise]);
-  } finally {
-    clearTimeout(timer);
+    throw error instanceof AggregateError ? error.errors[order.indexOf(addresses[0] ?? "")] : error;
   }
 }

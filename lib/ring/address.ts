@@ -2,6 +2,10 @@
  * An address: where a server listens, as `host:port`, with an IPv6 host in brackets.
  *
  * Addresses are compared as text. So all servers use the spelling in which a server announces its own address.
+ *
+ * A hidden server can only connect out, as from behind a router. Its address is a name that no DNS server knows: its host
+ * in its own network, the beginning of its ID, and `.hidden`. So two homes that both have 192.168.1.10 have different
+ * addresses, and the core needs to know nothing of routers.
  */
 
 /** `host:port`, for example `127.0.1.1:4043` or `[::1]:4043`. */
@@ -35,6 +39,37 @@ export function parseAddress(text: string): HostAndPort | undefined {
   return { host, port };
 }
 
+/** How many digits of its ID the address of a hidden server has. */
+const hiddenIdDigits = 8;
+
+const hiddenAddress = /^(.+)\.([0-9a-f]{8})\.hidden(:[0-9]+)$/;
+
+/** The address of a hidden server that listens at `local`: `192.168.1.10.3f9a2c1b.hidden:4043`. */
+export function hideAddress(local: Address, id: string): Address {
+  const end = local.lastIndexOf(":");
+  // A name has no colons, so those of an IPv6 address become underscores.
+  const host = local.slice(0, end).replace(/^\[|\]$/g, "").replaceAll(":", "_");
+  return `${host}.${id.slice(0, hiddenIdDigits)}.hidden${local.slice(end)}`;
+}
+
+/** Whether this is the address of a hidden server. */
+export function isHidden(address: Address): boolean {
+  return hiddenAddress.test(address);
+}
+
+/** The beginning of the ID of a hidden server; `undefined` for other addresses. */
+export function hiddenIdOf(address: Address): string | undefined {
+  return hiddenAddress.exec(address)?.[2];
+}
+
+/** The address at which the machines in its own network reach a server. It differs only for a hidden server. */
+export function localAddressOf(address: Address): Address {
+  const [, host, , port] = hiddenAddress.exec(address) ?? [];
+  if (host === undefined) return address;
+  const isIpv6 = /^[0-9a-f]*(_[0-9a-f.]*){2,}$/i.test(host);
+  return `${isIpv6 ? `[${host.replaceAll("_", ":")}]` : host}${port}`;
+}
+
 /** Whether a server that listens on `host` listens on all addresses of its machine: `0.0.0.0` or `::`. */
 export function isWildcard(host: string): boolean {
   return /^0+(\.0+){0,3}$/.test(host) || /^[0:]*:[0:]*$/.test(host);
@@ -42,7 +77,7 @@ export function isWildcard(host: string): boolean {
 
 /** Whether an address, with or without a port, can be reached from this machine only. */
 export function isLoopback(text: string): boolean {
-  const host = parseAddress(text)?.host ?? text;
+  const host = parseAddress(localAddressOf(text))?.host ?? text;
   return /^127(\.[0-9]+){1,3}$/.test(host) || host === "::1" || host.toLowerCase() === "localhost";
 }
 

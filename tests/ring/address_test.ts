@@ -3,6 +3,10 @@ import {
   addressLengthMax,
   findLocalAddress,
   formatAddress,
+  hiddenIdOf,
+  hideAddress,
+  isHidden,
+  localAddressOf,
   parseAddress,
 } from "../../lib/ring/address.ts";
 import fc from "../property.ts";
@@ -64,4 +68,16 @@ Deno.test("findLocalAddress() finds the address that the other machines of a rin
   assertEquals(findLocalAddress([here, there], here), undefined);
   assertEquals(findLocalAddress([local, "[::1]:4043", "10.0.0.1:4044"], here), undefined);
   assertEquals(findLocalAddress([local, there], local), undefined);
+});
+
+Deno.test("the address of a hidden server is a valid one, and contains its local address and its ID", () => {
+  const id = "3f9a2c1b".repeat(4);
+  assertEquals(hideAddress("192.168.1.10:4043", id), "192.168.1.10.3f9a2c1b.hidden:4043");
+  for (const local of ["192.168.1.10:4043", "[fd00::1]:1", "[::1]:2", "my_old_nas.local:4043"]) {
+    const address = hideAddress(local, id);
+    assertEquals(parseAddress(address)?.port, parseAddress(local)?.port);
+    assertEquals([isHidden(address), isHidden(local)], [true, false]);
+    assertEquals([localAddressOf(address), localAddressOf(local)], [local, local]);
+    assertEquals(hiddenIdOf(address), "3f9a2c1b");
+  }
 });

@@ -56,6 +56,8 @@ export interface Party {
   readonly secret: Secret;
   /** The id of a server; empty for a client. */
   readonly id: string;
+  /** The beginning of the id that the listener must have; absent if any server will do. */
+  readonly expectedId?: string | undefined;
   /** The SHA-256 of the listener's certificate; absent if the connection does not use TLS. */
   readonly endPoint?: string;
   /** Whether this side can use TLS without a certificate authority. Two such sides always use TLS. */
@@ -90,6 +92,9 @@ export async function greet(connection: FrameConnection, party: Party): Promise<
     throw new ConnectionError(hello.error);
   }
   const listener = helloOf(hello);
+  if (!listener.id.startsWith(party.expectedId ?? "")) {
+    throw new ConnectionError("another server has this address in this network");
+  }
   const facts = factsOf({ nonce, id }, listener, party);
   const known = proverOf(hello, secret, { purpose: listenerPurpose, facts });
   if (known === undefined) {

@@ -5,6 +5,12 @@
  * certificate of its own, and the proofs of the secret include it. Older servers without certificates do not speak TLS:
  * the connection is opened again without it.
  */
+import {
+  type Address,
+  type HostAndPort,
+  localAddressOf,
+  parseAddress,
+} from "../../ring/address.ts";
 import type { ByteStream } from "./byte_stream.ts";
 import type { FrameConnection } from "./connection.ts";
 import type { Credentials } from "./credentials.ts";
@@ -23,6 +29,18 @@ export interface OpenOptions {
   readonly credentials?: Credentials | undefined;
   /** Aborts at the end of the time limit. */
   readonly signal: AbortSignal;
+  /** Opens the TCP connection, if that does not go to `host` directly (`ways.ts`). */
+  readonly connect?: () => Promise<Deno.TcpConn>;
+}
+
+/**
+ * The host and the port at which a server listens.
+ * @throws {TypeError} if the address is not valid.
+ */
+export function targetOf(address: Address): HostAndPort {
+  const target = parseAddress(localAddressOf(address));
+  if (target === undefined) throw new TypeError(`Not an address: ${JSON.stringify(address)}`);
+  return target;
 }
 
 /** An open connection on which no message has been sent yet. */
@@ -81,8 +99,8 @@ export async function greetInTime(
   }
 }
 
-async function connect({ host, port, signal }: OpenOptions): Promise<Deno.TcpConn> {
-  const conn = await connectTcp({ host, port, signal });
+async function connect(options: OpenOptions): Promise<Deno.TcpConn> {
+  const conn = await (options.connect?.() ?? connectTcp(options));
   conn.setNoDelay(true);
   return conn;
 }
