@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import { noteCommand } from "./coverage.ts";
 import type { HttpAnswer, HttpRequest } from "./http_connection.ts";
-import { type Content, passwordIn, textOf } from "./names.ts";
+import { type Content, contentsIn, isLarge, passwordIn, printLarge, textOf } from "./names.ts";
 import type { Person } from "./people.ts";
 import type { S3Request, Server } from "./servers.ts";
 import { type Running, startCommand } from "./terminal.ts";
@@ -17,6 +17,10 @@ export interface Result {
   readonly heard?: readonly string[];
   /** The view of a new ring into which the step has restored a backup. */
   readonly restored?: View;
+  /** How many bytes of a large file have travelled, and how many may. */
+  readonly travelled?: { readonly bytes: number; readonly bytesMax: number };
+  /** The findings of a key that has named the hash of a file beyond its folder. */
+  readonly guessed?: readonly string[];
 }
 
 /** The result of a request over HTTP. */
@@ -149,15 +153,18 @@ export class Actor {
 
 /** A command that prints a content. */
 function printCommandOf(content: Content): string {
-  if (content.startsWith("large")) return `printf '%-70000s' '[[${content}]]'`;
+  if (isLarge(content)) return printLarge(content);
   const isRules = passwordIn(content) !== undefined || content === "rewrite";
   return isRules ? `printf %s ${dataOf(textOf(content))}` : `echo '[[${content}]]'`;
 }
 
-/** A body as a word for bash. The padding of a large file is left to `printf`. */
+/** A body as a word for bash. A large file in it is left to a command. */
 function dataOf(body: string): string {
-  const escaped = body.replaceAll("\r", "\\r").replaceAll("\n", "\\n").replaceAll("'", "\\'");
-  return `$'${escaped.replace(/#{100,}/, ({ length }) => `'"$(printf %${length}s)"$'`)}'`;
+  const large = contentsIn(body).find(isLarge);
+  const parts = large === undefined ? [body] : body.split(textOf(large).trimEnd());
+  const escape = (text: string) =>
+    text.replaceAll("\r", "\\r").replaceAll("\n", "\\n").replaceAll("'", "\\'");
+  return parts.map((part) => `$'${escape(part)}'`).join(large && `"$( ${printLarge(large)})"`);
 }
 
 /** The option of `aws` for a header field or a parameter. */

@@ -39,6 +39,7 @@ import { littleRoomBytes, Ring, type Server } from "./servers.ts";
 import { kinds } from "./steps/kinds.ts";
 import { mount } from "./steps/servers.ts";
 import { type ByGuest, Dice, NoChoice, type Plan, type Scene } from "./steps/step.ts";
+import { Transfers } from "./transfers.ts";
 import { changedNames, look, storeBucket, type View } from "./view.ts";
 
 /** The names for which all doors are tried after a step. */
@@ -56,7 +57,10 @@ const choicesMax = 1000;
 /** Plays the history of a seed. */
 export async function playSeed({ seed, steps, isQuick, hasMirrors }: Seeded): Promise<Played> {
   const random = new Random(`${hasMirrors ? "mirrors" : "history"} ${seed}`);
-  const setup = hasMirrors ? chooseMirrorSetup(random) : chooseSetup(random);
+  const setup = {
+    ...hasMirrors ? chooseMirrorSetup(random) : chooseSetup(random),
+    ...chooseLargeFiles(random.fork("large files")),
+  };
   await using history = await History.start(setup);
   const { model, machines } = history;
   const dice = machines === undefined
@@ -94,6 +98,11 @@ function chooseSetup(random: Random): Setup {
   };
 }
 
+function chooseLargeFiles(random: Random): Pick<Setup, "hasLargeFiles" | "hasBreaks"> {
+  if (!random.chance(0.25)) return {};
+  return { hasLargeFiles: true, ...(random.chance(0.5) && { hasBreaks: true }) };
+}
+
 /** Chooses a step; `undefined` if the kind that it has chosen has nothing to act on. */
 function chooseStep(dice: Dice): Step | undefined {
   const name = dueKind(dice) ?? dice.weighted(
@@ -123,6 +132,8 @@ function dueKind(dice: Dice): string | undefined {
   if (hasForgotten && dice.chance(0.4)) return dice.pick(["undo", "restore", "revert"]);
   // Few histories have a link that writes, and fewer a file from it.
   const last = model.steps.get(dice.id - 1)?.do;
+  if (last === "key" && dice.chance(0.3)) return "guess";
+  if (dice.setup.hasLargeFiles && dice.chance(0.1)) return dice.pick(["putLarge", "getLarge"]);
   if (last === "link" && dice.chance(0.7)) return "guestPut";
   if (last === "guestPut" && dice.chance(0.5)) return dice.pick(["guestPut", "promote"]);
   const { isPrivate, published } = model.privacy;
@@ -250,7 +261,8 @@ class History implements AsyncDisposable {
     skip(pauseMs);
     const time = Date.now();
     skip(pauseMs);
-    const result = await plan.run();
+    const transfers = this.#setup.hasBreaks && new Transfers({ breaks: true });
+    const result = await plan.run().finally(() => transfers?.[Symbol.dispose]());
     if (!result.isOk) this.#refused.push(step.id);
     const views = new Map<string, View>();
     // A large body that has just arrived from another server, or with a mirror's refused PUT, is kept for five minutes, in
@@ -364,6 +376,7 @@ function describe(setup: Setup): string {
     hasDomain && " --domain site.test=aaa/",
     hasLittleRoom && ` --max-bytes ${littleRoomBytes}`,
     !hasSeparatePage && "; ring login shared",
+    setup.hasBreaks && "; large transfers break again and again",
   ];
   return `# ${servers} × ring server --secret-file secret${flags.filter(Boolean).join("")}`;
 }

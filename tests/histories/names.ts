@@ -75,7 +75,7 @@ export function encodePath(name: string): string {
  * | label                  | the file                                                            |
  * | ---------------------- | ------------------------------------------------------------------- |
  * | `text7`                | one line                                                            |
- * | `large7`               | has 70 kB, and is stored outside of the database                    |
+ * | `large7`               | has 70 kB, and travels in pieces. Most differ only in two lines     |
  * | `draft7`               | the line of `cut` and one more: cut off, it has that content        |
  * | `password7:ada:sub/`   | a `_headers` with which Ada's password opens `sub/` beside the file |
  * | `rewrite`              | a `_redirects` with which `/via/NAME` shows the file `NAME`         |
@@ -96,7 +96,45 @@ export function passwordIn(content: Content): { member: Member; folder: string }
   return member === "ada" || member === "grace" ? { member, folder } : undefined;
 }
 
-const largeBytes = 70_000;
+/** How many numbers a large file has, each on a line. */
+const largeLines = 11_667;
+
+/** Whether a content is stored outside of the database. */
+export function isLarge(content: Content): boolean {
+  return content.startsWith("large");
+}
+
+/** The first number in a large file, and the line that only this content has changed. */
+function layoutOf(content: Content): { first: number; changed: number } {
+  const count = Number(content.slice("large".length));
+  return { first: count % 5 === 0 ? 50_000 : 10_000, changed: 1 + count * 3739 % largeLines };
+}
+
+/** Whether two contents are large, and have most of their pieces in common. */
+export function areSimilar(one: Content, other: Content): boolean {
+  return isLarge(one) && isLarge(other) && layoutOf(one).first === layoutOf(other).first;
+}
+
+/** A command that prints a large content. */
+export function printLarge(content: Content): string {
+  const { first, changed } = layoutOf(content);
+  return `(echo '# [[${content}]]'; seq ${first} ${
+    first + largeLines - 1
+  } | sed '${changed}s/^/-/')`;
+}
+
+const numbersByFirst = new Map<number, string>();
+
+/** The lines of a large file after its label. */
+function numbersOf(content: Content): string {
+  const { first, changed } = layoutOf(content);
+  const numbers = numbersByFirst.getOrInsertComputed(
+    first,
+    () => Array.from({ length: largeLines }, (_, index) => `${first + index}\n`).join(""),
+  );
+  const at = (changed - 1) * `${first}\n`.length;
+  return `${numbers.slice(0, at)}-${numbers.slice(at)}`;
+}
 
 const contentsByHash = new Map<string, Content>();
 const hashes = new Map<Content, string>();
@@ -111,7 +149,7 @@ export function textOf(content: Content): string {
     ? `${label}/via/* /:splat 200\n`
     : content.startsWith("draft")
     ? textOf("cut") + label
-    : label.padEnd(content.startsWith("large") ? largeBytes : 0, "#");
+    : label + (isLarge(content) ? numbersOf(content) : "");
   if (!hashes.has(content)) {
     const sha256 = hash("sha256", text, "hex");
     hashes.set(content, sha256);

@@ -50,7 +50,7 @@ const keptMs = 30 * 86_400_000 - 60_000;
 
 /** All rules, by the names that findings have. */
 export const rules = {
-  /** Each record and each version has its body. */
+  /** Each record and each version has its body, with the right bytes. */
   *bodies({ views }: Evidence) {
     for (const [server, { stored }] of views) {
       for (const { name, content, hasBody } of stored) {
@@ -86,6 +86,15 @@ export const rules = {
       if (before.files.get(source.name)?.readers.has("stranger")) continue;
       yield `${person.name} has copied ${source.name}`;
     }
+  },
+
+  /** A key cannot get a file by naming its hash, and does not learn whether it exists. */
+  hashes: ({ result }: Evidence) => result.guessed ?? [],
+
+  /** Of a large file, few bytes travel to a receiver that has a similar one, and none twice after a break. */
+  *pieces({ result: { travelled, isOk } }: Evidence) {
+    const { bytes = 0, bytesMax = 0 } = travelled ?? {};
+    if (isOk && bytes > bytesMax) yield `${bytes} bytes travel, although ${bytesMax} are enough`;
   },
 
   /** A file from a link is only data, wherever it goes: it never runs, and it is never a rule. */

@@ -13,6 +13,10 @@ export interface Setup {
   readonly hasMount?: true;
   /** `--max-bytes`, so that versions are dropped and some writes are refused */
   readonly hasLittleRoom?: true;
+  /** Most files are large. */
+  readonly hasLargeFiles?: true;
+  /** The connection of each large transfer breaks again and again (`transfers.ts`). */
+  readonly hasBreaks?: true;
   /** Three machines mirror a private folder, a public one, or the whole ring (`mirrors/`). */
   readonly mirrors?: "private" | "public" | "whole";
 }

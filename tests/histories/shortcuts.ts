@@ -26,6 +26,18 @@ export const shortcuts: readonly Mutant[] = [
     find: "  // Without the permission Deno would ask",
     replace: "  return 2 ** 34; //",
   },
+  {
+    name: "a file of 70 kB travels in pieces, and has several pages of them",
+    file: "lib/protocol/pieces.ts",
+    find: "piecedBytesMin = 4 * 1024 * 1024",
+    replace: "piecedBytesMin = 65 * 1024",
+    also: [
+      { find: "pieceBytesMin = 64 * 1024", replace: "pieceBytesMin = 1024" },
+      { find: "pieceBytesMax = 512 * 1024", replace: "pieceBytesMax = 8 * 1024" },
+      { find: "endBits = 16", replace: "endBits = 10" },
+      { find: "pageBytes = 32 * 1024 * 1024", replace: "pageBytes = 48 * 1024" },
+    ],
+  },
   remembering("lib/storage/record_row.ts", "decodeRecord", "(row) => row"),
   remembering("lib/protocol/records/facts.ts", "factsOf", "({ more }) => more"),
   remembering("lib/protocol/wire/secret.ts", "hashOf", "(text) => text"),

@@ -1,9 +1,11 @@
 /** A view: the files of a ring at one moment, and who can really read them. */
+import { createHash } from "node:crypto";
 import { isClosing } from "../../lib/protocol/own_files/marker.ts";
 import { placeOf } from "../../lib/protocol/own_files/own_files.ts";
 import { isFromGuest } from "../../lib/protocol/records/guest_files.ts";
 import { isOwnFile } from "../../lib/protocol/records/name.ts";
 import { originOf } from "../../lib/protocol/records/origin.ts";
+import { BodyDamagedError } from "../../lib/storage/store.ts";
 import {
   type Content,
   contentOf,
@@ -12,6 +14,7 @@ import {
   foldersOf,
   hashOf,
   isFolder,
+  isLarge,
   mountedFolder,
   passwordIn,
 } from "./names.ts";
@@ -67,10 +70,14 @@ export async function look(
   const leftovers = purged.filter((content) =>
     server.store.hasBody(hashOf(content)) && all.every(({ sha256 }) => sha256 !== hashOf(content))
   );
-  const stored = all.filter(({ name, deleted }) => !deleted && !isOwnFile(name))
-    .map(({ name, stamp, sha256 }) => (
-      { name, stamp, content: contentOf(sha256), hasBody: server.store.hasBody(sha256) }
-    ));
+  const bodies = new Map<string, Promise<boolean>>();
+  const stored = await Promise.all(
+    all.filter(({ name, deleted }) => !deleted && !isOwnFile(name)).map(async (record) => {
+      const { name, stamp, sha256 } = record;
+      const hasBody = await bodies.getOrInsertComputed(sha256, () => hasRightBody(server, sha256));
+      return { name, stamp, content: contentOf(sha256), hasBody };
+    }),
+  );
   const mounted =
     (store?.store.scan({ prefix: storeBucket, limit: recordsMax, tombstones: false }) ?? [])
       .map((record) => ({ ...record, name: record.name.replace(storeBucket, mountedFolder) }));
@@ -102,6 +109,24 @@ export async function look(
         .flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder),
     ),
   };
+}
+
+/** Whether a store has a body. Reads a large one in two ranges, for which the store checks no hash. */
+async function hasRightBody({ store }: Server, sha256: string): Promise<boolean> {
+  const body = isLarge(contentOf(sha256)) ? store.openBody(sha256) : undefined;
+  if (body === undefined) return store.hasBody(sha256);
+  const [hash, middle] = [createHash("sha256"), body.size >> 1];
+  try {
+    for (const range of [{ start: 0, end: middle }, { start: middle, end: body.size }]) {
+      for await (const chunk of body.chunks(range)) hash.update(chunk);
+    }
+    return hash.digest("hex") === sha256;
+  } catch (error) {
+    if (error instanceof BodyDamagedError) return false;
+    throw error;
+  } finally {
+    body.close();
+  }
 }
 
 /** The names of the files that differ between two views, in their content or only in their record. */

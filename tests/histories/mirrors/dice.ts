@@ -117,7 +117,8 @@ export class MirrorDice extends Dice {
   }
 
   override content(): Content {
-    return `${this.chance(0.05) ? "large" : "draft"}${++this.#contentCount}`;
+    return `${this.chance(this.setup.hasLargeFiles ? 0.6 : 0.05) ? "large" : "draft"}${++this
+      .#contentCount}`;
   }
 
   /** A content that is shorter than those of {@linkcode content}. */

@@ -8,6 +8,7 @@ import { download, mirror, preview, privateMirror, publish, sync } from "./folde
 import { guestPut, promote } from "./guests.ts";
 import { login, logout } from "./logins.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, undo } from "./past.ts";
+import { getLarge, guess, putLarge } from "./pieces.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
 import { comeBack, leave, remount, replace, restart, wait } from "./servers.ts";
@@ -19,6 +20,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(Object.entries<StepK
   ...{ put, add, edit, delete: remove, move, copy, mkdir, rmdir, race, read, listen },
   ...{ private: close, public: open, password, key, link, revoke, guestPut, promote },
   ...{ login, logout },
+  ...{ putLarge, getLarge, guess },
   ...{ sync, preview, publish, download, mirror, privateMirror },
   ...{ undo, restore, revert, purge, gc, backup, recover, rebuild },
   ...{ wholeRing, startWith },

@@ -121,9 +121,13 @@ export class Dice {
   }
 
   content(): Content {
-    const isLarge = this.chance(0.1);
-    if (this.#hasThreeContents) return isLarge ? "large3" : this.pick(["text1", "text2"]);
-    return `${isLarge ? "large" : "text"}${++this.#contentCount}`;
+    if (this.chance(this.setup.hasLargeFiles ? 0.7 : 0.1)) return this.largeContent();
+    return this.#hasThreeContents ? this.pick(["text1", "text2"]) : `text${++this.#contentCount}`;
+  }
+
+  largeContent(): Content {
+    if (!this.#hasThreeContents) return `large${++this.#contentCount}`;
+    return this.setup.hasLargeFiles ? this.pick(["large3", "large4", "large6"]) : "large3";
   }
 
   /** A name with a content for it. */
