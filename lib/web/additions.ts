@@ -26,9 +26,6 @@ import { fileBytesDefault } from "./web_options.ts";
 /** The beginning of the paths where files are added: `_ring/add/photo.jpg`. */
 export const additionsPath = "_ring/add/";
 
-/** The most bytes that a folder may have after an addition, unless the key has another limit. */
-const folderBytesDefault = 100_000_000_000;
-
 /** How often another name is tried if a file has the name already: `photo (2).jpg`. */
 const namesMax = 1000;
 
@@ -73,8 +70,7 @@ export async function addFile(
   const room = rooms.get(key) ?? { underWay: 0 };
   rooms.set(key, room);
   const length = headers["content-length"];
-  const left = () =>
-    (key.addedBytesMax ?? folderBytesDefault) - (room.stored ?? Infinity) - room.underWay;
+  const left = () => (key.limit?.bytes ?? 0) - (room.stored ?? Infinity) - room.underWay;
   const hasRoom = () => Number(length ?? 1) <= left();
   // Counts again before a refusal: the owner may have deleted files.
   if (!hasRoom()) {

@@ -69,3 +69,6 @@ export const fileBytesDefault = 1024 ** 3;
 
 /** The difference between the web port and the ring's port, unless another port is set. */
 export const webPortOffset = 4000;
+
+/** Certificate authorities look here for a proof that this server has a host name (RFC 8555, section 8.3). */
+export const challengeFolder = ".well-known/acme-challenge/";

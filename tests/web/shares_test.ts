@@ -1,6 +1,11 @@
 /** Shares: links that give people access to one folder, and folders to which people add files. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { decodeKey, encodeKey } from "../../lib/protocol/own_files/access_key.ts";
+import {
+  createKey,
+  decodeKey,
+  encodeKey,
+  keyFileOf,
+} from "../../lib/protocol/own_files/access_key.ts";
 import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { stampLast } from "../../lib/ring/stamp.ts";
@@ -48,6 +53,88 @@ testWithNet("a link shows one folder, and nothing else, until the share ends", a
   await act(`unshare?name=${name}`);
   assertEquals(await statusOf("/holiday/a.txt"), 401);
 });
+
+testWithNet("a link to look and add shows and takes files, and changes none", async () => {
+  const { site, share } = await openShared();
+  await using _ = site;
+  const { guest: headers } = await share("folder=holiday/&kind=album");
+  const statusOf = async (method: string, target: string) =>
+    (await site.ask({ method, target, headers, ...(method === "PUT" && { body: "new" }) })).status;
+  assertEquals(await statusOf("PUT", "/_ring/add/a.txt"), 201);
+  assertEquals((await site.ask({ target: "/holiday/a.txt", headers })).text, "a photo");
+  assertEquals((await site.ask({ target: "/holiday/a%20(2).txt", headers })).text, "new");
+  for (const method of ["PUT", "DELETE", "MKCOL", "LOCK"]) {
+    assertEquals([method, await statusOf(method, "/holiday/a.txt")], [method, 403]);
+  }
+  assertEquals(await statusOf("GET", "/_ring/versions.json?name=holiday/a.txt"), 403);
+  assertEquals(await statusOf("GET", "/other.txt"), 403);
+});
+
+testWithNet("two links in one browser both work, and end the login of the owner", async () => {
+  const { site, act } = await openShared();
+  await using _ = site;
+  const jar = new Map<string, string>();
+  const ask = async (target: string, method = "GET") => {
+    const answer = await site.ask({
+      ...{ method, target, headers: { cookie: [...jar.values()].join("; ") } },
+      ...(method === "PUT" && { body: "new" }),
+    });
+    const [cookie = ""] = answer.header("set-cookie")?.split(";") ?? [];
+    if (cookie !== "") jar.set(cookie.split("=")[0] ?? "", cookie);
+    return answer;
+  };
+  const open = async (action: string) => await ask(`/${JSON.parse((await act(action)).text).link}`);
+  await open("pass");
+  await open("share?folder=holiday/&kind=read&name=Oma");
+  const second = await open("share?folder=inbox/&kind=write&name=Opa");
+  assertEquals(second.header("refresh"), "0; url=./?link=Opa#/files/inbox/");
+  const statuses = async () => [
+    (await ask("/holiday/a.txt")).status,
+    (await ask("/inbox/b.txt", "PUT")).status < 300,
+    (await ask("/_ring/status.json?link=Oma")).status,
+  ];
+  assertEquals(await statuses(), [200, true, 200]);
+  for (const name of ["Oma", "Opa"]) {
+    assertEquals(JSON.parse((await ask(`/_ring/status.json?link=${name}`)).text).user, name);
+  }
+  assertEquals((await ask("/holiday/a.txt", "PUT")).status, 403);
+  assertEquals((await ask("/other.txt")).status, 403);
+  await act("unshare?name=Oma");
+  assertEquals(await statuses(), [403, true, 401]);
+});
+
+testWithNet(
+  "a link keeps its letters, is shown again, and is extended after its time",
+  async () => {
+    const { site, act } = await openShared();
+    await using _ = site;
+    const json = async (action: string) => JSON.parse((await act(action)).text);
+    const listed = async () =>
+      JSON.parse((await site.ask({ target: "/_ring/shares.json", headers: owner })).text);
+    const made = await json("share?folder=holiday/&kind=read&name=Oma%20K%C3%A4the%0A");
+    assertEquals((await json("link?name=Oma-Kathe")).link, made.link);
+    assertEquals((await listed()).shares[0].label, "Oma Käthe");
+
+    const rights = { name: "Opa", read: ["holiday/"], write: [], isLink: true } as const;
+    site.backend.put(keyFileOf("Opa"), createKey({ ...rights, until: Date.now() - 1000 }).body);
+    const open = async () => (await site.ask(`/${(await json("link?name=Opa")).link}`)).status;
+    assertEquals([await open(), (await listed()).expired[0].name], [401, "Opa"]);
+    const { until } = await json("extend?name=Opa&days=30");
+    assertEquals([await open(), (await listed()).shares[1].until], [200, until]);
+    assertEquals((await json("extend?name=Opa&days=1")).until, until);
+
+    site.backend.put(keyFileOf("Opa"), createKey({ ...rights, until: 1 }).body);
+    assertEquals(await open(), 401, "a later link of this name is not extended");
+    site.backend.put(
+      keyFileOf("deploy"),
+      createKey({ name: "deploy", read: [], write: [""] }).body,
+    );
+    for (const action of ["link?name=deploy", "extend?name=deploy", "link?name=nobody"]) {
+      assertEquals((await act(action)).status, 404);
+    }
+    assertEquals((await act("extend?name=Opa&days=0")).status, 400);
+  },
+);
 
 testWithNet("a server that catches up refuses a link whose end it has missed", async () => {
   const { site, share } = await openShared();
@@ -212,6 +299,15 @@ Deno.test("servers that do not know additions and ends refuse such keys", () => 
   for (const later of [{ ...limited, bytes: 5 }, { ...key, files: ["a.txt"] }]) {
     assertEquals(JSON.parse(encodeKey(later)).version, 3);
     assertEquals(decodeKey("ada", encodeKey(later)), { name: "ada", ...later });
+  }
+});
+
+Deno.test("servers that would give more refuse a link that looks and adds, or writes with a limit", () => {
+  const key = { read: [], write: [], nonce: "0".repeat(32), isLink: true, label: "Käthe" } as const;
+  for (const rights of [{ read: ["a/"], add: ["a/"] }, { write: ["a/"], bytes: 5 }]) {
+    const text = encodeKey({ ...key, ...rights });
+    assertEquals(JSON.parse(text).version, 4);
+    assertEquals(decodeKey("ada", text), { name: "ada", ...key, ...rights });
   }
 });
 

@@ -6,6 +6,7 @@
  */
 import type { Requester } from "../../load/client_changes.ts";
 import { type AccessKey, passwordOf } from "../../protocol/own_files/access_key.ts";
+import { decodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { isRuleName } from "../../protocol/records/guest_files.ts";
 import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
@@ -17,6 +18,18 @@ import type { Backend, LinkState } from "../server_backend.ts";
 
 /** Files that may contain the passwords of visitors. A key may read them only if it may also write them. */
 const headersPattern = /(?:^|\/)_headers(?:\.(?:br|gz))?$/;
+
+/** The most bytes in a folder to which a link adds files, unless the link has another limit. */
+const folderBytesDefault = 100_000_000_000;
+
+/** The parts of a server that a key depends on. */
+type KeyBackend = Pick<Backend, "look" | "openBody" | "linkStateOf">;
+
+/** The size that a folder may have after a write of a link (`lib/files/uploads/room.ts`). */
+export interface Limit {
+  readonly folder: string;
+  readonly bytes: number;
+}
 
 /** A key that a server knows. */
 export class Key {
@@ -31,21 +44,21 @@ export class Key {
   readonly folders: readonly string[];
   /** The folders that the key may write, sorted by name. None contains another. */
   readonly written: readonly string[];
-  /** The folders to which clients with the key may add files, without seeing what is in them (`lib/web/additions.ts`). */
+  /** The folders to which clients with the key may add files, without replacing any (`lib/files/uploads/additions.ts`). */
   readonly added: readonly string[];
-  /** The most bytes that such a folder may have after an addition; `undefined` for the default. */
-  readonly addedBytesMax: number | undefined;
+  readonly limit: Limit | undefined;
+  /** The name for people. */
+  readonly label: string;
   /** Single files that the key may read, outside of its folders. */
   readonly files: readonly string[];
-  /** When the key stops working, in milliseconds since 1970. */
-  readonly until: number;
   /** Whether it is the key of a link, which guests have. */
   readonly isLink: boolean;
-  readonly #backend: Pick<Backend, "look" | "linkStateOf">;
+  readonly #key: AccessKey;
+  readonly #backend: KeyBackend;
 
   constructor(
     { key, record, secret }: { key: AccessKey; record: FileRecord; secret: Secret },
-    backend: Pick<Backend, "look" | "linkStateOf">,
+    backend: KeyBackend,
   ) {
     const [first = "", ...others] = secret.all.map((one) => passwordOf(one, key));
     this.name = key.name;
@@ -53,12 +66,15 @@ export class Key {
     this.secret = new Secret(first, others.map((other) => new Secret(other)), key.name);
     this.folders = outermost([...key.write, ...key.read]);
     this.written = outermost(key.write);
-    this.added = key.add ?? [];
-    this.addedBytesMax = key.bytes;
+    this.added = outermost(key.add ?? []);
+    const [folder = ""] = [...this.added, ...this.written];
+    const bytes = key.bytes ?? (key.add && folderBytesDefault);
+    this.limit = bytes === undefined ? undefined : { folder, bytes };
+    this.label = key.label ?? key.name;
     this.files = (key.files ?? []).map((name) => name.normalize())
       .filter((name) => !isOwnFile(name) && !isWithin(this.folders, name));
-    this.until = key.until ?? Infinity;
     this.isLink = key.isLink === true;
+    this.#key = key;
     this.#backend = backend;
   }
 
@@ -74,7 +90,11 @@ export class Key {
 
   /** Whether its time is over, or it is a link whose file or folder is gone. */
   get hasEnded(): boolean {
-    return this.until <= Date.now() || this.#state?.hasEnded === true;
+    const { name, until = Infinity } = this.#key;
+    // Only a link whose first time is over has to look for a later one.
+    const isOver = until <= Date.now() &&
+      untilOf(this.#backend, { name, until, record: this.record }) <= Date.now();
+    return isOver || this.#state?.hasEnded === true;
   }
 
   /** For a link, the stamp before which it sees no older versions; `undefined` for other keys. */
@@ -155,6 +175,25 @@ export class Key {
   /** The refusal of something that the key may not do. */
   refuse(what: string): Problem {
     return { status: 403, detail: `The key ${this.name} may not ${what}` };
+  }
+}
+
+/** When a key stops working, in milliseconds since 1970: the owner may have extended a link. */
+export function untilOf(
+  backend: Pick<Backend, "look" | "openBody">,
+  { name, until = Infinity, record }: Pick<AccessKey, "name" | "until"> & {
+    readonly record: Pick<FileRecord, "stamp">;
+  },
+): number {
+  const file = backend.look(linkTimeOf(name));
+  const body = file === undefined || file.deleted ? undefined : backend.openBody(file.sha256);
+  try {
+    return Math.max(
+      until,
+      decodeLinkTime(new TextDecoder().decode(body?.bytes), record.stamp) ?? 0,
+    );
+  } finally {
+    body?.close();
   }
 }
 

@@ -18,9 +18,9 @@ export interface AccessKey {
   readonly write: readonly string[];
   /** The folders that it may only read. */
   readonly read: readonly string[];
-  /** The folders to which it may add files, without seeing what is in them. */
+  /** The folders to which it may add files. It sees what is in them only if they are in `read`, too. */
   readonly add?: readonly string[];
-  /** The most bytes that the folder in `add` may have after an addition; absent for the default. */
+  /** The most bytes that the folder in `add` or `write` may have after a write; absent for the default. */
   readonly bytes?: number;
   /** Single files that it may read. */
   readonly files?: readonly string[];
@@ -36,6 +36,8 @@ export interface AccessKey {
    * stamp, or after that of the key, can end the link (`lib/server/access/link_ends.ts`).
    */
   readonly met?: Stamp;
+  /** For a link: the name as the owner has typed it, if a key cannot have that name. */
+  readonly label?: string;
   /** Random digits, from which the password is derived. */
   readonly nonce: string;
 }
@@ -66,12 +68,20 @@ export function keyFileOf(name: string): string {
 
 /**
  * The content of the file. It has the lowest version that knows all its fields, as servers refuse later versions: 2 for
- * `add` and `until`, 3 for `bytes` and `files`. Older servers may ignore `isLink` and `met`.
+ * `add` and `until`, 3 for `bytes` and `files`, 4 for a link that looks and adds, or that writes and has a limit. Older
+ * servers may ignore `isLink`, `met` and `label`.
  */
 export function encodeKey(key: Omit<AccessKey, "name">): string {
-  const { write, read, nonce, add, until, bytes, files, isLink = false, met } = key;
-  const version = (bytes ?? files) !== undefined ? 3 : (add ?? until) !== undefined ? 2 : 1;
-  const fields = { version, write, read, nonce, add, until, bytes, files, isLink, met };
+  const { write, read, nonce, add, until, bytes, files, isLink = false, met, label } = key;
+  const version =
+    (add !== undefined && read.length > 0) || (bytes !== undefined && write.length > 0)
+      ? 4
+      : (bytes ?? files) !== undefined
+      ? 3
+      : (add ?? until) !== undefined
+      ? 2
+      : 1;
+  const fields = { version, write, read, nonce, add, until, bytes, files, isLink, met, label };
   return `${JSON.stringify(fields)}\n`;
 }
 
@@ -95,7 +105,7 @@ export function decodeKey(
     return undefined;
   }
   const fields: Partial<Record<string, unknown>> = { ...value };
-  const { version, write, read, nonce, add, until, bytes, files, met } = fields;
+  const { version, write, read, nonce, add, until, bytes, files, met, label } = fields;
   if (typeof nonce !== "string" || nonce.length < 32) return undefined;
   if (!areFolders(write) || !areFolders(read)) return undefined;
   // Older releases did not store `isLink`. They made links over HTTP, where each write names its program, and
@@ -105,9 +115,11 @@ export function decodeKey(
     ...{ name, write, read, nonce },
     ...(isLink !== false && { isLink: true as const }),
     ...(typeof met === "string" && isStamp(met) && { met }),
+    ...(typeof label === "string" && { label }),
   };
   if (version === 1) return key;
-  const isValid = (version === 2 || version === 3) && (add === undefined || areFolders(add)) &&
+  const isValid = (version === 2 || version === 3 || version === 4) &&
+    (add === undefined || areFolders(add)) &&
     (files === undefined || areFiles(files)) &&
     [until, bytes].every((number) => number === undefined || Number.isSafeInteger(number));
   return isValid

@@ -282,7 +282,13 @@ export class LinkEnds {
       ? met
       : record.stamp;
     const link = isLink && place !== ""
-      ? { name, record, place: place.normalize(), since, isInbox: add.length > 0 }
+      ? {
+        name,
+        record,
+        place: place.normalize(),
+        since,
+        isInbox: add.length > 0 && read.length === 0,
+      }
       : undefined;
     this.#keys.set(record.name, { stamp: record.stamp, link });
     return link;

@@ -24,7 +24,7 @@ import type { MemberId } from "../../ring/membership/member.ts";
 import type { Replaceable } from "../../ring/request.ts";
 import type { BodyReader } from "../../storage/store.ts";
 import type { Reply } from "../../web/http/reply.ts";
-import { challengeFolder } from "../../web/site.ts";
+import { challengeFolder } from "../../web/web_options.ts";
 import type { Driver } from "../driver.ts";
 
 /** How often to check whether the ring has a new certificate, or needs one, in milliseconds. */

@@ -9,6 +9,9 @@
  * | the secret, a key's password, a code  | the file of its login exists (`lib/protocol/own_files/login_files.ts`) |
  * | a link that shares a folder           | the link exists, and no file says that it has logged out       |
  *
+ * A browser can have several links, each in a cookie of its own. The page names its link in the parameter `link`. For a
+ * file, the link counts that may use it.
+ *
  * Links are not stored as logins: hundreds of people may open one, and each can open it again. Sessions of older versions
  * are treated like those of links. So are those that begin while the ring cannot store files: the owner has to be able
  * to log in to a full ring, to delete something. These last only for an hour.
@@ -29,13 +32,22 @@ import { noticeFolder } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { releaseReply, type Reply } from "../http/reply.ts";
-import { clientOf, isFromBrowser, programOf, queryOf, type WebRequest } from "../http/request.ts";
+import {
+  clientOf,
+  isFromBrowser,
+  parseTarget,
+  programOf,
+  queryOf,
+  targetName,
+  type WebRequest,
+} from "../http/request.ts";
 import type { Side } from "../web_options.ts";
 import { isCrossSite } from "./authorization.ts";
 import type { Keys } from "./keys.ts";
 import {
   decodeToken,
   isSession,
+  isUploadTicket,
   loginIdOf,
   makeNonce,
   makeStoredNonce,
@@ -76,8 +88,11 @@ export class Logins {
   readonly #backend: Backend;
   readonly #secret: Secret;
   readonly #keys: Keys;
-  /** The valid sessions of the requests that are being answered. The first one counts. */
-  readonly #admitted = new WeakMap<WebRequest, readonly Session[]>();
+  /** The valid sessions of the requests that are being answered, and the one that counts. */
+  readonly #admitted = new WeakMap<
+    WebRequest,
+    { readonly sessions: readonly Session[]; readonly chosen: Session | undefined }
+  >();
   /** The nonces that this server has used up, the oldest first. The ring may not have stored them. */
   readonly #spentHere = new Set<string>();
 
@@ -95,14 +110,52 @@ export class Logins {
       .filter((session) => this.#isFor(session, side))
       .slice(0, sessionsMax)
       .filter((session) => this.#isValid(session))
-      .sort(compareSessions);
-    this.#admitted.set(request, sessions);
-    headers.cookie = withOnlySession(cookie, sessions[0]);
+      .sort((a, b) => this.#rankOf(a) - this.#rankOf(b) || b.end - a.end);
+    const chosen = this.#choose(request, sessions);
+    this.#admitted.set(request, { sessions, chosen });
+    headers.cookie = withOnlySession(cookie, chosen);
+  }
+
+  /** Chooses the session that counts: the first one, unless that is a link and another one fits better. */
+  #choose({ url = "", method }: WebRequest, sessions: readonly Session[]): Session | undefined {
+    const [first] = sessions;
+    if (first === undefined || !this.isLink(first)) return first;
+    const target = parseTarget(url);
+    if (target.type === "ring") {
+      const named = new URLSearchParams(queryOf(url)).get("link");
+      return named === null ? first : sessions.find(({ user }) => user === named);
+    }
+    if (sessions.length === 1 || (target.type !== "file" && target.type !== "folder")) return first;
+    const intent = ["GET", "HEAD", "PROPFIND"].includes(method ?? "") ? "read" : "write";
+    return sessions.find(({ user = "" }) =>
+      this.#keys.get(user)?.refusalOf(targetName(target), intent) === undefined
+    ) ?? first;
+  }
+
+  /** The owner's session comes first, so a script of the site cannot make the owner a guest by setting a cookie. */
+  #rankOf(session: Session): number {
+    return session.user === undefined ? 0 : this.isLink(session) ? 2 : 1;
+  }
+
+  /** Whether a token belongs to a link. */
+  isLink({ user = "" }: Token): boolean {
+    return this.#keys.get(user)?.isLink === true;
+  }
+
+  /** All valid sessions of a request. */
+  sessionsOf(request: WebRequest): readonly Session[] {
+    return this.#admitted.get(request)?.sessions ?? [];
+  }
+
+  /** Whether a token is an upload ticket whose login has not ended. */
+  admitsUploads(ticket: Token): boolean {
+    const secret = this.secretOf(ticket);
+    return secret !== undefined && isUploadTicket(ticket, secret) && !this.#hasEnded(ticket);
   }
 
   /** The session that counts for a request. */
   sessionOf(request: WebRequest): Session | undefined {
-    return this.#admitted.get(request)?.[0];
+    return this.#admitted.get(request)?.chosen;
   }
 
   /** The secret with which the tokens of this user are made; `undefined` if there is no such key. */
@@ -115,7 +168,7 @@ export class Logins {
     request: WebRequest,
     { user }: Secret,
   ): Promise<Pick<SessionOptions, "nonce" | "seconds">> {
-    await this.endStored(request);
+    await this.#endStored(request);
     await this.#makeRoom(user);
     const [id, since] = [makeNonce().slice(0, loginIdDigits), Date.now()];
     const body = encodeLogin({
@@ -138,16 +191,17 @@ export class Logins {
   }
 
   /** Ends all logins of the browser that has sent a request. Returns why that has failed, if it has. */
-  async logOut(request: WebRequest): Promise<Problem | undefined> {
-    for (const session of this.#admitted.get(request) ?? []) {
+  async logOut(request: WebRequest, { keepsLinks = false } = {}): Promise<Problem | undefined> {
+    for (const session of this.sessionsOf(request)) {
+      if (keepsLinks && this.isLink(session)) continue;
       if (loginIdOf(session) === undefined) await this.#spend(logouts, session);
     }
-    return await this.endStored(request);
+    return await this.#endStored(request);
   }
 
   /** Ends the stored logins of the browser that has sent a request. */
-  async endStored(request: WebRequest): Promise<Problem | undefined> {
-    const ids = (this.#admitted.get(request) ?? []).flatMap((session) => loginIdOf(session) ?? []);
+  async #endStored(request: WebRequest): Promise<Problem | undefined> {
+    const ids = this.sessionsOf(request).flatMap((session) => loginIdOf(session) ?? []);
     return (await Promise.all(ids.map((id) => this.end(id)))).find(Boolean);
   }
 
@@ -274,14 +328,6 @@ export class Logins {
 /** Whether a page of another origin asks for something, other than by opening it in a window. */
 function isEmbedded(request: WebRequest): boolean {
   return isCrossSite(request) && request.headers["sec-fetch-dest"] !== "document";
-}
-
-/**
- * Orders sessions by which one counts: the owner's, then the newest. So a script of the site cannot make the owner act as
- * a guest, by setting a further cookie.
- */
-function compareSessions(a: Session, b: Session): number {
-  return Number(a.user !== undefined) - Number(b.user !== undefined) || b.end - a.end;
 }
 
 /** Words in `User-Agent`, and their names. The first that is found counts: most browsers also name others. */

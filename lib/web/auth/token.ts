@@ -2,11 +2,12 @@
  * Tokens: texts by which a server recognizes a browser that has sent the ring's secret before.
  *
  * Each has a time of expiry, a nonce, and an HMAC with the ring's secret, so every server can verify it. Whether its
- * login was ended is decided in `logins.ts`. There are three kinds:
+ * login was ended is decided in `logins.ts`. There are four kinds:
  *
  * - A session is in a cookie (RFC 6265). A browser gets it when its user logs in.
  * - A ticket is in a URL. A page gets it with the status of its server, and uses it to listen to the events of the
  *   other servers, for which the browser has no session. It permits nothing else, and has the nonce of the session.
+ * - An upload ticket is in a header field. With it, the page goes on with its uploads at another server (`../files/tus.ts`).
  * - A pass is in a URL, and starts a session: the code that `ring login` prints, or a link that shares a folder.
  *
  * A browser can also log in with the password of a key (`keys.ts`). Its tokens begin with the name of the key and a
@@ -21,6 +22,12 @@ export const sessionSeconds = 7 * 24 * 3600;
 
 /** How long a ticket lasts, in seconds. It is short because URLs are logged. */
 const ticketSeconds = 3600;
+
+/** How long an upload ticket lasts, in seconds. The page cannot get a new one while its own server is away. */
+const uploadTicketSeconds = 24 * 3600;
+
+/** The end in the pass of each link, in seconds since 1970. The key decides when the link ends. */
+const linkEnd = 9_999_999_999;
 
 /** How long a code lasts, in seconds. */
 const codeSeconds = 60;
@@ -40,6 +47,7 @@ type Purpose =
   | "ring stored session"
   | "ring page session"
   | "ring ticket"
+  | "ring upload ticket"
   | "ring visitor ticket"
   | "ring pass";
 
@@ -140,6 +148,18 @@ export function issueTicket(secret: Secret, cookies?: string): string {
   return makeToken(secret, { purpose: "ring ticket", seconds: ticketSeconds, nonce });
 }
 
+/** A new upload ticket that ends with the session in these cookies; `undefined` if they have none. */
+export function issueUploadTicket(secret: Secret, cookies?: string): string | undefined {
+  const { nonce } = sessionsIn(cookies).find((session) => isSession(session, secret)) ?? {};
+  const options = { purpose: "ring upload ticket", seconds: uploadTicketSeconds } as const;
+  return nonce && makeToken(secret, { ...options, nonce });
+}
+
+/** Whether a token is a valid upload ticket. */
+export function isUploadTicket(token: Token, secret: Secret): boolean {
+  return isValid(token, secret, "ring upload ticket");
+}
+
 /** A new ticket for a client without a login. It counts only while the ring is public. */
 export function issueVisitorTicket(secret: Secret): string {
   return makeToken(secret, {
@@ -164,11 +184,26 @@ export function makeLoginUrl(secret: Secret, web: string): string {
   return `${new URL(makeLoginReference(secret), web)}`;
 }
 
-/** The same URL as a reference, relative to the root of a server; it works for this many seconds. */
-export function makeLoginReference(secret: Secret, seconds = codeSeconds): string {
-  const pass = makeToken(secret, { purpose: "ring pass", seconds, nonce: makeNonce() });
+/** The same URL as a reference, relative to the root of a server. */
+export function makeLoginReference(secret: Secret): string {
+  const pass = makeToken(secret, {
+    purpose: "ring pass",
+    seconds: codeSeconds,
+    nonce: makeNonce(),
+  });
   // The log of requests hides the value of a `ticket`.
   return `_ring/login?ticket=${pass}`;
+}
+
+/** The reference that opens a link, whose key has this `secret`. It is the same each time. */
+export function makeLinkReference(secret: Secret): string {
+  const parts = [`${linkEnd}`, "f".repeat(32)];
+  return `_ring/login?ticket=${secret.user}:${parts.join(".")}.${secret.prove("ring pass", parts)}`;
+}
+
+/** Whether a pass was made for a link. Older versions gave it the end of the link, which may have been extended. */
+export function isLinkPass({ proof, end, nonce }: Token, secret: Secret): boolean {
+  return secret.verifies(proof, "ring pass", [`${end}`, nonce]);
 }
 
 /** Whether a pass is valid. */

@@ -1,41 +1,34 @@
 /**
- * Shares: links that give people access to one folder, without an account. They look at it, change it, or only add files
- * to it. A link can also show a single file.
+ * Shares: links that give people access to one folder, without an account. They look at it, add files to it, do both, or
+ * change it. A link can also show a single file.
  *
  * Each share is a key of the ring (`lib/protocol/own_files/access_key.ts`), so it is known to every server, `ring key list` shows
  * it, and it ends as soon as the key is removed. The link logs a browser in with this key.
  * It also ends with its folder (`lib/server/access/link_ends.ts`).
  */
-import { markFolder, PrivateFolders } from "../../files/access/private_folders.ts";
-import { type ClientFile, findRecord, isInRing } from "../../files/backend.ts";
+import { findLink } from "../../files/access/guest_marks.ts";
+import { extendLink, freeName, labelOf, listKeys, meetPlace } from "../../files/access/links.ts";
+import { PrivateFolders } from "../../files/access/private_folders.ts";
+import { findRecord, isInRing, StatusError } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
-import { effectOf } from "../../files/place_end.ts";
 import type { Problem } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import {
   type AccessKey,
   createKey,
-  decodeKey,
   keyFileOf,
   keyNameError,
   passwordOf,
 } from "../../protocol/own_files/access_key.ts";
+import { linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { privacyLines } from "../../protocol/own_files/privacy.ts";
 import { type Acl, withFacts } from "../../protocol/records/facts.ts";
-import {
-  accessFolder,
-  folderAbove,
-  isHeadersFile,
-  isOwnFile,
-  nameError,
-} from "../../protocol/records/name.ts";
+import { folderAbove, isHeadersFile, isOwnFile, nameError } from "../../protocol/records/name.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import type { ListedFile } from "../../ring/request.ts";
-import { type Stamp, stampLast } from "../../ring/stamp.ts";
-import { nextTurn } from "../../turn.ts";
-import { makeLoginReference } from "../auth/token.ts";
+import { makeLinkReference } from "../auth/token.ts";
 import { closeSecrets } from "../files/kept_secrets.ts";
 import { incompleteList } from "../files/listing.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
@@ -46,19 +39,12 @@ import { describePlace, isFolder } from "./shared_place.ts";
 /** The path of the list of all shares and other keys. */
 export const sharesPath = "_ring/shares.json";
 
-/** The most keys in the list. */
-const sharesMax = 1000;
-
-/** How many files of a folder a new link looks at. While one of them is there, the folder is the same. */
-const metMax = 100;
-
-/** How many records of a folder are read at a time. */
-const pageRecords = 1000;
-
 const noSecret: Problem = {
   status: 409,
   detail: "This ring has no secret, so everybody in your network can use all files",
 };
+
+const noSuchLink: Problem = { status: 404, detail: "There is no link of this name" };
 
 const olderServer: Problem = {
   status: 409,
@@ -66,35 +52,34 @@ const olderServer: Problem = {
     "A server of an older version is in the ring, which would show private files: update it first",
 };
 
-const daySeconds = 24 * 3600;
-
-/** The longest time for which a folder is shared, in days; and that of a link whose share does not end by itself. */
+/** The longest time for which a folder is shared or a link extended, in days. */
 const daysMax = 3650;
 
-/** The kinds of shares: the field of the key that has the folder. */
-const kinds = ["read", "write", "add"] as const;
+/** The kinds of shares, with the fields of the key that have the folder. */
+const kinds: ReadonlyMap<string | null, readonly string[]> = new Map(
+  Object.entries({ read: ["read"], album: ["read", "add"], write: ["write"], add: ["add"] }),
+);
 
 /**
- * Shares `folder` with the person `name`. `kind` is `read`, `write`, or `add` for somebody who only adds files. With
- * `days`, the share ends by itself, and `bytes` limits the size of a folder to which files are added. With `file` in place
+ * Shares `folder` with the person `name`. `kind` is `read`, `write`, `add` (only adds files) or `album` (looks and adds).
+ * With `days`, the share ends by itself, and `bytes` limits the size of the folder. With `file` in place
  * of `folder`, shares one file for reading. With `private`, makes the folder or the file private first.
  */
 export async function share({ backend, secret, query }: ActionContext): Promise<Reply> {
   if (secret === undefined) return noSecret;
   const rights = rightsIn(query);
   if (typeof rights === "string") return { status: 400, detail: rights };
-  const days = query.has("days") ? Number(query.get("days")) : undefined;
-  if (days !== undefined && !(Number.isInteger(days) && days > 0 && days <= daysMax)) {
-    return { status: 400, detail: `The number of days is from 1 to ${daysMax}` };
-  }
+  const until = untilIn(query);
   const place = query.get("file") ?? query.get("folder") ?? "";
   const refusal = query.has("private") ? await close(backend, place) : undefined;
   if (refusal !== undefined) return refusal;
   const met = await meetPlace(backend, place);
-  const name = freeName(backend, query.get("name") ?? "");
+  const label = labelOf(query.get("name") ?? "");
+  const name = freeName(backend, label);
   const { key, body } = createKey({
     ...{ name, read: [], write: [], isLink: true, met, ...rights },
-    ...(days !== undefined && { until: Date.now() + days * daySeconds * 1000 }),
+    ...(until < Infinity && { until }),
+    ...(label !== "" && label !== name && { label }),
   });
   const file = { name: keyFileOf(name), size: body.length };
   const ask = await receiveFile(backend, file, sourceOf(body));
@@ -102,14 +87,39 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
   if (answer.status >= 300) {
     return { status: answer.status, detail: answer.error ?? "The share could not be stored" };
   }
-  const login = new Secret(passwordOf(secret, key), [], name);
-  const link = makeLoginReference(login, (days ?? daysMax) * daySeconds);
   const { isPrivate, privateInside = [] } = await describePlace(backend, place) ?? {};
   return jsonReply({
-    ...{ name, link: `${link}&folder=${encodeURIComponent(place)}`, isPrivate },
+    ...{ name, label: key.label, link: linkOf(secret, key), isPrivate },
     // People who only add files see none.
-    ...(privateInside.length > 0 && key.add === undefined && { privateInside }),
+    ...(privateInside.length > 0 && query.get("kind") !== "add" && { privateInside }),
   });
+}
+
+/** Returns the address of the link `name` again. */
+export function showLink({ backend, secret, query }: ActionContext): Reply {
+  const key = findLink(backend, query.get("name") ?? "");
+  return key && secret ? jsonReply({ name: key.name, link: linkOf(secret, key) }) : noSuchLink;
+}
+
+/** Lets the link `name` work for at least `days` from now; without that parameter, until it is ended. */
+export async function extend({ backend, query }: ActionContext): Promise<Reply> {
+  const key = findLink(backend, query.get("name") ?? "");
+  if (key === undefined) return noSuchLink;
+  return jsonReply({ name: key.name, until: await extendLink(backend, key, untilIn(query)) });
+}
+
+function linkOf(secret: Secret, key: AccessKey): string {
+  const [place = ""] = [...key.read, ...key.write, ...key.add ?? [], ...key.files ?? []];
+  const login = new Secret(passwordOf(secret, key), [], key.name);
+  return `${makeLinkReference(login)}&folder=${encodeURIComponent(place)}`;
+}
+
+/** The time that is `days` from now, in milliseconds since 1970. */
+function untilIn(query: URLSearchParams): number {
+  if (!query.has("days")) return Infinity;
+  const days = Number(query.get("days"));
+  if (Number.isInteger(days) && days > 0 && days <= daysMax) return Date.now() + days * 86_400_000;
+  throw new StatusError(400, `The number of days is from 1 to ${daysMax}`);
 }
 
 /** Makes a folder or a file private; or returns why that cannot be done. */
@@ -131,48 +141,22 @@ async function close(backend: Backend, place: string): Promise<Problem | undefin
   return await change(backend, [{ ...line, replaces: record.stamp, more }]);
 }
 
-/**
- * Returns the stamp by which a link tells its file or folder from a later one (`AccessKey.met`). A folder gets a marker,
- * so that it stays when people delete its files one by one.
- */
-async function meetPlace(backend: Backend, place: string): Promise<Stamp> {
-  if (place.endsWith("/")) await markFolder(backend, place);
-  const files = await backend.list({ prefix: place, limit: isFolder(place) ? metMax : 1 }) ?? [];
-  const stamps = files.filter((file) => isInRing(file) && (isFolder(place) || file.name === place))
-    .map(({ stamp }) => stamp);
-  if (stamps.length === 0) return stampLast;
-  // A file that was written while its folder was renamed can be older than that rename.
-  const removals = place.endsWith("/") ? await findRemovals(backend, place) : [];
-  return [...stamps, ...removals].sort().at(-1) ?? stampLast;
-}
-
-/** The stamps of the changes that have removed earlier folders of this name. */
-async function findRemovals(backend: Backend, place: string): Promise<ReadonlySet<Stamp>> {
-  const stamps = new Set<Stamp>();
-  for (let after: string | undefined = ""; after !== undefined;) {
-    const query = { prefix: place, after, limit: pageRecords, tombstones: true };
-    const page: readonly ClientFile[] = await backend.list(query) ?? [];
-    for (const record of page) {
-      if (record.deleted && effectOf(record, { place }) === "ends") stamps.add(record.stamp);
-    }
-    after = page.length < pageRecords ? undefined : page.at(-1)?.name;
-    if (after !== undefined) await nextTurn();
-  }
-  return stamps;
-}
-
 /** The rights that a request for a share asks for, or why they are not valid. */
 function rightsIn(query: URLSearchParams): Partial<Omit<AccessKey, "name" | "nonce">> | string {
-  const kind = kinds.find((kind) => kind === query.get("kind"));
-  if (kind === undefined) return "The kind of a share is read, write or add";
+  const kind = query.get("kind");
+  const fields = kinds.get(kind);
+  if (fields === undefined) return "The kind of a share is read, album, write or add";
   const bytes = query.has("bytes") ? Number(query.get("bytes")) : undefined;
-  if (bytes !== undefined && !(kind === "add" && Number.isSafeInteger(bytes) && bytes > 0)) {
-    return "The parameter bytes is a whole number above 0, and only for the kind add";
+  if (
+    bytes !== undefined && !(fields.includes("add") && Number.isSafeInteger(bytes) && bytes > 0)
+  ) {
+    return "The parameter bytes is a whole number above 0, and only for the kinds add and album";
   }
   const file = query.get("file");
   if (file === null) {
     const folder = query.get("folder") ?? "";
-    return folderProblem(folder) ?? { [kind]: [folder], ...(bytes !== undefined && { bytes }) };
+    const rights = Object.fromEntries(fields.map((field) => [field, [folder]]));
+    return folderProblem(folder) ?? { ...rights, ...(bytes !== undefined && { bytes }) };
   }
   if (kind !== "read") return "A single file can only be shared for reading";
   if (isOwnFile(file) || isHeadersFile(file)) return "This file has settings, and cannot be shared";
@@ -237,38 +221,22 @@ export async function unshare({ backend, query }: ActionContext): Promise<Reply>
   const detail = keyNameError(name);
   if (detail !== undefined) return { status: 400, detail };
   const { answer } = await backend.request({ type: "DELETE", item: keyFileOf(name) });
+  if (answer.status < 300 && backend.look(linkTimeOf(name))) {
+    await backend.request({ type: "DELETE", item: linkTimeOf(name) });
+  }
   // Another client may have ended it already.
   if (answer.status < 300 || answer.status === 404) return jsonReply({ name });
   return { status: answer.status, detail: answer.error ?? "The share could not be ended" };
 }
 
-/**
- * Lists all shares and other keys that work, and the links that have `ended` with their file or folder. With the parameter
- * `folder` or `file`, also describes that `place`.
- */
+/** Lists all shares and other keys. With the parameter `folder` or `file`, also describes that `place`. */
 export async function listShares(backend: Backend, { url }: WebRequest): Promise<Reply> {
   const query = new URLSearchParams(queryOf(url));
   const asked = query.get("file") ?? query.get("folder");
-  const records = await backend.list({ prefix: accessFolder, after: "", limit: sharesMax });
-  if (records === undefined) return incompleteList;
-  const keys = records.filter(isInRing).flatMap((record) => {
-    const { name, sha256 } = record;
-    const body = backend.openBody(sha256);
-    try {
-      const text = new TextDecoder().decode(body?.bytes ?? new Uint8Array());
-      const key = decodeKey(name.slice(accessFolder.length), text, record);
-      if (key === undefined || (key.until ?? Infinity) < Date.now()) return [];
-      const share = { ...key, nonce: undefined, met: undefined };
-      return [{ share, hasEnded: backend.linkStateOf(record).hasEnded }];
-    } finally {
-      body?.close();
-    }
-  });
-  const [shares, ended] = [false, true].map((wanted) =>
-    keys.filter(({ hasEnded }) => hasEnded === wanted).map(({ share }) => share)
-  );
+  const keys = await listKeys(backend);
+  if (keys === undefined) return incompleteList;
   const place = asked === null ? undefined : await describePlace(backend, asked);
-  return jsonReply({ shares, ...(ended?.length && { ended }), place });
+  return jsonReply({ shares: [], ...keys, place });
 }
 
 /** Why a folder cannot be shared; `undefined` if it can. */
@@ -276,15 +244,4 @@ function folderProblem(folder: string): string | undefined {
   if (folder === "") return undefined;
   if (!folder.endsWith("/")) return "The name of a folder ends with a slash";
   return isOwnFile(folder) ? "This folder belongs to the ring" : nameError(folder.slice(0, -1));
-}
-
-/** A name for a key that no other key has, from what a person has typed. */
-function freeName(backend: Backend, text: string): string {
-  const letters = text.normalize("NFKD").replace(/\p{M}/gu, "").replace(/[^A-Za-z0-9]+/g, "-");
-  const start = letters.replace(/^[^A-Za-z]+|-+$/g, "").slice(0, 24) || "guest";
-  for (let number = 1;; number++) {
-    const name = number === 1 ? start : `${start}-${number}`;
-    const record = backend.look(keyFileOf(name));
-    if ((record === undefined || record.deleted) && keyNameError(name) === undefined) return name;
-  }
 }

@@ -124,7 +124,10 @@ export const key: StepKind<Grant> = {
   }),
 };
 
-/** Makes a link to a folder or a file on the page, and opens it in a browser. With `closes`, makes that private. */
+/**
+ * Makes a link to a folder or a file on the page, and opens it in a browser. With `closes`, makes that private. Every
+ * second link is made for a day, extended to its `days`, and shown again.
+ */
 export const link: StepKind<Grant & { readonly days?: number; readonly closes?: true }> = {
   weight: 8,
   choose(dice) {
@@ -141,12 +144,18 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
     ...(closes && { closes: place }),
     async run() {
       const name = `link${id}`;
+      const [time, isExtended] = [days === undefined ? "" : `&days=${days}`, id % 2 === 0];
       const path = `_ring/share?${isFolder(place) ? "folder" : "file"}=${encodePath(place)}` +
-        `&kind=${kind}&name=${name}${days === undefined ? "" : `&days=${days}`}` +
+        `&kind=${kind}&name=${name}${isExtended ? "&days=1" : time}` +
         (closes ? "&private" : "");
       const result = await actor.http({ method: "POST", path });
       if (!result.isOk) return result;
-      const { link }: { link: string } = JSON.parse(result.text);
+      if (isExtended) {
+        await actor.http({ method: "POST", path: `_ring/extend?name=${name}${time}` });
+      }
+      const shown = isExtended &&
+        await actor.http({ method: "POST", path: `_ring/link?name=${name}` });
+      const { link }: { link: string } = JSON.parse((shown || result).text);
       const guest: Person = {
         ...{ name, visitor: "stranger", fields: {}, link, grant: { place, kind } },
         ...{ shared: { place, kind }, pastFrom: Date.now() },

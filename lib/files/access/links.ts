@@ -1,0 +1,127 @@
+/** Links: their names, their times, and the list of all. `lib/web/status/shares.ts` has the actions that use these. */
+import {
+  type AccessKey,
+  decodeKey,
+  keyFileOf,
+  keyNameError,
+} from "../../protocol/own_files/access_key.ts";
+import { encodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
+import { accessFolder } from "../../protocol/records/name.ts";
+import { type Stamp, stampLast } from "../../ring/stamp.ts";
+import { nextTurn } from "../../turn.ts";
+import { type ClientFile, isInRing, StatusError } from "../backend.ts";
+import { receiveFile, sourceOf } from "../file_request.ts";
+import { effectOf } from "../place_end.ts";
+import type { Backend } from "../server_backend.ts";
+import { untilOf } from "./key.ts";
+import { markFolder } from "./private_folders.ts";
+
+/** The most keys in the list. */
+const sharesMax = 1000;
+
+/** How long a link stays in the list after its time, so that the owner can extend it, in milliseconds. */
+const expiredMs = 30 * 86_400_000;
+
+/** The most characters in the label of a link. */
+const labelLengthMax = 60;
+
+/** How many files of a folder a new link looks at. While one of them is there, the folder is the same. */
+const metMax = 100;
+
+/** How many records of a folder are read at a time. */
+const pageRecords = 1000;
+
+/** A key without what its password is made from. */
+type Share = Omit<AccessKey, "nonce" | "met" | "until"> & { readonly until: number | undefined };
+
+/**
+ * Lists the keys that work as `shares`, the links that have `ended` with their file or folder, and those that have
+ * recently `expired`. Returns `undefined` if no server with all files answers.
+ */
+export async function listKeys(
+  backend: Backend,
+): Promise<Partial<Record<"shares" | "ended" | "expired", readonly Share[]>> | undefined> {
+  const records = await backend.list({ prefix: accessFolder, after: "", limit: sharesMax });
+  if (records === undefined) return undefined;
+  const lists: { shares?: Share[]; ended?: Share[]; expired?: Share[] } = {};
+  for (const record of records.filter(isInRing)) {
+    const body = backend.openBody(record.sha256);
+    const text = new TextDecoder().decode(body?.bytes);
+    body?.close();
+    const key = decodeKey(record.name.slice(accessFolder.length), text, record);
+    if (key === undefined) continue;
+    const { nonce: _nonce, met: _met, ...share } = key;
+    const until = untilOf(backend, { ...key, record });
+    const [isOver, { hasEnded }] = [until < Date.now(), backend.linkStateOf(record)];
+    if (isOver && (hasEnded || until + expiredMs < Date.now())) continue;
+    const list = lists[isOver ? "expired" : hasEnded ? "ended" : "shares"] ??= [];
+    list.push({ ...share, until: until < Infinity ? until : undefined });
+  }
+  return lists;
+}
+
+/**
+ * Lets a link work at least until a time, in milliseconds since 1970. Returns its new end; `undefined` if it has none.
+ *
+ * @throws {StatusError}
+ */
+export async function extendLink(
+  backend: Backend,
+  link: AccessKey & { readonly since: Stamp },
+  wanted: number,
+): Promise<number | undefined> {
+  const until = Math.max(wanted, untilOf(backend, { ...link, record: { stamp: link.since } }));
+  const body = encodeLinkTime(link.since, until);
+  const file = { name: linkTimeOf(link.name), size: body.length };
+  const { answer } = await backend.request(await receiveFile(backend, file, sourceOf(body)));
+  if (answer.status < 300) return until < Infinity ? until : undefined;
+  throw new StatusError(answer.status, answer.error ?? "The link could not be extended");
+}
+
+/**
+ * Returns the stamp by which a link tells its file or folder from a later one (`AccessKey.met`). A folder gets a marker,
+ * so that it stays when people delete its files one by one.
+ */
+export async function meetPlace(backend: Backend, place: string): Promise<Stamp> {
+  if (place.endsWith("/")) await markFolder(backend, place);
+  const isFolder = place === "" || place.endsWith("/");
+  const files = await backend.list({ prefix: place, limit: isFolder ? metMax : 1 }) ?? [];
+  const stamps = files.filter((file) => isInRing(file) && (isFolder || file.name === place))
+    .map(({ stamp }) => stamp);
+  if (stamps.length === 0) return stampLast;
+  // A file that was written while its folder was renamed can be older than that rename.
+  const removals = place.endsWith("/") ? await findRemovals(backend, place) : [];
+  return [...stamps, ...removals].sort().at(-1) ?? stampLast;
+}
+
+/** The stamps of the changes that have removed earlier folders of this name. */
+async function findRemovals(backend: Backend, place: string): Promise<ReadonlySet<Stamp>> {
+  const stamps = new Set<Stamp>();
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const query = { prefix: place, after, limit: pageRecords, tombstones: true };
+    const page: readonly ClientFile[] = await backend.list(query) ?? [];
+    for (const record of page) {
+      if (record.deleted && effectOf(record, { place }) === "ends") stamps.add(record.stamp);
+    }
+    after = page.length < pageRecords ? undefined : page.at(-1)?.name;
+    if (after !== undefined) await nextTurn();
+  }
+  return stamps;
+}
+
+/** The name of a link for people, from what a person has typed: one line, without marks that turn the text around. */
+export function labelOf(text: string): string {
+  const line = text.normalize().replace(/[\s\p{Cc}\p{Bidi_Control}]+/gu, " ").trim();
+  return [...line].slice(0, labelLengthMax).join("");
+}
+
+/** A name for a key that no other key has, from the label of a link. */
+export function freeName(backend: Backend, text: string): string {
+  const letters = text.normalize("NFKD").replace(/\p{M}/gu, "").replace(/[^A-Za-z0-9]+/g, "-");
+  const start = letters.replace(/^[^A-Za-z]+|-+$/g, "").slice(0, 24) || "guest";
+  for (let number = 1;; number++) {
+    const name = number === 1 ? start : `${start}-${number}`;
+    const record = backend.look(keyFileOf(name));
+    if ((record === undefined || record.deleted) && keyNameError(name) === undefined) return name;
+  }
+}
