@@ -74,6 +74,8 @@ const rows: readonly Row[] = [
   ["-- bps- ---- ------ - -", 409, "POST /_ring/invite"],
   ["-- bps- ---- ------ - -", 400, "POST /_ring/share"],
   ["-- bps- ---- ------ - -", 400, "POST /_ring/unshare"],
+  ["-- bps- ---- ------ - -", 404, "POST /_ring/link"],
+  ["-- bps- ---- ------ - -", 404, "POST /_ring/extend"],
   ["-- bps- ---- ------ - -", 400, "POST /_ring/access"],
   ["-- bps- ---- ------ - -", 200, "POST /_ring/pass"],
   ["-- bps- ---- ------ - -", 200, "POST /_ring/leave?member=10.0.0.9:4043"],
