@@ -1,19 +1,10 @@
-/**
- * Starts the processes of students: their compilers and their programs.
- *
- * Each gets a process group of its own, so that its children end with it. It gets only a few environment variables, and so
- * none of the user's secrets. This is no sandbox: the process can do everything that the user can.
- */
+/** The processes of students: their compilers and their programs. `lib/system/processes.ts` starts and ends them. */
+import { type Command, type Memory, programs } from "../system/processes.ts";
 
-/** The variables that a child inherits. A shell copies them, as `ring` has no permission to read most of them. */
-const inherited = ["PATH", "HOME", "LANG", "LC_ALL", "TMPDIR", "XDG_CACHE_HOME"];
+export type { Command };
 
 /** Makes Python repeat the order of its sets, flush each line, and write no files beside the program. */
 const fixed = ["PYTHONHASHSEED=0", "PYTHONUNBUFFERED=1", "PYTHONDONTWRITEBYTECODE=1"];
-
-const script = `exec env -i ${
-  [...inherited.map((name) => `\${${name}:+"${name}=$${name}"}`), ...fixed].join(" ")
-} "$@"`;
 
 /** How many characters of stderr are kept. */
 const stderrLengthMax = 8_000;
@@ -21,10 +12,14 @@ const stderrLengthMax = 8_000;
 /** How long to wait for the pipes of a killed child, in milliseconds. A process that has left the group can keep them open. */
 const closeMsMax = 1_000;
 
-/** A command line, and the folder in which it runs. */
-export interface Command {
-  readonly words: readonly string[];
-  readonly directory?: string;
+/** A program cannot be started. The message is one sentence. */
+export class SetupError extends Error {
+  override readonly name = "SetupError";
+
+  /** @param details The errors of the compiler. */
+  constructor(message: string, readonly details: readonly string[] = []) {
+    super(message);
+  }
 }
 
 /** A process with its children. */
@@ -41,12 +36,19 @@ export class Child {
   #stderrText = "";
   #killed: Promise<Deno.CommandStatus> | undefined;
 
-  constructor({ words, directory }: Command) {
-    this.#process = new Deno.Command("/bin/sh", {
-      args: ["-c", script, "sh", ...words],
-      ...{ stdin: "piped", stdout: "piped", stderr: "piped", detached: true },
-      ...(directory !== undefined && { cwd: directory }),
-    }).spawn();
+  /** @throws {SetupError} if the system refuses to start the command. */
+  constructor(command: Command) {
+    try {
+      this.#process = programs.spawn({ ...command, words: [...fixed, ...command.words] });
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      const isMissing = error instanceof Deno.errors.NotFound;
+      throw new SetupError(
+        `${command.words[0]} ${
+          isMissing ? "is not installed" : `does not start: ${error.message}`
+        }.`,
+      );
+    }
     this.#stdin = this.#process.stdin.getWriter();
     this.#stdout = this.#process.stdout.getReader({ mode: "byob" });
     this.#stderr = this.#process.stderr.pipeThrough(new TextDecoderStream()).getReader();
@@ -94,13 +96,7 @@ export class Child {
   }
 
   async #kill(): Promise<Deno.CommandStatus> {
-    try {
-      Deno.kill(-this.id, "SIGKILL");
-    } catch (error) {
-      // The group has ended already. macOS denies signals to a group of zombies.
-      const { NotFound, PermissionDenied } = Deno.errors;
-      if (!(error instanceof NotFound || error instanceof PermissionDenied)) throw error;
-    }
+    await programs.kill(this.#process);
     const cancel = () => Promise.allSettled([this.#stdout.cancel(), this.#stderr.cancel()]);
     const timer = setTimeout(cancel, closeMsMax);
     await this.#stderrEnded;
@@ -115,36 +111,15 @@ export class Child {
   }
 }
 
-type GroupMemory = ReadonlyMap<number, number> | undefined;
-
 /** Programs that are graded at the same time share a measurement, as `ps` costs as much as a hundred lines. */
-let lastMeasurement: { readonly at: number; readonly memory: Promise<GroupMemory> } | undefined;
+let lastMeasurement: { readonly at: number; readonly memory: Promise<Memory> } | undefined;
 const measurementAgeMsMax = 400;
 
-/**
- * Measures the resident memory of all process groups, in bytes by their IDs. Returns `undefined` if `ps` is not installed.
- *
- * A limit of the kernel, such as `ulimit -v`, would count the address space. Java, Go and Node reserve gigabytes of it.
- */
-export function measureMemory(): Promise<GroupMemory> {
+/** Measures the memory of all processes. */
+export function measureMemory(): Promise<Memory> {
   const now = performance.now();
   if (lastMeasurement === undefined || now - lastMeasurement.at > measurementAgeMsMax) {
-    lastMeasurement = { at: now, memory: runPs() };
+    lastMeasurement = { at: now, memory: programs.measureMemory() };
   }
   return lastMeasurement.memory;
-}
-
-async function runPs(): Promise<GroupMemory> {
-  const ps = new Deno.Command("ps", { args: ["-A", "-o", "pgid=", "-o", "rss="] });
-  try {
-    const table = new TextDecoder().decode((await ps.output()).stdout);
-    const groups = new Map<number, number>();
-    for (const [, group, kib] of table.matchAll(/^ *(\d+) +(\d+)$/gm)) {
-      groups.set(Number(group), (groups.get(Number(group)) ?? 0) + 1024 * Number(kib));
-    }
-    return groups;
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return undefined;
-    throw error;
-  }
 }

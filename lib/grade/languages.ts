@@ -1,10 +1,26 @@
-/** The languages that have a template, and how a student's file in each of them becomes a command. */
+/**
+ * The languages that have a template, and how a student's file in each of them becomes a command.
+ *
+ * The folder of a file may have the student's own modules, or the submissions of a whole class. So another file in it must
+ * never replace a part of the language, as `json.py` or `Map.java` would. Only a submitted folder is the student's own.
+ */
 import { basename, dirname, extname, join, resolve } from "node:path";
-import { Child, type Command } from "./child.ts";
+import { programs } from "../system/processes.ts";
+import { Child, type Command, SetupError } from "./child.ts";
+import {
+  endingsOf,
+  findProgram,
+  languageOf,
+  listFolder,
+  type SourceFiles,
+} from "./find_program.ts";
+import pythonRunner from "./run_python.py" with { type: "text" };
 import goTemplate from "./templates/node.go" with { type: "text" };
 import javaTemplate from "./templates/Node.java" with { type: "text" };
 import javascriptTemplate from "./templates/node.js" with { type: "text" };
 import pythonTemplate from "./templates/node.py" with { type: "text" };
+
+export { SetupError };
 
 /** How long a compiler may take, in milliseconds. */
 const compileMsMax = 120_000;
@@ -15,19 +31,6 @@ const errorLinesMax = 20;
 /** The exit code of a command that does not exist. */
 const notFoundCode = 127;
 
-/** The name of an executable in any other language, in a student's folder. */
-const executableName = "node";
-
-/** A program cannot be started. The message is one sentence. */
-export class SetupError extends Error {
-  override readonly name = "SetupError";
-
-  /** @param details The errors of the compiler. */
-  constructor(message: string, readonly details: readonly string[] = []) {
-    super(message);
-  }
-}
-
 /** The place of a compilation. */
 export interface Workplace {
   /** An empty folder for compiled files. */
@@ -37,17 +40,21 @@ export interface Workplace {
 }
 
 /** A language. */
-export interface Language {
+export interface Language extends SourceFiles {
   readonly name: string;
-  /** The name of the template, and of the program in a student's folder. */
-  readonly file: string;
   readonly template: string;
   /** Compiles the file at an absolute path if necessary, and returns the command line that runs it. */
-  prepare(path: string, workplace: Workplace): Promise<readonly string[]>;
+  prepare(
+    path: string,
+    workplace: Workplace & { readonly ownsFolder: boolean },
+  ): Promise<readonly string[]>;
 }
 
 /** Lets the JVM start quickly, and use little memory. */
 const javaFlags = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Xms16m"];
+
+const javaMain = /\bvoid\s+main\s*\(/;
+const goMain = /^func\s+main\s*\(/m;
 
 /** All languages. */
 export const languages: readonly Language[] = [
@@ -55,10 +62,10 @@ export const languages: readonly Language[] = [
     name: "python",
     file: "node.py",
     template: pythonTemplate,
-    async prepare(path, { signal }) {
-      // The `python3` of a version manager is a script, which takes five times as long to start as Python.
-      const words = ["python3", "-I", "-c", "import sys; print(sys.executable)"];
-      return [(await runTool({ words }, signal)).trim(), path];
+    async prepare(path, { output, signal, ownsFolder }) {
+      const runner = join(output, "run_python.py");
+      await Deno.writeTextFile(runner, pythonRunner);
+      return [await findPython(signal), runner, path, ownsFolder ? "own" : "shared"];
     },
   },
   {
@@ -73,15 +80,26 @@ export const languages: readonly Language[] = [
     name: "java",
     file: "Node.java",
     template: javaTemplate,
-    async prepare(path, { output, signal }) {
+    mainPattern: javaMain,
+    async prepare(path, { output, signal, ownsFolder }) {
       // The copy has the name of its class, and no byte order mark: `javac` insists on both.
       const source = new TextDecoder().decode(await Deno.readFile(path));
       const main = findJavaClass(source) ?? basename(path, ".java");
       const copy = `${main.split(".").at(-1)}.java`;
       await Deno.writeTextFile(join(output, copy), source);
-      const flags = ["-encoding", "UTF-8", "-sourcepath", dirname(path), "-d", "."];
-      const words = ["javac", ...javaFlags.map((flag) => `-J${flag}`), ...flags, copy];
-      await runTool({ words, directory: output }, signal);
+      const compile = (sources: string) => {
+        const flags = ["-encoding", "UTF-8", "-sourcepath", sources, "-d", "."];
+        const words = ["javac", ...javaFlags.map((flag) => `-J${flag}`), ...flags, copy];
+        return runTool({ words, directory: output }, signal);
+      };
+      if (ownsFolder && siblingsOf(path).length > 0) await compile(dirname(path));
+      else {
+        // The other files of the folder count only if the program does not compile without them.
+        await compile(".").catch((error) => {
+          if (!(error instanceof SetupError)) throw error;
+          return compile(dirname(path));
+        });
+      }
       return ["java", ...javaFlags, "-cp", output, main];
     },
   },
@@ -89,9 +107,12 @@ export const languages: readonly Language[] = [
     name: "go",
     file: "node.go",
     template: goTemplate,
+    mainPattern: goMain,
     async prepare(path, { output, signal }) {
-      const executable = join(output, "node");
-      const isModule = await exists(join(dirname(path), "go.mod"));
+      const executable = join(output, `node${programs.ending}`);
+      // A module has one main function. With more, a student has handed in a `go.mod` beside the files of others.
+      const isModule = listFolder(dirname(path)).files.includes("go.mod") &&
+        !siblingsOf(path).some((other) => goMain.test(Deno.readTextFileSync(other)));
       // `go` gives a meaning to names such as `ada_test.go`, so a single file gets a harmless one.
       if (!isModule) await Deno.copyFile(path, join(output, "node.go"));
       const words = ["go", "build", "-o", executable, isModule ? "." : "node.go"];
@@ -125,13 +146,13 @@ export async function prepareProgram(given: string, workplace: Workplace): Promi
 async function prepareFile(given: string, workplace: Workplace): Promise<Command> {
   const { isDirectory, isFile } = await Deno.stat(given);
   if (!isDirectory && !isFile) throw new SetupError("It is neither a file nor a folder.");
-  const path = resolve(isDirectory ? await findProgram(given) : given);
+  const path = resolve(isDirectory ? findProgram(given, languages) : given);
   const directory = dirname(path);
-  const language = languages.find(({ file }) => extname(file) === extname(path).toLowerCase());
-  if (language !== undefined) return { words: await language.prepare(path, workplace), directory };
-  const isExecutable = (((await Deno.stat(path)).mode ?? 0) & 0o111) !== 0;
-  if (isExecutable) return { words: [`./${basename(path)}`], directory };
-  const endings = languages.map(({ file }) => extname(file)).join(", ");
+  const words = await languageOf(path, languages)
+    ?.prepare(path, { ...workplace, ownsFolder: isDirectory });
+  if (words !== undefined) return { words, directory };
+  if (programs.isExecutable(path)) return { words: [`./${basename(path)}`], directory };
+  const endings = endingsOf(languages);
   throw new SetupError(`The file is not executable, and its name ends in none of ${endings}.`);
 }
 
@@ -140,29 +161,31 @@ async function prepareFile(given: string, workplace: Workplace): Promise<Command
  *
  * @throws {SetupError} if it does not.
  */
-export async function prepareCommand(
-  words: readonly string[],
-  signal: AbortSignal,
-): Promise<Command> {
+export async function prepareCommand(words: readonly string[]): Promise<Command> {
   const name = words.find((word) => !word.includes("=")) ?? "";
-  const script = 'path=$(command -v -- "$0") && [ -x "$path" ] && echo found; exit 0';
-  if (await runTool({ words: ["/bin/sh", "-c", script, name] }, signal) !== "") return { words };
+  if (await programs.isInstalled(name)) return { words };
   throw new SetupError(`${name} is not installed, or not executable.`);
 }
 
-async function findProgram(folder: string): Promise<string> {
-  const names = [executableName, ...languages.map(({ file }) => file)];
-  const found: string[] = [];
-  for (const name of names) if (await exists(join(folder, name))) found.push(name);
-  const [first, second] = found;
-  if (first === undefined) throw new SetupError(`The folder has none of ${names.join(", ")}.`);
-  if (second === undefined || first === executableName) return join(folder, first);
-  throw new SetupError(`The folder has both ${first} and ${second}: name one of them.`);
+/** The path of Python itself. The command of a version manager is a script, which takes five times as long to start. */
+async function findPython(signal: AbortSignal): Promise<string> {
+  const installed = await Promise.all(programs.pythons.map((name) => programs.isInstalled(name)));
+  const python = programs.pythons[installed.indexOf(true)];
+  if (python === undefined) throw new SetupError(`${programs.pythons.at(-1)} is not installed.`);
+  const words = [python, "-I", "-X", "utf8", "-c", "import sys; print(sys.executable)"];
+  return (await runTool({ words }, signal)).trim();
+}
+
+/** The paths of the other files with the same ending in the folder of a file. */
+function siblingsOf(path: string): readonly string[] {
+  return listFolder(dirname(path)).files
+    .filter((name) => name !== basename(path) && extname(name) === extname(path).toLowerCase())
+    .map((name) => join(dirname(path), name));
 }
 
 /** The full name of the last top-level class that begins before `main`. Nested classes are indented. */
 function findJavaClass(source: string): string | undefined {
-  const head = source.slice(0, source.search(/\bvoid\s+main\s*\(/));
+  const head = source.slice(0, source.search(javaMain));
   const name = [...head.matchAll(/^(?:public |final )*class\s+(\w+)/gm)].at(-1)?.[1];
   const prefix = /^package\s+([\w.]+)/m.exec(head)?.[1];
   return name === undefined || prefix === undefined ? name : `${prefix}.${name}`;
@@ -195,14 +218,5 @@ async function runTool(command: Command, signal: AbortSignal): Promise<string> {
     clearTimeout(timer);
     signal.removeEventListener("abort", kill);
     await child.close();
-  }
-}
-
-async function exists(path: string): Promise<boolean> {
-  try {
-    return (await Deno.stat(path)).isFile;
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return false;
-    throw error;
   }
 }

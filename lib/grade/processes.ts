@@ -87,8 +87,9 @@ export class Processes implements Program, AsyncDisposable {
   async #checkMemory(): Promise<void> {
     const { memoryBytes } = this.#limits;
     const groups = await measureMemory();
+    if (typeof groups === "string") return;
     for (const process of this.#all) {
-      if ((groups?.get(process.id) ?? 0) <= memoryBytes) continue;
+      if ((groups.get(process.id) ?? 0) <= memoryBytes) continue;
       const limit = formatBytes(memoryBytes, { binary: true });
       process.abort(`was stopped: it used more than ${limit} of memory.`);
     }

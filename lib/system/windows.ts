@@ -11,6 +11,12 @@ const partLengthMax = 255;
 /** The names of devices. They stand for the device in every folder, and with every ending. */
 const devices = /^(con|conin\$|conout\$|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³])(?= *(\.|$))/i;
 
+/** The environment variables without which many programs fail. */
+export const programVariables: readonly string[] = [
+  ...["PATH", "PATHEXT", "SystemRoot", "SystemDrive", "ComSpec", "TEMP", "TMP"],
+  ...["USERPROFILE", "APPDATA", "LOCALAPPDATA"],
+];
+
 /** The rules of Windows. */
 export const windows: System = {
   name: "Windows",

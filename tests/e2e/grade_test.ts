@@ -105,7 +105,7 @@ testOnMachine("a class gets a line for each student, in a table or as JSON", asy
     "program  1  2  holds  first problem",
     "ada      +  +    2/2",
     "bob.js   +  X    1/2  2: The way along NEXT is A → A. It never reaches B.",
-    "cem      -  -    0/2  The folder has none of node, node.py, node.js, Node.java, ",
+    "cem      -  -    0/2  The folder has no executable, and no program in .py, .js, ",
     "dan.sh   X  X    0/2  1: A printed a line that is not JSON: `\\u{1b}[2Jhello`. St",
     "eva.txt  -  -    0/2  The file is not executable, and its name ends in none of .",
     "fay.py   -  -    0/2  It cannot be read: No such file or directory.",
@@ -120,8 +120,60 @@ testOnMachine("a class gets a line for each student, in a table or as JSON", asy
   assertEquals([bob.holds, rule, story[0]], [1, "circle", " 0.00 s  A starts."]);
   assertEquals(fileURLToPath(link), machine.path("ring-lab.html"));
   assertEquals((await decodeFilm(new URL(link).hash.slice(1))).verdict, reason);
-  assertMatch(cem.error, /^The folder has none/);
+  assertMatch(cem.error, /^The folder has no /);
 }, needsProgram("node"));
+
+/** The shortest programs that answer each line, with a part of the standard library, and a file that would hide it. */
+const neighbours = [
+  {
+    tool: "python3",
+    source: "import copy, json, sys\nfor line in sys.stdin: print(json.dumps([]))\n",
+    files: ["ada.py", "json.py", "org.py", "bob/json.py"],
+    names: ["ada.py", "json.py", "bob"],
+  },
+  {
+    tool: "javac",
+    source: `import java.util.*;
+class A { public static void main(String[] a) {
+  for (Scanner s = new Scanner(System.in); s.hasNextLine(); s.nextLine()) System.out.println("[]");
+} }`,
+    files: ["ada.java", "Scanner.java"],
+    names: ["ada.java"],
+  },
+  {
+    tool: "gofmt",
+    source: `package main
+import ("bufio"; "fmt"; "os")
+func main() { for s := bufio.NewScanner(os.Stdin); s.Scan(); { fmt.Println("[]") } }`,
+    files: ["ada.go", "go.mod", "fmt.go"],
+    names: ["ada.go"],
+  },
+];
+
+for (const { tool, source, files, names } of neighbours) {
+  testOnMachine(`a submission named ${files[1]} costs nobody's points`, async (machine) => {
+    await writeFiles(machine, Object.fromEntries(files.map((name) => [name, source])));
+    const { stdout } = await machine.run(["grade", ...names, "--line", "--task", "1"]);
+    assertEquals(stdout.match(/has waited 10 seconds/g)?.length, names.length, stdout);
+  }, needsProgram(tool));
+}
+
+testOnMachine(
+  "a Python program finds its own modules, and crashes in its own file",
+  async (machine) => {
+    await writeFiles(machine, {
+      "ada/main.py": "import queue\nraise ValueError(queue.own)\n",
+      "ada/queue.py": "own = 'ada'\n",
+      "bob.py": "import mine\nraise ValueError(mine.own + __name__)\n",
+      "mine.py": "own = 'bob'\n",
+    });
+    assertStringIncludes((await machine.run(["grade", "ada"])).stdout, "ValueError: ada");
+    const { stdout } = await machine.run(["grade", "bob.py"]);
+    assertStringIncludes(stdout, "ValueError: bob__main__");
+    assert(stdout.includes('bob.py", line 2') && !stdout.includes("run_python"), stdout);
+  },
+  needsProgram("python3"),
+);
 
 testOnMachine("a program gets none of the user's secrets", async (machine) => {
   const script = 'read -r line; echo "secret=$RING_SECRET own=$OWN"';

@@ -4,6 +4,7 @@ import { mirrorUnit } from "../../lib/cli/mirror/mirror_service.ts";
 import { serviceUnit } from "../../lib/cli/server/service_command.ts";
 import { readXml, type XmlElement } from "../../lib/protocol/xml.ts";
 import { expandPattern } from "../../lib/system/patterns.ts";
+import { windowsCandidates } from "../../lib/system/processes.ts";
 import { findUnusable, taskXml } from "../../lib/system/task_scheduler.ts";
 import { linux } from "../../lib/system/unix.ts";
 import { windows, withoutReserved } from "../../lib/system/windows.ts";
@@ -140,4 +141,14 @@ Deno.test("a server on Windows is a service only without a disk", needs("env"), 
   } as const;
   assertStringIncludes(serviceUnit(["--memory"], place), "ring server --memory");
   assertThrows(() => serviceUnit([], place), Error, "could lose confirmed files");
+});
+
+Deno.test("a command on Windows never stands for a file in the student's folder", () => {
+  const folders = { directory: "C:\\ada", path: '.;"C:\\my bin";;' };
+  assertEquals(
+    windowsCandidates("node", folders),
+    [".exe", ".cmd", ".bat"].map((ending) => `C:\\my bin\\node${ending}`),
+  );
+  assertEquals(windowsCandidates("./node.exe", folders), ["C:\\ada\\node.exe"]);
+  assertEquals(windowsCandidates("D:\\py.EXE", folders), ["D:\\py.EXE"]);
 });

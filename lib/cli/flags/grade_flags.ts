@@ -28,8 +28,7 @@ Usage
 
 A program is one server. It reads a line of JSON, and answers with a line. Time, network
 and faults are simulated, so a run that fails can be repeated. A PROGRAM is a file that
-ends in .py, .js, .java or .go, an executable, or a folder with node.py, node.js,
-Node.java, node.go or an executable named node.
+ends in .py, .js, .java or .go, an executable, or a folder with one of these.
 `,
   groups: [{
     title: "For students, with defaults in brackets",

@@ -46,9 +46,8 @@ async function gradeAll(
     Math.min(2 * navigator.hardwareConcurrency + 1, jobsDefaultMax);
   const isClass = submissions.length > 1 || given.has("line") || given.has("json");
   assertMayRun();
-  if ((isClass || given.has("memory")) && await measureMemory() === undefined) {
-    printNote("Memory is not limited, because ps is not installed (package procps)");
-  }
+  const memory = isClass || given.has("memory") ? await measureMemory() : undefined;
+  if (typeof memory === "string") printNote(`Memory is not limited, because ${memory}`);
   const interrupt = () => interruption.abort();
   for (const signal of signals) Deno.addSignalListener(signal, interrupt);
   try {
@@ -118,7 +117,7 @@ async function readSubmissions(
   command: readonly string[],
 ): Promise<readonly [Submission, ...Submission[]]> {
   const usage = (message: string) => new UsageError(message, gradeFlags.command);
-  const paths = given.value("grade")?.texts ?? [];
+  const paths = given.value("grade")?.paths() ?? [];
   const [first, ...others] = paths.map((path) => ({ name: path }));
   if (first === undefined) {
     if (command.length > 0) return [{ name: command.join(" "), command }];

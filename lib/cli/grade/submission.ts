@@ -32,7 +32,7 @@ export async function* gradeSubmission(
   try {
     const prepared = command === undefined
       ? await prepareProgram(name, { output, signal })
-      : await prepareCommand(command, signal);
+      : await prepareCommand(command);
     await using processes = new Processes(prepared, { ...limits, signal });
     for await (const result of grade(processes, options)) {
       signal.throwIfAborted();
