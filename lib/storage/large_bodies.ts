@@ -36,8 +36,11 @@ export const flushBytes = 8 * 1024 * 1024;
 /** The memory for the chunks of all readers, in bytes. So many slow clients get smaller chunks. */
 export const readBytesMax = 32 * 1024 * 1024;
 
-/** How many chunks are kept for the next readers. */
+/** How many chunks are kept for the next readers and writers. */
 const spareChunksMax = 16;
+
+/** New writers gather their bytes in a chunk while fewer than this many files are open. */
+export const gatheringMax = 32;
 
 /** The store that a new body belongs to. */
 export interface CreateOptions {
@@ -55,8 +58,7 @@ export class LargeBodies {
   readonly #temporary: string;
   /** Open readers and writers. */
   readonly #open = new Set<{ close(): void }>();
-  /** The memory of chunks that were lent, and are free again. Each has `chunkBytesMax` bytes. */
-  readonly #spareChunks: Uint8Array[] = [];
+  readonly #spareChunks = new SpareChunks();
   /** For each folder, the sum of the {@linkcode changeMark}s of its files, as far as this process knows. */
   readonly #marks = new Map<string, number>();
 
@@ -124,12 +126,10 @@ export class LargeBodies {
   /** Starts a new body. */
   create({ onArrival, isFull, makeRoom }: CreateOptions): BodyWriter {
     const path = `${this.#temporary}/${randomId()}`;
-    const file = attempt("write a body", () => {
-      // A user may have removed the directory.
-      makeDirectory(this.#temporary);
-      return Deno.openSync(path, { createNew: true, write: true });
-    });
-    const writer = new FileWriter(file, {
+    const open = () => Deno.openSync(path, { createNew: true, write: true });
+    // A user may have removed the directory.
+    const file = attempt("write a body", () => withDirectory(this.#temporary, open));
+    const writer: FileWriter = new FileWriter(file, {
       path,
       isFull,
       makeRoom,
@@ -137,15 +137,17 @@ export class LargeBodies {
         this.#keep(path, sha256);
         onArrival(sha256);
       },
+      spareChunks: this.#open.size < gatheringMax ? this.#spareChunks : undefined,
       onClose: () => this.#open.delete(writer),
-      openWritten: () => this.#openWritten(path),
+      openWritten: () => this.#openWritten(path, writer),
     });
     this.#open.add(writer);
     return writer;
   }
 
-  #openWritten(path: string): WrittenBody {
-    const written = new GrowingFile(Deno.openSync(path), () => this.#open.delete(written));
+  #openWritten(path: string, writer: FileWriter): WrittenBody {
+    const onClose = () => this.#open.delete(written);
+    const written: GrowingFile = new GrowingFile(Deno.openSync(path), { writer, onClose });
     this.#open.add(written);
     return written;
   }
@@ -209,9 +211,8 @@ export class LargeBodies {
    */
   #keep(path: string, sha256: string): void {
     const folder = `${this.#directory}/${sha256.slice(0, 2)}`;
-    makeDirectory(folder);
     // Opened before the rename, because opening fails if too many files are open.
-    using directory = Deno.openSync(folder);
+    using directory = withDirectory(folder, () => Deno.openSync(folder));
     this.#changing(sha256, () => Deno.renameSync(path, this.#pathOf(sha256)));
     directory.syncSync();
   }
@@ -221,15 +222,33 @@ export class LargeBodies {
   }
 }
 
+/** Opens a file, and creates `directory` if that fails without it. The error of a needless `mkdir` costs more than the call. */
+function withDirectory(directory: string, open: () => Deno.FsFile): Deno.FsFile {
+  return ifFound(open) ?? (makeDirectory(directory), open());
+}
+
 function namesIn(directory: string): string[] {
   return [...Deno.readDirSync(directory)].map(({ name }) => name);
+}
+
+/** Memory for chunks of `chunkBytesMax` bytes, which is used again: new memory costs more than the bytes in it. */
+class SpareChunks {
+  readonly #chunks: Uint8Array[] = [];
+
+  take(): Uint8Array {
+    return this.#chunks.pop() ?? new Uint8Array(chunkBytesMax);
+  }
+
+  giveBack(chunk: Uint8Array): void {
+    if (this.#chunks.length < spareChunksMax) this.#chunks.push(chunk);
+  }
 }
 
 interface FileReaderOptions {
   readonly sha256: string;
   /** The size of the next chunk. */
   readonly chunkBytes: () => number;
-  readonly spareChunks: Uint8Array[];
+  readonly spareChunks: SpareChunks;
   readonly onClose: () => void;
 }
 
@@ -255,7 +274,7 @@ class FileReader implements BodyReader {
     for (let left = end - start; left > 0;) {
       const size = Math.min(left, this.#options.chunkBytes());
       const isSpare = isLent && size === chunkBytesMax;
-      const chunk = (isSpare && spareChunks.pop()) || new Uint8Array(size);
+      const chunk = isSpare ? spareChunks.take() : new Uint8Array(size);
       const count = await this.#read(chunk);
       if (count === null) {
         throw new BodyDamagedError(`Cannot read a body: ${left} bytes are missing at its end`);
@@ -268,7 +287,7 @@ class FileReader implements BodyReader {
       }
       yield bytes;
       // A caller that stops early does not get here: its socket may still have the chunk.
-      if (isSpare && spareChunks.length < spareChunksMax) spareChunks.push(chunk);
+      if (isSpare) spareChunks.giveBack(chunk);
     }
   }
 
@@ -314,18 +333,27 @@ interface FileWriterOptions {
   readonly makeRoom: () => boolean;
   /** Renames the complete file to its hash. */
   readonly keep: (sha256: string) => void;
+  /** The memory in which bytes are gathered. Without it, they are written as they come. */
+  readonly spareChunks: SpareChunks | undefined;
   readonly onClose: () => void;
   readonly openWritten: () => WrittenBody;
 }
 
-/** Writes a large body. */
+/**
+ * Writes a large body. It gathers the bytes in a chunk first: each write wakes another thread, which costs more than
+ * writing the 64 KiB that a connection delivers at a time.
+ */
 class FileWriter implements BodyWriter {
   readonly openWritten: () => WrittenBody;
   readonly #file: Deno.FsFile;
   readonly #options: FileWriterOptions;
   readonly #hash = createHash("sha256");
   readonly #flusher: Flusher;
-  #size = 0;
+  /** The gathered bytes, which follow those in the file, and room for more. */
+  #chunk: Uint8Array | undefined;
+  #gatheredBytes = 0;
+  #writtenBytes = 0;
+  #isKept = false;
   #isOpen = true;
 
   constructor(file: Deno.FsFile, options: FileWriterOptions) {
@@ -335,24 +363,43 @@ class FileWriter implements BodyWriter {
     this.#flusher = new Flusher(options.path);
   }
 
-  async write(chunk: Uint8Array): Promise<void> {
-    const written = this.#writeAll(chunk);
-    // Hashes the chunk while the disk is busy.
-    this.#hash.update(chunk);
-    this.#size += chunk.length;
-    await written;
-    this.#flusher.noteGrowth(chunk.length);
+  async write(bytes: Uint8Array): Promise<void> {
+    if (!this.#isOpen || this.#options.isFull()) throw this.#fail(fullError("write a body"));
+    const chunk = this.#chunk ??= this.#options.spareChunks?.take();
+    if (chunk === undefined) return await this.#writeAll(bytes);
+    for (let rest = bytes; rest.length > 0;) {
+      const fitting = rest.subarray(0, chunk.length - this.#gatheredBytes);
+      chunk.set(fitting, this.#gatheredBytes);
+      this.#gatheredBytes += fitting.length;
+      rest = rest.subarray(fitting.length);
+      if (this.#gatheredBytes === chunk.length) await this.#writeAll(chunk);
+    }
+  }
+
+  /** A copy of the bytes from `offset` on, if they are not in the file yet. */
+  gatheredFrom(offset: number): Uint8Array | undefined {
+    if (offset < this.#writtenBytes) return undefined;
+    return this.#chunk?.slice(offset - this.#writtenBytes, this.#gatheredBytes);
   }
 
   /** Closes the writer even if it throws. An `abort` after that does nothing. */
   async commit(): Promise<{ sha256: string; size: number }> {
+    if (this.#chunk !== undefined) {
+      await this.#writeAll(this.#chunk.subarray(0, this.#gatheredBytes));
+      // Only a commit gives the chunk back: after an abort, a write may still use it.
+      this.#options.spareChunks?.giveBack(this.#chunk);
+      this.#chunk = undefined;
+    }
     try {
       await this.#flusher.finish();
       await this.#file.sync();
       const sha256 = this.#hash.digest("hex");
       // If the body exists already, it is replaced by the same bytes.
-      if (sha256 !== emptySha256) await this.#withRoom(() => this.#options.keep(sha256));
-      return { sha256, size: this.#size };
+      if (sha256 !== emptySha256) {
+        await this.#withRoom(() => this.#options.keep(sha256));
+        this.#isKept = true;
+      }
+      return { sha256, size: this.#writtenBytes };
     } catch (error) {
       throw this.#fail(error);
     } finally {
@@ -371,14 +418,24 @@ class FileWriter implements BodyWriter {
     this.#isOpen = false;
     this.#file.close();
     this.#options.onClose();
-    ifFound(() => Deno.removeSync(this.#options.path));
+    if (!this.#isKept) ifFound(() => Deno.removeSync(this.#options.path));
   }
 
-  async #writeAll(chunk: Uint8Array): Promise<void> {
+  /** Appends bytes to the file: all that are gathered, if there are any. */
+  async #writeAll(bytes: Uint8Array): Promise<void> {
+    const written = this.#append(bytes);
+    // Hashes the bytes while the disk is busy.
+    this.#hash.update(bytes);
+    await written;
+    this.#gatheredBytes = 0;
+    this.#writtenBytes += bytes.length;
+    this.#flusher.noteGrowth(bytes.length);
+  }
+
+  async #append(bytes: Uint8Array): Promise<void> {
     try {
-      if (this.#isOpen && this.#options.isFull()) throw fullError("write a body");
-      for (let offset = 0; offset < chunk.length;) {
-        offset += await this.#withRoom(() => this.#file.write(chunk.subarray(offset)));
+      for (let offset = 0; offset < bytes.length;) {
+        offset += await this.#withRoom(() => this.#file.write(bytes.subarray(offset)));
       }
     } catch (error) {
       throw this.#fail(error);
@@ -407,15 +464,19 @@ class FileWriter implements BodyWriter {
 /** Reads a body while it is being written, through a handle of its own. */
 class GrowingFile implements WrittenBody {
   readonly #file: Deno.FsFile;
+  readonly #writer: FileWriter;
   readonly #onClose: () => void;
   #isOpen = true;
 
-  constructor(file: Deno.FsFile, onClose: () => void) {
+  constructor(file: Deno.FsFile, { writer, onClose }: { writer: FileWriter; onClose: () => void }) {
     this.#file = file;
+    this.#writer = writer;
     this.#onClose = onClose;
   }
 
   async read(offset: number): Promise<Uint8Array> {
+    const gathered = this.#writer.gatheredFrom(offset);
+    if (gathered !== undefined) return gathered;
     await this.#file.seek(offset, Deno.SeekMode.Start);
     const chunk = new Uint8Array(chunkBytesMax);
     return chunk.subarray(0, await this.#file.read(chunk) ?? 0);

@@ -1,6 +1,14 @@
+import { Buffer } from "node:buffer";
+import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { chunkBytesMax } from "../../lib/storage/body.ts";
-import { flushBytes, Flusher, LargeBodies, readBytesMax } from "../../lib/storage/large_bodies.ts";
+import { chunkBytesMax, sha256Of } from "../../lib/storage/body.ts";
+import {
+  flushBytes,
+  Flusher,
+  gatheringMax,
+  LargeBodies,
+  readBytesMax,
+} from "../../lib/storage/large_bodies.ts";
 import { needs } from "../permission.ts";
 import { testInDirectory } from "./in_directory.ts";
 
@@ -23,6 +31,26 @@ Deno.test("Flusher ignores a file that was removed", async () => {
   const flusher = new Flusher("/nowhere/at/all");
   flusher.noteGrowth(flushBytes);
   await flusher.finish();
+});
+
+testInDirectory("LargeBodies keeps many uploads apart, gathered or not", async (directory) => {
+  const bodies = new LargeBodies(directory);
+  const options = { onArrival() {}, isFull: () => false, makeRoom: () => false };
+  const upload = async () => {
+    const body = randomBytes(chunkBytesMax + 50_000);
+    const writer = bodies.create(options);
+    for (let at = 0; at < body.length; at += 70_000) {
+      await writer.write(body.subarray(at, at + 70_000));
+    }
+    const { sha256, size } = await writer.commit();
+    assertEquals([sha256, size], [sha256Of(body), body.length]);
+    assert(body.equals(Buffer.concat(await Array.fromAsync(bodies.open(sha256)?.chunks() ?? []))));
+  };
+  await Promise.all(Array.from({ length: gatheringMax + 2 }, upload));
+  bodies.close();
+  // These get the memory that the first have used.
+  await Promise.all([upload(), upload()]);
+  bodies.close();
 });
 
 testInDirectory("LargeBodies reads smaller chunks for many clients", async (directory) => {
