@@ -1,3 +1,5 @@
+import { Buffer } from "node:buffer";
+import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import {
   ByteDuplex,
@@ -97,6 +99,25 @@ Deno.test({
     assertEquals((await request)[0], bytes);
     const answer = Promise.all([readAll(near), writeAll(far, bytes).then(() => far.closeWrite())]);
     assertEquals((await answer)[0], bytes);
+    near.close();
+    far.close();
+  },
+});
+
+Deno.test({
+  name: "a reader may keep its chunks: later reads do not overwrite them",
+  ...needsOpenssl,
+  fn: async () => {
+    await using authority = await Authority.create();
+    const [{ stream: far }, { stream: near }] = await openPair(await authority.credentials("a"));
+    const bytes = randomBytes(3_000_000);
+    const sent = writeAll(near, bytes).then(() => near.closeWrite());
+    const chunks: Uint8Array[] = [];
+    for (let chunk = await far.readChunk(); chunk !== null; chunk = await far.readChunk()) {
+      chunks.push(chunk);
+    }
+    await sent;
+    assert(bytes.equals(Buffer.concat(chunks)));
     near.close();
     far.close();
   },

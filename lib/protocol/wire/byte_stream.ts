@@ -5,12 +5,22 @@ import { Duplex } from "node:stream";
 export interface ByteStream {
   /** Reads some bytes into `buffer`, and returns how many, or `null` at the end. */
   read(buffer: Uint8Array): Promise<number | null>;
+  /** The same as {@linkcode readChunk}, for a stream that can do this without a copy. */
+  readChunk?(buffer: Uint8Array): Promise<Uint8Array | null>;
   /** Writes some of the bytes, at least one, and returns how many. */
   write(bytes: Uint8Array): Promise<number>;
   /** Closes the stream for reading and writing. Pending reads and writes fail. */
   close(): void;
   /** Closes the stream for writing only (half-close): the other side reads the end, and this side can still read. */
   closeWrite?(): Promise<void>;
+}
+
+/**
+ * Reads some bytes, or `null` at the end. They are in `buffer`, or in memory of their own that the caller may keep.
+ */
+export function readChunk(stream: ByteStream, buffer: Uint8Array): Promise<Uint8Array | null> {
+  return stream.readChunk?.(buffer) ??
+    stream.read(buffer).then((count) => count === null ? null : buffer.subarray(0, count));
 }
 
 /** The connection is closed or broken. Data that was not sent or received yet is lost. */
@@ -54,14 +64,19 @@ export class SocketStream implements ByteStream {
   }
 
   async read(buffer: Uint8Array): Promise<number | null> {
+    const bytes = await this.readChunk();
+    if (bytes === null) return null;
+    const count = Math.min(bytes.length, buffer.length);
+    buffer.set(bytes.subarray(0, count));
+    if (count < bytes.length) this.#rest = bytes.subarray(count);
+    return count;
+  }
+
+  async readChunk(): Promise<Uint8Array | null> {
     for (;;) {
       const bytes = this.#rest ?? this.take();
-      if (bytes !== undefined) {
-        const count = Math.min(bytes.length, buffer.length);
-        buffer.set(bytes.subarray(0, count));
-        this.#rest = count < bytes.length ? bytes.subarray(count) : undefined;
-        return count;
-      }
+      this.#rest = undefined;
+      if (bytes !== undefined) return bytes;
       if (this.#ended) return null;
       if (this.#failure !== undefined) throw this.#failure;
       await new Promise<void>((resolve) => {
@@ -102,7 +117,9 @@ export class SocketStream implements ByteStream {
   protected take(): Uint8Array | undefined {
     if (this.#failure !== undefined) return undefined;
     const bytes: Buffer | null = this.#socket.read();
-    return bytes === null || bytes.length === 0 ? undefined : bytes;
+    if (bytes === null || bytes.length === 0) return undefined;
+    // Not a `Buffer`, whose `slice` does not copy.
+    return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   #fail(error: Error): void {
@@ -125,6 +142,8 @@ export class ByteDuplex extends Duplex {
   readonly #stream: ByteStream;
   /** Bytes that were read from the stream before this object was made, until they are read here. */
   #begun: Uint8Array | undefined;
+  /** The memory for all reads, after `reuseBuffer`. */
+  #buffer: Buffer | undefined;
   #isHeld = false;
   /** Whether Node has asked for data while reading was paused by `hold`. */
   #isReadDue = false;
@@ -157,6 +176,11 @@ export class ByteDuplex extends Duplex {
   destroyGently(): void {
     this.#lingers = true;
     this.destroy();
+  }
+
+  /** Reads into the same memory again and again. Only for a consumer that copies the bytes at once, as TLS does. */
+  reuseBuffer(): void {
+    this.#buffer = Buffer.alloc(readBytesMax);
   }
 
   /** Pauses reading until `release` is called. In Deno, `node:tls` ignores backpressure: it reads all the time. */
@@ -209,7 +233,8 @@ export class ByteDuplex extends Duplex {
     const begun = this.#begun;
     this.#begun = undefined;
     if (begun !== undefined) return Buffer.from(begun);
-    const buffer = Buffer.alloc(readBytesMax);
+    // Bytes of the last read may still wait for the consumer.
+    const buffer = (this.readableLength === 0 && this.#buffer) || Buffer.alloc(readBytesMax);
     const count = await this.#stream.read(buffer);
     if (count === null) return null;
     return buffer.subarray(0, count);

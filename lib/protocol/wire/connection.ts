@@ -12,7 +12,7 @@ import { setImmediate } from "node:timers";
 import { assert } from "../../ring/assert.ts";
 export { ConnectionError, StalledError } from "./byte_stream.ts";
 export type { ByteStream } from "./byte_stream.ts";
-import { type ByteStream, ConnectionError, StalledError } from "./byte_stream.ts";
+import { type ByteStream, ConnectionError, readChunk, StalledError } from "./byte_stream.ts";
 import {
   frameBytesMax,
   FrameDecoder,
@@ -148,8 +148,8 @@ export class FrameConnection {
   async *body(): AsyncGenerator<Uint8Array, void, void> {
     let bytes = await this.#nextOfBody();
     while (bytes !== undefined) {
-      // A copy, as the next read overwrites the buffer.
-      yield bytes.slice();
+      // The next read overwrites the buffer.
+      yield bytes.buffer === this.#buffer.buffer ? bytes.slice() : bytes;
       bytes = await this.#nextOfBody();
     }
   }
@@ -289,11 +289,11 @@ export class FrameConnection {
   }
 
   async #read(): Promise<void> {
-    let count: number | null;
+    let bytes: Uint8Array | null;
     this.#isReading = true;
     this.#stallTimer.start();
     try {
-      count = await this.#stream.read(this.#buffer);
+      bytes = await readChunk(this.#stream, this.#buffer);
     } catch (cause) {
       // `close()` also makes the pending read fail. This is no failure of the connection.
       if (!this.#closed) this.#failed("Cannot receive", cause);
@@ -301,10 +301,10 @@ export class FrameConnection {
     } finally {
       this.#isReading = false;
     }
-    if (count !== null) {
+    if (bytes !== null) {
       this.#receivedAt = performance.now();
-      this.#bytesReceived += count;
-      this.#decoder.push(this.#buffer.subarray(0, count));
+      this.#bytesReceived += bytes.length;
+      this.#decoder.push(bytes);
       return;
     }
     this.#ended = true;

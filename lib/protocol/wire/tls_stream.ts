@@ -35,6 +35,7 @@ export class TlsStream extends SocketStream {
   constructor(socket: TLSSocket, below: ByteDuplex) {
     super(socket);
     this.#below = below;
+    below.reuseBuffer();
   }
 
   override async write(bytes: Uint8Array): Promise<number> {

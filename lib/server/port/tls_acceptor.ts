@@ -1,5 +1,10 @@
 /** The TLS acceptor: the server's side of a connection that may be encrypted. */
-import { ByteDuplex, type ByteStream, ConnectionError } from "../../protocol/wire/byte_stream.ts";
+import {
+  ByteDuplex,
+  type ByteStream,
+  ConnectionError,
+  readChunk,
+} from "../../protocol/wire/byte_stream.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { unprovenStatus } from "../../protocol/wire/handshake.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
@@ -81,6 +86,12 @@ export class TlsAcceptor implements ByteStream {
     buffer.set(begun.subarray(0, count));
     this.#begun = count < begun.length ? begun.subarray(count) : undefined;
     return Promise.resolve(count);
+  }
+
+  readChunk(buffer: Uint8Array): Promise<Uint8Array | null> {
+    const begun = this.#begun;
+    this.#begun = undefined;
+    return begun === undefined ? readChunk(this.#stream, buffer) : Promise.resolve(begun);
   }
 
   write(bytes: Uint8Array): Promise<number> {
