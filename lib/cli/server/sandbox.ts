@@ -6,7 +6,9 @@
  * read the other files of the machine. The access cannot be regained.
  */
 import { dirname } from "node:path";
+import { optional } from "../../protocol/field.ts";
 import type { ServerOptions } from "../../server/options.ts";
+import { system } from "../../system/system.ts";
 
 /** The files and folders that stay accessible. */
 export interface AccessibleFiles {
@@ -14,17 +16,11 @@ export interface AccessibleFiles {
   readonly write: readonly string[];
 }
 
-/**
- * The permissions are given for the root directory. Deno cannot revoke a part of an unlimited permission
- * (`lib/build/permissions.ts`).
- */
-const root = "/";
-
 /** Gives up access to all other files. Has no effect if the program was started with other permissions. */
 export function restrictFiles(files: AccessibleFiles): void {
   for (const name of ["read", "write"] as const) {
     for (const path of files[name]) keepAccess(name, path);
-    Deno.permissions.revokeSync({ name, path: root });
+    Deno.permissions.revokeSync({ name, ...optional("path", system.fileRoot) });
   }
 }
 

@@ -8,6 +8,7 @@ import { type Address, isLoopback, parseAddress } from "../../ring/address.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../server/options.ts";
 import { startServer } from "../../server/server.ts";
 import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
+import { assertSystemStores } from "../../storage/data_directory.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { AccessLog } from "../../web/http/access_log.ts";
@@ -61,9 +62,11 @@ export async function runServer(args: readonly string[]): Promise<ExitCode> {
 /** Runs a server until it gets a signal, or fails. */
 async function serve(command: ServeCommand): Promise<ExitCode> {
   assertWebhookAllowed(command);
+  // The store checks this, too, but by then the server has used its invitation, and saved a secret.
+  if (command.data !== "memory") assertSystemStores();
   // On a terminal SIGHUP means that the terminal was closed; otherwise it means to open files again.
   const hasFiles = command.tls !== undefined || command.accessLog !== undefined;
-  const stopsOnHangUp = !hasFiles && Deno.stdout.isTerminal() && Deno.build.os !== "windows";
+  const stopsOnHangUp = !hasFiles && Deno.stdout.isTerminal();
   using signals = new StopSignals(stopsOnHangUp ? ["SIGHUP"] : []);
   await using accessLog = openAccessLog(command.accessLog);
   using reload = stopsOnHangUp ? undefined : new FileReload(command.tls, accessLog);
@@ -247,11 +250,11 @@ class FileReload implements Disposable {
   constructor(files: TlsFiles | undefined, accessLog: AccessLog | undefined) {
     this.#files = files;
     this.#accessLog = accessLog;
-    if (Deno.build.os !== "windows") Deno.addSignalListener("SIGHUP", this.#listener);
+    Deno.addSignalListener("SIGHUP", this.#listener);
   }
 
   [Symbol.dispose](): void {
-    if (Deno.build.os !== "windows") Deno.removeSignalListener("SIGHUP", this.#listener);
+    Deno.removeSignalListener("SIGHUP", this.#listener);
   }
 
   /** Notes that the server has started. */

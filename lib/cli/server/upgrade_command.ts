@@ -16,6 +16,7 @@ import { isInUse, readLock } from "../../storage/data_directory.ts";
 import { copyDatabase, PrivateFolder, restoreDatabase, tryData } from "../../storage/data_trial.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { countText } from "../../sync/words.ts";
+import { system } from "../../system/system.ts";
 import { type ExitCode, exitCode, UsageError } from "../errors.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { upgradeFlags } from "../flags/upgrade_flags.ts";
@@ -51,6 +52,11 @@ export function runUpgrade(args: readonly string[]): Promise<ExitCode> {
 }
 
 async function upgradeOrCheck(given: GivenFlags): Promise<ExitCode> {
+  if (system.whyNoStore !== undefined) {
+    throw new LocalError(
+      `A server on ${system.name} has no data to upgrade: install the new version like the old one`,
+    );
+  }
   const file = given.value("upgrade")?.texts[0];
   const data = given.value("data")?.text;
   if (given.has("check")) {
