@@ -1,6 +1,7 @@
 /** Checks that the README and the pages in docs/ match the product. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
+import { commandGroups } from "../lib/cli/overview.ts";
 import { helpOn } from "../lib/cli/ring_command.ts";
 import { RingClient } from "../lib/client/client.ts";
 import { Credentials } from "../lib/protocol/wire/credentials.ts";
@@ -19,17 +20,7 @@ Deno.test({
   name: "every flag that the manual names exists",
   ...needs("read"),
   async fn() {
-    const commands = [
-      "ring",
-      "server",
-      "client",
-      "mirror",
-      "invite",
-      "key",
-      "lab",
-      "grade",
-      "upgrade",
-    ];
+    const commands = ["ring", ...Object.values(commandGroups).flat()];
     const known = flagsIn((await Promise.all(commands.map(helpOn))).join("\n"));
     for (const page of pages) {
       const text = await Deno.readTextFile(new URL(page, root));

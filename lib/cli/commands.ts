@@ -14,13 +14,13 @@ export interface Command {
   readonly synonyms?: readonly string[];
   /** Its line in the help of `ring`. */
   readonly help: string;
-  /** Runs the command with the arguments that follow its name. Absent if `ring_command.ts` runs it. */
-  readonly run?: (args: readonly string[]) => Promise<ExitCode>;
+  /** Runs the command with the arguments that follow its name. */
+  readonly run: (args: readonly string[]) => Promise<ExitCode>;
   /** Its own help, or the flags from which that is made. */
-  readonly manual?: () => Promise<FlagTable | string>;
+  readonly manual: () => Promise<FlagTable | string>;
 }
 
-/** The commands, in the order of the help. */
+/** The commands. `overview.ts` groups them for the help. */
 export const commands: readonly Command[] = [
   {
     name: "server",
@@ -48,12 +48,12 @@ export const commands: readonly Command[] = [
     synonyms: ["user", "account", "password", "grant"],
     help: "give people and programs access to some folders only",
     run: async (args) => (await import("./client/key_command.ts")).runKey(args),
-    manual: async () => (await import("./client/key_command.ts")).keyHelp,
+    manual: async () => (await import("./client/key_command.ts")).keyFlags,
   },
   {
     name: "private",
     synonyms: ["close", "protect", "hide"],
-    help: "let only people with the secret, or a key, read a folder; or list what is private",
+    help: "let only people with the secret, or a key, read a folder",
     run: async (args) => (await import("./client/private_command.ts")).runPrivate(args),
     manual: async () => (await import("./client/private_command.ts")).privateFlags,
   },
@@ -81,7 +81,7 @@ export const commands: readonly Command[] = [
   {
     name: "move",
     synonyms: ["mv", "rename"],
-    help: "move the files of a folder to another one, for example into a bucket",
+    help: "rename or move a file or a folder/",
     run: async (args) => (await import("./client/move_command.ts")).runMove(args),
     manual: async () => (await import("./client/move_command.ts")).moveFlags,
   },
@@ -99,7 +99,19 @@ export const commands: readonly Command[] = [
     run: async (args) => (await import("./server/upgrade_command.ts")).runUpgrade(args),
     manual: async () => (await import("./flags/upgrade_flags.ts")).upgradeFlags,
   },
-  { name: "secret", help: "print a new secret for a ring, for --secret-file" },
+  {
+    name: "secret",
+    help: "print a new secret for a ring, for --secret-file",
+    run: async (args) => (await import("./server/secret_command.ts")).runSecret(args),
+    manual: async () => (await import("./server/secret_command.ts")).secretFlags,
+  },
+  {
+    name: "completion",
+    synonyms: ["completions", "autocomplete"],
+    help: "let the Tab key complete commands, flags, and the ring's files",
+    run: async (args) => (await import("./completion/completion_command.ts")).runCompletion(args),
+    manual: async () => (await import("./completion/completion_command.ts")).completionFlags,
+  },
   {
     name: "lab",
     help: "break and repair a simulated ring in your browser",
@@ -115,7 +127,7 @@ export const commands: readonly Command[] = [
   },
   {
     name: "client",
-    help: "the commands below as flags: ring client --put index.html",
+    help: "commands as flags: ring client --put index.html",
     run: async (args) => (await import("./client/client_command.ts")).runClient(args),
     manual: async () => (await import("./flags/client_flags.ts")).clientFlags,
   },

@@ -1,46 +1,23 @@
 /** `ring` itself: its help, its version, and the short commands of the client, such as `ring put`. */
 import config from "../../deno.json" with { type: "json" };
-import { Secret } from "../protocol/wire/secret.ts";
 import { commands } from "./commands.ts";
 import { type ExitCode, exitCode, UsageError } from "./errors.ts";
 import { reportFailure } from "./failure.ts";
-import { actionFlags, fileActions, ringActions } from "./flags/client_actions.ts";
+import { actionFlags } from "./flags/client_actions.ts";
 import { shortCommandFlags } from "./flags/client_flags.ts";
-import { helpText, twoColumns } from "./flags/help.ts";
-import { assertNoLongDashes, type Flag, helpFlag, nearestFlag } from "./flags/parse_flags.ts";
+import { helpText } from "./flags/help.ts";
+import {
+  assertNoLongDashes,
+  type Flag,
+  type FlagTable,
+  helpFlag,
+  nearestFlag,
+} from "./flags/parse_flags.ts";
 import { printLine, printText } from "./output.ts";
+import { overview } from "./overview.ts";
 
 /** The version of this program, for example `0.1.0`. */
 export const version: string = config.version;
-
-const ringHelp = `\
-ring: web servers that each have a copy of every file
-
-Usage
-  ring COMMAND --help     explains a command and its flags
-  ring --version          prints the version
-
-Servers, access and buckets
-${twoColumns(commands.map(({ name, help }) => [`ring ${name}`, help]))}
-Files, from any machine
-${actionList(fileActions)}
-The ring, from any machine
-${actionList(ringActions)}
-Try it: start three servers, each in a terminal of its own. Upload a file to one of them,
-and download it from another.
-  ring server
-  ring server --prev-port 4043
-  ring server --prev-port 4043
-  ring put index.html
-  ring get index.html --port 4045
-
-Exit codes
-  0 done   1 failed   2 wrong usage   3 not found   5 no server answered
-`;
-
-function actionList(actions: readonly Flag[]): string {
-  return twoColumns(actions.map(({ name, value = "", help }) => [`ring ${name} ${value}`, help]));
-}
 
 /** Runs `ring` with arguments that do not begin with a command that has a module of its own. */
 export async function runRing(args: readonly string[]): Promise<ExitCode> {
@@ -57,11 +34,8 @@ export async function runRing(args: readonly string[]): Promise<ExitCode> {
       case "version":
         printLine(`ring ${version}`);
         return exitCode.done;
-      case "secret":
-        printLine(Secret.generate());
-        return exitCode.done;
       case "nothing":
-        console.error(ringHelp.trimEnd());
+        console.error(overview.trimEnd());
         return exitCode.usage;
     }
   } catch (error) {
@@ -69,10 +43,15 @@ export async function runRing(args: readonly string[]): Promise<ExitCode> {
   }
 }
 
-/** The help on a command; that of `ring` itself if the command has none. Imports only that command. */
+/** The flags of a command, or the text of its help; `undefined` if there is no such command. Imports only that command. */
+export async function manualOf(command: string): Promise<FlagTable | string | undefined> {
+  return await commands.find(({ name }) => name === command)?.manual() ??
+    shortCommandFlags(command);
+}
+
+/** The help on a command; that of `ring` itself for any other word. */
 export async function helpOn(command: string): Promise<string> {
-  const manual = await commands.find(({ name }) => name === command)?.manual?.() ??
-    shortCommandFlags(command) ?? ringHelp;
+  const manual = await manualOf(command) ?? overview;
   return typeof manual === "string" ? manual : helpText(manual);
 }
 
@@ -87,12 +66,12 @@ const versionWords = ["--version", "-version", "-V", "version"];
  */
 export function parseRingCommand(
   args: readonly string[],
-): "help" | "version" | "secret" | "nothing" {
+): "help" | "version" | "nothing" {
   const [word, extra] = args;
   if (word === undefined) return "nothing";
   if (helpWords.includes(word)) return "help";
-  if (word !== "secret" && !versionWords.includes(word)) throw unknownWord(word);
-  if (extra === undefined) return word === "secret" ? "secret" : "version";
+  if (!versionWords.includes(word)) throw unknownWord(word);
+  if (extra === undefined) return "version";
   if (helpWords.includes(extra)) return "help";
   throw new UsageError(`${word} takes no arguments, and ${JSON.stringify(extra)} is given`);
 }

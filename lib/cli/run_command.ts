@@ -1,7 +1,7 @@
 /** Runs a command that has its own table of flags, such as `ring invite`. */
 import { configureLog } from "../log.ts";
 import { type ExitCode, exitCode } from "./errors.ts";
-import { reportFailure } from "./failure.ts";
+import { asksFor, reportFailure } from "./failure.ts";
 import { helpText } from "./flags/help.ts";
 import { type FlagTable, type GivenFlags, parseFlags } from "./flags/parse_flags.ts";
 import { printText } from "./output.ts";
@@ -21,6 +21,6 @@ export async function runCommand(
     configureLog({ verbose: false, format: "text", quiet: true });
     return await run(given);
   } catch (error) {
-    return reportFailure(error);
+    return reportFailure(error, { json: asksFor(args, "json") });
   }
 }

@@ -1,16 +1,18 @@
 /** `ring backup`: makes a local folder equal to the ring (`lib/sync/backup/backup.ts`). */
 import { makeBackup } from "../../sync/backup/backup.ts";
+import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
+import { printPlanned } from "./dry_run.ts";
 import { Tally } from "./tally.ts";
 
 /** Makes a backup, and prints its last line. */
 export async function backUp(
   context: ClientContext,
-  { folder, keep, yes }: ClientAction & { type: "backup" },
+  { folder, keep, yes, dryRun }: ClientAction & { type: "backup" },
 ): Promise<Outcome> {
   const { secret } = await context.connectOptions();
   if (secret?.user !== undefined) {
@@ -18,6 +20,14 @@ export async function backUp(
       "A backup needs the ring's secret, as a key does not see everything. To download what it " +
         "sees: ring get FOLDER/ -o PATH",
     );
+  }
+  if (dryRun) {
+    const { wanted, deleted } = await planBackup(context, { folder, keep });
+    const planned = printPlanned(context, [
+      ...wanted.map(({ name, size }) => ({ type: "get", name, size } as const)),
+      ...deleted.map((name) => ({ type: "delete", name } as const)),
+    ]);
+    return { exitCode: exitCode.done, json: { command: "backup", folder, ...planned } };
   }
   const tally = new Tally(context);
   const backup = await makeBackup(context, { folder, keep, yes, tally });

@@ -16,6 +16,7 @@ import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { isFolderName } from "../flags/ring_names.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
+import { findExisting, printPlanned } from "./dry_run.ts";
 import { isFolder } from "./get.ts";
 import { expandNames, type RemoteFile } from "./list.ts";
 import { showPlace } from "./place.ts";
@@ -24,11 +25,11 @@ import { Tally } from "./tally.ts";
 /** Deletes files. If one fails, reports it and goes on. Asks before it deletes a folder that cannot be brought back. */
 export async function deleteFiles(
   context: ClientContext,
-  { names, yes }: ClientAction & { type: "delete" },
+  { names, yes, dryRun }: ClientAction & { type: "delete" },
 ): Promise<Outcome> {
   context.beginCommand(`delete ${names.join(" ")}`);
   const [only] = names;
-  if (only !== undefined && names.length === 1 && !isFolderName(only)) {
+  if (only !== undefined && names.length === 1 && !isFolderName(only) && !dryRun) {
     const json = await deleteFile(context, only);
     const outcome = { exitCode: exitCode.done, json: { command: "delete", ...json } };
     return await showPlace(context, { outcome, names, isGone: true });
@@ -51,6 +52,14 @@ export async function deleteFiles(
     // A file that is named twice is deleted once.
     return { files: [...new Map(found.map((file) => [file.name, file])).values()], marked, status };
   });
+  if (dryRun) {
+    const existing = await context.ask((client) => findExisting(client, files, tally));
+    const planned = printPlanned(context, existing.map(({ name }) => ({ type: "delete", name })));
+    return {
+      exitCode: tally.exitCodeFor(existing.length + tally.failures.length),
+      json: { command: "delete", ...planned, files: tally.files },
+    };
+  }
   if (!yes && files.length > 0 && status !== undefined) assertIntended(status, files);
   const deleted = new Set<string>();
   const carryOut = async (steps: readonly Deletion[], options: Omit<SendOptions, "report">) => {
@@ -152,7 +161,7 @@ type NotDone = "deleted" | "synced" | "undone" | "published";
 /** Asks the user whether to delete these files. Without a terminal, refuses it. */
 export function confirmDeletion(files: string, notDone: NotDone): void {
   if (Deno.stdin.isTerminal() && confirm(`Delete ${files}?`)) return;
-  const other = notDone === "synced" ? ", or --keep to delete nothing" : "";
+  const other = notDone === "synced" ? ", or --no-delete to delete nothing" : "";
   throw new LocalError(
     `Nothing was ${notDone}, as this would delete ${files}; add --yes to do it${other}`,
   );

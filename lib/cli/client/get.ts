@@ -28,6 +28,7 @@ import { formatTime } from "../flags/past_time.ts";
 import { isFolderName } from "../flags/ring_names.ts";
 import { writeOutput } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
+import { findExisting, printPlanned } from "./dry_run.ts";
 import { resolveTime } from "./history.ts";
 import { expandNames, type RemoteFile } from "./list.ts";
 import { Tally } from "./tally.ts";
@@ -57,7 +58,7 @@ function basesAt(path: string): Bases {
 
 function getOnce(
   context: ClientContext,
-  { name, output: path, at }: ClientAction & { type: "get" },
+  { name, output: path, at, dryRun }: ClientAction & { type: "get" },
   { bases, options }: { readonly bases: Bases | undefined; readonly options: GetOptions },
 ): Promise<Outcome> {
   return context.ask(async (client) => {
@@ -75,6 +76,12 @@ function getOnce(
       }
       throw error;
     });
+    if (dryRun) {
+      // Ends the download.
+      client.close();
+      const planned = printPlanned(context, [{ type: "get", name, size: answer.size }]);
+      return { exitCode: exitCode.done, json: { command: "get", ...planned } };
+    }
     const output = path === undefined ? undefined : await findOutput(path, name);
     const { size, sha256, contentType, stamp } = answer;
     // Hides the progress bar if the terminal shows the file: they would overwrite each other.
@@ -127,7 +134,7 @@ async function getPast(
 /** Saves several files, or all files in folders. If one fails, reports it and goes on. */
 export async function getFiles(
   context: ClientContext,
-  { names, folder, at }: ClientAction & { type: "getFiles" },
+  { names, folder, at, dryRun }: ClientAction & { type: "getFiles" },
 ): Promise<Outcome> {
   const tally = new Tally(context);
   const places = new Set<string>();
@@ -143,6 +150,18 @@ export async function getFiles(
   });
   const count = found.length + tally.failures.length;
   assertPathsDiffer(found);
+  if (dryRun) {
+    const existing = time === undefined
+      ? await context.ask((client) => findExisting(client, found, tally))
+      : found;
+    const steps = existing.map((
+      { name, path, record },
+    ) => ({ type: "get", name, path: join(folder, path), size: record?.size } as const));
+    return {
+      exitCode: tally.exitCodeFor(count),
+      json: { command: "get", ...printPlanned(context, steps) },
+    };
+  }
   await makeFolder(folder);
   const disk = await findDiskRules(folder);
   const files = separatePaths(found, { disk });

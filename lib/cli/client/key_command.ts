@@ -19,7 +19,6 @@ import { dateText, sizeText } from "../../sync/words.ts";
 import { assertNoKey } from "../credential_files.ts";
 import { type ExitCode, UsageError } from "../errors.ts";
 import { asksFor, reportFailure } from "../failure.ts";
-import { helpText } from "../flags/help.ts";
 import { type Flag, type FlagTable, type GivenFlags, nearestFlag } from "../flags/parse_flags.ts";
 import { readRingFolders } from "../flags/ring_names.ts";
 import { printLine } from "../output.ts";
@@ -31,12 +30,14 @@ const folderFlags: readonly Flag[] = [
     name: "write",
     value: "FOLDER/",
     repeated: true,
+    isInRing: true,
     help: "the key may read and write this folder; / is everything",
   },
   {
     name: "read",
     value: "FOLDER/",
     repeated: true,
+    isInRing: true,
     help: "the key may read this folder; repeat both flags for more folders",
   },
 ];
@@ -52,16 +53,18 @@ interface KeyCommand extends Flag {
   ) => Promise<RingResult>;
 }
 
+const addCommand: KeyCommand = {
+  name: "add",
+  synonyms: ["create", "new", "make"],
+  value: "NAME",
+  help: "make a key, and print its password",
+  usage: "ring key add ada --write photos/ --read docs/",
+  flags: folderFlags,
+  run: addKey,
+};
+
 const keyCommands: readonly KeyCommand[] = [
-  {
-    name: "add",
-    synonyms: ["create", "new", "make"],
-    value: "NAME",
-    help: "make a key, and print its password",
-    usage: "ring key add ada --write photos/ --read docs/",
-    flags: folderFlags,
-    run: addKey,
-  },
+  addCommand,
   {
     name: "list",
     synonyms: ["ls", "show"],
@@ -108,11 +111,11 @@ function tableOf(command: KeyCommand): FlagTable {
   };
 }
 
-/** The flags of each of the commands. The help on the first one is that on all. */
-const keyFlags: readonly FlagTable[] = keyCommands.map(tableOf);
-
-/** The help on `ring key`. */
-export const keyHelp: string = keyFlags[0] === undefined ? "" : helpText(keyFlags[0]);
+/** The flags of `ring key`, and its help: `add` has all of them. */
+export const keyFlags: FlagTable = {
+  ...tableOf(addCommand),
+  subcommands: keyCommands.map(({ name }) => name),
+};
 
 /** Runs `ring key` with the arguments that follow these words; returns the exit code. */
 export async function runKey([word = "", ...args]: readonly string[]): Promise<ExitCode> {

@@ -51,6 +51,7 @@ const loginCommands: readonly LoginCommand[] = [
 /** The flags of `ring login`, and its help. */
 export const loginFlags: FlagTable = {
   command: "ring login",
+  subcommands: loginCommands.map(({ name }) => name),
   introduction: `\
 ring login: print a link that opens the ring's page in your browser, logged in
 

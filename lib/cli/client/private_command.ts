@@ -17,7 +17,7 @@ import { sendAll } from "../../sync/send/send.ts";
 import { factsChangeOf, type Step, stepOfLine } from "../../sync/send/step.ts";
 import { namesText, numberText } from "../../sync/words.ts";
 import type { ExitCode } from "../errors.ts";
-import type { FlagTable } from "../flags/parse_flags.ts";
+import { dryRunFlag, type FlagTable } from "../flags/parse_flags.ts";
 import { isFolderName, readNames } from "../flags/ring_names.ts";
 import type { ClientContext } from "./client_context.ts";
 import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
@@ -30,7 +30,7 @@ import {
   planPrivacy,
 } from "./private_ring.ts";
 
-const flags = [{ title: "Flags, with defaults in brackets", flags: ringFlags }];
+const flags = [{ title: "Flags, with defaults in brackets", flags: [dryRunFlag, ...ringFlags] }];
 
 /** The flags of `ring private`, and its help. */
 export const privateFlags: FlagTable = {
@@ -40,6 +40,7 @@ export const privateFlags: FlagTable = {
     value: "FOLDER/",
     many: true,
     optional: true,
+    isInRing: true,
     help: "the folders or files",
   },
   introduction: `\
@@ -57,7 +58,13 @@ Usage
 /** The flags of `ring public`, and its help. */
 export const publicFlags: FlagTable = {
   command: "ring public",
-  stem: { name: "public", value: "FOLDER/", many: true, help: "the folders or files" },
+  stem: {
+    name: "public",
+    value: "FOLDER/",
+    many: true,
+    isInRing: true,
+    help: "the folders or files",
+  },
   introduction: `\
 ring public: let everybody read a private folder again who can reach a server
 
@@ -77,6 +84,7 @@ export function runPrivate(args: readonly string[]): Promise<ExitCode> {
     const value = given.value("private");
     const names = value === undefined ? [] : readNames(value);
     if (names.length === 0) return await context.ask((client) => listPrivate(client, context));
+    if (given.has("dry-run")) return await printAccess(context, names, "private");
     await setAcl(context, names, "private");
     return { names };
   });
@@ -87,6 +95,7 @@ export function runPublic(args: readonly string[]): Promise<ExitCode> {
   return runAtRing(args, publicFlags, async (context, given) => {
     const value = given.value("public");
     const names = value === undefined ? [] : readNames(value);
+    if (given.has("dry-run")) return await printAccess(context, names, "public-read");
     await setAcl(context, names, "public-read");
     return { names };
   });
@@ -154,6 +163,20 @@ export async function setAcl(
     }
     for (const sentence of describePrivacyChange(client, change)) context.note(sentence);
   });
+}
+
+/** Prints what {@linkcode setAcl} would do. */
+async function printAccess(
+  context: ClientContext,
+  names: readonly string[],
+  acl: Acl,
+): Promise<RingResult> {
+  const { change, openings } = await context.ask((client) => planAccess(client, names, acl));
+  const verb = acl === "private" ? "private" : "public";
+  for (const place of change.places) context.print(`would make ${place || "/"} ${verb}`);
+  const opened = [...new Set(openings.flatMap(({ files }) => files))];
+  for (const name of opened) context.print(`would open ${name}`);
+  return { names, dryRun: true, opened };
 }
 
 /** Plans the steps that set who may read folders and files. */

@@ -9,6 +9,7 @@ import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { confirmDrastic } from "./delete.ts";
+import { printPlanned } from "./dry_run.ts";
 import { showPlace } from "./place.ts";
 
 /** How many digits of a hash are the ID of a preview. */
@@ -17,7 +18,7 @@ const idDigits = 12;
 /** Changes all files of a preview at one moment, if nobody else has changed them since the preview was made. */
 export async function publishPreview(
   context: ClientContext,
-  { id, yes }: ClientAction & { type: "publish" },
+  { id, yes, dryRun }: ClientAction & { type: "publish" },
 ): Promise<Outcome> {
   const short = id.slice(0, idDigits);
   context.beginCommand(`publish ${short}`);
@@ -27,6 +28,15 @@ export async function publishPreview(
   const records = await context.ask((client) => collectFiles(client.list(folder)));
   let gone = new Set(files.filter(({ sha256 }) => sha256 === undefined).map(({ name }) => name));
   const deleted = records.filter(({ name }) => gone.has(name));
+  if (dryRun) {
+    const planned = printPlanned(context, [
+      ...files.filter(({ name }) => !gone.has(name)).map((
+        { name, size },
+      ) => ({ type: "put", name, size } as const)),
+      ...deleted.map(({ name }) => ({ type: "delete", name } as const)),
+    ]);
+    return { exitCode: exitCode.done, json: { command: "publish", id: short, ...planned } };
+  }
   const known = { deleted, ringFiles: records.length, localFiles, status };
   if (!yes) confirmDrastic(known, { source: "the preview", notDone: "published" });
   const passwords = await OldPasswords.read(context, files);

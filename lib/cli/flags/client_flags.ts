@@ -19,6 +19,7 @@ import {
   type FlagTable,
   type GivenFlags,
   helpFlag,
+  jsonFlag,
   parseFlags,
   publicFlag,
 } from "./parse_flags.ts";
@@ -104,11 +105,7 @@ export const connectionFlags: readonly Flag<ClientOptions>[] = withVariables([
 
 /** The flags that choose what a command prints. */
 export const outputFlags: readonly Flag<ClientOptions>[] = [
-  {
-    name: "json",
-    help: "print the result, or the error, as one JSON object on stdout",
-    sets: () => ({ json: true }),
-  },
+  { ...jsonFlag, sets: () => ({ json: true }) },
   { name: "quiet", short: "q", help: "print errors only", sets: () => ({ quiet: true }) },
   {
     name: "verbose",

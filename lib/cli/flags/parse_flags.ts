@@ -23,6 +23,8 @@ export interface Flag<Options extends object = object> {
   readonly short?: string;
   /** Names of this flag in other programs: `host` for `ip`. The error message for such a word suggests this flag. */
   readonly synonyms?: readonly string[];
+  /** An older name, which still works, and is not in the help. */
+  readonly formerly?: string;
   /** The placeholder for its value in the help: `PORT`. A flag without a value is a switch. */
   readonly value?: string;
   /** The value may be left out. */
@@ -33,6 +35,8 @@ export interface Flag<Options extends object = object> {
   readonly repeated?: true;
   /** The value is the name of an existing file, which may contain curly quotes. */
   readonly existing?: true;
+  /** The value is a file or a folder of the ring: shells complete it with their names. */
+  readonly isInRing?: true;
   /** The description in the help. */
   readonly help: string;
   /** The flag is only allowed together with one of these. */
@@ -56,7 +60,9 @@ export interface FlagTable {
   /** The name of the command: `ring client`. */
   readonly command: string;
   /** The flag that the command stands for: `ring get NAME` is `ring client --get NAME`. */
-  readonly stem?: Flag;
+  readonly stem?: Flag | undefined;
+  /** The words that can follow the command, such as `add` for `ring key`. */
+  readonly subcommands?: readonly string[];
   /** A description of the command, with examples. */
   readonly introduction: string;
   readonly groups: readonly FlagGroup[];
@@ -66,6 +72,19 @@ export interface FlagTable {
 
 /** The switch that every command has. */
 export const helpFlag: Flag = { name: "help", short: "h", help: "show this help" };
+
+/** The switch of every command that changes files. */
+export const dryRunFlag: Flag = {
+  name: "dry-run",
+  synonyms: ["n"],
+  help: "only print what would be done",
+};
+
+/** The switch for scripts. */
+export const jsonFlag: Flag = {
+  name: "json",
+  help: "print the result, or the error, as one JSON object on stdout",
+};
 
 /** The script that starts the program also reads this flag, and sets the permissions by it (`lib/build/network.sh`). */
 export const publicFlag: Flag = {
@@ -225,7 +244,9 @@ function normalizeArg(arg: string, { command, flags }: Known): string {
   const match = /^(--?)([a-z][a-z-]*)(=.*)?$/s.exec(arg);
   if (match === null) return arg;
   const [, dashes, name, value = ""] = match;
-  const flag = flags.find((flag) => flag.name === name || (dashes === "-" && flag.short === name));
+  const flag = flags.find((flag) =>
+    flag.name === name || flag.formerly === name || (dashes === "-" && flag.short === name)
+  );
   if (flag === undefined) return arg;
   if (flag.value !== undefined) return `--${flag.name}${value}`;
   if (value !== "") throw new UsageError(`--${flag.name} takes no value`, command);

@@ -125,8 +125,13 @@ export function finishBackup(
   Deno.renameSync(join(folder, incompleteName), finished);
   // After the clock was set back, as at the end of summer time, the new backup does not have the last name.
   const others = listBackups(folder).filter((path) => path !== finished);
-  for (const old of others.toReversed().slice(keep - 1)) removeFolder(old);
+  for (const old of expiredBackups(others, keep)) removeFolder(old);
   return finished;
+}
+
+/** The backups, the oldest first, that have to go so that `keep` are left with a new one. */
+export function expiredBackups(backups: readonly string[], keep: number): readonly string[] {
+  return backups.slice(0, Math.max(0, backups.length - keep + 1));
 }
 
 /** The name of a backup: its local time. */

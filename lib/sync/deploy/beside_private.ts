@@ -60,7 +60,9 @@ function findMeant(
     const from = shellWord(path);
     return {
       folder,
-      command: isFolder ? `ring sync ${from} --to ${to} --keep` : `ring put ${from} --as ${to}`,
+      command: isFolder
+        ? `ring sync ${from} --to ${to} --no-delete`
+        : `ring put ${from} --as ${to}`,
     };
   }
   return undefined;

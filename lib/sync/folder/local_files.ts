@@ -63,7 +63,7 @@ export interface LocalFailure {
 export interface FindOptions {
   /** The name for a single file; if absent, files are named after their paths. */
   readonly name?: string | undefined;
-  /** The beginning of the names of all files in folders. */
+  /** The beginning of the names of all files. */
   readonly prefix?: string | undefined;
   /** Whether files in a folder are named with the name of the folder, unless its path ends in a slash. */
   readonly keepsFolderNames?: boolean | undefined;
@@ -152,7 +152,7 @@ export async function findLocalFiles(
   for (const path of paths) {
     try {
       const folder = keepsFolderNames ? folderNameOf(path) : "";
-      await addPath({ path, name, prefix: prefix + folder }, search);
+      await addPath({ path, name, top: prefix, prefix: prefix + folder }, search);
     } catch (cause) {
       if (cause instanceof ArgumentError) throw cause;
       search.wrong.push({ path, error: localFailure(cause, `put ${quoteText(path)}`) });
@@ -194,9 +194,14 @@ function folderNameOf(path: string): string {
   return /(^|\/)\.{0,2}$/.test(path) ? "" : `${basename(path)}/`;
 }
 
-/** Adds a path from the command line. */
+/** Adds a path from the command line. The name of a file begins with `top`, those of the files in a folder with `prefix`. */
 async function addPath(
-  { path, name: given, prefix }: { path: string; name: string | undefined; prefix: string },
+  { path, name: given, top, prefix }: {
+    path: string;
+    name: string | undefined;
+    top: string;
+    prefix: string;
+  },
   search: Search,
 ): Promise<void> {
   const info = Deno.statSync(path);
@@ -205,7 +210,7 @@ async function addPath(
   if (info.isDirectory) {
     if (given !== undefined) {
       const text = `--as names one file, and ${quoteText(path)} is a folder: use ` +
-        "ring sync FOLDER --to NAME/ --keep";
+        "ring put FOLDER/ --to NAME/";
       throw new ArgumentError(text);
     }
     const folder = path.replace(/(.)\/+$/, "$1");
@@ -218,7 +223,7 @@ async function addPath(
   if (new SecretFiles(search.secrets).has(info)) {
     throw cannotPut(path, "it gives access to the ring");
   }
-  const name = given ?? basename(path);
+  const name = given ?? top + basename(path);
   const invalid = nameError(name);
   if (invalid !== undefined) {
     // The user may have typed `*`, which the shell expands to all names. So such a file is left out without an error.

@@ -2,7 +2,7 @@
  * The place of a mirror: the folder of the ring that it mirrors, and whether that is private.
  *
  * 1. The first start chooses the place: by its flags, or at a terminal by a question.
- * 2. The state remembers it, so later starts need no `--from`. A private mirror stays private, also when it starts
+ * 2. The state remembers it, so later starts need no `--to`. A private mirror stays private, also when it starts
  *    without `--private`.
  * 3. A private mirror makes its folder private before the first file, and checks that before each upload. It sends files
  *    that no site may have, such as passwords, and somebody may have opened the folder, or replaced the ring.
@@ -74,7 +74,7 @@ export function choosePlace(
   const isKept = before !== undefined && (before.prefix !== "" || before.isPrivate);
   const prefix = from ?? (isKept ? before.prefix : isPrivate ? own : "");
   if (prefix === undefined || (isPrivate && prefix === "" && !before?.isPrivate)) {
-    throw new LocalError("A private mirror needs a folder of the ring: add --from NAME/");
+    throw new LocalError("A private mirror needs a folder of the ring: add --to NAME/");
   }
   assertSamePlace(folder, { before, prefix });
   return { prefix, isPrivate };
@@ -131,7 +131,7 @@ export async function preparePlace(
       // The user has mirrored these public files, and now asks to make them private.
       const closesFiles = before?.isPrivate === false && !isNew;
       if (!await keepPrivate(client, prefix, { closesFiles, dryRun })) {
-        const other = before === undefined ? "; or choose another folder with --from NAME/" : "";
+        const other = before === undefined ? "; or choose another folder with --to NAME/" : "";
         throw new LocalError(`${publicText(prefix)}${other}`);
       }
       context.remark(
@@ -170,7 +170,7 @@ export async function keepPrivate(
   } catch (cause) {
     if (!(cause instanceof RingError && cause.kind === "forbidden")) throw cause;
     throw new LocalError(
-      `This key may not make ${prefix} private: name a folder that it may write with --from NAME/`,
+      `This key may not make ${prefix} private: name a folder that it may write with --to NAME/`,
       { cause },
     );
   }

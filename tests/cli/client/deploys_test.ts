@@ -2,7 +2,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ClientContext } from "../../../lib/cli/client/client_context.ts";
 import { deleteFiles } from "../../../lib/cli/client/delete.ts";
-import { moveFolder } from "../../../lib/cli/client/move_command.ts";
+import { moveFiles } from "../../../lib/cli/client/move_command.ts";
 import { restoreFiles } from "../../../lib/cli/client/restore.ts";
 import { RingClient } from "../../../lib/client/client.ts";
 import { ChangedError } from "../../../lib/client/ring_error.ts";
@@ -54,7 +54,7 @@ const commands: readonly {
   },
   {
     name: "move",
-    run: (context) => moveFolder(context, { from: "docs/", to: "old/" }),
+    run: (context) => moveFiles(context, { from: "docs/", to: "old/" }),
     left: ["old/first", "old/later", "old/second"],
   },
   {

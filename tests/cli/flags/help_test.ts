@@ -1,11 +1,13 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { inviteFlags } from "../../../lib/cli/client/invite_command.ts";
+import { commands } from "../../../lib/cli/commands.ts";
 import { UsageError } from "../../../lib/cli/errors.ts";
 import { actionFlags } from "../../../lib/cli/flags/client_actions.ts";
 import { clientFlags, shortCommandFlags } from "../../../lib/cli/flags/client_flags.ts";
 import { helpText } from "../../../lib/cli/flags/help.ts";
 import { flagsOf } from "../../../lib/cli/flags/parse_flags.ts";
 import { serverFlags } from "../../../lib/cli/flags/server_flags.ts";
+import { commandGroups } from "../../../lib/cli/overview.ts";
 import { helpOn, parseRingCommand, version } from "../../../lib/cli/ring_command.ts";
 import { labFlags } from "../../../lib/cli/flags/lab_flags.ts";
 
@@ -41,23 +43,14 @@ for (const table of [serverFlags, clientFlags, inviteFlags, labFlags, ...shortTa
   });
 }
 
-for (
-  const topic of [
-    "ring",
-    "server",
-    "client",
-    "invite",
-    "login",
-    "key",
-    "mount",
-    "unmount",
-    "move",
-    "service",
-    "lab",
-    "grade",
-    ...shortCommands,
-  ]
-) {
+const commandNames = [...commands.map(({ name }) => name), ...shortCommands];
+
+Deno.test("the help of ring has each command in one group, and each has its own help", async () => {
+  assertEquals(Object.values(commandGroups).flat().sort(), commandNames.toSorted());
+  for (const name of commandNames) assert((await helpOn(name)).startsWith(`ring ${name}: `), name);
+});
+
+for (const topic of ["ring", ...commandNames]) {
   Deno.test(`the help on ${topic} fits ${columnsMax} columns, and ends in one line break`, async () => {
     const lines = (await helpOn(topic)).split("\n");
     assertEquals(lines.filter((line) => line.length > columnsMax || line !== line.trimEnd()), []);
@@ -72,7 +65,6 @@ for (
     [["-h"], "help"],
     [["help"], "help"],
     [["help", "server"], "help"],
-    [["secret", "--help"], "help"],
     [["--version"], "version"],
     [["version"], "version"],
   ] as const

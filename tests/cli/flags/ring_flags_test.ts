@@ -6,7 +6,7 @@ import { needs } from "../../permission.ts";
 import { testAsOwner } from "../owner.ts";
 
 /** The commands that have no such flags, or have them as `ring client` does. */
-const others = ["server", "service", "upgrade", "secret", "lab", "grade", "client"];
+const others = ["server", "service", "upgrade", "secret", "lab", "grade", "client", "completion"];
 
 /** The commands, with a part of their JSON object when they run in this order. */
 const lines: readonly (readonly [string, Record<string, unknown>])[] = [

@@ -12,7 +12,7 @@ Deno.test({
     const unit = mirrorUnit(["my files", "--from", "photos/", "--ip", "10.0.0.1"], place);
     assertStringIncludes(
       unit,
-      'ExecStart=/usr/bin/ring mirror "/home/ada/my files" --from photos/ --ip 10.0.0.1\n',
+      'ExecStart=/usr/bin/ring mirror "/home/ada/my files" --to photos/ --ip 10.0.0.1\n',
     );
     assertStringIncludes(
       unit,
@@ -26,6 +26,6 @@ Deno.test({
     const list = mirrorUnit(["a&b"], { ...place, os: "darwin" });
     assertStringIncludes(list, "<string>/home/ada/a&amp;b</string>");
     assertStringIncludes(list, "<string>/home/ada/a&amp;b/.ring/mirror.db</string>");
-    assertThrows(() => mirrorUnit(["a", "--fro", "photos/"], place), UsageError, "--from");
+    assertThrows(() => mirrorUnit(["a", "--privat"], place), UsageError, "--private");
   },
 });

@@ -38,6 +38,10 @@ const uploads = {
     actor.save("file", content);
     return actor.ring("put", "file", "--as", name);
   },
+  cliTo(actor: Actor, { name, content }: Upload) {
+    actor.save(`upload/${leafOf(name)}`, content);
+    return actor.ring("put", `upload/${leafOf(name)}`, "--to", parentOf(name) || "/");
+  },
   http: (actor: Actor, { name, content, what }: Upload) =>
     actor.http({
       ...{ method: "PUT", path: encodePath(name), body: textOf(content) },
@@ -91,7 +95,9 @@ export const put: StepKind<Put> = {
     const { actor, setup, files } = scene;
     const name = step.name.normalize();
     const isS3 = via === "s3" || via === "parts" || via === "form";
-    if (isS3 ? !canUseS3(scene, name) : via === "cli" && !actor.person.login) return undefined;
+    if (isS3 ? !canUseS3(scene, name) : via.startsWith("cli") && !actor.person.login) {
+      return undefined;
+    }
     if (via === "site" && !(setup.hasDomain && isWithin(name, site.folder))) return undefined;
     if (via === "page" && content.startsWith("large")) return undefined;
     const isInTheWay = name.endsWith("sub") ||
@@ -111,7 +117,7 @@ export const put: StepKind<Put> = {
 const misleadingNames = ["restore from tape", "undo my typo", "sync now", "public holiday"];
 
 function rareUploads(dice: Dice): (keyof typeof uploads)[] {
-  return dice.chance(0.5) ? ["parts", "form", "post", "site"] : [];
+  return dice.chance(0.5) ? ["parts", "form", "post", "site", "cliTo"] : [];
 }
 
 /** Adds a file with a link that permits nothing else. */
@@ -213,7 +219,7 @@ export const move: StepKind<Route & ByGuest & { readonly via: "dav" | "page" | "
   weight: 24,
   choose(dice) {
     const route = chooseRoute(dice);
-    const via = dice.oneOf("dav", "page", isFolder(route.place) ? "cli" : "dav");
+    const via = dice.oneOf("dav", "page", "cli");
     return { ...route, via, ...dice.guest() };
   },
   plan({ place, to, via }, scene) {

@@ -61,6 +61,16 @@ const reads = {
     ...["invite", "login"].map((word) => command(() => [word])),
     ...["pass", "logout", "end-login"].map((path) => request("POST", () => `_ring/${path}`)),
   ),
+  dryRuns: all(
+    ...[
+      (name: string) => ["delete", name],
+      (name: string) => ["delete", parentOf(name) || "/"],
+      (name: string) => ["move", name, "moved.txt"],
+      (name: string) => ["public", parentOf(name) || "/"],
+      (name: string) => ["private", name],
+    ].map((words) => command((name) => [...words(name), "--dry-run"])),
+  ),
+  completion: command((name) => ["completion", "--words", "--", "get", parentOf(name)]),
   /** Saves the ring in the home folder. The variables of later commands come first. */
   async join(actor) {
     const { text } = await actor.http({ method: "POST", path: "_ring/invite" });
@@ -90,6 +100,7 @@ const reads = {
 const overHttp = ["http", "page", "s3", "abort"] as const;
 const withCommands = [
   ...["list", "get", "client", "versions", "log", "status", "verify", "settings", "logins", "join"],
+  ...["dryRuns", "completion"],
 ] as const;
 
 interface Reading extends ByGuest {

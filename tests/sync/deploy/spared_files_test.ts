@@ -6,7 +6,7 @@ import {
   assertRejects,
   assertStringIncludes,
 } from "@std/assert";
-import { moveFolder } from "../../../lib/cli/client/move_command.ts";
+import { moveFiles } from "../../../lib/cli/client/move_command.ts";
 import { setAcl } from "../../../lib/cli/client/private_command.ts";
 import { keyFileOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
@@ -110,7 +110,7 @@ const fates: readonly [what: string, left: string[], act: (owner: Owner) => Prom
   [
     "ring move",
     ["new/a.txt"],
-    (owner) => moveFolder(owner.context(), { from: "docs/", to: "new/" }),
+    (owner) => moveFiles(owner.context(), { from: "docs/", to: "new/" }),
   ],
   ["an undo of its deletion", ["docs/a.txt"], async (owner) => {
     await owner.run("delete docs/");

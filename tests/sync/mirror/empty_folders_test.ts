@@ -1,6 +1,6 @@
 /** Mirrors have the same folders, also without files. */
 import { assertEquals, assertRejects } from "@std/assert";
-import { moveFolder } from "../../../lib/cli/client/move_command.ts";
+import { moveFiles } from "../../../lib/cli/client/move_command.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { markerFolder } from "../../../lib/protocol/records/name.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
@@ -178,10 +178,10 @@ testAsOwner("ring move and ring delete take the empty folders along", async (own
   makeFolders(owner, "a/old/empty", "a/old-too", "a/bare", "a/pay/dismissals");
   await owner.mirrorOnce("~/a");
   await owner.mark("pay/");
-  await moveFolder(owner.context(), { from: "old/", to: "new/" });
-  await moveFolder(owner.context(), { from: "bare/", to: "new/bare/" });
+  await moveFiles(owner.context(), { from: "old/", to: "new/" });
+  await moveFiles(owner.context(), { from: "bare/", to: "new/bare/" });
   // The files become private one by one, which the name of a folder cannot.
-  await moveFolder(owner.context(), { from: "pay/", to: "open/" });
+  await moveFiles(owner.context(), { from: "pay/", to: "open/" });
   const others = ["old-too", "pay", "pay/dismissals"];
   assertEquals(await markersOf(owner), ["new/bare", "new/empty", ...others]);
   assertEquals((await owner.run("delete new/")).exitCode, 0);

@@ -96,7 +96,7 @@ testAsOwner("a dry run of a private mirror makes no folder private", async (owne
 testAsOwner("with a key, a private mirror needs a folder of that key", async (owner) => {
   owner.logIn(await owner.addKey({ name: "ada", write: ["ada/"], read: [] }));
   owner.save({ "docs/a.kdbx": "a" });
-  await assertRejects(() => owner.mirror("~/docs --private"), Error, "--from NAME/");
+  await assertRejects(() => owner.mirror("~/docs --private"), Error, "--to NAME/");
   await owner.mirrorOnce("~/docs --private --from ada/docs/");
   await owner.assertFiles({ private: ["ada/docs/a.kdbx"] });
 });
