@@ -270,6 +270,12 @@ class Store {
           : `<CommonPrefixes><Prefix>${encodeURIComponent(name)}</Prefix></CommonPrefixes>`,
       );
     }
+    const [, folder = ""] = /^([^/]+)\//.exec(after.slice(prefix.length)) ?? [];
+    // MinIO counts the neighbours of the folder in which a list continues, and then ends the list too early.
+    const passed = folders === "MinIO" && folder !== "" && delimiter === ""
+      ? [...this.objects.keys()].filter((key) => key.startsWith(prefix + folder) && key <= after)
+      : [];
+    if (passed.length > max) entries.clear();
     const page = [...entries].slice(0, max);
     const isTruncated = page.length < entries.size;
     const next = isTruncated

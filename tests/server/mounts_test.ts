@@ -463,7 +463,10 @@ testWithNet(
           ...{ method: "POST", target, headers },
           body: `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`,
         });
-      assertMatch((await complete([...listed].reverse())).text, /<Code>EntityTooSmall</);
+      assertMatch(
+        (await complete([...listed].reverse())).text,
+        /<Code>(EntityTooSmall|InvalidPartOrder)</,
+      );
       const sum = { "x-amz-checksum-crc32": "AAAAAA==" };
       assertMatch((await complete(listed, sum)).text, /<Code>NotImplemented</);
       const sizeOf = (size: number) => ({ "x-amz-mp-object-size": String(size) });

@@ -40,5 +40,7 @@ export async function findHabits(bucket: Bucket): Promise<StoreHabits> {
   } finally {
     // A key that may not delete leaves the objects behind. The habits are still valid.
     await Promise.allSettled(written.values().map((key) => bucket.delete(key)));
+    // SeaweedFS keeps the empty folder.
+    if (written.size > 0) await Promise.allSettled([bucket.delete(`${start}/`)]);
   }
 }

@@ -10,9 +10,13 @@
  * 2. the neighbours of the folders in which the page ends.
  *
  * {@linkcode listInAnyStore} asks for both. It is also correct for a store that lists in the order of bytes.
+ *
+ * MinIO has the right order. But if a list continues within a folder, it counts the keys of the folder's neighbours for
+ * the page, and then leaves out others. {@linkcode listLevelByLevel} never asks for such a page.
  */
 import type { BucketObject, ListOptions, ListPage } from "../../bucket/bucket.ts";
 import { endOf } from "../../files/folder.ts";
+import type { StoreHabits } from "../../ring/request.ts";
 import { compareName } from "../../storage/store_rules.ts";
 
 /** Reads one page of a store. */
@@ -32,8 +36,25 @@ export type ListedKey = BucketObject | { readonly key: string };
 
 const slashCode = "/".charCodeAt(0);
 
+/** The most keys that a store sends in one page. */
+const pageKeysMax = 1000;
+
+/** Lists keys in the order of their bytes, with as few requests as the habits of the store allow. */
+export async function listKeys(
+  read: ReadPage,
+  { habits, ...asked }: KeyQuery & { readonly habits?: StoreHabits | undefined },
+): Promise<readonly ListedKey[]> {
+  const isWithin = asked.after.startsWith(asked.prefix);
+  if (!isWithin && compareName(asked.after, asked.prefix) > 0) return [];
+  // Garage lists nothing after a key that comes before the prefix.
+  const query = isWithin ? asked : { ...asked, after: "" };
+  if (habits?.listsInOrder !== true) return await listInAnyStore(read, query);
+  const isPlain = habits.hasFlatKeys || query.delimiter === "/";
+  return await (isPlain ? listInOrderedStore : listLevelByLevel)(read, query);
+}
+
 /** Lists the keys of a store that has them in the order of their bytes. */
-export async function listInOrderedStore(
+async function listInOrderedStore(
   read: ReadPage,
   { prefix, after, limit, delimiter }: KeyQuery,
 ): Promise<readonly ListedKey[]> {
@@ -51,14 +72,37 @@ export async function listInOrderedStore(
   return found;
 }
 
+/** Lists the rest of the folder in which a list continues, then the rest of the folder above, and so on. It groups no keys. */
+async function listLevelByLevel(
+  read: ReadPage,
+  { prefix, after, limit }: KeyQuery,
+): Promise<readonly ListedKey[]> {
+  const found: ListedKey[] = [];
+  while (found.length < limit) {
+    const folder = after.slice(0, after.lastIndexOf("/") + 1);
+    const level = folder.startsWith(prefix) ? folder : prefix;
+    const wanted = Math.min(limit - found.length, pageKeysMax);
+    const keys = await listInOrderedStore(read, { prefix: level, after, limit: wanted });
+    found.push(...keys);
+    if (keys.length === wanted) after = keys.at(-1)?.key ?? after;
+    else if (level === prefix) break;
+    else {
+      // The first key that can follow the folder: `0` is the character after the slash.
+      after = `${level.slice(0, -1)}0`;
+      const first = await listInOrderedStore(read, { prefix: after, after: "", limit: 1 });
+      found.push(...first.filter(({ key }) => key === after));
+    }
+  }
+  return found;
+}
+
 /** Lists the keys of a store that may list folder by folder. It groups keys only by slashes. */
-export async function listInAnyStore(
+async function listInAnyStore(
   read: ReadPage,
   { prefix, limit, ...query }: KeyQuery,
 ): Promise<readonly ListedKey[]> {
-  if (!query.after.startsWith(prefix) && compareName(query.after, prefix) > 0) return [];
   const delimiter = query.delimiter === "/" ? "/" : undefined;
-  let after = query.after.startsWith(prefix) ? query.after : "";
+  let { after } = query;
   const found: ListedKey[] = [];
   for (;;) {
     const groupEnd = delimiter === undefined ? -1 : after.indexOf("/", prefix.length);
@@ -146,7 +190,7 @@ async function listNeighbours(
   let code = next.key.charCodeAt(name.length);
   for (; code < slashCode && found.length < query.limit; code++) {
     const prefix = name + String.fromCharCode(code);
-    found.push(...await listInAnyStore(read, { ...query, prefix }));
+    found.push(...await listKeys(read, { ...query, prefix }));
   }
   return found;
 }

@@ -36,7 +36,7 @@ import { BucketBody, type FoundObject } from "./bucket_body.ts";
 import { describe, fieldsOf, listedRecord, recordOf, stampOf } from "./bucket_file.ts";
 import { findHabits } from "./find_habits.ts";
 import type { ServedFolder } from "./folders.ts";
-import { type KeyQuery, listInAnyStore, listInOrderedStore } from "./key_order.ts";
+import { type KeyQuery, listKeys } from "./key_order.ts";
 import { findFolderConflict, isAmbiguous } from "./key_rules.ts";
 import type { UploadSlots } from "./upload_slots.ts";
 import { WriteQueues } from "./write_queues.ts";
@@ -194,8 +194,11 @@ export class MountedFolder implements ServedFolder {
   /** The next objects, and the groups of objects. */
   async #listKeys(query: KeyQuery): Promise<readonly BucketObject[]> {
     if (this.#isRefused(query.prefix.replace(/[^/]*$/, ""))) return [];
-    const list = this.mount.habits?.listsInOrder ? listInOrderedStore : listInAnyStore;
-    const found = await list((options) => this.#ask((bucket) => bucket.list(options)), query);
+    const { habits } = this.mount;
+    const found = await listKeys((options) => this.#ask((bucket) => bucket.list(options)), {
+      ...query,
+      habits,
+    });
     const group = { size: 0, etag: "", modifiedMs: this.#options.since, type: "" };
     return found.map((entry) => "etag" in entry ? entry : { ...entry, ...group });
   }

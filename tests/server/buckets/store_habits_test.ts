@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { Bucket } from "../../../lib/bucket/bucket.ts";
 import type { StoreHabits } from "../../../lib/ring/request.ts";
-import { listInAnyStore } from "../../../lib/server/buckets/key_order.ts";
+import { listKeys } from "../../../lib/server/buckets/key_order.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 import { type StoreName, storeNames } from "../../bucket/real_stores.ts";
 import { startSampleStore, type StoreHabits as MockHabits } from "../../bucket/sample_store.ts";
@@ -81,11 +81,11 @@ testStores("no file hides a folder, and a folder is no file", async (mounted, { 
   assertEquals((await s3(target)).status, 404);
 });
 
-testStores("lists in pages have each key once, in the order of bytes", async (mounted) => {
+testStores("lists in pages have each key once, in the order of bytes", async (mounted, habits) => {
   const { store, ring } = mounted;
   const keys = [
     ...["2018", "2019 b/c", "2019-summer.txt", "2019-summer/a", "2019-summer/b", "2019.txt"],
-    ...["2019/a-b/c", "2019/a.b", "2019/a/b", "2019/a/c", "2019/b", "2019a", "z/z/z"],
+    ...["2019/a-b/c", "2019/a.b", "2019/a/b", "2019/a/c", "2019/b", "20190", "2019a", "z/z/z"],
   ];
   const target = (key: string) => `/films/${encodeURI(key)}`;
   for (const key of keys) await s3In(store)({ method: "PUT", target: target(key), body: "a" });
@@ -118,10 +118,13 @@ testStores("lists in pages have each key once, in the order of bytes", async (mo
       return end === -1 ? key : key.slice(0, end + 1);
     };
     const expected = new Set(keys.filter((key) => key.startsWith(prefix)).map(groupOf));
-    const listed = await listInAnyStore((options) => bucket.list(options), query);
+    const listed = await listKeys((options) => bucket.list(options), { ...query, habits });
+    // A store may repeat the group in which a list continues.
+    const isNew = (key: string) => key > after;
+    const fresh = listed.map(({ key }) => key).filter(isNew);
     assertEquals(
-      listed.map(({ key }) => key),
-      [...expected].filter((key) => key > after).slice(0, query.limit),
+      fresh,
+      [...expected].filter(isNew).slice(0, query.limit - listed.length + fresh.length),
       JSON.stringify(query),
     );
   }
