@@ -34,3 +34,11 @@ testAsOwner("a mirror that is copied to Windows deletes no file that got lost", 
   assertMatch(await owner.mirrorOnce("~/a"), /12:30.txt stays only in the ring/);
   assertEquals(await owner.names(), ["12:30.txt", "plain.txt"]);
 });
+
+testAsOwner("a sync on Windows deletes no file that its folder cannot have", async (owner) => {
+  owner.save({ "a/12:30.txt": "1", "a/old.txt": "2", "a/plain.txt": "3", "b/plain.txt": "3" });
+  await owner.run("sync ~/a --to why?/");
+  using _ = withWindowsNames();
+  assertMatch((await owner.run("sync ~/b --to why?/")).output, /Kept .*: "why\?\/12:30.txt";/);
+  assertEquals(await owner.names(), ["why?/12:30.txt", "why?/plain.txt"]);
+});

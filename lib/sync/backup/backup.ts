@@ -9,6 +9,7 @@
  *
  * Not in a backup: files in buckets, keys, mounts, locks, previews, and older versions.
  */
+import { hash } from "node:crypto";
 import { dirname, join } from "node:path";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -19,6 +20,8 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { diskError } from "../../storage/disk_error.ts";
 import { StoreFullError } from "../../storage/store.ts";
+import { realPath, userFolder } from "../../system/files.ts";
+import { system } from "../../system/system.ts";
 import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
 import { writePrivateList } from "../folder/private_list.ts";
 import { hashFile } from "../folder/read_file.ts";
@@ -111,12 +114,18 @@ async function makeFolder(path: string): Promise<void> {
 
 /** Keeps a second backup out until the returned folder is closed, or the process ends. */
 function lockFolder(path: string): Disposable {
-  // Windows opens no folders.
-  if (Deno.build.os === "windows") return { [Symbol.dispose]() {} };
-  const folder = Deno.openSync(path);
+  const folder = system.locksFolders ? Deno.openSync(path) : openLockFile(path);
   if (folder.tryLockSync(true)) return folder;
   folder.close();
   throw new LocalError(`Another \`ring backup\` is writing to ${quoteText(path)}`);
+}
+
+/** Opens a file in the user's cache that stands for a folder. A file in the backup itself would be uploaded with it. */
+function openLockFile(folder: string): Deno.FsFile {
+  const locks = `${userFolder("cache") ?? "."}/ring/locks`;
+  Deno.mkdirSync(locks, { recursive: true });
+  const name = hash("sha256", realPath(folder).toLowerCase(), "hex");
+  return Deno.openSync(`${locks}/${name}`, { write: true, create: true });
 }
 
 /** A folder that becomes equal to the ring. */

@@ -50,7 +50,7 @@ function findMeant(
 ): { readonly folder: string; readonly command: string } | undefined {
   const local = isFolder ? path : dirname(path);
   // Only the folders that the user has typed count, or else the current folder.
-  const typed = local.split(sep).filter((part) => !["", ".", ".."].includes(part));
+  const typed = local.split("/").filter((part) => !["", ".", ".."].includes(part));
   const parts = resolve(local).normalize().split(sep).slice(-Math.max(typed.length, 1));
   for (const folder of privateFolders) {
     const name = basename(folder).toLowerCase();
