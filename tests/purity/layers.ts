@@ -22,6 +22,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["turn.ts", []],
   ["page", ["protocol"]],
   ["files", ["turn.ts", "bucket", "load", "storage", "protocol", "ring"]],
+  ["photos", ["log.ts", "turn.ts", "files", "storage", "protocol", "ring"]],
   ["sync", ["log.ts", "turn.ts", "system", "client", "files", "storage", "protocol", "ring"]],
   ["load", ["protocol", "ring"]],
   ["web", [
@@ -30,6 +31,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "turn.ts",
     "bucket",
     "page",
+    "photos",
     "load",
     "files",
     "storage",

@@ -53,6 +53,11 @@ export class Key {
   readonly files: readonly string[];
   /** Whether it is the key of a link, which guests have. */
   readonly isLink: boolean;
+  /**
+   * Whether it is a link that leaves out where photos were taken. Only HTTP has to know this: nobody gets the password of
+   * a link, which the ring's port and signatures need.
+   */
+  readonly hidesPlaces: boolean;
   readonly #key: AccessKey;
   readonly #backend: KeyBackend;
 
@@ -74,6 +79,7 @@ export class Key {
     this.files = (key.files ?? []).map((name) => name.normalize())
       .filter((name) => !isOwnFile(name) && !isWithin(this.folders, name));
     this.isLink = key.isLink === true;
+    this.hidesPlaces = key.hidesPlaces === true;
     this.#key = key;
     this.#backend = backend;
   }

@@ -38,6 +38,8 @@ export interface AccessKey {
   readonly met?: Stamp;
   /** For a link: the name as the owner has typed it, if a key cannot have that name. */
   readonly label?: string;
+  /** Whether photos and films are sent without the place where they were taken (`lib/photos/places.ts`). */
+  readonly hidesPlaces?: true;
   /** Random digits, from which the password is derived. */
   readonly nonce: string;
 }
@@ -66,23 +68,22 @@ export function keyFileOf(name: string): string {
   return accessFolder + name;
 }
 
-/**
- * The content of the file. It has the lowest version that knows all its fields, as servers refuse later versions: 2 for
- * `add` and `until`, 3 for `bytes` and `files`, 4 for a link that looks and adds, or that writes and has a limit. Older
- * servers may ignore `isLink`, `met` and `label`.
- */
+/** The content of the file. Older servers may ignore `isLink`, `met` and `label`. */
 export function encodeKey(key: Omit<AccessKey, "name">): string {
   const { write, read, nonce, add, until, bytes, files, isLink = false, met, label } = key;
-  const version =
-    (add !== undefined && read.length > 0) || (bytes !== undefined && write.length > 0)
-      ? 4
-      : (bytes ?? files) !== undefined
-      ? 3
-      : (add ?? until) !== undefined
-      ? 2
-      : 1;
-  const fields = { version, write, read, nonce, add, until, bytes, files, isLink, met, label };
-  return `${JSON.stringify(fields)}\n`;
+  const fields = { write, read, nonce, add, until, bytes, files, isLink, met, label };
+  return `${
+    JSON.stringify({ version: versionOf(key), ...fields, hidesPlaces: key.hidesPlaces })
+  }\n`;
+}
+
+/** The lowest version that knows all rights and limits of a key. Servers refuse keys of later versions. */
+function versionOf(key: Omit<AccessKey, "name">): number {
+  const { write, read, add, until, bytes, files } = key;
+  if (key.hidesPlaces) return 5;
+  if ((add !== undefined && read.length > 0) || (bytes !== undefined && write.length > 0)) return 4;
+  if ((bytes ?? files) !== undefined) return 3;
+  return (add ?? until) !== undefined ? 2 : 1;
 }
 
 /**
@@ -118,7 +119,7 @@ export function decodeKey(
     ...(typeof label === "string" && { label }),
   };
   if (version === 1) return key;
-  const isValid = (version === 2 || version === 3 || version === 4) &&
+  const isValid = [2, 3, 4, 5].some((known) => known === version) &&
     (add === undefined || areFolders(add)) &&
     (files === undefined || areFiles(files)) &&
     [until, bytes].every((number) => number === undefined || Number.isSafeInteger(number));
@@ -129,6 +130,7 @@ export function decodeKey(
       ...(typeof until === "number" && { until }),
       ...(typeof bytes === "number" && { bytes }),
       ...(files !== undefined && { files }),
+      ...(fields.hidesPlaces === true && { hidesPlaces: true }),
     }
     : undefined;
 }

@@ -1,0 +1,206 @@
+/**
+ * Boxes: finds the metadata of MP4, QuickTime, HEIC and AVIF files (`metadata.ts`).
+ *
+ * Such a file is a tree of boxes. Each begins with its length and its type. Films have their tracks in the box `moov`,
+ * and photos have a list of items in `meta`: both point into `mdat`. So no box may move, and one that is not needed gets
+ * the type `free`.
+ *
+ * Sources: ISO/IEC 14496-12 and 23008-12.
+ */
+import { viewOf } from "../protocol/exif.ts";
+import type { BodyRange } from "../storage/store.ts";
+import { lettersOf, type Window } from "./format.ts";
+import { exifPart, type Part, stepsMax } from "./metadata.ts";
+
+/** The file is damaged, or may have metadata that cannot be found. */
+export class UnknownLayout extends Error {
+  override readonly name = "UnknownLayout";
+}
+
+/** A box. The range is that of its content. */
+interface Box extends BodyRange {
+  readonly type: string;
+  /** The position of its length. */
+  readonly at: number;
+}
+
+/** The boxes at the top that are needed as they are. */
+const neededAtTop = ["ftyp", "mdat", "wide", "styp", "sidx", "mfra"];
+
+/** The boxes of a film that contain others, and those among these that have only metadata. */
+const containers = ["moov", "trak", "mdia", "minf", "stbl", "moof", "traf"];
+const metadataBoxes = ["udta", "meta", "uuid", "free", "skip", "XMP_", "smta"];
+
+/** The other boxes that `moov` may have. Cameras in cars add one that points to their positions. */
+const knownInMovie = ["mvhd", "mvex", "iods", "ctab"];
+
+/** The tracks with pictures, sound and time. Action cameras and drones record their way in others. */
+const plainTracks = ["vide", "soun", "tmcd", "pict", "auxv"];
+
+/** The items of a photo that are pictures. */
+const pictureItems = ["hvc1", "av01", "grid", "iden", "iovl", "tmap"];
+
+/** The longest box that is read into memory, in bytes, and how deep boxes may be nested. */
+const boxBytesMax = 1024 * 1024;
+const depthMax = 8;
+
+/** The seconds from 1904, when the time of films begins, to 1970. */
+const epochSeconds = 2_082_844_800;
+
+const free = new TextEncoder().encode("free");
+
+/**
+ * The metadata of a film or a photo, in no order.
+ *
+ * @throws {UnknownLayout}
+ */
+export async function* partsOfBoxes(file: Window): AsyncGenerator<Part> {
+  const tree = new Tree(file);
+  let end = 0;
+  try {
+    for await (const box of tree.boxesIn({ start: 0, end: file.size })) {
+      end = box.end;
+      if (containers.includes(box.type)) yield* partsOfMovie(tree, { box, depth: 0 });
+      else if (box.type === "meta" && await hasItems(tree, box)) yield* partsOfItems(tree, box);
+      else if (!neededAtTop.includes(box.type)) yield* freed(box);
+    }
+  } catch (error) {
+    // `DataView` throws this if a box is shorter than its content says.
+    throw error instanceof RangeError ? new UnknownLayout() : error;
+  }
+  yield { start: end, end: file.size };
+}
+
+/** Reads the boxes of one file, up to a limit. */
+class Tree {
+  #stepsLeft = stepsMax;
+  /** The kind of the track that is being read. */
+  track = "";
+
+  constructor(readonly file: Window) {}
+
+  /** The boxes in a range, up to the first bytes that are no box. */
+  async *boxesIn({ start, end }: BodyRange): AsyncGenerator<Box> {
+    for (let at = start; at + 8 <= end;) {
+      this.count(1);
+      const head = await this.file.read(at, 16);
+      const [short, type] = [viewOf(head).getUint32(0), lettersOf(head.subarray(4, 8))];
+      const length = short === 1 ? Number(viewOf(head).getBigUint64(8)) : short || end - at;
+      const content = at + (short === 1 ? 16 : 8);
+      if (at + length < content || content > end) return;
+      yield { type, at, start: content, end: Math.min(at + length, end) };
+      at += length;
+    }
+  }
+
+  count(steps: number): void {
+    if ((this.#stepsLeft -= steps) < 0) throw new UnknownLayout();
+  }
+
+  contentOf({ start, end }: BodyRange): Promise<Uint8Array> {
+    if (end - start > boxBytesMax) throw new UnknownLayout();
+    return this.file.read(start, end - start);
+  }
+}
+
+function freed({ at, start, end }: Box): Part[] {
+  return [{ start: at + 4, end: at + 8, filler: free }, { start, end }];
+}
+
+async function* partsOfMovie(
+  tree: Tree,
+  { box: parent, depth }: { readonly box: Box; readonly depth: number },
+): AsyncGenerator<Part> {
+  if (depth > depthMax) throw new UnknownLayout();
+  if (parent.type === "trak") tree.track = "";
+  let end = parent.start;
+  for await (const box of tree.boxesIn(parent)) {
+    const { type } = box;
+    end = box.end;
+    if (containers.includes(type)) yield* partsOfMovie(tree, { box, depth: depth + 1 });
+    else if (metadataBoxes.includes(type)) yield* freed(box);
+    else if (type === "mvhd") yield* dateOfMovie(await tree.contentOf(box));
+    else if (type === "hdlr" && parent.type === "mdia") {
+      tree.track = lettersOf((await tree.contentOf(box)).subarray(8, 12));
+    } else if (type === "stsd" && !plainTracks.includes(tree.track)) {
+      // An iPhone has further tracks, for faces and for how it was held, and names their contents here.
+      const names = new TextDecoder("latin1").decode(await tree.contentOf(box));
+      if (!names.startsWith("mebx", 12) || /location|gps/i.test(names)) throw new UnknownLayout();
+    } else if (parent.type === "moov" && !knownInMovie.includes(type)) throw new UnknownLayout();
+  }
+  if (end < parent.end) yield { start: end, end: parent.end };
+}
+
+function dateOfMovie(header: Uint8Array): Part[] {
+  const view = viewOf(header);
+  const seconds = header[0] === 1 ? Number(view.getBigUint64(4)) : view.getUint32(4);
+  const date = new Date((seconds - epochSeconds) * 1000);
+  return date.getTime() > 0 ? [{ start: 0, end: 0, taken: date.toISOString() }] : [];
+}
+
+/** Whether a box `meta` is that of a photo. Its first box, `hdlr`, says so. */
+async function hasItems({ file }: Tree, { start }: Box): Promise<boolean> {
+  return lettersOf(await file.read(start + 20, 4)) === "pict";
+}
+
+/** The items of a photo that are no pictures. */
+async function* partsOfItems(tree: Tree, meta: Box): AsyncGenerator<Part> {
+  const boxes = await Array.fromAsync(tree.boxesIn({ ...meta, start: meta.start + 4 }));
+  const [list, locations, data] = ["iinf", "iloc", "idat"]
+    .map((wanted) => boxes.find(({ type }) => type === wanted));
+  if (list === undefined || locations === undefined) throw new UnknownLayout();
+  yield* boxes.filter(({ type }) => [...metadataBoxes, "xml "].includes(type)).flatMap(freed);
+  const types = await readItemTypes(tree, list);
+  for (const { id, method, extents } of readLocations(tree, await tree.contentOf(locations))) {
+    const type = types.get(id) ?? "";
+    if (pictureItems.includes(type)) continue;
+    // Positions count from the start of the file, or from that of the box `idat`.
+    const base = [0, data?.start][method];
+    if (base === undefined || type === "jpeg") throw new UnknownLayout();
+    for (const { offset, length } of extents) {
+      const [start, end] = [base + offset, base + offset + length];
+      if (length === 0 || end > tree.file.size) throw new UnknownLayout();
+      // Exif begins with the distance to its TIFF file.
+      const isExif = type === "Exif" && extents.length === 1;
+      const distance = isExif ? viewOf(await tree.file.read(start, 4)).getUint32(0) : Infinity;
+      yield distance <= 6 ? exifPart({ start: start + 4 + distance, end }) : { start, end };
+    }
+  }
+}
+
+/** The types of the items, by their numbers. */
+async function readItemTypes(tree: Tree, list: Box): Promise<ReadonlyMap<number, string>> {
+  const [version] = await tree.file.read(list.start, 1);
+  const types = new Map<number, string>();
+  for await (const box of tree.boxesIn({ ...list, start: list.start + (version === 0 ? 6 : 8) })) {
+    const entry = await tree.contentOf(box);
+    const [view, [version = 0]] = [viewOf(entry), entry];
+    if (version < 2) throw new UnknownLayout();
+    const [id, at] = version === 2 ? [view.getUint16(4), 8] : [view.getUint32(4), 10];
+    types.set(id, lettersOf(entry.subarray(at, at + 4)));
+  }
+  return types;
+}
+
+/** Reads the box `iloc`. It says how many bytes its numbers have. */
+function* readLocations(tree: Tree, content: Uint8Array) {
+  const view = viewOf(content);
+  let at = 0;
+  const next = (bytes: number) => {
+    let value = 0;
+    for (const end = at + bytes; at < end; at++) value = 256 * value + view.getUint8(at);
+    return value;
+  };
+  const [version, , first, second] = [next(1), next(3), next(1), next(1)];
+  const idBytes = version < 2 ? 2 : 4;
+  for (let left = next(idBytes); left > 0; left--) {
+    const [id, method] = [next(idBytes), version > 0 ? next(2) & 15 : 0];
+    const [, base, count] = [next(2), next(second >> 4), next(2)];
+    tree.count(1 + count);
+    const extents = Array.from({ length: count }, () => {
+      next(version > 0 ? second & 15 : 0);
+      return { offset: base + next(first >> 4), length: next(first & 15) };
+    });
+    yield { id, method, extents };
+  }
+}

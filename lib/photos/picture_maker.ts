@@ -1,0 +1,138 @@
+/**
+ * Makes small pictures, one at a time, in a worker (`picture_worker.ts`).
+ *
+ * The worker starts for the first picture, and ends when it is idle, which frees all its memory. It gets only a part of the
+ * memory that the server has left. A photo that needs more, or takes too long, gets no picture, and the next photo gets a
+ * new worker.
+ */
+import process from "node:process";
+import { wasmUrl, workerUrl } from "#picture_program";
+import { StatusError } from "../files/backend.ts";
+import { logger } from "../log.ts";
+import type { BodyReader, PictureSize } from "../storage/store.ts";
+import { formatOf, readRange, signatureBytes } from "./format.ts";
+import type { Drawing } from "./picture_worker.ts";
+
+/** How many pictures may wait. */
+export const waitingMax = 256;
+
+/** How long one picture may take, and how long an idle worker stays, in milliseconds. */
+const drawMsMax = 60_000;
+const idleMs = 15_000;
+
+const mebibyte = 1024 * 1024;
+
+/** The memory that a worker needs besides that for a photo, and the least and the most for a photo, in bytes. */
+const workerBytes = 80 * mebibyte;
+const photoBytes = { min: 32 * mebibyte, max: 512 * mebibyte };
+
+/** The memory of a server that is not allowed to ask for it, in bytes. */
+const assumedBytes = 256 * mebibyte;
+
+const none = new Uint8Array();
+const log = logger("web");
+
+/** Calls its argument with the open photo. */
+type WithPhoto = (read: (photo: BodyReader) => Promise<Uint8Array>) => Promise<Uint8Array>;
+
+/** Makes the small pictures of one server. */
+export class PictureMaker {
+  /** Starts each picture that waits. */
+  readonly #waiting: (() => Promise<void>)[] = [];
+  #working: Promise<void> | undefined;
+  /** The running worker, and the memory that it may use for a photo. */
+  #running: { readonly worker: Worker; readonly bytesMax: number } | undefined;
+  /** Ends the picture that the worker is drawing. */
+  #fail: ((error: Error) => void) | undefined;
+  #idle: ReturnType<typeof setTimeout> | undefined;
+  #isClosed = false;
+
+  /**
+   * Returns the picture of a photo; an empty one if none can be made.
+   *
+   * @throws {StatusError} If the server is too busy.
+   */
+  make(size: PictureSize, withPhoto: WithPhoto): Promise<Uint8Array> {
+    if (this.#waiting.length >= waitingMax) return Promise.reject(busy());
+    return new Promise((resolve, reject) => {
+      const start = async () => {
+        if (this.#isClosed) return reject(busy());
+        await withPhoto((photo) => this.#draw(photo, size)).then(resolve, reject);
+      };
+      // Somebody waits for a photo on the screen, while most tiles are scrolled past.
+      if (size === "screen") this.#waiting.unshift(start);
+      else this.#waiting.push(start);
+      this.#working ??= this.#work();
+    });
+  }
+
+  /** Refuses all pictures that wait. Resolves when no photo is open any more. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#fail?.(busy());
+    await this.#working;
+    this.#endWorker();
+  }
+
+  async #work(): Promise<void> {
+    clearTimeout(this.#idle);
+    for (let start = this.#waiting.shift(); start; start = this.#waiting.shift()) await start();
+    this.#working = undefined;
+    if (this.#running !== undefined) this.#idle = setTimeout(() => this.#endWorker(), idleMs);
+  }
+
+  async #draw(photo: BodyReader, size: PictureSize): Promise<Uint8Array> {
+    const format = formatOf(await readRange(photo, { start: 0, end: signatureBytes }));
+    if (format === undefined || format === "film" || format === "other") return none;
+    const bytesMax = this.#running?.bytesMax ?? findRoom();
+    if (bytesMax < photoBytes.min) throw busy();
+    // The file is in memory twice: here, and in the memory of WebAssembly.
+    if (photo.size > bytesMax / 3) return none;
+    const bytes = await readRange(photo, { start: 0, end: photo.size });
+    if (this.#isClosed) throw busy();
+    this.#running ??= { worker: new Worker(workerUrl, { type: "module" }), bytesMax };
+    const drawing = { bytes, format, size, wasm: wasmUrl.href, bytesMax: bytesMax - photo.size };
+    let picture: Uint8Array = none;
+    try {
+      return picture = await this.#send(this.#running.worker, drawing);
+    } finally {
+      // After a failure, the library may be in any state.
+      if (picture.length === 0) this.#endWorker();
+    }
+  }
+
+  #send(worker: Worker, drawing: Drawing): Promise<Uint8Array> {
+    const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
+    const timer = setTimeout(() => resolve(none), drawMsMax);
+    this.#fail = reject;
+    worker.onmessage = ({ data }: MessageEvent<Uint8Array>) => resolve(data);
+    worker.onerror = (event) => {
+      // Otherwise the error would end the server.
+      event.preventDefault();
+      log.warn(`Cannot make a small picture: ${event.message}`);
+      resolve(none);
+    };
+    worker.postMessage(drawing, [drawing.bytes.buffer]);
+    return promise.finally(() => clearTimeout(timer));
+  }
+
+  #endWorker(): void {
+    clearTimeout(this.#idle);
+    this.#running?.worker.terminate();
+    this.#running = undefined;
+  }
+}
+
+function busy(): StatusError {
+  return new StatusError(503, "This server cannot make a small picture just now; try again");
+}
+
+/** The memory that a new worker may use for a photo, in bytes: most of what the server has left. */
+function findRoom(): number {
+  const mayAsk = Deno.permissions.querySync({ name: "sys", kind: "systemMemoryInfo" });
+  const total = mayAsk.state === "granted"
+    ? Math.min(process.constrainedMemory() || Infinity, Deno.systemMemoryInfo().total)
+    : assumedBytes;
+  const left = total - Deno.memoryUsage().rss - workerBytes;
+  return Math.min(0.6 * left, photoBytes.max);
+}

@@ -1,0 +1,64 @@
+/**
+ * Small pictures of photos, in two sizes: for a tile, and for a screen.
+ *
+ * A server makes a picture when somebody first asks for it, and keeps it beside its photo (`lib/storage/picture_files.ts`).
+ * Browsers do not make them: photos also come from mirrors, the first who looks may be a guest, and a guest could send
+ * any picture. Three promises follow from this:
+ *
+ * 1. A picture is found only through the record of its photo, after the same check as a GET (`lib/web/photos.ts`).
+ * 2. It is found by the content of the photo, so a new content has a new picture.
+ * 3. It is no file of the ring, so no other server, backup, mirror, site or list has it.
+ *
+ * `picture_maker.ts` keeps the work away from the server's thread, and bounds its time and memory.
+ */
+import type { ClientFile } from "../files/backend.ts";
+import { ByteCache } from "../files/byte_cache.ts";
+import type { Backend } from "../files/server_backend.ts";
+import type { PictureSize, PictureStore } from "../storage/store.ts";
+import { contentKeyOf, withContent } from "./open_file.ts";
+import { PictureMaker } from "./picture_maker.ts";
+
+/** The memory for pictures that are not stored on the disk, such as those of photos in a bucket, in bytes. */
+const memoryBytesMax = 8 * 1024 * 1024;
+
+/** The small pictures of one server. */
+export class Pictures {
+  readonly #backend: Backend;
+  readonly #disk: PictureStore | undefined;
+  readonly #maker = new PictureMaker();
+  /** A file of which no picture can be made has an empty one here, so that it is not tried again. */
+  readonly #memory = new ByteCache<Uint8Array>(memoryBytesMax);
+  readonly #making = new Map<string, Promise<Uint8Array>>();
+
+  constructor(backend: Backend, disk: PictureStore | undefined) {
+    this.#backend = backend;
+    this.#disk = disk;
+  }
+
+  /**
+   * The picture of a file, as JPEG or WebP; `undefined` if none can be made.
+   *
+   * @throws {StatusError} If the server is too busy, or cannot read the file now.
+   */
+  async of(file: ClientFile, size: PictureSize): Promise<Uint8Array | undefined> {
+    const key = `${size} ${contentKeyOf(file)}`;
+    const stored = file.sha256 === undefined ? undefined : this.#disk?.get(file.sha256, size);
+    const make = () => this.#make(file, { size, key }).finally(() => this.#making.delete(key));
+    const picture = stored ?? this.#memory.get(key) ??
+      await this.#making.getOrInsertComputed(key, make);
+    return picture.length === 0 ? undefined : picture;
+  }
+
+  /** Ends the work. Resolves when the files are not used any more. */
+  close(): Promise<void> {
+    return this.#maker.close();
+  }
+
+  async #make(file: ClientFile, { size, key }: { size: PictureSize; key: string }) {
+    const picture = await this.#maker.make(size, (read) => withContent(this.#backend, file, read));
+    const isStored = picture.length > 0 && file.sha256 !== undefined &&
+      this.#disk?.put(file.sha256, { size, picture });
+    if (!isStored) this.#memory.set(key, picture, picture.length);
+    return picture;
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Places: sends a photo or a film without the place where it was taken, for links that leave it out.
+ *
+ * The metadata are overwritten while the file is read. So the file keeps its size and its pixels, and lists and ranges stay
+ * right. A file whose place cannot be found for certain is refused. Documents and archives are sent as they are.
+ */
+import type { Problem } from "../files/problem.ts";
+import { withoutPlace } from "../protocol/exif.ts";
+import type { BodyRange, BodyReader, ChunkOptions } from "../storage/store.ts";
+import { partsOfBoxes, UnknownLayout } from "./boxes.ts";
+import { type Format, formatOf, readRange, signatureBytes, Window, windowBytes } from "./format.ts";
+import { type Part, partsOfJpeg, partsOfPng, partsOfWebp } from "./metadata.ts";
+
+/** The refusal of a file whose place cannot be left out. */
+export const keepsPlace: Problem = {
+  status: 403,
+  detail: "This link leaves out where photos were taken, and cannot do that for this file. " +
+    "Ask the person who has sent the link for it",
+};
+
+/** Finds the metadata of each format. */
+export const partFinders: Partial<Record<Format, (file: Window) => AsyncIterable<Part>>> = {
+  ...{ jpeg: partsOfJpeg, png: partsOfPng, webp: partsOfWebp },
+  ...{ heic: partsOfBoxes, avif: partsOfBoxes, film: partsOfBoxes },
+};
+
+/** Types and names of files that may have a place, although their format is unknown. Drawings have none. */
+const mediaType = /^(?:video\/|image\/(?!svg|bmp|x-ms-bmp|x-icon|vnd\.microsoft\.icon))/;
+const mediaName = /\.(?:xmp|gpx|kml|kmz|m2?ts|raw|crw|x3f|mrw|jxl|psd)$/i;
+
+/** The most bytes of Exif in a file that are kept. Further Exif is replaced by zeros. */
+const keptBytesMax = 2 * 1024 * 1024;
+
+/**
+ * Returns a reader that leaves out the place, and closes `body` when it is closed. Returns `body` itself if the file is no
+ * photo and no film, and `undefined` if it has to be refused.
+ */
+export async function hidePlace(
+  body: BodyReader,
+  { name, contentType }: { readonly name: string; readonly contentType: string },
+): Promise<BodyReader | undefined> {
+  const format = formatOf(await readRange(body, { start: 0, end: signatureBytes }));
+  if (format === undefined) {
+    const isMedia = mediaType.test(contentType) || mediaName.test(name);
+    return isMedia && body.size > 0 ? undefined : body;
+  }
+  if (format === "gif") return await hasXmp(new Window(body)) ? undefined : body;
+  const findParts = partFinders[format];
+  if (findParts === undefined) return undefined;
+  const find = () => findReplaced(new Window(body), findParts);
+  // The other formats are never refused, and have to be read to their end: that waits until the content is needed.
+  if (findParts !== partsOfBoxes) return new PatchedBody(body, find);
+  try {
+    const parts = await find();
+    return new PatchedBody(body, () => Promise.resolve(parts));
+  } catch (error) {
+    if (error instanceof UnknownLayout) return undefined;
+    throw error;
+  }
+}
+
+/** Whether a GIF file has XMP, the only standard way in which it can name a place. */
+async function hasXmp(file: Window): Promise<boolean> {
+  const [name, decoder] = ["XMP DataXMP", new TextDecoder("latin1")];
+  for (let at = 0; at < file.size; at += windowBytes - name.length) {
+    if (decoder.decode(await file.read(at, windowBytes)).includes(name)) return true;
+  }
+  return false;
+}
+
+async function findReplaced(
+  file: Window,
+  findParts: (file: Window) => AsyncIterable<Part>,
+): Promise<readonly Part[]> {
+  const parts: Part[] = [];
+  let keptBytes = 0;
+  for await (const part of findParts(file)) {
+    const length = part.end - part.start;
+    const isKept = part.isExif && (keptBytes += length) <= keptBytesMax;
+    if (isKept) parts.push({ ...part, filler: withoutPlace(await file.read(part.start, length)) });
+    else if (length > 0) parts.push(part);
+  }
+  return parts;
+}
+
+/** A body in which some parts are replaced. */
+class PatchedBody implements BodyReader {
+  readonly size: number;
+  readonly #body: BodyReader;
+  readonly #findParts: () => Promise<readonly Part[]>;
+  #parts: readonly Part[] | undefined;
+
+  constructor(body: BodyReader, findParts: () => Promise<readonly Part[]>) {
+    this.size = body.size;
+    this.#body = body;
+    this.#findParts = findParts;
+  }
+
+  async *chunks(range?: BodyRange, options?: ChunkOptions): AsyncGenerator<Uint8Array> {
+    const parts = this.#parts ??= await this.#findParts();
+    let at = range?.start ?? 0;
+    for await (const chunk of this.#body.chunks(range, options)) {
+      const inside = parts.filter(({ start, end }) => start < at + chunk.length && end > at);
+      const patched = inside.length === 0 ? chunk : new Uint8Array(chunk);
+      for (const { start, end, filler } of inside) {
+        const [from, to] = [Math.max(start, at), Math.min(end, at + chunk.length)];
+        if (filler === undefined) patched.fill(0, from - at, to - at);
+        else patched.set(filler.subarray(from - start, to - start), from - at);
+      }
+      at += chunk.length;
+      yield patched;
+    }
+  }
+
+  close(): void {
+    this.#body.close();
+  }
+}

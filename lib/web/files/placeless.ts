@@ -1,0 +1,25 @@
+/** Files as a link gets them that leaves out where photos were taken (`lib/photos/places.ts`). */
+import type { Problem } from "../../files/problem.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { hidePlace, keepsPlace } from "../../photos/places.ts";
+import type { RepresentedFile } from "./representation.ts";
+
+/** The file without its place, with an open reader; `undefined` if its body is lost on this server. */
+export async function withoutPlace(
+  backend: Backend,
+  file: RepresentedFile,
+): Promise<RepresentedFile | Problem | undefined> {
+  const { record, stored } = file;
+  const body = file.reader ?? backend.openBody(record.sha256);
+  if (body === undefined) return undefined;
+  using opened = new DisposableStack();
+  if (body !== file.reader) opened.defer(() => body.close());
+  const reader = await hidePlace(body, record);
+  if (reader === body) return file;
+  if (reader === undefined) return keepsPlace;
+  opened.move();
+  const etag = stored.etag.replace(/"$/, '-placeless"');
+  const fields = { "ETag": etag, "Repr-Digest": undefined, "Cache-Control": "private, no-cache" };
+  const headers = { ...stored.headers, ...fields };
+  return { record, reader, stored: { ...stored, etag, headers, isCompressible: false } };
+}
