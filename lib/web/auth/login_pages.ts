@@ -18,13 +18,17 @@ export const visitorPage: Content = page(
   { folder: "_ring/" },
 );
 
-/** The page for a link to shared files that does not work. */
-export const endedPage: Content = page(
-  "This link has expired",
-  `<h1>This link has expired</h1>
-<p>Ask the person who has sent it for a new one.</p>
+/** The page for a link to shared files that does not work. `folder` is the reference to `/_ring/`. */
+export function endedPage(folder = ""): Content {
+  return page(
+    "This link has ended",
+    `<h1>This link has ended</h1>
+<p>It has expired, or was taken back. Ask the person who has sent it for a new one.</p>
+<p>Are these your own files? <a href="${folder}login">Log in</a>.</p>
 `,
-);
+    { folder },
+  );
+}
 
 /** The page for a browser that has a session. */
 export const sessionPage: Content = page(
@@ -43,6 +47,7 @@ export function formPage(error = ""): Content {
     "Log in to the ring",
     `<form method="post" action="login">
 <h1>Log in to the ring</h1>
+<p>Has somebody sent you a link? Open it again: you need nothing else.</p>
 <p><label for="secret">The ring's secret, or the password of a key</label></p>
 <p><input type="text" autocomplete="username" value="ring" hidden>
 <input id="secret" name="secret" type="password" autocomplete="current-password" required autofocus></p>

@@ -125,9 +125,9 @@ Deno.test({
     await owner.page.getByLabel("End the share with Tom").press("Enter");
     await owner.waitForText("dialog[open] [role=status]", "The share with Tom has ended.");
     // The open page leaves by itself.
-    await reader.waitForText("h1", "This link has expired");
+    await reader.waitForText("h1", "This link has ended");
     await reader.page.goto(link);
-    await reader.waitForText("h1", "This link has expired");
+    await reader.waitForText("h1", "This link has ended");
     await reader.page.goto(`${origin}/_ring/#/files/trip/`);
     await reader.waitForText("#files-empty", "If this folder is private, log in");
   },
