@@ -22,6 +22,11 @@ export interface ServerOptions {
    * The address at which other members connect, `host` or `host:port`, if it is not the one where the server listens.
    */
   readonly advertise?: string;
+  /**
+   * Whether the server only connects out, as from behind a router. It needs a secret then. If absent, the server finds
+   * this out when it joins, and remembers it until it gets `advertise`.
+   */
+  readonly isHidden?: boolean;
   /** A server of the ring to join: the new server comes after it on the circle. */
   readonly previous?: Address;
   /** Returns the data directory for the port on which the server listens. If absent, the data are in memory. */
@@ -67,6 +72,8 @@ export interface ServerOptions {
   /** Called at the start, and whenever the circle changes. `members` begins with this server. */
   readonly onCircle?: (members: readonly Member[]) => void;
   readonly onListening?: (address: Address) => void;
+  /** Called after `onListening` if the server is hidden. */
+  readonly onHidden?: () => void;
   /** Called with the URL of the web front, such as `https://host:port/`. */
   readonly onWeb?: (url: string) => void;
   /** Called with the URL of the ring's page, if that has a port of its own. */

@@ -97,6 +97,8 @@ const readListedMembers = listOf(
   objectOf(memberFields, {
     web: readWeb,
     full: readTrue,
+    callsBack: readTrue,
+    relay: readAddress,
     name: textThat(isServerName, serverNameRule),
   }),
   membersMax,
@@ -556,6 +558,8 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
       mirrors: readTrue,
       packs: readTrue,
       pieces: readTrue,
+      lines: readTrue,
+      outerPage: readUrl,
       deployed: emptyOr(readStamp),
       mounts: readMounts,
       mirrorDigest: readDigest,

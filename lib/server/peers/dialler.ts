@@ -6,13 +6,17 @@ import { FrameConnection } from "../../protocol/wire/connection.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import type { Party } from "../../protocol/wire/handshake.ts";
 import { decodeAnswer, encodeRequest } from "../../protocol/wire/messages.ts";
-import { greetInTime, open } from "../../protocol/wire/opening.ts";
 import type { StallOptions } from "../../protocol/wire/stall.ts";
-import { type Address, parseAddress } from "../../ring/address.ts";
+import { connectDirectly, type WayOptions } from "../../protocol/wire/ways.ts";
+import type { Address } from "../../ring/address.ts";
 import type { ClientAnswer, ClientRequest } from "../../ring/request.ts";
+import type { Routes } from "../hidden/routes.ts";
 
 /** How long it may take to connect, the handshake included, in milliseconds. */
 const dialTimeoutMs = 2000;
+
+/** The same if one of the two servers is hidden: a relay takes three times as many round trips. */
+const routeTimeoutMs = 4000;
 
 /** Dependencies and settings of {@linkcode Dialler}. */
 export interface DiallerOptions {
@@ -20,6 +24,8 @@ export interface DiallerOptions {
   readonly party?: Party;
   /** The certificate to encrypt with now, if the ring has an authority. */
   readonly credentials?: () => Credentials | undefined;
+  /** The ways to and from hidden servers. If absent, all connections are direct. */
+  readonly routes?: Routes | undefined;
 }
 
 /** Opens the connections of one server. */
@@ -32,24 +38,26 @@ export class Dialler {
 
   /**
    * Connects to a server. `stall` sets after how long without progress the connection is closed.
-   * @throws {Deno.errors.ConnectionRefused} when the host is up and no server listens there.
+   * @throws {Deno.errors.ConnectionRefused} when the host is up and no server listens there; never if one of the two is hidden.
    * @throws {HandshakeError} when one of the two servers cannot prove to the other that it belongs to the ring.
    * @throws {Error} of another kind when the server cannot be reached in time.
    */
-  async dial(address: Address, stall: StallOptions): Promise<FrameConnection> {
-    const parsed = parseAddress(address);
-    if (parsed === undefined) {
-      throw new Error(`Cannot connect to ${address}: this is not a valid address`);
-    }
+  async dial(
+    address: Address,
+    { signal: cancel, ...stall }: StallOptions & { readonly signal?: AbortSignal },
+  ): Promise<FrameConnection> {
+    const { party, credentials } = this.#options;
+    const routes = this.#options.routes?.concerns(address) ? this.#options.routes : undefined;
     const timeout = new AbortController();
-    const timer = setTimeout(() => timeout.abort(), dialTimeoutMs);
+    const timer = setTimeout(() => timeout.abort(), routes ? routeTimeoutMs : dialTimeoutMs);
     try {
-      const { party, credentials } = this.#options;
-      const { signal } = timeout;
-      const opened = await open({ ...parsed, party, credentials: credentials?.(), signal });
-      const connection = new FrameConnection(opened.stream, stall);
-      await greetInTime(connection, opened.party, signal);
-      return connection;
+      const options: WayOptions = {
+        ...{ party, credentials: credentials?.() },
+        signal: cancel === undefined ? timeout.signal : AbortSignal.any([timeout.signal, cancel]),
+        frame: (stream) => new FrameConnection(stream, stall),
+      };
+      const connecting = routes?.connect(address, options) ?? connectDirectly(address, options);
+      return (await connecting).connection;
     } finally {
       clearTimeout(timer);
     }

@@ -8,6 +8,7 @@
 import type { Admission } from "../../load/admission.ts";
 import { logger } from "../../log.ts";
 import { FrameConnection } from "../../protocol/wire/connection.ts";
+import type { Ticket } from "../../protocol/wire/line_messages.ts";
 import { encodeAnswer } from "../../protocol/wire/messages.ts";
 import { stallMs } from "../../protocol/wire/stall.ts";
 import { formatAddress, parseAddress, portDefault } from "../../ring/address.ts";
@@ -89,7 +90,7 @@ export class RingPort {
   async #acceptAll(): Promise<void> {
     while (true) {
       try {
-        this.#accept(await this.#options.listener.accept());
+        this.accept(await this.#options.listener.accept());
       } catch (error) {
         if (error instanceof Deno.errors.BadResource || error instanceof Deno.errors.Interrupted) {
           return;
@@ -103,7 +104,8 @@ export class RingPort {
     }
   }
 
-  #accept(conn: Deno.TcpConn): void {
+  /** Serves a connection: one that the port has accepted, or that a hidden server has opened because it was called. */
+  accept(conn: Deno.TcpConn): void {
     const { admission, session: common } = this.#options;
     const { hostname: host, port } = conn.remoteAddr;
     const tls = this.#options.tls();
@@ -119,7 +121,9 @@ export class RingPort {
     conn.setNoDelay(true);
     const offerHttp = (begun: Uint8Array) =>
       this.#options.offerHttp?.({ stream: conn, begun, remote: conn.remoteAddr }) ?? false;
-    const tlsAcceptor = tls && new TlsAcceptor(conn, { ...tls, offerHttp });
+    const offerTicket = (ticket: Ticket, rest: Uint8Array) =>
+      common.switchboard?.redeem(ticket, { conn, rest }) ?? false;
+    const tlsAcceptor = tls && new TlsAcceptor(conn, { ...tls, offerHttp, offerTicket });
     const connection = new FrameConnection(tlsAcceptor ?? conn, {
       stallMs,
       onStall: () => common.refusals.note("silence"),

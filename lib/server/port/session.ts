@@ -33,6 +33,7 @@ import {
   welcome,
 } from "../../protocol/wire/handshake.ts";
 import { tellSecret } from "../../protocol/wire/invitation.ts";
+import { decodeLineRequest, type LineRequest } from "../../protocol/wire/line_messages.ts";
 import {
   decodeIncoming,
   encodeAnswer,
@@ -64,6 +65,9 @@ import { PageBodies } from "../bodies/page_bodies.ts";
 import type { Scrub } from "../bodies/scrub.ts";
 import { storeRefusal } from "../buckets/folders.ts";
 import type { Driver } from "../driver.ts";
+import { refuseOlderNewcomer } from "../hidden/older_servers.ts";
+import type { Switchboard } from "../hidden/switchboard.ts";
+import type { Dialler } from "../peers/dialler.ts";
 import { describeMessage, post } from "../peers/peers.ts";
 import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
 import { accessWith, type ClientAccess } from "./client_access.ts";
@@ -106,6 +110,9 @@ export interface SessionOptions {
   readonly transfers: BodyTransfers;
   readonly backend: ServerBackend;
   readonly scrub: Scrub;
+  /** Absent if the ring has no secret. */
+  readonly switchboard: Switchboard | undefined;
+  readonly dialler: Dialler;
   /** Called when a client asks the server to leave the ring. */
   readonly leave: () => void;
 }
@@ -235,12 +242,26 @@ export class Session {
       received = await connection.receive()
     ) {
       if (received.value.type === "HELLO") throw unexpectedHello();
+      const request = decodeLineRequest(received.value);
+      if (request !== undefined) return await this.#passToSwitchboard(request, received);
       const message = decodeIncoming(received.value, received.size);
       this.#isMute = false;
       const from = "from" in message ? message.from : undefined;
       log.debug(() => `received ${describeMessage(message)} from ${this.#addressOf(from)}`);
       await this.#handleMessage(message, received);
     }
+  }
+
+  /** Gives the connection to the switchboard, if the other side has proven the ring's secret. */
+  async #passToSwitchboard(request: LineRequest, { size }: Received): Promise<void> {
+    const { switchboard, connection } = this.#options;
+    if (switchboard === undefined || this.#access.key !== undefined) {
+      throw new ProtocolError(unprovenStatus, `${request.type} needs the ring's secret`);
+    }
+    if (size !== undefined) throw new ProtocolError(400, `${request.type} has no body`);
+    this.#isMute = false;
+    await this.#answers.flush();
+    await switchboard.serve(request, { connection, host: this.#client });
   }
 
   get #pieces(): PieceRequests {
@@ -343,6 +364,10 @@ export class Session {
         if (received.size === undefined) return this.#passToCore(message);
         const body = await this.#receiving(() => connection.readBody(packBytesMax));
         return this.#passToCore(verified(withBody(message, body)));
+      }
+      case "INSERT": {
+        const refusal = await refuseOlderNewcomer(message, this.#options);
+        return refusal === undefined ? this.#passToCore(message) : post(connection, refusal);
       }
       case "COMPARE":
         this.#pageBodies.noteCompare(message);

@@ -7,6 +7,7 @@ import {
 } from "../../protocol/wire/byte_stream.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { unprovenStatus } from "../../protocol/wire/handshake.ts";
+import { beginsTicket, readTicketFrom, type Ticket } from "../../protocol/wire/line_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { acceptTls, beginsTls, needsAuthority } from "../../protocol/wire/tls_stream.ts";
 
@@ -20,6 +21,8 @@ export interface TlsOptions {
   readonly isOptional: boolean;
   /** Offers a connection that begins with HTTP to the web front. Returns whether that has taken it over. */
   readonly offerHttp?: (begun: Uint8Array) => boolean;
+  /** The same for a connection that begins with a ticket, and the switchboard. `rest` was read with the ticket. */
+  readonly offerTicket?: (ticket: Ticket, rest: Uint8Array) => boolean;
 }
 
 /** A stream that is encrypted once `enter` has been called. Before that it can only carry an error. */
@@ -49,14 +52,19 @@ export class TlsAcceptor implements ByteStream {
    * @throws {ProtocolError} 401, which the caller sends to the other side, if that does not use TLS, or has no
    * certificate of the authority.
    * @throws {HandshakeError} if TLS fails.
-   * @throws {ConnectionError} when the connection ends, or the web front takes it over.
+   * @throws {ConnectionError} when the connection ends, or the web front or the switchboard takes it over.
    */
   async enter(): Promise<void> {
     const begun = await this.#begin();
-    const { credentials, isOptional, offerHttp } = this.#options;
+    const { credentials, isOptional, offerHttp, offerTicket } = this.#options;
     if (beginsHttp(begun) && offerHttp?.(begun)) {
       this.#close = () => {};
       throw new ConnectionError("the connection is for the ring's page");
+    }
+    if (beginsTicket(begun)) {
+      const { ticket, rest } = await readTicketFrom(this.#stream, begun);
+      if (offerTicket?.(ticket, rest)) this.#close = () => {};
+      throw new ConnectionError("the connection has begun with a ticket");
     }
     if (!beginsTls(begun)) {
       if (!isOptional) throw new ProtocolError(unprovenStatus, needsAuthority);

@@ -1,0 +1,43 @@
+/** Keeps hidden servers and servers of older versions out of one ring: the older ones cannot connect to them. */
+import { logger } from "../../log.ts";
+import { type Address, isHidden } from "../../ring/address.ts";
+import type { Insert, Refuse } from "../../ring/message.ts";
+import type { Store } from "../../storage/store.ts";
+import type { Driver } from "../driver.ts";
+import type { Dialler } from "../peers/dialler.ts";
+
+/** How long to wait for a status, in milliseconds. */
+const answerMsMax = 3000;
+
+const log = logger("server");
+
+/** The message about a server of an older version. */
+export function olderServerText(address: Address): string {
+  return `${address} runs an older version of ring, which cannot connect to servers behind a router: update it`;
+}
+
+/** Whether the server at an address is of an older version; `false` if it does not answer. */
+export async function isOlder(address: Address, dialler: Pick<Dialler, "ask">): Promise<boolean> {
+  try {
+    const answer = await dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax });
+    return answer?.type === "STATUS" && !answer.lines;
+  } catch (error) {
+    log.debug(() => `Cannot ask ${address} for its version: ${String(error)}`);
+    return false;
+  }
+}
+
+/** The answer to a newcomer of an older version, if the ring has hidden servers; otherwise `undefined`. */
+export async function refuseOlderNewcomer(
+  { from, address }: Insert,
+  { driver, store, dialler }: { driver: Driver; store: Store; dialler: Dialler },
+): Promise<Refuse | undefined> {
+  const { members } = driver.node;
+  const hasHidden = members.some((member) =>
+    isHidden(member.address) && member.status !== "forgotten"
+  );
+  const isInDoubt = hasHidden && !isHidden(address) && !members.some(({ id }) => id === from);
+  if (!isInDoubt || !await isOlder(address, dialler)) return undefined;
+  const error = `Cannot join, as ${olderServerText(address)}`;
+  return { type: "REFUSE", from: store.id, to: from, intended: "", status: 403, error };
+}
