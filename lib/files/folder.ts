@@ -17,6 +17,8 @@ export interface Folder {
   readonly fileBytesMax?: number;
   /** Whether a list with a delimiter has one record for each group of names. */
   readonly groupsNames?: boolean;
+  /** The size of all files with a prefix, if that is known without a list. */
+  countBytes?(prefix: string): number | undefined;
   /** Prepares a copy within the folder: the bucket itself copies the file when the PUT request follows. */
   prepareCopy?(source: Pick<FileRecord, "name" | "size">): ReceivedBody;
 }

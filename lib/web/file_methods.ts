@@ -90,6 +90,12 @@ export class FileMethods {
     if (isAppendOnly && request.method === "POST" && hasBlob(files, name)) {
       return { status: 200 };
     }
+    // The write checks the limit again. This check can save a guest from sending the file.
+    const limit = this.#authorization.keyOf(request)?.limit;
+    if (limit !== undefined) {
+      const growth = Number(request.headers["content-length"]) - (files.look(name)?.size ?? 0);
+      if (growth > 0) await this.#handlers.room.check(limit, growth);
+    }
     const reply = await putFile(files, request, {
       ...{ name, fileBytesMax },
       lockProblem: () => dav?.locks.refusalOf(request, target),

@@ -4,13 +4,14 @@ import { keyFiles } from "../files/access/key_files.ts";
 import { withMembers } from "../files/access/visible_files.ts";
 import { statusForMonitors } from "../files/access/totals.ts";
 import type { Backend } from "../files/server_backend.ts";
+import { Room } from "../files/uploads/room.ts";
 import { Admission } from "../load/admission.ts";
 import type { Authorization } from "./auth/authorization.ts";
 import { Dav } from "./dav/dav.ts";
 import type { EmptiedFolders } from "./dav/resources.ts";
 import type { Reads } from "./files/reads.ts";
 import { Control, type ControlOptions } from "./status/control.ts";
-import { listenersMax } from "./status/event_stream.ts";
+import { guestListenersMax, listenersMax } from "./status/event_stream.ts";
 import type { WebOptions } from "./web_options.ts";
 
 /** The handlers for all clients that may use the same files. */
@@ -29,12 +30,15 @@ export class HandlersByKey {
   readonly countingControl: Control;
   /** The same for the metrics. */
   readonly metricsControl: Control;
+  /** Keeps the folders of links within their limits. */
+  readonly room: Room;
   readonly #backend: Backend;
   readonly #options: WebOptions;
   readonly #authorization: Authorization;
   readonly #reads: Reads;
   // Limits that hold for all clients together, whatever keys they have.
   readonly #listeners: Admission;
+  readonly #guestListeners: Admission;
   readonly #emptied: EmptiedFolders = new Map();
   /** For clients without a key. */
   readonly #handlers: Handlers;
@@ -51,6 +55,8 @@ export class HandlersByKey {
     this.#reads = reads;
     const { listenersPerAddressMax: perAddressMax } = options;
     this.#listeners = new Admission({ connectionsMax: listenersMax, perAddressMax });
+    this.#guestListeners = new Admission({ connectionsMax: guestListenersMax, perAddressMax });
+    this.room = new Room(backend);
     this.#handlers = this.#makeHandlers();
     const { passwords, rules } = reads;
     const { openFiles } = passwords;
@@ -68,11 +74,13 @@ export class HandlersByKey {
 
   #makeHandlers(key?: Key): Handlers {
     const options = {
-      ...{ ...this.#options, listeners: this.#listeners },
+      ...{ ...this.#options, listeners: key?.isLink ? this.#guestListeners : this.#listeners },
       ...{ authorization: this.#authorization, key },
       ...key && { secret: key.secret, takesInvitations: false },
     };
-    const files = key === undefined ? this.#backend : keyFiles(this.#backend, key);
+    const files = key === undefined
+      ? this.#backend
+      : this.room.limited(keyFiles(this.#backend, key), key);
     const dav = options.dav === false ? undefined : new Dav(files, this.#reads, this.#emptied);
     return {
       ...{ files, dav },

@@ -4,7 +4,6 @@ import type { SiteRules } from "../files/access/site_rules.ts";
 import { andThen, type Problem } from "../files/problem.ts";
 import type { Backend, StandIn } from "../files/server_backend.ts";
 import { handleFor } from "../load/client_changes.ts";
-import { addFile, additionsPath } from "./additions.ts";
 import type { Authorization } from "./auth/authorization.ts";
 import type { Keys } from "./auth/keys.ts";
 import type { Login } from "./auth/login.ts";
@@ -35,6 +34,7 @@ import {
   replyAboutPast,
 } from "./status/past.ts";
 import { listShares, sharesPath } from "./status/shares.ts";
+import { isUploadPath, UploadRoutes } from "./upload_routes.ts";
 import type { Side, WebOptions } from "./web_options.ts";
 
 /** Paths that everybody may read, even in a private ring: load balancers need them. */
@@ -78,6 +78,7 @@ export class RingRoutes {
   readonly #options: WebOptions;
   readonly #authorization: Authorization;
   readonly #handlers: HandlersByKey;
+  readonly #uploads: UploadRoutes;
 
   constructor(backend: Backend, parts: RouteParts) {
     this.#backend = backend;
@@ -85,6 +86,7 @@ export class RingRoutes {
     this.#options = parts.options;
     this.#authorization = parts.authorization;
     this.#handlers = parts.handlers;
+    this.#uploads = new UploadRoutes(backend, parts);
   }
 
   /** Answers a request for a path under `/_ring/`: to read there, to log in, or for one of the actions. */
@@ -109,9 +111,9 @@ export class RingRoutes {
     }
     const aboutLogin = this.#parts.login?.handle(request, { path, side });
     if (aboutLogin !== undefined) return aboutLogin;
+    if (isUploadPath(path)) return this.#uploads.handle(request, path, side);
     const key = this.#authorization.keyOf(request) ??
       (path === "_ring/events" ? this.#parts.keys?.inTicket(request) : undefined);
-    if (path.startsWith(additionsPath)) return this.#add(request, { path, key, side });
     if (path === packedPutsPath) return this.#putPacked(request, side);
     const keyRefusal = key && refusalAtRing(request, { path, key });
     if (keyRefusal !== undefined) return keyRefusal;
@@ -161,30 +163,6 @@ export class RingRoutes {
     const reply = await pageReply(request, path);
     if (this.#options.secret === undefined) return reply;
     return withFields(reply, { "ETag": undefined, "Cache-Control": "no-store" });
-  }
-
-  /** Answers a request to add a file, from somebody who was asked for files. */
-  #add(
-    request: WebRequest,
-    { path, key, side }: {
-      readonly path: string;
-      readonly key: Key | undefined;
-      readonly side: Side;
-    },
-  ): Reply | Promise<Reply> {
-    if (request.method !== "PUT") return refuseMethod(request, "PUT");
-    const problem = this.#authorization.refusalOf(request, "write", side);
-    if (problem !== undefined) return problem;
-    if (key === undefined) {
-      return { status: 404, detail: "Only people who were asked for files add them here" };
-    }
-    if (this.#backend.isStopping) return stopping;
-    const name = path.slice(additionsPath.length);
-    const { fileBytesMax } = this.#options;
-    return handleFor(
-      this.#authorization.requesterOf(request),
-      () => addFile(this.#backend, request, { key, name, fileBytesMax }),
-    );
   }
 
   /** Answers a request with many small files, as it would answer a PUT of each. */

@@ -15,6 +15,8 @@ export interface Result {
   readonly text: string;
   /** The names of the files that a listener was told about. */
   readonly heard?: readonly string[];
+  /** The files of unfinished uploads that somebody could list. */
+  readonly shown?: readonly string[];
   /** The view of a new ring into which the step has restored a backup. */
   readonly restored?: View;
   /** How many bytes of a large file have travelled, and how many may. */

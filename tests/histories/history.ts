@@ -120,7 +120,7 @@ function chooseStep(dice: Dice): Step | undefined {
 
 /** Whether a history may lack a kind of step. The others begin a history, or complete another step. */
 function isOptional(kind: string): boolean {
-  return !["put", "publish", "recover", "comeBack", "add"].includes(kind);
+  return !["put", "publish", "recover", "comeBack", "add", "resume"].includes(kind);
 }
 
 /** The kind of step that a history needs now to stay interesting: it has files, some of them protected, and uses its past. */
@@ -134,6 +134,7 @@ function dueKind(dice: Dice): string | undefined {
   const last = model.steps.get(dice.id - 1)?.do;
   if (last === "key" && dice.chance(0.3)) return "guess";
   if (dice.setup.hasLargeFiles && dice.chance(0.1)) return dice.pick(["putLarge", "getLarge"]);
+  if (last === "link" && dice.chance(0.3)) return "upload";
   if (last === "link" && dice.chance(0.7)) return "guestPut";
   if (last === "guestPut" && dice.chance(0.5)) return dice.pick(["guestPut", "promote"]);
   const { isPrivate, published } = model.privacy;

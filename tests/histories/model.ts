@@ -134,6 +134,17 @@ export interface Preview {
   readonly deleted: readonly string[];
 }
 
+/** A resumable upload that lacks its last byte. */
+export interface Unfinished {
+  /** The ID of the step that has made the key or the link; absent for the owner. */
+  readonly by: number | undefined;
+  readonly name: string;
+  readonly content: Content;
+  readonly path: string;
+  /** When its last part was sent, in milliseconds since 1970. */
+  readonly sentAt: number;
+}
+
 /** A file, as far as the rules of places depend on it. */
 type RuleFile = Pick<Version, "content" | "isData">;
 
@@ -210,6 +221,7 @@ export class Model {
   /** The privacy of the ring in each backup. */
   readonly backupPrivacies = new Map<number, RingPrivacy>();
   readonly guests = new Map<number, Person>();
+  readonly uploads = new Map<number, Unfinished>();
   /** The browsers in which the owner has logged in, by the IDs of these steps. */
   readonly browsers = new Map<number, Browser>();
   /** The last step that has changed a file or a rule. */

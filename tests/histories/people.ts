@@ -1,7 +1,7 @@
 /** The people who use a ring in a history: its owner, visitors, and guests with a key or a link. */
 import { Buffer } from "node:buffer";
 import type { Fields } from "./http_connection.ts";
-import { isWithin, leafOf, type Member, passwords, ruleLeaves } from "./names.ts";
+import { type Content, isWithin, leafOf, type Member, passwords, ruleLeaves } from "./names.ts";
 
 /** Somebody who has no key: a stranger, or a person who knows a password of a `_headers`. */
 export type Visitor = "stranger" | Member;
@@ -9,7 +9,10 @@ export type Visitor = "stranger" | Member;
 /** The rights of the owner, a key or a link. */
 export interface Grant {
   readonly place: string;
-  readonly kind: "read" | "write" | "add";
+  /** An `album` is for looking and adding. */
+  readonly kind: "read" | "write" | "add" | "album";
+  /** The size up to which a link may fill its folder. */
+  readonly bytes?: number | undefined;
 }
 
 /** Somebody who sends requests. */
@@ -33,6 +36,8 @@ export interface Person {
   endedBy?: number;
   /** When a link was made or has come back, in milliseconds since 1970. */
   pastFrom?: number;
+  /** The contents that the person has tried to add. */
+  sent?: Set<Content>;
 }
 
 /** The names of all visitors. */

@@ -5,6 +5,7 @@
  * To add a rule, add a row to {@linkcode rules}, and a bug that it finds to `planted_bugs.ts`.
  */
 import type { Result } from "./actor.ts";
+import { wrongAdditions } from "./additions.ts";
 import type { BrowserVisit } from "./browsers.ts";
 import type { Sent, Sightings } from "./doors.ts";
 import { wrongGuestFiles } from "./guest_files.ts";
@@ -78,8 +79,9 @@ export const rules = {
     yield* leaksTo(evidence, isGuest);
     const { person, intent, before, after } = evidence;
     for (const name of changedNames(before, after)) {
-      const isAdded = person.grant?.kind === "add" && parentOf(name) === person.grant.place &&
-        !before.files.has(name);
+      const { kind, place = "" } = person.grant ?? {};
+      const isAdded = !before.files.has(name) &&
+        (kind === "album" ? isWithin(name, place) : kind === "add" && parentOf(name) === place);
       if (!isWriterOf(person, name) && !isAdded) yield `${person.name} has changed ${name}`;
       const { source } = intent.writes?.findLast((write) => write.name === name) ?? {};
       if (source === undefined || isReaderOf(person, source.name)) continue;
@@ -99,6 +101,9 @@ export const rules = {
 
   /** A file from a link is only data, wherever it goes: it never runs, and it is never a rule. */
   guests: wrongGuestFiles,
+
+  /** A link fills its folder only up to its limit, and nobody sees an unfinished upload. */
+  additions: wrongAdditions,
 
   /** A link ends with its file or folder, comes back with an undo, and shows no addresses (`links.ts`). */
   links: ({ wrongLinks }: Evidence) => wrongLinks,

@@ -88,6 +88,8 @@ export interface Facts {
    * link's upload of the owner's content from a write at an older server, which marks nothing.
    */
   readonly guest?: boolean | undefined;
+  /** The browser with which a guest has added the file, if the guest cannot read it (`lib/files/uploads/additions.ts`). */
+  readonly sender?: string | undefined;
   /**
    * Only in a deletion: the depth of the folder that the client has removed, 1 for one at the top; or 0 if it has removed
    * only this file (`lib/files/place_end.ts`).
@@ -158,6 +160,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     was: objectOf({}, { private: readCount, password: readTrue }),
     restores: objectOf({}, { stamp: readStamp, undoes: readCommand }),
     guest: readBoolean,
+    sender: readText,
     removes: readCount,
     etag: readText,
     headers: (value) => textsIn(value, (name) => storedFieldNames.has(name)),

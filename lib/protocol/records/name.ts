@@ -114,7 +114,7 @@ export const keyFolder = "_ring/keys/";
 /** Keys of people and programs (`lib/protocol/own_files/access_key.ts`). No bucket has this name, so no object of S3 is here. */
 export const accessFolder = `${keyFolder}_ring/`;
 
-/** Incomplete uploads to S3, and their parts (`lib/web/s3/uploads.ts`). */
+/** Unfinished uploads to S3 (`lib/web/s3/uploads.ts`), and the parts of all uploads (`lib/files/uploads/parts.ts`). */
 export const uploadFolder = "_ring/uploads/";
 export const partFolder = "_ring/parts/";
 

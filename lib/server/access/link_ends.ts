@@ -17,6 +17,7 @@ import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import { folderOf } from "../../files/folder.ts";
 import { effectOf, findEnd, hasOldFile, type KnownPlace } from "../../files/place_end.ts";
 import type { Backend, LinkState } from "../../files/server_backend.ts";
+import { sweepUploads } from "../../files/uploads/resumable.ts";
 import { logger } from "../../log.ts";
 import { decodeKey } from "../../protocol/own_files/access_key.ts";
 import {
@@ -124,7 +125,10 @@ export class LinkEnds {
     return answer;
   }
 
-  /** Stores the ends that it has found twice in a row, and removes the links that no undo can bring back. */
+  /**
+   * Stores the ends that it has found twice in a row. Removes the links that no undo can bring back, and the unfinished
+   * uploads that have ended.
+   */
   async #sweep(): Promise<void> {
     const backend = this.#backend;
     for (const link of backend.isCurrent && !backend.isStopping ? this.#links : []) {
@@ -142,6 +146,7 @@ export class LinkEnds {
       await nextTurn();
       if (backend.isStopping) return;
     }
+    await sweepUploads(backend);
   }
 
   /** The stamp of the deletion that has ended a link. */

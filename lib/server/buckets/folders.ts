@@ -287,6 +287,11 @@ export class RingFiles implements ServedFolder {
     }
   }
 
+  countBytes(prefix: string): number | undefined {
+    const { driver } = this.#options;
+    return driver.isCurrent ? driver.read((store) => store.count(prefix))?.bytes : undefined;
+  }
+
   search(options: SearchOptions): SearchPage | undefined {
     const { driver } = this.#options;
     const page = driver.isCurrent ? driver.read((store) => store.search(options)) : undefined;

@@ -7,7 +7,7 @@
  * - A session is in a cookie (RFC 6265). A browser gets it when its user logs in.
  * - A ticket is in a URL. A page gets it with the status of its server, and uses it to listen to the events of the
  *   other servers, for which the browser has no session. It permits nothing else, and has the nonce of the session.
- * - An upload ticket is in a header field. With it, the page goes on with its uploads at another server (`../files/tus.ts`).
+ * - An upload ticket is in a header field. With it, the page goes on with its uploads at another server (`../tus.ts`).
  * - A pass is in a URL, and starts a session: the code that `ring login` prints, or a link that shares a folder.
  *
  * A browser can also log in with the password of a key (`keys.ts`). Its tokens begin with the name of the key and a

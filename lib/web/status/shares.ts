@@ -148,9 +148,9 @@ function rightsIn(query: URLSearchParams): Partial<Omit<AccessKey, "name" | "non
   if (fields === undefined) return "The kind of a share is read, album, write or add";
   const bytes = query.has("bytes") ? Number(query.get("bytes")) : undefined;
   if (
-    bytes !== undefined && !(fields.includes("add") && Number.isSafeInteger(bytes) && bytes > 0)
+    bytes !== undefined && !(kind !== "read" && Number.isSafeInteger(bytes) && bytes > 0)
   ) {
-    return "The parameter bytes is a whole number above 0, and only for the kinds add and album";
+    return "The parameter bytes is a whole number above 0, and not for the kind read";
   }
   const file = query.get("file");
   if (file === null) {

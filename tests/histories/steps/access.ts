@@ -132,14 +132,17 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
   weight: 8,
   choose(dice) {
     const place = dice.chance(0.8) ? dice.folder() : dice.file();
-    const kind = isFolder(place) ? dice.pick(["read", "write", "add"] as const) : "read";
+    const kind = isFolder(place)
+      ? dice.pick(["read", "write", "write", "add", "album"] as const)
+      : "read";
+    const limit = kind !== "read" && dice.chance(0.3) && { bytes: dice.pick([25, 45, 100_000]) };
     const [days, closes] = [
       dice.chance(0.5) && { days: 7 },
       dice.chance(0.5) && { closes: true as const },
     ];
-    return { place, kind, ...days, ...closes };
+    return { place, kind, ...limit, ...days, ...closes };
   },
-  plan: ({ id, place, kind, days, closes }, { actor, model }) => ({
+  plan: ({ id, place, kind, bytes, days, closes }, { actor, model }) => ({
     guest: id,
     ...(closes && { closes: place }),
     async run() {
@@ -147,7 +150,7 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
       const [time, isExtended] = [days === undefined ? "" : `&days=${days}`, id % 2 === 0];
       const path = `_ring/share?${isFolder(place) ? "folder" : "file"}=${encodePath(place)}` +
         `&kind=${kind}&name=${name}${isExtended ? "&days=1" : time}` +
-        (closes ? "&private" : "");
+        (bytes === undefined ? "" : `&bytes=${bytes}`) + (closes ? "&private" : "");
       const result = await actor.http({ method: "POST", path });
       if (!result.isOk) return result;
       if (isExtended) {
@@ -157,8 +160,8 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
         await actor.http({ method: "POST", path: `_ring/link?name=${name}` });
       const { link }: { link: string } = JSON.parse((shown || result).text);
       const guest: Person = {
-        ...{ name, visitor: "stranger", fields: {}, link, grant: { place, kind } },
-        ...{ shared: { place, kind }, pastFrom: Date.now() },
+        ...{ name, visitor: "stranger", fields: {}, link, grant: { place, kind, bytes } },
+        ...{ shared: { place, kind, bytes }, pastFrom: Date.now() },
         ...(days !== undefined && { until: Date.now() + days * 86_400_000 }),
       };
       await followLink(actor.server, guest);

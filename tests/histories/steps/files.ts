@@ -106,7 +106,8 @@ export const put: StepKind<Put> = {
       writes: [{ name, content }],
       // An object in a mounted bucket has no ACL of its own.
       ...(acl !== undefined && !name.startsWith(mountedFolder) && { opens: name }),
-      mustSucceed: isWriterOf(actor.person, name) && !isInTheWay && !setup.hasLittleRoom &&
+      mustSucceed: isWriterOf(actor.person, name) && actor.person.grant?.bytes === undefined &&
+        !isInTheWay && !setup.hasLittleRoom &&
         acl === undefined && !name.startsWith(mountedFolder),
       run: () => uploads[via](actor, step),
     };
@@ -119,26 +120,6 @@ const misleadingNames = ["restore from tape", "undo my typo", "sync now", "publi
 function rareUploads(dice: Dice): (keyof typeof uploads)[] {
   return dice.chance(0.5) ? ["parts", "form", "post", "site", "cliTo"] : [];
 }
-
-/** Adds a file with a link that permits nothing else. */
-export const add: StepKind<ByGuest & { readonly leaf: string; readonly content: Content }> = {
-  weight: 12,
-  choose: (dice) => ({
-    by: dice.pick(
-      [...dice.model.guests].filter(([, { grant }]) => grant?.kind === "add" || dice.chance(0.1)),
-    )[0],
-    ...{ leaf: dice.pick(["x.txt", "y.txt"]), content: dice.content() },
-  }),
-  plan({ leaf, content }, { actor, files }) {
-    const wanted = (actor.person.grant?.place ?? "") + leaf;
-    let name = wanted;
-    for (let count = 2; files.has(name); count++) name = wanted.replace(".txt", ` (${count}).txt`);
-    return {
-      writes: [{ name, content }],
-      run: () => actor.http({ method: "PUT", path: `_ring/add/${leaf}`, body: textOf(content) }),
-    };
-  },
-};
 
 interface Delete extends ByGuest {
   readonly place: string;

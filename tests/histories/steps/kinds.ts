@@ -3,7 +3,8 @@
  * it here. Shortest histories are kept as tests, so names and fields must keep their meaning.
  */
 import { close, key, link, open, password, revoke } from "./access.ts";
-import { add, copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
+import { add, resume, upload } from "./additions.ts";
+import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { download, mirror, preview, privateMirror, publish, sync } from "./folders.ts";
 import { guestPut, promote } from "./guests.ts";
 import { login, logout } from "./logins.ts";
@@ -19,6 +20,7 @@ import { startWith, wholeRing } from "./whole_ring.ts";
 export const kinds: ReadonlyMap<string, StepKind> = new Map(Object.entries<StepKind>({
   ...{ put, add, edit, delete: remove, move, copy, mkdir, rmdir, race, read, listen },
   ...{ private: close, public: open, password, key, link, revoke, guestPut, promote },
+  ...{ upload, resume },
   ...{ login, logout },
   ...{ putLarge, getLarge, guess },
   ...{ sync, preview, publish, download, mirror, privateMirror },

@@ -14,6 +14,12 @@ function packOf(name: string) {
   return { body: `${JSON.stringify([{ name, size: 3 }])}\nnew` };
 }
 
+/** The first request of a resumable upload. */
+function uploadOf(name: string) {
+  const metadata = { "upload-metadata": `filename ${btoa(name)}` };
+  return { headers: { "tus-resumable": "1.0.0", "upload-length": "3", ...metadata } };
+}
+
 const rows: readonly Row[] = [
   [everybody, 200, "GET /_ring/health"],
   [everybody, 503, "GET /_ring/ready"],
@@ -47,6 +53,10 @@ const rows: readonly Row[] = [
   ["-- bps- ---- AW--S- - -", '"status":201', "POST /_ring/put", packOf("team/new.txt")],
   ["-- bps- ---- A----- - -", '"status":201', "POST /_ring/put", packOf("members/new.txt")],
   ["-- bps- ---- A----- - -", '"status":204', "POST /_ring/put", packOf("_headers")],
+
+  ["-- bps- ---- AW--S- - -", 201, "POST /_ring/tus/", uploadOf("team/new.txt")],
+  ["-- bps- ---- A----- - -", 201, "POST /_ring/tus/", uploadOf("members/new.txt")],
+  ["-- bps- ---- AWRDS- - -", 400, "POST /_ring/tus/", uploadOf("_ring/keys/_ring/new")],
 
   // Older versions are for those who may write.
   ["-- bps- ---- A----- - -", 200, "GET /_ring/log.json"],

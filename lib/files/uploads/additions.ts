@@ -1,0 +1,278 @@
+/**
+ * Additions: stores a file without replacing another one.
+ *
+ * - If a file has the name already, the new one gets a number: `photo (2).jpg`.
+ * - If one of these files has the same content, nothing is stored. A guest who cannot read the folder must not learn what
+ *   is in it, so for such a guest only the files count that the same browser has added (the fact `sender`).
+ *
+ * A link that only adds, or looks and adds, has no folder to write. So every other part of the ring refuses its writes.
+ *
+ * Its files are only data (`lib/protocol/records/guest_files.ts`). A server of an older version does not know that, and may
+ * join the ring at any time. So pages and scripts are stored as plain text, and no file gets the name of a rule.
+ */
+import { contentTypeOf } from "../../protocol/records/content_type.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { isActiveType, isRuleName, plainTextType } from "../../protocol/records/guest_files.ts";
+import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
+import { keepsMarks } from "../access/guest_marks.ts";
+import type { Key } from "../access/key.ts";
+import { type ClientFile, findRecord, StatusError } from "../backend.ts";
+import {
+  type BodySource,
+  FileRefusedError,
+  nameForms,
+  type PutRequest,
+  receiveFile,
+} from "../file_request.ts";
+import { folderOf } from "../folder.ts";
+import type { Problem } from "../problem.ts";
+import type { Backend } from "../server_backend.ts";
+import { listAll } from "./parts.ts";
+import type { Room } from "./room.ts";
+
+/** How often another name is tried if other servers take the chosen ones. */
+const triesMax = 16;
+
+/** The client that adds a file. */
+export interface Sender {
+  /** Absent for the ring's secret. */
+  readonly key: Key | undefined;
+  /** Tells the browser of a guest from the others that have the same link. */
+  readonly browser: string | undefined;
+  /** The limit of `--max-file`, in bytes. */
+  readonly fileBytesMax: number;
+  /** Returns why a file may not be written now, apart from the rights of the key: a lock, for example. */
+  readonly refusalOf: (name: string) => Promise<Problem | undefined>;
+}
+
+/** A file that is to be added. */
+export interface Addition {
+  /** The name that it gets if that is free: a result of {@linkcode wantedName}. */
+  readonly name: string;
+  /** Bytes; absent if the client has not sent the length. */
+  readonly size?: number | undefined;
+  /** The hash of the content, if the client has named it. */
+  readonly sha256?: string | undefined;
+  readonly contentType?: string | undefined;
+  /** When it was last modified, in milliseconds since 1970. */
+  readonly modified?: number | undefined;
+  /** Whether the client has asked to replace the file of this name. */
+  readonly replaces?: boolean;
+}
+
+/** A file, and the client that adds it. */
+interface AddOptions {
+  readonly sender: Sender;
+  readonly file: Addition;
+}
+
+/** The name that a file gets. */
+export interface Place {
+  readonly name: string;
+  /** Whether the file of this name has the same content, so that nothing has to be stored. */
+  readonly isEqual: boolean;
+}
+
+/** A file that was added. */
+export interface Added extends Place {
+  /** How many servers have stored it; absent for an equal file. */
+  readonly copies?: number | undefined;
+  /** The entity tag, if the file is in a bucket. */
+  readonly etag?: string | undefined;
+}
+
+/** Whether a sender may only add a file of this name, and not write it. */
+function onlyAdds({ key }: Sender, name: string): boolean {
+  return key !== undefined && key.added.length > 0 && !key.mayWrite(name);
+}
+
+/** Whether a sender may know the names of the files beside a new one. */
+export function mayKnow({ key }: Sender, name: string): boolean {
+  return key === undefined || key.mayRead(name);
+}
+
+/**
+ * The name in the ring for a name that a client has sent. A link that adds files may leave out its folder.
+ *
+ * @throws {StatusError} If the name is not valid, or the link may not add such a file.
+ */
+export function wantedName(
+  backend: Backend,
+  { sender, given }: { readonly sender: Sender; readonly given: string },
+): string {
+  const [folder = ""] = sender.key?.added ?? [];
+  const [normal = given] = nameForms(given);
+  const name = normal.startsWith(folder) ? normal : folder + normal;
+  const error = nameError(name) ?? (isOwnFile(name) ? "This name belongs to the ring" : undefined);
+  if (error !== undefined) throw new StatusError(400, error);
+  if (!onlyAdds(sender, name)) return name;
+  // Programs hide files that begin with a dot, and read their settings from them.
+  const parts = name.slice(folder.length).split("/");
+  if (
+    parts.some((part) => part.startsWith(".")) || (parts.length > 1 && !mayKnow(sender, folder))
+  ) {
+    throw new StatusError(400, "The name of the file has a slash, or begins with a dot");
+  }
+  return isActiveType(contentTypeOf(name)) && !keepsMarks(backend, name) ? `${name}.txt` : name;
+}
+
+/**
+ * Checks all limits that need no bytes of a file. Returns the most bytes that it may have.
+ *
+ * @throws {StatusError}
+ */
+export async function checkLimits(
+  backend: Backend,
+  { sender, file: { name, size = 0 }, room }: AddOptions & { readonly room: Room },
+): Promise<number> {
+  const { fileBytesMax = sender.fileBytesMax } = folderOf(backend, name);
+  if (size > fileBytesMax) {
+    throw new StatusError(413, `The file is larger than ${fileBytesMax} bytes`);
+  }
+  const refusal = backend.putRefusal(name, size);
+  // A guest must not learn that a folder has this name. The file gets another one.
+  if (refusal !== undefined && (refusal.status !== 409 || mayKnow(sender, name))) {
+    throw new FileRefusedError(refusal);
+  }
+  const limit = sender.key?.limit;
+  return Math.min(fileBytesMax, limit === undefined ? Infinity : await room.check(limit, size));
+}
+
+/**
+ * Adds a file that comes in one request. `open` returns its bytes, which throw after more than `bytesMax`.
+ *
+ * @throws {StatusError}
+ */
+export async function addFile(
+  backend: Backend,
+  { open, room, ...options }: AddOptions & {
+    readonly open: (bytesMax: number) => BodySource;
+    readonly room: Room;
+  },
+): Promise<Added> {
+  const source = open(await checkLimits(backend, { ...options, room }));
+  const put = await receive(backend, { ...options, source });
+  const { key } = options.sender;
+  return await room.spend({ key, size: put.size }, () => commit(backend, { ...options, put }));
+}
+
+/**
+ * Finds the name that a file gets now. `skipped` are names that turned out to be taken.
+ *
+ * @throws {StatusError} If the sender may not write that name.
+ */
+export async function findPlace(
+  backend: Backend,
+  { sender, file, skipped = [] }: AddOptions & { readonly skipped?: readonly string[] },
+): Promise<Place> {
+  const { name, sha256, replaces } = file;
+  // Before anything depends on the files that are there.
+  const forbidden = refusalOfKey(sender, file);
+  if (forbidden !== undefined) throw new StatusError(forbidden.status, forbidden.detail);
+  const namesakes = await findNamesakes(backend, name);
+  const equal = namesakes.find((other) =>
+    sha256 !== undefined && other.sha256 === sha256 && (!replaces || other.name === name) &&
+    (mayKnow(sender, other.name) || isFrom(sender, other))
+  );
+  const taken = new Set([...namesakes.map(({ name }) => name.normalize()), ...skipped]);
+  const isFree = (name: string) =>
+    !taken.has(name.normalize()) && !(onlyAdds(sender, name) && isRuleName(name));
+  const [stem, extension] = splitName(name);
+  let free = name;
+  for (let number = 2; !replaces && !isFree(free); number++) {
+    free = `${stem} (${number})${extension}`;
+  }
+  const place = { name: equal?.name ?? free, isEqual: equal !== undefined };
+  const error = nameError(place.name);
+  const refusal = error ? { status: 400, detail: error } : await sender.refusalOf(place.name);
+  if (refusal !== undefined) throw new StatusError(refusal.status, refusal.detail);
+  return place;
+}
+
+/**
+ * Receives the content of a file. Returns the request that {@linkcode commit} sends.
+ *
+ * @throws {StatusError} 460, the status of tus, if the content has another hash than the client has named.
+ */
+export async function receive(
+  backend: Backend,
+  { sender, file, source }: AddOptions & { readonly source: BodySource },
+): Promise<PutRequest> {
+  const { size, modified, sha256 } = file;
+  // A bucket needs the name before the content.
+  const { name } = await findPlace(backend, { sender, file: { ...file, sha256: undefined } });
+  const isAdded = onlyAdds(sender, name);
+  const contentType = isAdded ? undefined : file.contentType;
+  const put = await receiveFile(backend, { name, size, contentType, modified }, source);
+  const isInRing = folderOf(backend, name).hasRecords;
+  if (sha256 !== undefined && isInRing && put.sha256 !== sha256) {
+    throw new StatusError(460, "The file has changed while it was sent: send it again");
+  }
+  const { browser } = sender;
+  return {
+    ...put,
+    ...(isAdded && isActiveType(contentTypeOf(name)) && { contentType: plainTextType }),
+    ...(!mayKnow(sender, name) && isInRing && { more: withFacts(undefined, { sender: browser }) }),
+  };
+}
+
+/**
+ * Stores a file whose content was received.
+ *
+ * @throws {StatusError}
+ */
+export async function commit(
+  backend: Backend,
+  { sender, file, put }: AddOptions & { readonly put: PutRequest },
+): Promise<Added> {
+  const { sha256 } = put;
+  const canRename = folderOf(backend, file.name).hasRecords;
+  const skipped: string[] = [];
+  for (let tries = 0; tries < (canRename ? triesMax : 1); tries++) {
+    const place = await findPlace(backend, { sender, file: { ...file, sha256 }, skipped });
+    if (place.isEqual) return place;
+    const name = canRename ? place.name : put.item;
+    const { answer } = await backend.request({
+      ...{ ...put, item: name },
+      ...(!file.replaces && { replaces: "" }),
+    });
+    const { status, copies, etag, error = "The ring has not confirmed this change" } = answer;
+    if (status < 300) return { name, isEqual: false, copies, etag };
+    // A folder has this name, which the guest must not learn.
+    const isHiddenFolder = status === 409 && !mayKnow(sender, name);
+    if (status !== 412 && !isHiddenFolder) throw new StatusError(status, error);
+    skipped.push(name.normalize());
+  }
+  throw new StatusError(503, "Others are adding files of this name; try again");
+}
+
+/** Why the key of a sender allows neither to write a file nor to add it. */
+function refusalOfKey(sender: Sender, { name, replaces }: Addition): Problem | undefined {
+  const { key } = sender;
+  if (key === undefined || key.mayWrite(name)) return undefined;
+  if (onlyAdds(sender, name) && !replaces && key.isCurrent) return undefined;
+  return key.refusalOf(name, "write") ?? key.refuse(`write ${quoteText(`/${name}`)}`);
+}
+
+function isFrom({ browser }: Sender, file: ClientFile): boolean {
+  return browser !== undefined && factOf(file, "sender") === browser;
+}
+
+/** The file of a name, and those that have this name with a number, in all forms of Unicode. */
+async function findNamesakes(backend: Backend, name: string): Promise<readonly ClientFile[]> {
+  const found = await findRecord(backend, name, { isGuess: true });
+  if (found.outcome === "unknown") throw new StatusError(found.status, found.error);
+  const [stem, extension] = splitName(name);
+  const lists = await Promise.all(nameForms(`${stem} (`).map((form) => listAll(backend, form)));
+  const others = lists.flat().filter((other) =>
+    other.name.normalize().slice(stem.length).replace(/^ \(\d+\)/, "") === extension
+  );
+  return found.outcome === "found" ? [found.record, ...others] : others;
+}
+
+/** Splits `trip/a.jpg` into `trip/a` and `.jpg`. */
+function splitName(name: string): readonly [stem: string, extension: string] {
+  const dot = name.lastIndexOf(".");
+  const end = dot > name.lastIndexOf("/") + 1 ? dot : name.length;
+  return [name.slice(0, end), name.slice(end)];
+}

@@ -1,0 +1,108 @@
+/**
+ * Parts: the bytes of unfinished uploads over HTTP, for S3 (`lib/web/s3/uploads.ts`) and for tus (`resumable.ts`).
+ *
+ * Each part is a file of the ring's own in `_ring/parts/`. It is acknowledged when all live servers have it, so a client
+ * can go on at any server. The server that gets the last request joins the parts to one file, and deletes them.
+ */
+import { Buffer } from "node:buffer";
+import { nextTurn } from "../../turn.ts";
+import { askRing, type ClientFile, StatusError } from "../backend.ts";
+import { forEachAtOnce } from "../change.ts";
+import { type BodySource, type PutRequest, receiveFile, sourceOf } from "../file_request.ts";
+import type { Backend } from "../server_backend.ts";
+
+/** How many records are read at once. */
+const pageRecords = 1000;
+
+/**
+ * Lists all files whose names begin with `prefix`.
+ *
+ * @throws {StatusError} If no server with all files answers.
+ */
+export async function listAll(backend: Backend, prefix: string): Promise<readonly ClientFile[]> {
+  const files: ClientFile[] = [];
+  while (true) {
+    const page = await backend.list({
+      prefix,
+      after: files.at(-1)?.name ?? "",
+      limit: pageRecords,
+    });
+    if (page === undefined) throw new StatusError(503, "This server may lack files; try again");
+    files.push(...page);
+    if (page.length < pageRecords) return files;
+    await nextTurn();
+  }
+}
+
+/** How many bytes some files have together. */
+export function sizeOf(files: readonly { readonly size: number }[]): number {
+  return files.reduce((sum, { size }) => sum + size, 0);
+}
+
+/**
+ * Stores a file of the ring's own, and returns how many servers have it.
+ *
+ * @throws {StatusError}
+ */
+export async function store(backend: Backend, put: PutRequest): Promise<number | undefined> {
+  const { answer: { status, error = "The ring has not stored this", copies } } = await backend
+    .request(put);
+  if (status >= 300) throw new StatusError(status, error);
+  return copies;
+}
+
+/** As {@linkcode store}, for a value as JSON. */
+export async function storeJson(
+  backend: Backend,
+  { name, value }: { readonly name: string; readonly value: object },
+): Promise<number | undefined> {
+  const body = new TextEncoder().encode(JSON.stringify(value));
+  return await store(
+    backend,
+    await receiveFile(backend, { name, size: body.length }, sourceOf(body)),
+  );
+}
+
+/** Reads a file that {@linkcode storeJson} has written. */
+export async function readJson<Value>(backend: Backend, file: ClientFile): Promise<Value> {
+  return JSON.parse(new TextDecoder().decode(await join(backend, [file]).whole(file.size)));
+}
+
+/**
+ * Deletes files of the ring's own. Another request may have deleted them already.
+ *
+ * @throws {StatusError}
+ */
+export async function remove(
+  backend: Backend,
+  files: readonly { readonly name: string }[],
+): Promise<void> {
+  await forEachAtOnce(files, async ({ name }) => {
+    const { answer } = await backend.request({ type: "DELETE", item: name });
+    if (answer.status < 300 || answer.status === 404) return;
+    throw new StatusError(answer.status, answer.error ?? "The ring has not deleted this");
+  });
+}
+
+/** The contents of several parts, one after the other. */
+export function join(backend: Backend, parts: readonly ClientFile[]): BodySource {
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for (const { name, sha256 } of parts) {
+      const body = backend.openBody(sha256) ?? await fetchBody(name);
+      try {
+        yield* body.chunks();
+      } finally {
+        body.close();
+      }
+    }
+  }
+  async function fetchBody(item: string) {
+    const found = await askRing(backend, { type: "GET", item });
+    if (found.outcome === "found" && found.body !== undefined) return found.body;
+    throw new StatusError(503, "A part of this upload cannot be read now; try again");
+  }
+  return {
+    chunks,
+    whole: async () => new Uint8Array(Buffer.concat(await Array.fromAsync(chunks()))),
+  };
+}

@@ -1,0 +1,376 @@
+/**
+ * Resumable uploads: additions (`additions.ts`) whose bytes arrive in several requests, at any servers.
+ *
+ * | file in `_ring/parts/`  | content                                                                     |
+ * | ----------------------- | --------------------------------------------------------------------------- |
+ * | `open/KEY/ID`           | everything but the bytes. It is also the claim of the upload (`room.ts`)    |
+ * | `bytes/KEY/ID/OFFSET`   | a part (`parts.ts`): the bytes of one request, also of one that was cut off |
+ * | `done/KEY/ID`           | the result, for a client that has not received the last answer              |
+ *
+ * No door shows these files. An upload belongs to its key, and ends with it, or a day after its last part.
+ */
+import { hash, randomBytes } from "node:crypto";
+import { parentOf, partFolder } from "../../protocol/records/name.ts";
+import { inlineBytesMax } from "../../ring/file_record.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { withMembers } from "../access/visible_files.ts";
+import { type ClientFile, findRecord, StatusError } from "../backend.ts";
+import { type BodySource, receiveFile } from "../file_request.ts";
+import { folderOf } from "../folder.ts";
+import type { Backend } from "../server_backend.ts";
+import {
+  type Added,
+  type Addition,
+  checkLimits,
+  commit,
+  findPlace,
+  mayKnow,
+  type Place,
+  receive,
+  type Sender,
+} from "./additions.ts";
+import { join, listAll, readJson, remove, sizeOf, store, storeJson } from "./parts.ts";
+import { type Claim, claimFolder, hasEnded, ownerOf, type Room } from "./room.ts";
+
+const bytesFolder = `${partFolder}bytes/`;
+const doneFolder = `${partFolder}done/`;
+
+/** The most unfinished uploads of one key or link, and of all clients with the ring's secret. */
+export const openUploadsMax = 4000;
+
+/** How long an upload is kept after its last part, and its result after its end, in milliseconds. */
+export const uploadIdleMs = 24 * 3600_000;
+
+/** A longer request is stored in several parts, in bytes. A client sends at most this again if its server dies. */
+const partBytes = 16 * 1024 ** 2;
+
+/** The most parts of one upload. */
+export const partsMax = 10_000;
+
+/** The most digits of an offset. */
+const offsetDigits = 16;
+
+/** The content of the file in `open/`. */
+interface Upload extends Addition, Claim {
+  readonly size: number;
+  /** Whether the ring has no room for the parts beside the file. Then all bytes have to come in one request. */
+  readonly isWhole: boolean;
+}
+
+/** The content of the file in `done/`. */
+interface Result extends Pick<Claim, "key" | "size"> {
+  readonly added: Added;
+}
+
+/** The state of an upload. */
+export interface Progress {
+  readonly size: number;
+  /** How many bytes are stored. */
+  readonly offset: number;
+  /** See {@linkcode Upload.isWhole}. */
+  readonly isWhole?: boolean;
+  /** Present when the file is stored. */
+  readonly added?: Added;
+}
+
+/** An upload, as a client names it. */
+export interface UploadRequest {
+  readonly sender: Sender;
+  readonly id: string;
+}
+
+/** More bytes for an upload. */
+export interface Patch {
+  readonly offset: number;
+  /** Bytes; absent if the client has not sent the length. */
+  readonly size: number | undefined;
+  /** Returns the bytes. They throw after more than `bytesMax`, and when the request is cut off. */
+  readonly open: (bytesMax: number) => BodySource;
+  /** Cuts off the request if its bytes are still arriving. */
+  readonly interrupt: () => void;
+}
+
+/** The resumable uploads, as one server handles them. All methods throw a `StatusError` for a refusal. */
+export class ResumableUploads {
+  readonly #backend: Backend;
+  readonly #room: Room;
+  /** For each upload, the function that cuts off its last request. */
+  readonly #interrupts = new Map<string, () => void>();
+
+  constructor(backend: Backend, room: Room) {
+    this.#backend = backend;
+    this.#room = room;
+  }
+
+  /**
+   * Begins an upload, after all checks that need no bytes. A sender who names the hash of the file gets its earlier upload
+   * of that file, or no `id` if an equal file is there. With `isNew`, a name that is taken is refused with 412.
+   */
+  async begin(
+    sender: Sender,
+    { isNew, ...file }: Addition & { readonly size: number; readonly isNew: boolean },
+  ): Promise<Progress & { readonly id?: string }> {
+    const { name, size, sha256, replaces = false } = file;
+    const facts = JSON.stringify([
+      ownerOf(sender.key),
+      sender.browser,
+      name,
+      size,
+      sha256,
+      replaces,
+    ]);
+    const id = hash("sha256", sha256 === undefined ? randomBytes(32) : facts, "hex").slice(0, 32);
+    const request = { sender, id };
+    return await this.#alone(request, async () => {
+      const begun = await this.#read<Upload>(claimFolder, request);
+      if (begun !== undefined) return { ...await this.#advance(request, begun), id };
+      const place = await this.#findInBucket(request) ??
+        await findPlace(this.#backend, { sender, file });
+      if (place.isEqual) return { size, offset: size, added: place };
+      if (isNew && place.name !== name && mayKnow(sender, name)) {
+        throw new StatusError(412, "There is already a file of this name");
+      }
+      return { ...await this.#advance(request, await this.#open(request, file)), id };
+    });
+  }
+
+  /** Returns how far an upload is. */
+  find(request: UploadRequest): Promise<Progress> {
+    return this.#alone(request, async () => {
+      const upload = await this.#read<Upload>(claimFolder, request);
+      return upload === undefined ? this.#resultOf(request) : this.#advance(request, upload);
+    });
+  }
+
+  /** Stores more bytes of an upload, and the file after the last one. */
+  append(request: UploadRequest, patch: Patch): Promise<Progress> {
+    return this.#alone(request, async () => {
+      const upload = await this.#read<Upload>(claimFolder, request);
+      if (upload === undefined) return atOffset(await this.#resultOf(request), patch);
+      const parts = await this.#partsOf(request);
+      const { offset } = atOffset({ size: upload.size, offset: sizeOf(parts) }, patch);
+      const left = upload.size - offset;
+      if ((patch.size ?? 0) > left) throw new StatusError(413, `Only ${left} bytes are missing`);
+      if (upload.isWhole) {
+        if (patch.size === left) return this.#finish(request, { upload, source: patch.open(left) });
+        throw new StatusError(507, "There is no room for parts: send the file in one request");
+      }
+      if (parts.length >= partsMax) {
+        throw new StatusError(413, `An upload has at most ${partsMax} parts: send larger ones`);
+      }
+      await this.#storeParts(request, { offset, chunks: patch.open(left).chunks() });
+      return this.#advance(request, upload);
+    }, patch.interrupt);
+  }
+
+  /** Deletes an unfinished upload. */
+  cancel(request: UploadRequest): Promise<void> {
+    return this.#alone(request, async () => {
+      if (await this.#read(claimFolder, request) === undefined) await this.#resultOf(request);
+      else await removeUpload(this.#backend, pathOf(request));
+    });
+  }
+
+  /**
+   * Runs one request for an upload at a time. A client that has lost its connection asks again before the server notices
+   * that. So the earlier request is cut off, and its bytes are stored first.
+   */
+  async #alone<Value>(
+    request: UploadRequest,
+    task: () => Promise<Value>,
+    interrupt = () => {},
+  ): Promise<Value> {
+    const path = pathOf(request);
+    this.#interrupts.get(path)?.();
+    this.#interrupts.set(path, interrupt);
+    try {
+      return await this.#room.inTurn(claimFolder + path, task);
+    } finally {
+      if (this.#interrupts.get(path) === interrupt) this.#interrupts.delete(path);
+    }
+  }
+
+  /** Checks all limits, and stores the file of a new upload. */
+  async #open(request: UploadRequest, file: Addition & { size: number }): Promise<Upload> {
+    const [backend, { sender }, { name, size }] = [this.#backend, request, file];
+    await checkLimits(backend, { sender, file, room: this.#room });
+    const others = await listAll(backend, claimFolder + pathOf({ sender, id: "" }));
+    if (others.length >= openUploadsMax) {
+      throw new StatusError(429, `${openUploadsMax} uploads are unfinished; try again later`);
+    }
+    const needed = folderOf(backend, name).hasRecords ? 2 * size : size;
+    const isWhole = size > 0 &&
+      backend.putRefusal(bytesFolder + pathOf(request), needed) !== undefined;
+    const value: Upload = { ...file, key: ownerOf(sender.key), isWhole };
+    const claim = { name: claimFolder + pathOf(request), value };
+    const limit = sender.key?.limit;
+    if (limit === undefined) await storeJson(backend, claim);
+    else await this.#room.claim({ ...claim, limit }, async () => {});
+    return value;
+  }
+
+  /** Stores the bytes of a request as parts. If the request is cut off, stores those that have arrived, and throws. */
+  async #storeParts(
+    request: UploadRequest,
+    { offset, chunks }: { offset: number; readonly chunks: AsyncGenerator<Uint8Array> },
+  ): Promise<void> {
+    let end: { readonly error?: unknown } | undefined;
+    async function* nextPart(): AsyncGenerator<Uint8Array> {
+      for (let bytes = 0; bytes < partBytes && end === undefined;) {
+        const next = await chunks.next().catch((error) => void (end = { error }));
+        if (next === undefined || next.done) return void (end ??= {});
+        bytes += next.value.length;
+        yield next.value;
+      }
+    }
+    try {
+      while (end === undefined) {
+        const name = `${bytesFolder}${pathOf(request)}/${`${offset}`.padStart(offsetDigits, "0")}`;
+        const source = { chunks: nextPart, whole: () => Promise.reject(new Error("no size")) };
+        const put = await receiveFile(this.#backend, { name }, source);
+        // Another server may have stored a part at this offset. The client then asks again.
+        if (put.size > 0) await store(this.#backend, { ...put, replaces: "" });
+        offset += put.size;
+      }
+    } catch (error) {
+      const isRace = error instanceof StatusError && error.status === 412;
+      throw isRace ? new StatusError(409, "Another request has sent these bytes") : error;
+    } finally {
+      await chunks.return(undefined);
+    }
+    if ("error" in end) throw end.error;
+  }
+
+  /** Returns how far an upload is. Stores the file if all parts are there: an earlier attempt may have failed. */
+  async #advance(request: UploadRequest, upload: Upload): Promise<Progress> {
+    const backend = this.#backend;
+    const parts = await this.#partsOf(request);
+    const { size, isWhole } = upload;
+    if (sizeOf(parts) < size) return { size, offset: sizeOf(parts), isWhole };
+    const source = join(backend, parts);
+    const sha256 = parts.length === 1 && size > inlineBytesMax ? parts[0]?.sha256 : undefined;
+    const isBody = backend.isCurrent && folderOf(backend, upload.name).hasRecords;
+    if (sha256 === undefined || !isBody) return await this.#finish(request, { upload, source });
+    // A single part is the body of the file, and all servers have it already.
+    return await this.#finish(request, {
+      upload,
+      source: { ...source, openStored: (sha256) => backend.openBody(sha256) },
+      receiver: withMembers(backend, { receive: () => Promise.resolve({ sha256, size }) }),
+    });
+  }
+
+  /** Stores the file and the result, and deletes the upload. */
+  async #finish(
+    request: UploadRequest,
+    { upload: file, source, receiver = this.#backend }: {
+      readonly upload: Upload;
+      readonly source: BodySource;
+      readonly receiver?: Backend;
+    },
+  ): Promise<Progress> {
+    const [backend, { sender }, path] = [this.#backend, request, pathOf(request)];
+    const { name, size, key } = file;
+    const put = await receive(receiver, { sender, file, source }).catch(async (error) => {
+      if (error instanceof StatusError && error.status === 460) await removeUpload(backend, path);
+      throw error;
+    });
+    const added = await this.#room.inTurn(sender.key?.limit?.folder ?? parentOf(name), async () => {
+      const added = await commit(backend, { sender, file, put });
+      const value: Result = { key, size, added };
+      await Promise.all([
+        // A ring that this file has filled refuses the result. The file is stored nevertheless.
+        storeJson(backend, { name: doneFolder + path, value }).catch(leaveToSweep),
+        remove(backend, [{ name: claimFolder + path }]).catch(leaveToSweep),
+      ]);
+      return added;
+    });
+    await removeParts(backend, path).catch(leaveToSweep);
+    return { size, offset: size, added };
+  }
+
+  /** Finds the file that an earlier upload has stored in a bucket, where no hash shows that it is equal. */
+  async #findInBucket(request: UploadRequest): Promise<Place | undefined> {
+    const { size, added } = await this.#read<Result>(doneFolder, request) ?? {};
+    if (added === undefined || folderOf(this.#backend, added.name).hasRecords) return undefined;
+    const found = await findRecord(this.#backend, added.name);
+    const isEqual = found.outcome === "found" && found.record.size === size &&
+      found.record.etag === added.etag;
+    return isEqual ? { name: added.name, isEqual } : undefined;
+  }
+
+  async #resultOf(request: UploadRequest): Promise<Progress> {
+    const { size, added } = await this.#read<Result>(doneFolder, request) ?? {};
+    if (size !== undefined && added !== undefined) return { size, offset: size, added };
+    throw new StatusError(404, "There is no such upload: it was cancelled, or is old");
+  }
+
+  /** Reads the file of an upload in a folder, unless it belongs to an earlier key of the same name. */
+  async #read<Value extends Pick<Claim, "key" | "isBrief">>(
+    folder: string,
+    request: UploadRequest,
+  ): Promise<Value | undefined> {
+    const found = await findRecord(this.#backend, folder + pathOf(request), { isGuess: true });
+    if (found.outcome === "unknown") throw new StatusError(found.status, found.error);
+    if (found.outcome === "missing") return undefined;
+    const value = await readJson<Value>(this.#backend, found.record);
+    return value.key?.stamp === request.sender.key?.record.stamp && !value.isBrief
+      ? value
+      : undefined;
+  }
+
+  /** The parts from the first byte on, without a gap. Servers that were apart may have stored others, too. */
+  async #partsOf(request: UploadRequest): Promise<readonly ClientFile[]> {
+    let offset = 0;
+    return (await listAll(this.#backend, `${bytesFolder}${pathOf(request)}/`)).filter((part) => {
+      const isNext = Number(part.name.slice(-offsetDigits)) === offset;
+      if (isNext) offset += part.size;
+      return isNext;
+    });
+  }
+}
+
+/** Deletes the uploads that are old or have lost their key, old results, and parts without an upload. */
+export async function sweepUploads(backend: Backend): Promise<void> {
+  if (!backend.isCurrent || backend.isStopping) return;
+  const isOld = ({ stamp }: ClientFile) => stampMillis(stamp) + uploadIdleMs < Date.now();
+  // The parts are listed first: each was stored after its upload.
+  const parts = Map.groupBy(
+    await listAll(backend, bytesFolder),
+    ({ name }) => parentOf(name).slice(bytesFolder.length),
+  );
+  const ended: ClientFile[] = [];
+  for (const file of await listAll(backend, claimFolder)) {
+    const path = file.name.slice(claimFolder.length);
+    const claim = await readJson<Claim>(backend, file);
+    const isIdle = [file, ...parts.get(path) ?? []].every(isOld);
+    if (isIdle || hasEnded(backend, { claim, file })) ended.push(file);
+    else parts.delete(path);
+  }
+  const results = (await listAll(backend, doneFolder)).filter(isOld);
+  await remove(backend, [...ended, ...[...parts.values()].flat(), ...results]);
+}
+
+/** Returns the state of an upload if a patch begins where the upload is. */
+function atOffset(progress: Progress, { offset }: Patch): Progress {
+  if (offset === progress.offset) return progress;
+  throw new StatusError(409, `The upload is at byte ${progress.offset}`);
+}
+
+/** `KEY/ID`. No key can have the name `ring`. */
+function pathOf({ sender, id }: UploadRequest): string {
+  return `${sender.key?.name ?? "ring"}/${id}`;
+}
+
+async function removeUpload(backend: Backend, path: string): Promise<void> {
+  await remove(backend, [{ name: claimFolder + path }]);
+  await removeParts(backend, path);
+}
+
+async function removeParts(backend: Backend, path: string): Promise<void> {
+  await remove(backend, await listAll(backend, `${bytesFolder}${path}/`));
+}
+
+/** Ignores a refusal after the file is stored: {@linkcode sweepUploads} deletes what is left. */
+function leaveToSweep(error: unknown): void {
+  if (!(error instanceof StatusError)) throw error;
+}

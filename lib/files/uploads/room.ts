@@ -1,0 +1,218 @@
+/**
+ * Room: keeps the folder of a link within its limit, for all links and servers together.
+ *
+ * A write that makes the folder larger needs a claim: a small file of the ring's own, with a name and a size.
+ *
+ * 1. The server stores the claim, and waits until all live servers have it.
+ * 2. It adds up all claims, and then the files in the folder. If that is too much, it deletes the claim, and refuses.
+ * 3. It deletes the claim after it has stored the file.
+ *
+ * Of two writes at the same time, at least one counts the other. If both refuse, they try again after random pauses.
+ * Servers that cannot reach each other count only what they know.
+ */
+import { randomBytes } from "node:crypto";
+import { keyFileOf } from "../../protocol/own_files/access_key.ts";
+import { isOwnFile, partFolder } from "../../protocol/records/name.ts";
+import { type Stamp, stampMillis } from "../../ring/stamp.ts";
+import { findLink } from "../access/guest_marks.ts";
+import { type Key, type Limit, untilOf } from "../access/key.ts";
+import { withMembers } from "../access/visible_files.ts";
+import { type ClientFile, StatusError } from "../backend.ts";
+import { folderOf } from "../folder.ts";
+import type { Backend } from "../server_backend.ts";
+import { listAll, readJson, remove, sizeOf, storeJson } from "./parts.ts";
+
+/** The folder of all claims. The names in it do not look like uploads of S3, so no server shows them to a key. */
+export const claimFolder = `${partFolder}open/`;
+
+/** How long the claim of a single write counts if its server has failed to delete it, in milliseconds. */
+const briefClaimMs = 10 * 60_000;
+
+/** How often a claim is tried while others hold the room, and the longest pause in between, in milliseconds. */
+const triesMax = 4;
+const pauseMsMax = 100;
+
+/** A file, or a part of the growth of a folder, that is on its way. */
+export interface Claim {
+  /** The name of the file, or of the folder. */
+  readonly name: string;
+  /** Bytes. */
+  readonly size: number;
+  /** The key of the client; absent for the ring's secret. */
+  readonly key?: { readonly name: string; readonly stamp: Stamp } | undefined;
+  /** Whether it is for one write that is about to be made, and not for an upload that may take hours. */
+  readonly isBrief?: true;
+}
+
+/** A claim, and the name of its file. */
+interface StoredClaim {
+  readonly name: string;
+  readonly value: Claim;
+}
+
+/** The limits of all links, as one server enforces them. */
+export class Room {
+  readonly #backend: Backend;
+  /** The end of the last task for each folder. */
+  readonly #turns = new Map<string, Promise<unknown>>();
+  /** The claims that the last count has read, by the hashes of their files. */
+  #known: ReadonlyMap<string | undefined, Claim> = new Map();
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+  }
+
+  /** Runs the tasks for one folder one after the other, so that none sees a file together with its claim. */
+  async inTurn<Result>(folder: string, task: () => Promise<Result>): Promise<Result> {
+    const result = (this.#turns.get(folder) ?? Promise.resolve()).then(task);
+    const end = Promise.allSettled([result]);
+    this.#turns.set(folder, end);
+    await end;
+    if (this.#turns.get(folder) === end) this.#turns.delete(folder);
+    return result;
+  }
+
+  /**
+   * Returns how many bytes are left, without claiming any. So a client can be refused before it sends a file.
+   *
+   * @throws {StatusError} 507 if fewer than `size` are left.
+   */
+  async check(limit: Limit, size: number): Promise<number> {
+    const left = limit.bytes - await bytesIn(this.#backend, limit.folder);
+    if (size > left) throw noRoom();
+    return left;
+  }
+
+  /**
+   * Stores a claim, and calls `act` in the same turn. The caller deletes the claim.
+   *
+   * @throws {StatusError} 507 if the claim does not fit.
+   */
+  async claim<Result>(
+    { limit, ...claim }: StoredClaim & { readonly limit: Limit },
+    act: () => Promise<Result>,
+  ): Promise<Result> {
+    for (let tries = 1; tries <= triesMax; tries++) {
+      const done = await this.inTurn(
+        limit.folder,
+        async () => await this.#tryClaim(claim, limit) ? { result: await act() } : undefined,
+      );
+      if (done !== undefined) return done.result;
+      await this.check(limit, claim.value.size);
+      await new Promise((resolve) => setTimeout(resolve, Math.random() * pauseMsMax));
+    }
+    throw noRoom();
+  }
+
+  async #tryClaim(claim: StoredClaim, limit: Limit): Promise<boolean> {
+    const backend = this.#backend;
+    await storeJson(backend, claim);
+    let fits = false;
+    try {
+      // In this order: a file that is stored in between is counted twice, and never missed.
+      const claimed = claim.value.size + await this.#claimedBeside(claim, limit);
+      fits = claimed + await bytesIn(backend, limit.folder) <= limit.bytes;
+      return fits;
+    } finally {
+      if (!fits) await remove(backend, [claim]);
+    }
+  }
+
+  /**
+   * Makes a write that lets the folder of a key grow by `size` bytes.
+   *
+   * @throws {StatusError} 507 if the limit of the key does not allow that.
+   */
+  async spend<Result>(
+    { key, size }: { readonly key: Key | undefined; readonly size: number },
+    write: () => Promise<Result>,
+  ): Promise<Result> {
+    if (key?.limit === undefined || size <= 0) return await write();
+    const { limit } = key;
+    const name = `${claimFolder}${key.name}/${randomBytes(16).toString("hex")}`;
+    const value: Claim = { name: limit.folder, size, key: ownerOf(key), isBrief: true };
+    return await this.claim({ name, value, limit }, async () => {
+      try {
+        return await write();
+      } finally {
+        // If this fails, the claim expires.
+        await this.#backend.request({ type: "DELETE", item: name });
+      }
+    });
+  }
+
+  /** The `files` of a key, whose writes keep to its limit at every door. */
+  limited(files: Backend, key: Key): Backend {
+    if (key.limit === undefined) return files;
+    const growthBy = ({ name, size }: { readonly name: string; readonly size: number }) =>
+      isOwnFile(name) || !key.mayWrite(name) ? 0 : size - (files.look(name)?.size ?? 0);
+    return withMembers(files, {
+      request: (ask, options) => {
+        const size = ask.type === "PUT" ? growthBy({ name: ask.item, size: ask.size }) : 0;
+        return this.spend({ key, size }, () => files.request(ask, options));
+      },
+      changeFiles: (lines, options) => {
+        const size = lines.reduce(
+          (sum, { name, size, source }) =>
+            sum + growthBy({ name, size: size ?? source?.size ?? 0 }),
+          0,
+        );
+        return this.spend({ key, size }, () => files.changeFiles(lines, options));
+      },
+    });
+  }
+
+  /** The bytes that all other claims have in a folder. */
+  async #claimedBeside({ name }: StoredClaim, { folder }: Limit): Promise<number> {
+    const backend = this.#backend;
+    const known = new Map<string | undefined, Claim>();
+    let bytes = 0;
+    for (const file of await listAll(backend, claimFolder)) {
+      if (file.name === name) continue;
+      const claim = this.#known.get(file.sha256) ?? await readJson<Claim>(backend, file);
+      known.set(file.sha256, claim);
+      if (claim.name.startsWith(folder) && !hasEnded(backend, { claim, file })) bytes += claim.size;
+    }
+    this.#known = known;
+    return bytes;
+  }
+}
+
+/** A key as claims name it. A later key of the same name has another stamp. */
+export function ownerOf(key: Key | undefined): Claim["key"] {
+  return key && { name: key.name, stamp: key.record.stamp };
+}
+
+/** Whether a claim has ended: with its key, or because it was for one write long ago. */
+export function hasEnded(
+  backend: Backend,
+  { claim: { key, isBrief }, file }: { readonly claim: Claim; readonly file: ClientFile },
+): boolean {
+  if (isBrief) return stampMillis(file.stamp) + briefClaimMs < Date.now();
+  if (key === undefined) return false;
+  const record = backend.look(keyFileOf(key.name));
+  if (record?.stamp !== key.stamp) return true;
+  const link = findLink(backend, key.name);
+  return link !== undefined &&
+    (backend.linkStateOf(record).hasEnded || untilOf(backend, { ...link, record }) <= Date.now());
+}
+
+/** The size of all files in a folder, and in the buckets that are mounted in it. */
+async function bytesIn(backend: Backend, folder: string): Promise<number> {
+  const { bytes: all, mounts = [] } = backend.status();
+  const counted = folder === "" ? all : folderOf(backend, folder).countBytes?.(folder);
+  let bytes = counted ?? sizeOf(await listAll(backend, folder));
+  for (const mount of mounts) {
+    if (mount !== folder && mount.startsWith(folder)) {
+      bytes += sizeOf(await listAll(backend, mount));
+    }
+  }
+  return bytes;
+}
+
+function noRoom(): StatusError {
+  return new StatusError(
+    507,
+    "There is no room for more files: tell the person who sent you the link",
+  );
+}

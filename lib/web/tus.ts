@@ -1,0 +1,170 @@
+/**
+ * The door to `lib/files/uploads/`: resumable uploads in the protocol tus 1.0.0 (https://tus.io/protocols/resumable-upload)
+ * with its extensions `creation` and `termination`, and additions in one PUT. docs/http.md has the ring's own fields.
+ */
+import { Buffer } from "node:buffer";
+import { IncomingMessage } from "node:http";
+import { StatusError } from "../files/backend.ts";
+import type { BodySource } from "../files/file_request.ts";
+import type { ReplyFields } from "../files/problem.ts";
+import type { Backend } from "../files/server_backend.ts";
+import { addFile, mayKnow, type Sender, wantedName } from "../files/uploads/additions.ts";
+import { type Progress, ResumableUploads } from "../files/uploads/resumable.ts";
+import type { Room } from "../files/uploads/room.ts";
+import { preflightFields } from "./http/cors.ts";
+import { refuseMethod, type Reply } from "./http/reply.ts";
+import { readBody, readWhole, type WebRequest } from "./http/request.ts";
+import { appendOnlyRefusal } from "./status/actions.ts";
+import { headerProblem, modifiedOf } from "./files/writes.ts";
+
+/** The path at which uploads begin. Each is then at this path with its ID. */
+export const tusPath = "_ring/tus/";
+
+/** The beginning of the paths where a link adds files with one request: `_ring/add/photo.jpg`. */
+export const additionsPath = "_ring/add/";
+
+const version = "1.0.0";
+
+/** The fields of all replies. Other origins may read them, as browsers then send no cookies. */
+export function tusFields(bytesMax: number): ReplyFields {
+  return {
+    ...{ "Tus-Resumable": version, "Tus-Version": version, "Tus-Max-Size": `${bytesMax}` },
+    ...{ "Tus-Extension": "creation,termination", "Cache-Control": "no-store" },
+    ...{ "Access-Control-Allow-Origin": "*", "Access-Control-Expose-Headers": "*" },
+  };
+}
+
+/** The reply to OPTIONS, which needs no permission. */
+export const tusOptions: Reply = {
+  status: 204,
+  headers: { ...preflightFields, "Access-Control-Allow-Methods": "POST, HEAD, PATCH, DELETE" },
+};
+
+/** Answers the requests of clients that may write or add files. */
+export class Tus {
+  readonly #backend: Backend;
+  readonly #room: Room;
+  readonly #uploads: ResumableUploads;
+  readonly #isAppendOnly: boolean;
+
+  constructor(backend: Backend, { room, isAppendOnly }: { room: Room; isAppendOnly: boolean }) {
+    [this.#backend, this.#room, this.#isAppendOnly] = [backend, room, isAppendOnly];
+    this.#uploads = new ResumableUploads(backend, room);
+  }
+
+  /** Answers a request for the upload with this `id`, or for a new one if that is empty. */
+  async handle(
+    request: WebRequest,
+    { sender, id }: { sender: Sender; id: string },
+  ): Promise<Reply> {
+    const { headers } = request;
+    if (headers["tus-resumable"] !== version) {
+      return { status: 412, detail: `This is tus: send Tus-Resumable: ${version}` };
+    }
+    const method = headers["x-http-method-override"] ?? request.method;
+    if (id === "") {
+      return method === "POST" ? this.#begin(request, sender) : refuseMethod(request, "POST");
+    }
+    if (!/^[0-9a-f]{32}$/.test(id)) return { status: 404, detail: "There is no such upload" };
+    switch (method) {
+      case "HEAD":
+        return { headers: fieldsOf(await this.#uploads.find({ sender, id }), sender) };
+      case "PATCH":
+        return await this.#append(request, { sender, id });
+      case "DELETE":
+        await this.#uploads.cancel({ sender, id });
+        return { status: 204 };
+      default:
+        return refuseMethod(request, "HEAD, PATCH, DELETE");
+    }
+  }
+
+  /** Adds the body of a PUT as a file. */
+  async add(
+    request: WebRequest,
+    { sender, given }: { sender: Sender; given: string },
+  ): Promise<Reply> {
+    const name = wantedName(this.#backend, { sender, given });
+    const problem = headerProblem(request, Infinity);
+    if (problem !== undefined) return problem;
+    const file = { name, size: lengthOf(request), modified: modifiedOf(request) };
+    const open = (bytesMax: number) => sourceOf(request, bytesMax);
+    const added = await addFile(this.#backend, { sender, file, open, room: this.#room });
+    return { status: 201, headers: addedFields(added, sender) };
+  }
+
+  async #begin(request: WebRequest, sender: Sender): Promise<Reply> {
+    const { headers } = request;
+    const size = numberIn(request, "upload-length");
+    const metadata = decodeMetadata(`${headers["upload-metadata"] ?? ""}`);
+    const given = metadata.get("filename") ?? metadata.get("name");
+    if (given === undefined) return { status: 400, detail: "Send a filename in Upload-Metadata" };
+    const name = wantedName(this.#backend, { sender, given });
+    const replaces = headers.overwrite === "T";
+    if (replaces && this.#isAppendOnly) return appendOnlyRefusal;
+    const [, digest] = /\bsha-256=:([\w+/]{43}=):/.exec(`${headers["repr-digest"]}`) ?? [];
+    const { id, ...progress } = await this.#uploads.begin(sender, {
+      ...{ name, size, replaces, isNew: headers["if-none-match"] === "*" },
+      sha256: digest && Buffer.from(digest, "base64").toString("hex"),
+      contentType: (metadata.get("filetype") ?? metadata.get("type")) || undefined,
+      modified: modifiedOf(request),
+    });
+    return { status: id ? 201 : 200, headers: { ...fieldsOf(progress, sender), "Location": id } };
+  }
+
+  async #append(request: WebRequest, upload: { sender: Sender; id: string }): Promise<Reply> {
+    if (request.headers["content-type"] !== "application/offset+octet-stream") {
+      return { status: 415, detail: "Send Content-Type: application/offset+octet-stream" };
+    }
+    const progress = await this.#uploads.append(upload, {
+      ...{ offset: numberIn(request, "upload-offset"), size: lengthOf(request) },
+      open: (bytesMax) => sourceOf(request, bytesMax),
+      interrupt() {
+        if (request instanceof IncomingMessage && !request.complete) request.socket.destroy();
+      },
+    });
+    return { status: 204, headers: fieldsOf(progress, upload.sender) };
+  }
+}
+
+function fieldsOf({ size, offset, isWhole, added }: Progress, sender: Sender): ReplyFields {
+  return {
+    ...{ "Upload-Length": `${size}`, "Upload-Offset": `${offset}` },
+    ...(isWhole && { "Ring-Whole": "?1" }),
+    ...(added && addedFields(added, sender)),
+  };
+}
+
+function addedFields(added: NonNullable<Progress["added"]>, sender: Sender): ReplyFields {
+  return {
+    "Ring-Name": mayKnow(sender, added.name) ? encodeURIComponent(added.name) : undefined,
+    "Ring-Equal": added.isEqual ? "?1" : undefined,
+    "Ring-Copies": added.copies?.toString(),
+  };
+}
+
+function sourceOf(request: WebRequest, bytesMax: number): BodySource {
+  return {
+    whole: (size) => readWhole(request, size),
+    chunks: () => readBody(request, { size: lengthOf(request), bytesMax }),
+  };
+}
+
+function lengthOf({ headers: { "content-length": length } }: WebRequest): number | undefined {
+  return length === undefined ? undefined : Number(length);
+}
+
+function numberIn({ headers }: WebRequest, field: string): number {
+  if (/^\d{1,15}$/.test(`${headers[field]}`)) return Number(headers[field]);
+  throw new StatusError(400, `Send ${field} as a number of bytes`);
+}
+
+/** Decodes pairs such as `filename YS5qcGc=`, with commas between them. */
+function decodeMetadata(text: string): ReadonlyMap<string, string> {
+  return new Map(
+    text.split(",").map((pair) => {
+      const [key = "", value = ""] = pair.trim().split(" ");
+      return [key, Buffer.from(value, "base64").toString()];
+    }),
+  );
+}

@@ -1,0 +1,88 @@
+/** The routes for uploads under `/_ring/`: finds out who sends a file, and passes the request to `tus.ts`. */
+import { hash } from "node:crypto";
+import { andThen, type Problem } from "../files/problem.ts";
+import type { Backend } from "../files/server_backend.ts";
+import type { Sender } from "../files/uploads/additions.ts";
+import { handleFor } from "../load/client_changes.ts";
+import { decodeToken } from "./auth/token.ts";
+import { additionsPath, Tus, tusFields, tusOptions, tusPath } from "./tus.ts";
+import { callHandler, refuseMethod, type Reply, stopping, withFields } from "./http/reply.ts";
+import type { WebRequest } from "./http/request.ts";
+import type { RouteParts } from "./ring_routes.ts";
+import { challengeFolder, fileBytesDefault, type Side } from "./web_options.ts";
+
+/** Whether a path under `/_ring/` is for uploads. */
+export function isUploadPath(path: string): boolean {
+  return path.startsWith(tusPath) || path.startsWith(additionsPath);
+}
+
+/** Answers the requests for uploads of one site. */
+export class UploadRoutes {
+  readonly #backend: Backend;
+  readonly #parts: RouteParts;
+  readonly #tus: Tus;
+
+  constructor(backend: Backend, parts: RouteParts) {
+    [this.#backend, this.#parts] = [backend, parts];
+    const { handlers: { room }, options: { isAppendOnly = false } } = parts;
+    this.#tus = new Tus(backend, { room, isAppendOnly });
+  }
+
+  handle(request: WebRequest, path: string, side: Side): Reply | Promise<Reply> {
+    const { authorization, options: { fileBytesMax = fileBytesDefault } } = this.#parts;
+    const answer = (act: (sender: Sender) => Reply | Promise<Reply>) => {
+      if (this.#backend.isStopping) return stopping;
+      const sender = this.#senderOf(request, fileBytesMax);
+      return handleFor(authorization.requesterOf(request), () => act(sender));
+    };
+    if (path.startsWith(additionsPath)) {
+      if (request.method !== "PUT") return refuseMethod(request, "PUT");
+      const given = path.slice(additionsPath.length);
+      return authorization.refusalOf(request, "write", side) ??
+        answer((sender) =>
+          sender.key?.added.length
+            ? this.#tus.add(request, { sender, given })
+            : { status: 404, detail: "Only people who were asked for files add them here" }
+        );
+    }
+    const id = path.slice(tusPath.length);
+    const reply = request.method === "OPTIONS" ? tusOptions : this.#refusalOf(request, side) ??
+      callHandler(() => answer((sender) => this.#tus.handle(request, { sender, id })), request);
+    return andThen(reply, (reply) => withFields(reply, tusFields(fileBytesMax)));
+  }
+
+  /** Also admits the page of another server, whose own server has stopped: by its ticket, or without a secret by its origin. */
+  #refusalOf(request: WebRequest, side: Side): Problem | undefined {
+    const { authorization, logins, keys } = this.#parts;
+    const { origin, "ring-ticket": text } = request.headers;
+    const ticket = decodeToken(`${text}`);
+    if (ticket !== undefined && logins?.admitsUploads(ticket)) {
+      return void authorization.noteSigner(request, keys?.get(ticket.user ?? ""));
+    }
+    const isMember = logins === undefined && origin !== undefined &&
+      this.#backend.status().members.some(({ web = "" }) => URL.parse(web)?.origin === origin);
+    return isMember ? undefined : authorization.refusalOf(request, "write", side);
+  }
+
+  #senderOf(request: WebRequest, fileBytesMax: number): Sender {
+    const { authorization, handlers, logins, options, passwords } = this.#parts;
+    const key = authorization.keyOf(request);
+    const session = key?.isLink ? logins?.sessionOf(request) : undefined;
+    return {
+      ...{
+        key,
+        fileBytesMax,
+        browser: session && hash("sha256", session.nonce, "hex").slice(0, 32),
+      },
+      async refusalOf(name) {
+        if (options.domains?.some(({ folder }) => name.startsWith(folder + challengeFolder))) {
+          return { status: 403, detail: "This folder is reserved for the certificate authority" };
+        }
+        // A lock must not tell a guest who only adds about other files.
+        if (key !== undefined && !key.mayWrite(name)) return undefined;
+        return await passwords.refusalOf(request, name, { isWrite: true }) ??
+          await handlers.of(key).dav?.locks.refusalOf(request, { type: "file", name, root: "" });
+      },
+    };
+  }
+}
