@@ -5,6 +5,7 @@
  * server does not take another port: there it would be a new server without files. It waits, as its last process may
  * still be stopping, and then reports which program uses the port.
  */
+import { dirname, isAbsolute } from "node:path";
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
@@ -12,6 +13,8 @@ import { type RunningServer, ServerError } from "../../server/options.ts";
 import { isInUse, lockDirectory } from "../../storage/data_directory.ts";
 import { StoreInUseError } from "../../storage/store.ts";
 import { system } from "../../system/system.ts";
+import { assertDiskMounted } from "../../sync/folder/known_disks.ts";
+import { exists } from "../../sync/folder/write_file.ts";
 import { isNewcomer, type ServeCommand } from "../flags/server_flags.ts";
 import { folderOf, isServerFolder, portsWithData, readSettings } from "./server_folder.ts";
 
@@ -33,12 +36,16 @@ interface Home {
  * Starts a server at its home, if it has one.
  *
  * @throws {ServerError} if another program has its port or its folder.
+ * @throws {LocalError} if the disk of its folder is not mounted.
  */
 export async function startAtHome(
   command: ServeCommand,
   start: (command: ServeCommand) => Promise<RunningServer>,
   waitMs = waitMsMax,
 ): Promise<RunningServer> {
+  const { data } = command;
+  if (data !== "memory") assertDiskMounted(data?.directory ?? dirname(folderOf()));
+  warnIfDiskMayLack(command);
   const giveUpAt = performance.now() + waitMs;
   // Explains the wait only if a person may be at the terminal.
   for (let isNoted = !Deno.stderr.isTerminal();; isNoted = true) {
@@ -57,6 +64,18 @@ export async function startAtHome(
     }
     await new Promise((resolve) => setTimeout(resolve, retryMs));
   }
+}
+
+/** Warns if a new ring begins in a folder whose parent is missing, too. */
+function warnIfDiskMayLack(command: ServeCommand): void {
+  const { directory = "" } = command.data === "memory" ? {} : command.data ?? {};
+  if (!isAbsolute(directory) || isNewcomer(command) || exists(dirname(directory))) return;
+  log.warn(
+    `There is no folder ${
+      quoteText(dirname(directory))
+    }, so this server starts a new, empty ring ` +
+      "there. If it had files, stop it, and mount their disk",
+  );
 }
 
 /** Finds the home of a server; `undefined` if it is a new one. */
