@@ -1,6 +1,7 @@
 /** `ring backup`: makes a local folder equal to the ring (`lib/sync/backup/backup.ts`). */
 import { makeBackup } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
+import { reportBackup } from "../../sync/backup/backup_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
@@ -30,8 +31,18 @@ export async function backUp(
     return { exitCode: exitCode.done, json: { command: "backup", folder, ...planned } };
   }
   const tally = new Tally(context);
-  const backup = await makeBackup(context, { folder, keep, yes, tally });
+  // A user at a terminal sees a failure there, and its cause may be a typing error.
+  const report = async (failure?: string) => {
+    if (failure === undefined || !Deno.stderr.isTerminal()) {
+      await reportBackup(context, { folder, failure });
+    }
+  };
+  const backup = await makeBackup(context, { folder, keep, yes, tally }).catch(async (error) => {
+    if (error instanceof LocalError) await report(context.explain(error));
+    throw error;
+  });
   const { failures: { length: failed }, doneCount: got } = tally;
+  await report(failed === 0 ? undefined : `${numberText(failed)} of its files could not be saved`);
   const { bytes, deleted } = backup;
   const same = backup.fileCount - got - failed;
   const counts = [

@@ -23,6 +23,7 @@ import { StoreFullError } from "../../storage/store.ts";
 import { realPath, userFolder } from "../../system/files.ts";
 import { system } from "../../system/system.ts";
 import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
+import { assertDiskMounted } from "../folder/known_disks.ts";
 import { writePrivateList } from "../folder/private_list.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { keptPathIn, removeAtInterrupt, removeIfExists } from "../folder/write_file.ts";
@@ -91,6 +92,7 @@ export async function makeBackup(
   context: Remote & Report,
   { folder, keep, yes, tally }: BackupOptions,
 ): Promise<MadeBackup> {
+  assertDiskMounted(folder);
   await makeFolder(folder);
   using _lock = lockFolder(folder);
   const backup = new Backup(context, {

@@ -1,0 +1,24 @@
+/** Tells the ring the result of a backup, for `ring status`, the page and `--notify` (`backup_states.ts`). */
+import { resolve } from "node:path";
+import type { Remote } from "../../client/remote.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { optional } from "../../protocol/field.ts";
+import { fitText } from "../../protocol/own_files/mirror_list.ts";
+import { hostName } from "../host_name.ts";
+
+/** Reports a backup to a folder. Without a `failure`, it is complete. */
+export async function reportBackup(
+  remote: Remote,
+  { folder, failure }: { readonly folder: string; readonly failure?: string | undefined },
+): Promise<void> {
+  const backup = {
+    ...{ ...optional("machine", hostName()), path: fitText(resolve(folder)) },
+    ...optional("failure", failure && fitText(failure)),
+  };
+  try {
+    await remote.ask((client) => client.watch("", "", { backup }));
+  } catch (error) {
+    // The server is too old for a WATCH, or gone. Without reports, the ring says that the backup is late.
+    if (!(error instanceof RingError)) throw error;
+  }
+}

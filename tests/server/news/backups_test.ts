@@ -1,0 +1,97 @@
+/** Backups that fail or stop running are told: in the status, on the page, and to a webhook. */
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import {
+  currentBackups,
+  type ListedBackup,
+  troubleOf,
+  withReport,
+} from "../../../lib/protocol/own_files/backup_states.ts";
+import { Notifier } from "../../../lib/server/news/notifier.ts";
+import { MirrorFile } from "../../../lib/web/status/mirror_file.ts";
+import { testAsOwner } from "../../cli/owner.ts";
+import { eventually } from "../../eventually.ts";
+import { testWithNet } from "../../permission.ts";
+import { FakeBackend } from "../../web/fake_backend.ts";
+import { replaceMethod } from "../double.ts";
+import { FakeWebhook } from "../fake_webhook.ts";
+
+const dayMs = 86_400_000;
+
+function afterDays(days: readonly number[], path = "/a"): readonly ListedBackup[] {
+  return days.reduce<readonly ListedBackup[]>(
+    (list, day) => withReport(list, { machine: "nas", path, triedAt: day * dayMs }),
+    [],
+  );
+}
+
+Deno.test("a backup is late after days, or after more than its own interval", () => {
+  const cases = [
+    [[0], 2, undefined],
+    [[0], 3, "late"],
+    [[0, 1], 4, "late"],
+    [[0, 7], 15, undefined],
+    [[0, 7], 18, "late"],
+    [[0, 30, 31], 34, "late"],
+  ] as const;
+  for (const [days, today, expected] of cases) {
+    const troubles = afterDays(days).map((backup) => troubleOf(backup, today * dayMs));
+    assertEquals(troubles, [expected], `${days} on day ${today}`);
+  }
+});
+
+Deno.test("the list drops a single backup that another folder has followed, and very old ones", () => {
+  const pathsOn = (today: number, ...lists: (readonly ListedBackup[])[]) =>
+    currentBackups(lists.flat(), today * dayMs).map(({ path }) => path);
+  assertEquals(pathsOn(5, afterDays([0]), afterDays([5], "/b")), ["/b"]);
+  assertEquals(pathsOn(5, afterDays([0, 1]), afterDays([5], "/b")), ["/a", "/b"]);
+  assertEquals(pathsOn(102, afterDays([0, 1])), []);
+});
+
+testAsOwner("the status and the page show a backup, and why it has failed", async (owner) => {
+  using _ = replaceMethod(Deno.stderr, "isTerminal", () => () => false);
+  const alerts = async () => {
+    const url = new URL("_ring/mirrors.json", owner.ring.server().web);
+    const headers = { Authorization: `Bearer ${owner.secret?.reveal()}` };
+    const { alerts } = await (await fetch(url, { headers })).json();
+    return alerts.map(({ title }: { title: string }) => title).join();
+  };
+  owner.save({ "a.txt": "a", "disk/other": "b" });
+  await owner.run("put ~/a.txt");
+  await assertRejects(() => owner.run("backup ~/disk"));
+  assertMatch((await owner.run("status")).output, /^backup .*disk: never .*failed .*other files/m);
+  assertMatch(await alerts(), /^The backup on \S+ has failed$/);
+  owner.save({ "disk/other": undefined });
+  await owner.run("backup ~/disk");
+  assertMatch((await owner.run("status")).output, /^backup .*disk: last complete \w+ at [\d:]+$/m);
+  assertEquals(await alerts(), "");
+});
+
+testWithNet("each trouble of a backup is sent once, without its folder", async () => {
+  await using webhook = new FakeWebhook();
+  const backend = new FakeBackend();
+  const file = new MirrorFile(backend);
+  const start = () => {
+    const notifier = new Notifier({
+      ...{ self: "a", address: "a:4043", page: undefined, backend, credentials: () => undefined },
+      members:
+        () => [{ id: "a", incarnation: 1, status: "alive", address: "a:4043", position: "a" }],
+      notify: { url: webhook.url, lookMs: 2, settleMs: 1 },
+    });
+    notifier.start();
+    return { [Symbol.asyncDispose]: () => notifier.close() };
+  };
+  const tell = async (report: { triedAt: number; failure?: string }, told: string) => {
+    await using _ = start();
+    const tried = { machine: "nas", path: "/secret", ...report };
+    await file.change((list) => ({ ...list, backups: withReport(list.backups, tried) }));
+    await eventually(async () => (await file.read()).backups[0]?.told === told);
+  };
+  await tell({ triedAt: Date.now(), failure: "secret.txt is in the way" }, "failed");
+  await tell({ triedAt: Date.now(), failure: "secret.txt is still in the way" }, "failed");
+  await tell({ triedAt: Date.now() - 4.5 * dayMs }, "late");
+  assertEquals(webhook.texts.map((text) => text.split("\n")[0]), [
+    "The backup on nas has failed",
+    "The backup on nas has not succeeded for 4 days",
+  ]);
+  assert(!/secret/.test(webhook.texts.join()));
+});
