@@ -343,6 +343,7 @@ const groups: readonly FlagGroup[] = [
     title: "Logs and messages",
     flags: [
       notifyFlag,
+      { name: "notify-ca", value: "FILE", help: "CA certificate for connections to that webhook" },
       { name: "verbose", short: "v", help: "log every message between servers" },
       { name: "log-format", value: "FORMAT", help: "write logs as text or json (text)" },
       {
@@ -416,6 +417,8 @@ export interface ServeCommand {
   readonly openHost?: string;
   readonly tls?: TlsFiles;
   readonly authority?: AuthorityFlags;
+  /** The file with the CA certificate for connections to the webhook. */
+  readonly notifyAuthorityFile?: string;
   readonly verbose: boolean;
   readonly logFormat: LogFormat;
   /** The file for the access log. */
@@ -462,6 +465,7 @@ export function parseServerCommand(
     ...optional("openHost", isGuarded ? undefined : openHost),
     ...optional("tls", tlsFiles(given)),
     ...optional("authority", web?.domains && authorityOf(given)),
+    ...optional("notifyAuthorityFile", given.value("notify-ca")?.text),
     verbose: given.has("verbose"),
     logFormat: logFormatOf(given),
     ...optional("accessLog", given.value("access-log")?.text),
@@ -573,11 +577,6 @@ function readWebhook(value: FlagValue): string {
   if (url?.protocol !== "https:" && url?.protocol !== "http:") {
     throw value.error(
       `${value.flag} must be the http or https URL of a webhook, such as https://ntfy.sh/TOPIC`,
-    );
-  }
-  if (url.username !== "" || url.password !== "") {
-    throw value.error(
-      `${value.flag} cannot use a name and a password: use a webhook that needs none`,
     );
   }
   return url.href;

@@ -100,7 +100,10 @@ async function start(
     authority: await authorityOf(command),
     accessLog,
   };
-  return await startAtHome(command, (command) => startWith(files, command));
+  return await startAtHome(
+    await withWebhookAuthority(command),
+    (command) => startWith(files, command),
+  );
 }
 
 /** The content of the files that the command names. */
@@ -227,6 +230,18 @@ async function authorityOf({ authority }: ServeCommand): Promise<AuthorityOption
   const { authorityFile, ...others } = authority;
   const text = authorityFile && await readTextFile(authorityFile, "CA certificate");
   return { ...others, ...optional("authority", text) };
+}
+
+async function withWebhookAuthority(command: ServeCommand): Promise<ServeCommand> {
+  const { options, notifyAuthorityFile: path } = command;
+  if (options.notify === undefined || path === undefined) return command;
+  const authority = await readTextFile(path, "CA certificate");
+  if (!authority.includes("-----BEGIN CERTIFICATE-----")) {
+    throw new LocalError(
+      `${quoteText(path)} has no certificate: --notify-ca needs one in PEM format`,
+    );
+  }
+  return { ...command, options: { ...options, notify: { ...options.notify, authority } } };
 }
 
 async function warnIfReadable(path: string, what: string): Promise<void> {

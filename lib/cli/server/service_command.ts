@@ -4,11 +4,15 @@
  *
  * Source: launchd.plist(5).
  */
+import { hash } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
+import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { escapeXml } from "../../protocol/xml.ts";
 import { assertSystemStores } from "../../storage/data_directory.ts";
+import { writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
+import { userFolder } from "../../system/files.ts";
 import { systemOf } from "../../system/system.ts";
 import { findUnusable, type ScheduledTask, taskXml } from "../../system/task_scheduler.ts";
 import { type ExitCode, exitCode } from "../errors.ts";
@@ -21,7 +25,7 @@ import {
   publicFlag,
 } from "../flags/parse_flags.ts";
 import { parseServerCommand, serverFlags } from "../flags/server_flags.ts";
-import { readVariable, type Variables } from "../flags/variables.ts";
+import { readVariable, variableOf, type Variables } from "../flags/variables.ts";
 import { printNote, printText } from "../output.ts";
 import { serviceFolderOf } from "./server_folder.ts";
 
@@ -66,6 +70,8 @@ interface Service {
   /** The folder for the data and that of the access log, if flags name them. */
   readonly dataFolder?: string;
   readonly logFolder?: string;
+  /** The file with the variable for `--notify`. */
+  readonly secretFile?: string;
   /** Whether the server listens on a port that only privileged programs can use. */
   readonly needsPrivilege: boolean;
 }
@@ -87,14 +93,9 @@ export async function runService(args: readonly string[]): Promise<ExitCode> {
       os: Deno.build.os,
       // Deno has no function for the name of the user. On macOS it is also the name of their folder.
       user: basename(Deno.env.get("HOME") ?? "") || "nobody",
+      keepSecret,
     });
     await printText(text);
-    if (text.includes(" --notify ")) {
-      printNote(
-        "All users of this machine can read the webhook's URL in the unit. To hide it, leave out " +
-          `--notify, and write RING_NOTIFY=URL into ${variablesFile}, with chmod 600`,
-      );
-    }
     const privatePart = Deno.build.os === "linux" ? privatePartOf(program) : undefined;
     if (privatePart !== undefined) {
       printNote(
@@ -108,6 +109,19 @@ export async function runService(args: readonly string[]): Promise<ExitCode> {
   } catch (error) {
     return reportFailure(error);
   }
+}
+
+/** Saves the variable with the webhook's URL in a file that only this user and root can read. Returns its path. */
+function keepSecret(line: string): string {
+  const folder = userFolder("config");
+  if (folder === undefined) {
+    throw new LocalError("Cannot save the webhook's URL: set the variable HOME or XDG_CONFIG_HOME");
+  }
+  // Another service may have another webhook.
+  const path = resolve(folder, "ring", `webhook-${hash("sha256", line, "hex").slice(0, 4)}.env`);
+  writePrivateFile(path, `${line}\n`);
+  printNote(`The webhook's URL is in ${path}, as everybody can read a unit. Keep that file`);
+  return path;
 }
 
 /** The program, or the first folder on its path, that other users cannot open; `undefined` if they can run the program. */
@@ -132,18 +146,20 @@ export function privatePartOf(program: string): string | undefined {
  */
 export function serviceUnit(
   args: readonly string[],
-  { program, folder, variables, os = "linux", user = "nobody" }: {
+  { program, folder, variables, os = "linux", user = "nobody", keepSecret }: {
     readonly program: string;
     readonly folder: string;
     readonly variables?: Variables;
     readonly os?: typeof Deno.build.os;
     /** The user that runs the server on macOS. */
     readonly user?: string;
+    /** Saves a line with a secret variable, and returns the path of its file. */
+    readonly keepSecret?: (line: string) => string;
   },
 ): string {
   const command = parseServerCommand(args, variables);
   if (command.type === "help") return serviceHelp;
-  const { data, accessLog, options: { port, web } } = command;
+  const { data, accessLog, options: { port, web, notify } } = command;
   const given = parseFlags(args, serverFlags, variables);
   const words = wordsOf(given, { table: serverFlags, folder });
   // `--join` and `--domain` imply `--public`. Adds it, so that the unit still works if the user removes them later.
@@ -152,7 +168,13 @@ export function serviceUnit(
   const ports = [port, web?.port, web?.ringHttpPort, web?.plainPort];
   const needsPrivilege = given.has("domain") ||
     ports.some((port = unprivilegedPortMin) => port > 0 && port < unprivilegedPortMin);
+  // A task of Windows belongs to its user. Both systemd and a shell can read a value in single quotes.
+  const secretFile = notify === undefined || os === "windows"
+    ? undefined
+    : keepSecret?.(`${variableOf("notify")}='${notify.url.replaceAll("'", "%27")}'`);
+  if (secretFile !== undefined) words.splice(words.indexOf("--notify"), 2);
   const service: Service = {
+    ...optional("secretFile", secretFile),
     words: [program, "server", ...words],
     ...(data === undefined || data === "memory"
       ? {}
@@ -201,10 +223,15 @@ export function wordsOf(
   });
 }
 
-function systemdUnit({ words, dataFolder, logFolder, needsPrivilege }: Service): string {
+function systemdUnit(
+  { words, dataFolder, logFolder, secretFile, needsPrivilege }: Service,
+): string {
   const directory = dataFolder === undefined ? undefined : quoteWord(dataFolder);
   // Without its disk, the server would begin an empty ring in the folder below the mount point.
   const mounts = directory === undefined ? "" : `RequiresMountsFor=${directory}\n`;
+  const secret = secretFile === undefined
+    ? ""
+    : `EnvironmentFile=${secretFile.replaceAll("%", "%%")}\n`;
   const lines = [
     // The plus sign lets systemd create the folder as root.
     ...(directory === undefined ? [] : [
@@ -232,8 +259,8 @@ ${mounts}
 User=ring
 StateDirectory=ring
 CacheDirectory=ring
-Environment=XDG_CACHE_HOME=/var/cache
-EnvironmentFile=-${variablesFile}
+Environment=XDG_CACHE_HOME=/var/cache XDG_CONFIG_HOME=/var/lib
+${secret}EnvironmentFile=-${variablesFile}
 WorkingDirectory=${serviceFolderOf("linux")}
 ExecStart=${words.map(quoteWord).join(" ")}
 ExecReload=/bin/kill -HUP $MAINPID
@@ -251,7 +278,12 @@ WantedBy=multi-user.target
 }
 
 /** On macOS only root can listen on an address of the machine with a port below 1024. */
-function launchdList({ words, needsPrivilege }: Service, owner: string): string {
+function launchdList({ secretFile, needsPrivilege, ...service }: Service, owner: string): string {
+  // launchd reads no variables from files.
+  const shell = secretFile === undefined
+    ? []
+    : ["/bin/sh", "-c", 'set -a; . "$0"; exec "$@"', secretFile];
+  const words = [...shell, ...service.words];
   const user = needsPrivilege ? "root" : owner;
   const folder = serviceFolderOf("darwin");
   const string = (text: string) => `<string>${escapeXml(text)}</string>`;

@@ -177,7 +177,6 @@ const mistakes: [string[], string][] = [
   [["--advertise", "a:70000"], "--advertise must be HOST or HOST:PORT"],
   [["--data", "d", "--memory"], "--memory and --data cannot be given together"],
   [["--notify", "ntfy.sh/a"], "--notify must be the http or https URL of a webhook"],
-  [["--notify", "https://a:b@ntfy.sh/a"], "--notify cannot use a name and a password"],
   [["--min-copies", "0"], "--min-copies must be a whole number from 1 to 512"],
   [["--check-interval", "1"], "--check-interval must be a time from 200ms to 1m"],
   [["--check-interval", "2m"], "--check-interval must be a time from 200ms to 1m"],

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { formatFor, type Message, postMessage } from "../../../lib/server/news/webhook.ts";
 import { freePort } from "../../free_port.ts";
 import { testWithNet } from "../../permission.ts";
+import { Authority, needsOpenssl } from "../../tls/authority.ts";
 
 const message: Message = {
   states: [{
@@ -108,3 +109,28 @@ testWithNet("the error of a webhook has the reason, and not the token", async ()
   const error = await assertRejects(() => sending, Error, "refused");
   assert(!error.message.includes("hidden"), error.message);
 });
+
+Deno.test(
+  "a webhook may have an authority of its own, and a password in its URL",
+  needsOpenssl,
+  async () => {
+    await using issuer = await Authority.create();
+    const { certificate, key } = await issuer.issue("hook");
+    const authority = issuer.certificate;
+    const logins: (string | null)[] = [];
+    await using server = Deno.serve(
+      { hostname: "127.0.0.1", port: 0, cert: certificate, key, onListen: () => {} },
+      ({ headers }) => (logins.push(headers.get("Authorization")), new Response()),
+    );
+    const url = new URL(`https://ada:a%40b@127.0.0.1:${server.addr.port}/hidden`);
+    const { signal } = new AbortController();
+    const error = await assertRejects(
+      () => postMessage(url, message, { signal }),
+      Error,
+      "--notify-ca",
+    );
+    assert(!/ada|hidden/.test(error.message), error.message);
+    await postMessage(url, message, { authority, signal });
+    assertEquals(logins, [`Basic ${btoa("ada:a@b")}`]);
+  },
+);
