@@ -1,14 +1,13 @@
-/** `ring log`, `ring versions` and `ring purge`: list the changes of files, and delete a file with its versions. */
+/** `ring log` and `ring versions`: list the changes of files. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { logRecordsMax } from "../../protocol/wire/history_messages.ts";
-import { isLive } from "../../ring/membership/member.ts";
 import type { LoggedCommand } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { countText, dateText, numberText, sizeText } from "../../sync/words.ts";
+import { dateText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction, PastTime } from "../flags/client_actions.ts";
 import { formatAgo } from "../flags/past_time.ts";
@@ -134,35 +133,6 @@ export function showVersions(
         : { written, size, sha256, contentType, stamp, id, ...origin };
     });
     return { exitCode: exitCode.done, json: { command: "versions", name, versions: json } };
-  });
-}
-
-/** Names the copies that a purge does not reach. */
-const copiesElsewhere =
-  "This does not delete copies outside the ring: downloads, caches, backups, and files with the name " +
-  "ring.db.damaged-… in the servers' folders. If the file was renamed or copied, purge its other " +
-  "names, too. If it had a password or a key, change that";
-
-/** Deletes a file with all its versions. */
-export function purgeFile(
-  context: ClientContext,
-  { name }: ClientAction & { type: "purge" },
-): Promise<Outcome> {
-  context.beginCommand(`purge ${name}`);
-  return context.ask(async (client) => {
-    const { copies = 1 } = await client.purge(name);
-    context.print(`purged ${name}, ${countText(copies, ["server", "servers"])}`);
-    const { members } = await client.status();
-    const away = members.filter((member) => !isLive(member)).map(({ address }) => address);
-    if (away.length > 0) {
-      context.note(
-        `These servers are not running, and will delete the file when they return: ${
-          away.join(", ")
-        }`,
-      );
-    }
-    context.note(copiesElsewhere);
-    return { exitCode: exitCode.done, json: { command: "purge", name, copies, away } };
   });
 }
 

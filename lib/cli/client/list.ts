@@ -7,7 +7,7 @@ import { lockFolder, quoteText } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
-import { dateText, sizeText } from "../../sync/words.ts";
+import { dateText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import { isFolderName } from "../flags/ring_names.ts";
@@ -16,19 +16,23 @@ import type { ClientContext, Outcome } from "./client_context.ts";
 /** The width of a size, such as `1.23 kB`. */
 const sizeColumns = 7;
 
-/** Lists files: on a terminal with size and date, otherwise only their names, for programs. */
+/** Lists files: on a terminal or with `--long` with size, date and total; otherwise only their names, for programs. */
 export function listFiles(
   context: ClientContext,
-  { prefix }: ClientAction & { type: "list" },
+  { prefix, long = Deno.stdout.isTerminal() || undefined }: ClientAction & { type: "list" },
 ): Promise<Outcome> {
-  const isTerminal = Deno.stdout.isTerminal();
   return context.ask(async (client) => {
     const files: Record<string, unknown>[] = [];
+    let [count, bytes] = [0, 0];
     for await (const record of client.list(prefix)) {
+      [count, bytes] = [count + 1, bytes + record.size];
       if (context.json) files.push(recordJson(record));
-      else if (isTerminal) context.print(listLine(record));
+      else if (long) context.print(listLine(record));
       // Names contain no line breaks.
       else context.printExactly(record.name);
+    }
+    if (long && count > 1) {
+      context.print(`${sizeText(bytes).padStart(sizeColumns)}  in ${numberText(count)} files`);
     }
     return { exitCode: exitCode.done, json: { command: "list", prefix, files } };
   });

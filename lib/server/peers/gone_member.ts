@@ -1,4 +1,5 @@
 /** Finds the member that a FORGET names. */
+import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { ListedMember, MemberAnswer } from "../../ring/request.ts";
 
@@ -13,7 +14,8 @@ export function findGone(members: readonly ListedMember[], text: string): Member
   const type = "FORGET";
   const meant = members.filter(({ id, address, name, status }) =>
     status !== "forgotten" &&
-    (address === text || name === text || (text.length >= idDigitsMin && id.startsWith(text)))
+    (address === text || localAddressOf(address) === text || name === text ||
+      (text.length >= idDigitsMin && id.startsWith(text)))
   );
   const gone = meant.filter((member) => !isLive(member));
   const [member, second] = gone;

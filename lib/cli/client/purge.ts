@@ -1,0 +1,69 @@
+/** `ring purge`: deletes a file, or the files of a folder, with all versions (`lib/sync/purge.ts`). */
+import { isLive } from "../../ring/membership/member.ts";
+import { countVersions, listPurged, purgeFolder } from "../../sync/purge.ts";
+import { countText, namesText, sizeText } from "../../sync/words.ts";
+import { exitCode } from "../errors.ts";
+import type { ClientAction } from "../flags/client_actions.ts";
+import { isFolderName } from "../flags/ring_names.ts";
+import type { ClientContext, Outcome } from "./client_context.ts";
+import { confirmDeletion } from "./delete.ts";
+
+/** Names the copies that a purge does not reach. */
+const copiesElsewhere =
+  "This does not delete copies outside the ring: downloads, caches, backups, and files with the name " +
+  "ring.db.damaged-… in the servers' folders. If a file was renamed or copied, purge its other " +
+  "names, too. If it had a password or a key, change that";
+
+/** Purges a file. Asks before it purges a folder. */
+export async function purge(
+  context: ClientContext,
+  { name, yes, dryRun }: ClientAction & { type: "purge" },
+): Promise<Outcome> {
+  context.beginCommand(`purge ${name}`);
+  const isFolder = isFolderName(name);
+  const names = isFolder ? await context.askPast((client) => listPurged(client, name)) : [name];
+  if (dryRun) return await showPurged(context, { name, names });
+  if (isFolder && !yes) {
+    const files = `${countText(names.length, ["file", "files"])}${namesText(names)}`;
+    confirmDeletion(`${files} with all older versions, for good`, "deleted");
+  }
+  const results = isFolder
+    ? purgeFolder(context, { folder: name, names })
+    : [{ ...await context.ask((client) => client.purge(name)), name }];
+  const files: { name: string; copies: number }[] = [];
+  for await (const { name, copies = 1 } of results) {
+    context.print(`purged ${name}, ${countText(copies, ["server", "servers"])}`);
+    files.push({ name, copies });
+  }
+  const { members } = await context.status();
+  const away = members.filter((member) => !isLive(member)).map(({ address }) => address);
+  if (away.length > 0) {
+    const what = isFolder ? "files" : "file";
+    context.note(
+      `These servers are not running, and will delete the ${what} when they return: ${
+        away.join(", ")
+      }`,
+    );
+  }
+  context.note(copiesElsewhere);
+  const json = { command: "purge", name, ...(isFolder ? { files } : files[0]), away };
+  return { exitCode: exitCode.done, json };
+}
+
+/** `--dry-run`: prints each file with the number and the size of its versions. */
+async function showPurged(
+  context: ClientContext,
+  { name, names }: { readonly name: string; readonly names: readonly string[] },
+): Promise<Outcome> {
+  const counted = await Array.fromAsync(context.each(names, { act: countVersions }));
+  const files = counted.filter(({ versions }) => versions > 0).sort((a, b) =>
+    a.name < b.name ? -1 : 1
+  );
+  for (const { name, versions, size } of files) {
+    context.print(
+      `would purge ${name}: ${countText(versions, ["version", "versions"])}, ${sizeText(size)}`,
+    );
+  }
+  if (files.length === 0) context.remark(`There is nothing to purge at ${name}`);
+  return { exitCode: exitCode.done, json: { command: "purge", name, dryRun: true, files } };
+}

@@ -1,0 +1,63 @@
+/** Purges a file, or all files that a folder has or has had: deletes them with their older versions. */
+import type { RingClient } from "../client/client.ts";
+import { assertFewEnough } from "../client/files_limit.ts";
+import type { Remote } from "../client/remote.ts";
+import { RingError } from "../client/ring_error.ts";
+import { isHeadersFile, quoteText } from "../protocol/records/name.ts";
+import { deleteMarked, listMarked } from "./send/marked_folders.ts";
+
+/**
+ * The names in a folder that have a file, a tombstone or older versions. `folder` ends with a slash.
+ *
+ * @throws {RingError} `notFound` if there are none.
+ */
+export async function listPurged(client: RingClient, folder: string): Promise<readonly string[]> {
+  const prefix = folder === "/" ? "" : folder;
+  const names = new Set<string>();
+  // Other servers may have versions of a file that has only a tombstone here.
+  for (const options of [{ versions: true }, { tombstones: true }]) {
+    for await (const { name } of client.list(prefix, options)) {
+      assertFewEnough(names.add(name).size);
+    }
+  }
+  if (names.size > 0) return [...names].sort();
+  const text = `Cannot find ${
+    quoteText(folder)
+  }: the ring has no such folder, and no older versions of one`;
+  throw new RingError("notFound", text);
+}
+
+/** Counts the contents of a file that the server has, with the current one, and their bytes. */
+export async function countVersions(
+  client: RingClient,
+  name: string,
+): Promise<{ readonly name: string; readonly versions: number; readonly size: number }> {
+  const found = (await Array.fromAsync(client.versions(name))).filter(({ deleted }) => !deleted);
+  return { name, versions: found.length, size: found.reduce((sum, { size }) => sum + size, 0) };
+}
+
+/**
+ * Purges these files of a folder, and then removes its empty folders. Yields each file that had any content.
+ *
+ * It stops at the first error. The `_headers` come last, as their passwords protect the other files until then.
+ */
+export async function* purgeFolder(
+  remote: Remote,
+  { folder, names }: { readonly folder: string; readonly names: readonly string[] },
+): AsyncGenerator<{ readonly name: string; readonly copies: number }, void, void> {
+  const act = async (client: RingClient, name: string) => {
+    try {
+      return [{ name, copies: (await client.purge(name)).copies ?? 1 }];
+    } catch (error) {
+      if (error instanceof RingError && error.kind === "notFound") return [];
+      throw error;
+    }
+  };
+  for (const part of [names.filter((name) => !isHeadersFile(name)), names.filter(isHeadersFile)]) {
+    for await (const purged of remote.each(part, { act })) yield* purged;
+  }
+  await remote.ask(async (client) => {
+    const { mounts } = await client.status();
+    await deleteMarked(client, await listMarked(client, { folder, mounts }));
+  });
+}
