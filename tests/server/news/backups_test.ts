@@ -1,6 +1,7 @@
 /** Backups that fail or stop running are told: in the status, on the page, and to a webhook. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import {
+  backupsMax,
   currentBackups,
   type ListedBackup,
   troubleOf,
@@ -44,6 +45,8 @@ Deno.test("the list drops a single backup that another folder has followed, and 
     currentBackups(lists.flat(), today * dayMs).map(({ path }) => path);
   assertEquals(pathsOn(5, afterDays([0]), afterDays([5], "/b")), ["/b"]);
   assertEquals(pathsOn(5, afterDays([0, 1]), afterDays([5], "/b")), ["/a", "/b"]);
+  const many = Array.from({ length: backupsMax + 1 }, (_, index) => afterDays([0], `/${index}`));
+  assertEquals(pathsOn(0, ...many).length, backupsMax);
   assertEquals(pathsOn(102, afterDays([0, 1])), []);
 });
 
