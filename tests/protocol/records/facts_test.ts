@@ -25,7 +25,9 @@ const all: Required<Facts> = {
   series: { after: "", first: "1 9f86d081" },
   guest: true,
   removes: 1,
+  sender: "9f86d081",
   mounted: true,
+  isContent: true,
 };
 
 Deno.test("each fact is read as it was written, alone and with the others", () => {
