@@ -31,6 +31,7 @@ import { Bounds, sealed } from "./checks/step_checks.ts";
 import { sha256 } from "./disk.ts";
 import { assertCheck, SimulationFailure } from "./failure.ts";
 import type { Endpoint } from "./network/network.ts";
+import type { Router } from "./network/routers.ts";
 import { canPassOn, fetchBody } from "./network/transfer.ts";
 import type { Random } from "./random.ts";
 import type { Clock, Server } from "./server.ts";
@@ -84,6 +85,8 @@ export interface ProcessOptions {
 /** One life of a server, from its start to its end. */
 export class Process implements Endpoint {
   readonly address: Address;
+  readonly router: Router | undefined;
+  readonly previous: Address | undefined;
   readonly id: MemberId;
   readonly boot: string;
   readonly startedAt: number;
@@ -119,6 +122,8 @@ export class Process implements Endpoint {
     const { world, server, random, previous } = options;
     this.#options = options;
     this.address = server.address;
+    this.router = server.router;
+    this.previous = previous;
     this.id = server.disk.id;
     this.boot = random.hex(16);
     this.startedAt = world.now;

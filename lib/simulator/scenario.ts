@@ -8,6 +8,7 @@ import { type Fault, serversMax } from "./faults/fault.ts";
 import { faults } from "./faults/faults.ts";
 import { linkBreak } from "./faults/network_faults.ts";
 import { slowFaults } from "./faults/process_faults.ts";
+import { routerFaults } from "./faults/router_faults.ts";
 import type { NetworkQuality } from "./network/network.ts";
 import type { Random } from "./random.ts";
 
@@ -84,6 +85,23 @@ export function drawScenario(random: Random): Scenario {
     until,
     collections: random.chance(collectingChance) ? drawCollections(random, until) : [],
     purges: random.chance(purgingChance) ? drawPurges(random, until) : [],
+  };
+}
+
+/** How many of the faults of a scenario with homes are those of routers. */
+const routerFaultChance = 0.4;
+
+/** Draws a scenario for a ring in which most servers are hidden behind routers. */
+export function drawHomeScenario(random: Random): Scenario {
+  const drawn = drawScenario(random);
+  return {
+    ...drawn,
+    servers: Math.max(2, drawn.servers),
+    faults: drawn.faults.map((planned) =>
+      random.chance(routerFaultChance)
+        ? { ...planned, fault: random.weighted(routerFaults) }
+        : planned
+    ),
   };
 }
 

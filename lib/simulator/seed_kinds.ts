@@ -11,6 +11,7 @@ export const seedKinds = [
   "locks",
   "changes",
   "packs",
+  "hidden",
 ] as const;
 
 /** One of {@linkcode seedKinds}. */
@@ -26,5 +27,6 @@ export function optionsOf(kind: SeedKind): SimulationOptions {
     hasLocks: kind === "locks",
     hasChanges: kind === "changes" || kind === "packs",
     hasPacks: kind === "packs",
+    hasHomes: kind === "hidden",
   };
 }

@@ -2,9 +2,10 @@
  * A simulated server: a machine with a disk, clocks and an address, the process that runs on it, and how it
  * joins the ring.
  */
-import type { Address } from "../ring/address.ts";
+import { type Address, hideAddress, isHidden } from "../ring/address.ts";
 import type { Now } from "../ring/step.ts";
 import { Disk } from "./disk.ts";
+import { Router } from "./network/routers.ts";
 import { Process } from "./process.ts";
 import type { Random } from "./random.ts";
 import type { Scenario } from "./scenario.ts";
@@ -23,9 +24,15 @@ const livesMax = 1_000;
 /** The largest base of a monotonic clock. */
 const monotonicBaseMax = 1_000_000;
 
+/** In a world with homes: how often a server is hidden, and how often it then shares a home with an earlier one. */
+const hiddenChance = 0.75;
+const sharedHomeChance = 0.2;
+
 /** One machine of the ring. */
 export class Server {
   readonly wall: WallClock;
+  /** Present if the server is hidden. */
+  readonly router: Router | undefined;
   disk: Disk;
   address: Address;
   process: Process | undefined;
@@ -44,8 +51,23 @@ export class Server {
     this.#random = world.random.fork(`server ${name}`);
     this.wall = new WallClock(this.#random.between(-world.skewMsMax, world.skewMsMax));
     this.disk = this.#newDisk();
+    this.router = world.hasHomes && index > 0 ? this.#drawRouter() : undefined;
     this.address = `10.0.0.${index + 1}:4043`;
+    this.address = this.#ownAddress(this.address);
     this.#firstPort = 5000 + index * livesMax;
+  }
+
+  #drawRouter(): Router | undefined {
+    const random = this.#random.fork("home");
+    if (!random.chance(hiddenChance)) return undefined;
+    const routers = this.#world.servers.flatMap(({ router }) => router ?? []);
+    return (random.chance(sharedHomeChance) ? random.pick(routers) : undefined) ?? new Router();
+  }
+
+  /** The address that this server has if it is started at `wanted`. All homes have the same private address. */
+  #ownAddress(wanted: Address): Address {
+    if (this.router === undefined) return isHidden(wanted) ? this.address : wanted;
+    return hideAddress(`192.168.1.10${wanted.slice(wanted.lastIndexOf(":"))}`, this.disk.id);
   }
 
   /** Replaces the disk by an empty one, with a new identity; only while no process runs. */
@@ -80,7 +102,8 @@ export class Server {
     const world = this.#world;
     if (this.isUp) return;
     this.#lives++;
-    this.address = world.network.isListening(address) ? this.freeAddress() : address;
+    const own = this.#ownAddress(address);
+    this.address = this.#ownAddress(world.network.isListening(own) ? this.freeAddress() : own);
     const random = this.#random.fork(`life ${this.#lives}`);
     const clock = new Clock(random.integer(monotonicBaseMax), this.wall);
     world.trace.line(
@@ -236,7 +259,9 @@ function startInTurn(
 export function join(world: World, newcomer: Newcomer): void {
   const { server, before, random, until } = newcomer;
   const candidates = server.lives === 0 ? before : world.established;
-  const previous = random.pick(candidates.filter((each) => each !== server))?.address;
+  // An invitation names a server that is not hidden.
+  const hosts = candidates.filter((each) => each !== server && each.router === undefined);
+  const previous = random.pick(hosts)?.address;
   if (world.now >= until) return;
   if (previous === undefined) return world.schedule(retryMs, () => join(world, newcomer));
   server.start({ previous });

@@ -14,6 +14,7 @@ import { form, type Server } from "./server.ts";
 import type { Core } from "./process.ts";
 import { Random } from "./random.ts";
 import {
+  drawHomeScenario,
   drawLinkScenario,
   drawScenario,
   drawSlowScenario,
@@ -56,6 +57,8 @@ export interface SimulationOptions {
   readonly hasOldDisk?: boolean;
   /** Whether servers are in different places, with slow links between them. */
   readonly hasLinks?: boolean;
+  /** Whether most servers are hidden behind routers, which forget connections and get new addresses. */
+  readonly hasHomes?: boolean;
   /** Whether processes get little CPU time for minutes; in half of the seeds clients also take locks. */
   readonly isSlow?: boolean;
   /** Whether clients change the same files with conditional writes. */
@@ -115,7 +118,7 @@ export function simulate(
 /** Makes the world of a seed; {@linkcode begin} starts it. */
 export function prepare(seed: number, options: SimulationOptions = {}): Stage {
   const { createCore = createNode, faults, isTraced = true, onLine, onTravel } = options;
-  const { hasOldDisk = false, hasLinks = false } = options;
+  const { hasOldDisk = false, hasLinks = false, hasHomes = false } = options;
   const { isSlow = false, hasContest = false, hasLosers = false } = options;
   const { hasPacks = false, hasChanges = hasPacks } = options;
   const random = new Random(String(seed));
@@ -124,6 +127,8 @@ export function prepare(seed: number, options: SimulationOptions = {}): Stage {
     ? drawLinkScenario(random.fork("link scenario"))
     : isSlow
     ? drawSlowScenario(random.fork("slow scenario"))
+    : hasHomes
+    ? drawHomeScenario(random.fork("home scenario"))
     : drawScenario(random.fork("scenario"));
   const contest = hasContest || hasLocks || hasChanges
     ? drawContest(random.fork("contest"), drawn)
@@ -141,6 +146,7 @@ export function prepare(seed: number, options: SimulationOptions = {}): Stage {
     minCopies,
     items: [...items, ...contested],
     createCore,
+    hasHomes,
     onTravel,
   });
   if (hasOldDisk) {
@@ -249,8 +255,12 @@ function planPurges(world: World, { purges, items }: Scenario): void {
  * other server knows theirs: all have moved at once, or those that they knew have left. Only an operator can help then.
  */
 function bringStraysBack(world: World): void {
-  const [first, ...rest] = world.servers.filter(({ running }) => running !== undefined);
+  const isEntrance = ({ router, running }: Server) => router === undefined && running !== undefined;
+  // Homes need a server that is not hidden, to find each other.
+  if (world.hasHomes && !world.servers.some(isEntrance)) world.servers[0]?.start();
+  const first = world.servers.find(isEntrance);
   if (first === undefined) return;
+  const rest = world.servers.filter((server) => server !== first && server.running !== undefined);
   const found = [first];
   for (const server of found) {
     found.push(...rest.filter((each) => isNew(each) && knows(each, server)));
@@ -272,7 +282,9 @@ function knows(a: Server, b: Server): boolean {
 }
 
 function isListed(server: Server, by: Server): boolean {
-  return findsAt(by.process?.members ?? [], { id: server.disk.id, address: server.address });
+  // The address of a hidden server leads nowhere until that server has a line.
+  return server.router === undefined &&
+    findsAt(by.process?.members ?? [], { id: server.disk.id, address: server.address });
 }
 
 /** Gets every file from every server. */

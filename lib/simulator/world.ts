@@ -34,6 +34,8 @@ export interface WorldOptions {
   /** The files that clients put, get and delete. */
   readonly items: readonly string[];
   readonly createCore: (options: NodeOptions) => Core;
+  /** Whether most servers are hidden behind routers. */
+  readonly hasHomes?: boolean;
   /** Called for each message that is sent. */
   readonly onTravel?: ((travel: Travel) => void) | undefined;
 }
@@ -51,6 +53,7 @@ export class World {
   readonly minCopies: number;
   readonly items: readonly string[];
   readonly createCore: (options: NodeOptions) => Core;
+  readonly hasHomes: boolean;
   readonly servers: Server[] = [];
   /** Disks that were lost, each with the identity of its server. */
   readonly retired: Disk[] = [];
@@ -80,6 +83,7 @@ export class World {
     this.minCopies = minCopies;
     this.items = items;
     this.createCore = createCore;
+    this.hasHomes = options.hasHomes ?? false;
     this.checks = new Checks(this);
     this.network = new Network(() => this.#now, {
       quality,
@@ -178,7 +182,8 @@ export class World {
    * `mistimes`: it changes a clock.
    */
   disturb({ harms = false, stalls = false, slows = false, mistimes = false } = {}): void {
-    if (stalls || slows) this.#hasStalled = true;
+    // A server that dies is only silent if it or the other side is hidden.
+    if (stalls || slows || (harms && this.hasHomes)) this.#hasStalled = true;
     if (mistimes) this.#isMistimed = true;
     this.#previouslyDisturbedAt = this.previouslyDisturbedAt;
     this.#disturbedAt = this.#now;

@@ -1,6 +1,6 @@
 /**
  * `deno task sim [--seeds N] [--first S] [--jobs J] [--seed S [--faults F,…|none]] [--links | --slow |
- * --contest | --losers | --locks | --changes | --packs] [-v]`: runs seeds until one fails.
+ * --contest | --losers | --locks | --changes | --packs | --hidden] [-v]`: runs seeds until one fails.
  *
  * Seeds that once failed are run first. After a failure it prints the end of the trace, the check that failed,
  * the fewest faults with which the seed still fails, the command that runs it again with these (`-v` prints the
@@ -13,6 +13,7 @@
  * - `--locks`: some clients take a lock, and move a file while they hold it.
  * - `--changes`: some clients change several files at one moment.
  * - `--packs`: the same, and they upload the files in packs.
+ * - `--hidden`: most servers are behind routers, which forget connections and get new addresses.
  */
 import { parseArgs } from "@std/cli";
 import {
@@ -46,7 +47,7 @@ if (import.meta.main) Deno.exit(await main(Deno.args));
 export async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "first", "jobs", "faults"],
-    boolean: ["links", "slow", "contest", "losers", "locks", "changes", "packs", "verbose"],
+    boolean: [...seedKinds.filter((kind) => kind !== "plain"), "verbose"],
     alias: { verbose: "v" },
     default: {
       seeds: String(seedsDefault),
@@ -70,7 +71,7 @@ export async function main(args: readonly string[]): Promise<number> {
 
 function refuseFlag(flag: string): never {
   const known =
-    "--seeds, --first, --jobs, --seed, --faults, --links, --slow, --contest, --losers, --locks, --changes, --packs and --verbose";
+    "--seeds, --first, --jobs, --seed, --faults, --links, --slow, --contest, --losers, --locks, --changes, --packs, --hidden and --verbose";
   console.error(`Unknown flag ${flag}; there are ${known}.`);
   Deno.exit(2);
 }

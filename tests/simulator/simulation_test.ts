@@ -40,6 +40,10 @@ Deno.test(`versions that are added before others pass all checks, for the seeds 
   assertNotEquals(count, 0);
 });
 
+Deno.test(`rings with hidden servers pass all checks, for the seeds 1 to ${quickContests}`, () => {
+  for (let seed = 1; seed <= quickContests; seed++) assertHolds(seed, "hidden");
+});
+
 Deno.test(`no client gets a lock that another one holds, for the seeds 1 to ${quickContests}`, () => {
   for (let seed = 1; seed <= quickContests; seed++) assertHolds(seed, "locks");
 });

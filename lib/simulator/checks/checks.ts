@@ -6,6 +6,7 @@
  */
 import type { FileRecord } from "../../ring/file_record.ts";
 import { compareMember, isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
+import { firstPosition } from "../../ring/membership/position.ts";
 import type { Circle, Compare, Forward, MemberMessage } from "../../ring/message.ts";
 import type { FileAnswer } from "../../ring/request.ts";
 import type { FileRequest, Input, RecordWrite, SavedRing } from "../../ring/step.ts";
@@ -378,8 +379,10 @@ export class Checks {
   /** Checks that no two members have the same position. */
   #assertPlaces({ name }: Server, members: readonly Member[]): void {
     const places = new Set(members.map(({ position }) => position));
+    // A rented machine that replaces the only one starts a ring of its own, and the homes join that.
+    const founders = members.filter(({ position }) => position === firstPosition).length;
     assertCheck(
-      places.size === members.length,
+      places.size === members.length || (this.#world.hasHomes && founders > 1),
       "places",
       () => `${name} has ${members.length} members at ${places.size} positions`,
     );

@@ -31,6 +31,8 @@ export function expectGone(
   const gone = new Set(victims.map(({ disk }) => disk.id));
   const staying = new Set(survivors.map(({ disk }) => disk.id));
   if (!isOrderly(world, [...survivors, ...victims])) return;
+  // Without their relay, homes lose each other.
+  if (world.hasHomes && victims.some(({ router }) => router === undefined)) return;
   const { disturbances } = world;
   const processes = survivors.map(({ process }) => process);
   world.schedule(withinMs, () => {
@@ -89,7 +91,7 @@ export function expectMerged(world: World): void {
 /** Expects that no server is declared dead for a while; called at the beginning of a short fault. */
 export function expectKept(world: World, { forMs }: { forMs: number }): void {
   const servers = world.servers.filter(({ isUp }) => isUp);
-  if (!isOrderly(world, servers)) return;
+  if (world.hasHomes || !isOrderly(world, servers)) return;
   const { disturbances } = world;
   const until = world.now + forMs;
   const look = () => {
@@ -119,7 +121,8 @@ function assertNobodyGone(world: World, servers: readonly Server[]): void {
 export function expectDetours(world: World): void {
   const servers = world.servers.filter(({ isUp }) => isUp);
   const isEnough = servers.length >= world.minCopies && servers.every(({ disk }) => !disk.isFull);
-  if (isEnough && isOrderly(world, servers)) world.detourSince = world.now;
+  // The link to a relay carries the messages of other links, too.
+  if (isEnough && !world.hasHomes && isOrderly(world, servers)) world.detourSince = world.now;
 }
 
 /** Whether all servers are alive, no link is cut, and nothing has happened for a while. */

@@ -93,7 +93,8 @@ function kill(context: FaultContext, victims: readonly Server[]): boolean {
   const { world } = context;
   if (victims.length === 0) return false;
   world.disturb({ harms: true });
-  expectGone(world, { victims, withinMs: killNoticeMsMax });
+  // No host refuses a connection if one of its ends is hidden.
+  expectGone(world, { victims, withinMs: world.hasHomes ? pauseNoticeMsMax : killNoticeMsMax });
   for (const victim of victims) {
     victim.process?.kill();
     restartPerhaps(context, victim);

@@ -10,16 +10,19 @@
  * - An attempt to connect over a cut link ends without an error, like a timeout.
  * - If a process dies on a running host, its connections are reset, and new ones are refused.
  *
+ * A connection to or from a hidden server has a route (`routers.ts`), and is never refused.
+ *
  * If hosts are in different places, the time of a message depends on its link and its size (`links.ts`), and
  * the messages of the failure detector have their own connection, as in `lib/server/peers/peers.ts`.
  */
 import { sendQueueBytesMax } from "../../protocol/wire/frame.ts";
 import { encodeMessage } from "../../protocol/wire/messages.ts";
-import type { Address } from "../../ring/address.ts";
+import { type Address, isHidden } from "../../ring/address.ts";
 import type { MemberMessage } from "../../ring/message.ts";
 import type { Link } from "../../ring/step.ts";
 import type { Random } from "../random.ts";
 import { hostOf, Links, type Stream } from "./links.ts";
+import { findRoute, type Route, type Station, type Surroundings } from "./routers.ts";
 
 /** The quality of the network. Times are in milliseconds, and chances apply to each message. */
 export interface NetworkQuality {
@@ -52,8 +55,7 @@ const handshakeTrips = 4;
 const urgent: ReadonlySet<MemberMessage["type"]> = new Set(["CHECK", "ASK", "VOUCH"]);
 
 /** A process on the network. */
-export interface Endpoint {
-  readonly address: Address;
+export interface Endpoint extends Station {
   /**
    * Handles a message. `address` is present if this end has opened the connection: it is the address to which it has
    * connected.
@@ -113,6 +115,8 @@ interface Connection {
   readonly near: End;
   /** The end that accepted the connection; absent until then. */
   far?: End;
+  /** Present if one end is hidden. */
+  route?: Route | undefined;
   state: "open" | "closed";
   /** Messages that wait for the connection to open. */
   waiting: MemberMessage[];
@@ -182,9 +186,18 @@ export class Network {
     return !this.#wasCut && breakChance === 0 && lossChance === 0;
   }
 
-  /** Whether any link is cut now. */
+  /** Whether any link is cut now, or no route leads from one process to another. */
   get isCut(): boolean {
-    return this.#cuts.size > 0;
+    if (this.#cuts.size > 0) return true;
+    const all = [...this.#listeners.values()];
+    return all.some(({ router }) => router !== undefined) &&
+      all.some((from) => all.some((to) => from !== to && !this.#hasWay(from, to)));
+  }
+
+  /** Notes that a router or a relay has lost messages, as a cut does. */
+  noteBreak(): void {
+    this.#wasCut = true;
+    this.#cutAt = this.#now();
   }
 
   /** Whether messages from the first host do not reach the second. */
@@ -251,8 +264,28 @@ export class Network {
 
   /** The result of an attempt to connect: a process, a refusal, or a timeout. */
   reach(from: Address, to: Address): Endpoint | "refused" | "silence" {
+    if (isHidden(from) || isHidden(to)) {
+      const [near, far] = [this.#listeners.get(from), this.#listeners.get(to)];
+      if (near === undefined || far === undefined) return "silence";
+      if (this.#hasWay(near, far)) return far;
+      this.noteBreak();
+      return "silence";
+    }
     if (this.#isCut(from, to) || this.#isCut(to, from)) return "silence";
     return this.#listeners.get(to) ?? "refused";
+  }
+
+  #hasWay(from: Endpoint, to: Endpoint): boolean {
+    return (from.router ?? to.router) === undefined || this.#routeOf(from, to) !== undefined;
+  }
+
+  #routeOf(from: Endpoint, to: Endpoint): Route | undefined {
+    return (from.router ?? to.router) && findRoute(from, to, () => this.#surroundings);
+  }
+
+  get #surroundings(): Surroundings {
+    const isCut = (from: Address, to: Address) => this.#isCut(from, to);
+    return { now: this.#now(), stations: [...this.#listeners.values()], isCut };
   }
 
   /** A delay of one message, in milliseconds. */
@@ -329,6 +362,7 @@ export class Network {
     if (sockets === undefined) return this.#close(connection, "refused");
     const far = { endpoint: met, link: ++sockets.lastLink, lastArrival: 0, backlog: [] };
     connection.far = far;
+    connection.route = this.#routeOf(near.endpoint, met);
     sockets.links.set(far.link, connection);
     const { waiting } = connection;
     connection.waiting = [];
@@ -387,9 +421,12 @@ export class Network {
     });
   }
 
-  #isLost({ from, to }: Way): boolean {
-    return this.#options.random.chance(this.#quality.lossChance) ||
-      this.#isCut(from.address, to.endpoint.address);
+  #isLost({ connection: { route }, from, to }: Way): boolean {
+    if (this.#options.random.chance(this.#quality.lossChance)) return true;
+    if (route === undefined) return this.#isCut(from.address, to.endpoint.address);
+    const isLost = route.loses(from, to.endpoint);
+    if (isLost) this.noteBreak();
+    return isLost;
   }
 
   #hold({ from, to }: Way, message: MemberMessage): void {
@@ -417,7 +454,8 @@ export class Network {
     const sender = this.#sockets.get(from);
     const times = random.chance(this.#quality.repeatChance) ? 2 : 1;
     for (let time = 0; time < times; time++) {
-      const delayMs = this.delayMs() + this.#lagOf(from) + this.#lagOf(to.endpoint);
+      const delayMs = this.delayMs() + this.#lagOf(from) + this.#lagOf(to.endpoint) +
+        (way.connection.route?.relay === undefined ? 0 : this.delayMs());
       to.lastArrival = Math.max(to.lastArrival, this.#now() + delayMs);
       if (time === 0) this.#tellTravel(way, message, to.lastArrival);
       if (sender !== undefined) onFlight?.(from, ++sender.inFlight);
