@@ -27,6 +27,10 @@ export interface ServerOptions {
    * this out when it joins, and remembers it until it gets `advertise`.
    */
   readonly isHidden?: boolean;
+  /**
+   * Lets a hidden server move when its machine loses the address `ip`: to the one from which the machine reaches `via`.
+   */
+  readonly follow?: { readonly via: Address; readonly onMove?: (ip: string) => void };
   /** A server of the ring to join: the new server comes after it on the circle. */
   readonly previous?: Address;
   /** Returns the data directory for the port on which the server listens. If absent, the data are in memory. */

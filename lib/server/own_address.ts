@@ -1,5 +1,7 @@
 /** The address of a server in the list of members: where it listens, what it advertises, or that of a hidden server. */
+import { logger } from "../log.ts";
 import type { Credentials } from "../protocol/wire/credentials.ts";
+import { connectTcp, targetOf } from "../protocol/wire/opening.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import {
   type Address,
@@ -13,6 +15,11 @@ import {
 } from "../ring/address.ts";
 import type { Store } from "../storage/store.ts";
 import { ServerError, type ServerOptions } from "./options.ts";
+
+/** How long it may take to find out the address of this machine, in milliseconds. */
+const findMsMax = 3000;
+
+const log = logger("server");
 
 /** The address at which others connect: the one where this server listens, unless the options name another. */
 export function advertised(advertise: string | undefined, bound: HostAndPort): Address {
@@ -40,6 +47,27 @@ export function decideHidden(
   const isOpen = options.isHidden === undefined && advertise === undefined && secret !== undefined;
   const isNewcomer = previous !== undefined && othersIn(store).length === 0;
   return isOpen && isNewcomer && !isLoopback(address) && !isLoopback(previous) && "ask";
+}
+
+/**
+ * Returns `ip` while this machine has that address. Otherwise returns the address from which it connects to `via`, as a
+ * router may have given it another one; or `ip` if there is no connection.
+ */
+export async function findOwnHost(ip: string, via: Address): Promise<string> {
+  try {
+    Deno.listen({ hostname: ip, port: 0 }).close();
+    return ip;
+  } catch (error) {
+    // The start of the server reports other errors.
+    if (!(error instanceof Deno.errors.AddrNotAvailable)) return ip;
+  }
+  try {
+    using conn = await connectTcp({ ...targetOf(via), signal: AbortSignal.timeout(findMsMax) });
+    return conn.localAddr.hostname;
+  } catch (error) {
+    log.debug(() => `This machine has lost ${ip}, and cannot reach ${via}: ${String(error)}`);
+    return ip;
+  }
 }
 
 /** Returns the addresses of the other servers in the ring that a store remembers. */

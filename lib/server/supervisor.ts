@@ -1,5 +1,6 @@
 /**
- * The supervisor: starts a server again when its database is damaged.
+ * The supervisor: starts a server again when its database is damaged, or when it is hidden and its machine has a new
+ * address.
  *
  * A server that has lost records must not answer as if it had all of them. So it stops, as when its disk fails, and is
  * started again at the same ports. The records that can be read are saved when the store is opened, and the other
@@ -7,12 +8,17 @@
  */
 import { logger } from "../log.ts";
 import type { Credentials } from "../protocol/wire/credentials.ts";
-import type { Address } from "../ring/address.ts";
+import { type Address, isHidden } from "../ring/address.ts";
+import { every } from "../shared_timer.ts";
 import { StoreDamagedError } from "../storage/store.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "./options.ts";
+import { findOwnHost } from "./own_address.ts";
 
 /** If the database is damaged again within this time, in milliseconds, the server is not started again. */
 const soundMsMin = 60_000;
+
+/** How often a hidden server looks whether its machine still has its address, in milliseconds. */
+const followMs = 1000;
 
 const log = logger("server");
 
@@ -26,7 +32,6 @@ export type Start = (options: ServerOptions, isDamaged: boolean) => Promise<Star
 
 /** Represents a server to its user, even after it was started again. */
 export class Supervisor implements RunningServer {
-  readonly address: Address;
   readonly web?: string;
   readonly ringWeb?: string;
   readonly finished: Promise<void>;
@@ -39,10 +44,12 @@ export class Supervisor implements RunningServer {
   /** Resolves when no server is being started. */
   #starting: Promise<void> = Promise.resolve();
   #isStopping = false;
+  /** Whether the server was stopped to start at another address. */
+  #isMoving = false;
+  #following: Promise<void> | undefined;
 
   private constructor(server: StartedServer, options: ServerOptions, start: Start) {
-    const { address, web, ringWeb, port } = server;
-    this.address = address;
+    const { web, ringWeb, port } = server;
     if (web !== undefined) this.web = web;
     if (ringWeb !== undefined) this.ringWeb = ringWeb;
     const { onListening: _, onWeb: _web, onPage: _page, separatesPage: _separates, ...same } =
@@ -50,7 +57,12 @@ export class Supervisor implements RunningServer {
     this.#options = { ...same, port, ...webPorts(options, server) };
     this.#server = server;
     this.#start = start;
-    this.finished = this.#run();
+    const stopFollowing = options.follow && isHidden(server.address)
+      ? every(followMs, () => {
+        this.#following ??= this.#follow().finally(() => this.#following = undefined);
+      })
+      : undefined;
+    this.finished = this.#run().finally(stopFollowing);
     // Avoids an unhandled rejection if nobody awaits `finished`.
     this.finished.catch(() => {});
   }
@@ -60,6 +72,10 @@ export class Supervisor implements RunningServer {
     return new Supervisor(await start(options, false), options, start);
   }
 
+  get address(): Address {
+    return this.#server.address;
+  }
+
   renew(credentials: Credentials): void {
     this.#server.renew(credentials);
     this.#options = { ...this.#options, credentials };
@@ -67,6 +83,7 @@ export class Supervisor implements RunningServer {
 
   async stop(): Promise<void> {
     this.#isStopping = true;
+    await this.#following;
     await this.#starting;
     await this.#server.stop();
   }
@@ -74,17 +91,34 @@ export class Supervisor implements RunningServer {
   /** Ends when the last server does. */
   async #run(): Promise<void> {
     for (;;) {
+      let isDamaged = false;
       try {
-        return await this.#server.finished;
+        await this.#server.finished;
+        if (!this.#isMoving || this.#isStopping) return;
       } catch (error) {
         if (!this.#mayRestart(error)) throw error;
+        isDamaged = true;
         log.debug(() => `Starts again: ${String(error)}`);
       }
-      const started = this.#start(this.#options, true);
+      const started = this.#start(this.#options, isDamaged);
       this.#starting = started.then(() => {}, () => {});
       this.#server = await started;
-      this.#restartedAt = performance.now();
+      this.#isMoving = false;
+      if (isDamaged) this.#restartedAt = performance.now();
     }
+  }
+
+  /** Stops the server if its machine has another address, so that it is started there. */
+  async #follow(): Promise<void> {
+    const { ip: before, follow } = this.#options;
+    if (follow === undefined || this.#isMoving) return;
+    const ip = await findOwnHost(before, follow.via);
+    if (ip === before || this.#isStopping) return;
+    log.info(`This machine has the address ${ip} instead of ${before}, so the server moves there`);
+    this.#options = { ...this.#options, ip };
+    this.#isMoving = true;
+    follow.onMove?.(ip);
+    await this.#server.stop();
   }
 
   #mayRestart(error: unknown): boolean {

@@ -267,6 +267,12 @@ const networkFlags: readonly Flag<ServerOptions>[] = [
     sets: (value) => ({ advertise: readAdvertised(value) }),
   },
   {
+    name: "hidden",
+    help: "only connect out, as behind a router (found out by --join)",
+    excludes: ["advertise", "insecure"],
+    sets: () => ({ isHidden: true }),
+  },
+  {
     name: "check-interval",
     value: "TIME",
     help: "how often to check the next server, from 200ms to 1m (1s)",
@@ -415,6 +421,10 @@ export interface ServeCommand {
   readonly secretFile?: string;
   /** An address at which other machines reach this server. Absent if there is a secret file, or `--insecure`. */
   readonly openHost?: string;
+  /** Present with `--insecure`. */
+  readonly isInsecure?: true;
+  /** Present if the server may connect to all hosts: with `--public` or `--join`. */
+  readonly isPublic?: true;
   readonly tls?: TlsFiles;
   readonly authority?: AuthorityFlags;
   /** The file with the CA certificate for connections to the webhook. */
@@ -463,6 +473,8 @@ export function parseServerCommand(
     ...optional("data", dataOf(given)),
     ...optional("secretFile", secret),
     ...optional("openHost", isGuarded ? undefined : openHost),
+    ...(given.has("insecure") && { isInsecure: true }),
+    ...((given.has("public") || given.has("join")) && { isPublic: true }),
     ...optional("tls", tlsFiles(given)),
     ...optional("authority", web?.domains && authorityOf(given)),
     ...optional("notifyAuthorityFile", given.value("notify-ca")?.text),

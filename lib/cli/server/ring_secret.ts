@@ -1,64 +1,142 @@
 /**
- * Finds the secret of the ring that a server belongs to, if the user has not named a file with it. The secret is
+ * Finds the secret of the ring that a server belongs to, and the server's addresses. The secret is
  *
- * 1. in the server's folder, if the server has run there before,
- * 2. sent by the server that the invitation names, if there is an invitation,
- * 3. new, if the server starts a ring that other machines can reach.
+ * 1. in the file that the command names,
+ * 2. in the server's folder, or in the file that was named last time, if the server has run there before,
+ * 3. sent by the server that the invitation names, if there is an invitation,
+ * 4. new, if the server starts a ring that other machines can reach.
  *
- * The server then keeps the secret in its folder.
+ * The server keeps all this in its folder, so that it is the same server when it is started without flags.
  */
+import { resolve } from "node:path";
+import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, isWildcard } from "../../ring/address.ts";
-import { ServerError } from "../../server/options.ts";
-import { isNewcomer, type ServeCommand } from "../flags/server_flags.ts";
+import { ServerError, type ServerOptions } from "../../server/options.ts";
+import { findOwnHost } from "../../server/own_address.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { assertNoKey, readSecret } from "../credential_files.ts";
+import { isNewcomer, type ServeCommand, serverOptions } from "../flags/server_flags.ts";
 import { acceptInvitation } from "../invitation.ts";
-import { folderOf, readSettings, type SavedSettings, saveSettings } from "./server_folder.ts";
+import {
+  folderOf,
+  readSettings,
+  type SavedFlags,
+  type SavedSettings,
+  saveFlags,
+  saveSettings,
+} from "./server_folder.ts";
 
 /** How long the server that an invitation names may take to answer, in milliseconds. */
 const invitationMs = 10_000;
 
-/** The secret of a server, and the address that belongs to it. */
-export interface RingSecret {
-  /** The address to listen on; absent for the default. */
-  readonly ip?: string;
-  /** The address for other servers, if it is another one. */
-  readonly advertise?: string;
-  /**
-   * Returns the secret, if there is one. Called with the server's folder, or without one for a server in memory, and with
-   * the addresses of the other servers in its ring.
-   */
-  readonly secretIn: (
-    folder: string | undefined,
-    others: readonly Address[],
-  ) => Secret | undefined;
+const log = logger("server");
+
+/** The secret of a server, and the addresses that belong to it. Without an `ip`, the server uses the default one. */
+export type RingSecret =
+  & Partial<Pick<ServerOptions, "ip" | "advertise" | "follow">>
+  & Required<Pick<ServerOptions, "secretIn">>;
+
+/** Options of {@linkcode findRingSecret}. */
+export interface FindOptions {
+  /** The secret in the file that the command names. */
+  readonly given?: Secret | undefined;
+  /** Called with a secret that was made, and the folder that it is in. */
+  readonly onNewSecret: (secret: Secret, folder: string) => void;
 }
 
 /**
- * Finds the secret of a server. `onNewSecret` is called with a secret that was made, and the folder that it is in.
+ * Finds the secret of a server.
  *
  * @throws {RingError} if the invitation is rejected.
  * @throws {ServerError} if the server needs a secret, and there is none.
  */
 export async function findRingSecret(
   command: ServeCommand,
-  { onNewSecret }: { readonly onNewSecret: (secret: Secret, folder: string) => void },
+  { given, onNewSecret }: FindOptions,
 ): Promise<RingSecret> {
   const { data, invitation, options } = command;
   const expected = data === "memory" ? undefined : data?.directory ?? folderOf(options.port);
   // Without a port, a server that joins is a new one, and the folder for the default port may be that of another server.
-  const isNew = invitation !== undefined && data === undefined && options.port === undefined;
-  const saved: SavedSettings = expected === undefined || isNew ? {} : readSettings(expected);
+  const isNew = isNewcomer(command) && data === undefined && options.port === undefined;
+  const isChosen = (invitation ?? given ?? command.isInsecure) !== undefined;
+  const saved: SavedSettings = expected === undefined || (isNew && isChosen)
+    ? {}
+    : readSettings(expected);
+  const secretFile = isNew || isChosen ? command.secretFile : saved.secretFile;
+  const inFile = given ?? (secretFile === undefined ? undefined : await readAgain(secretFile));
   // Checks this here, so that no file is written if the check fails.
-  if (saved.secret === undefined && invitation === undefined) {
+  if ((inFile ?? saved.secret ?? invitation) === undefined) {
     assertSecretNotNeeded(command, expected);
   }
   // A service starts with the same invitation each time. Only the first start uses it: later it may have expired.
-  const accepted = invitation === undefined || saved.secret !== undefined
+  const accepted = invitation === undefined || (inFile ?? saved.secret) !== undefined
     ? undefined
     : await acceptInvitation(invitation, { timeoutMs: invitationMs });
-  const ip = options.ip ?? accepted?.localHost ?? saved.ip;
-  const advertise = options.advertise ?? (options.ip === undefined ? saved.advertise : undefined);
+  // A saved address must not open a server to other machines that has no secret now.
+  const isGuarded = (inFile ?? saved.secret ?? accepted) !== undefined || command.isInsecure;
+  const addresses = await findAddresses(command, {
+    saved: isGuarded ? saved : {},
+    joinedFrom: accepted?.localHost,
+  });
+  const flags: SavedFlags = {
+    ...addresses,
+    ...optional("secretFile", secretFile && resolve(secretFile)),
+    ...((command.isPublic || saved.isPublic) && { isPublic: true }),
+  };
+  const { via, ...where } = addresses;
+  let home: string | undefined;
+  return {
+    ...where,
+    ...(via && { follow: { via, onMove: (ip: string) => keepFlags(home, { ...flags, ip }) } }),
+    secretIn: (folder, others) => {
+      const known = inFile ?? (folder === undefined ? undefined : readSettings(folder).secret);
+      const secret = known ?? accepted?.secret ?? makeSecret(command, { folder, others });
+      // A server whose database was damaged calls this again.
+      if (home === undefined) keepFlags(folder, secret || command.isInsecure ? flags : {});
+      home = folder;
+      if (secret === undefined || known !== undefined || folder === undefined) return secret;
+      saveSettings(folder, { secret, ...flags });
+      if (accepted === undefined) onNewSecret(secret, folder);
+      return secret;
+    },
+  };
+}
+
+/** Reads the file that `--secret-file` has named at an earlier start. */
+async function readAgain(path: string): Promise<Secret> {
+  try {
+    const secret = await readSecret(path);
+    assertNoKey(secret, "start a server");
+    return secret;
+  } catch (cause) {
+    if (!(cause instanceof LocalError)) throw cause;
+    const text =
+      `This server had the secret of its ring from --secret-file: add that flag. ${cause.message}`;
+    throw new ServerError("usage", text, { cause });
+  }
+}
+
+/** The addresses of a server: from its flags, from the connection on which it was invited, or as they were saved. */
+async function findAddresses(
+  command: ServeCommand,
+  { saved, joinedFrom }: { saved: SavedFlags; joinedFrom: string | undefined },
+): Promise<Pick<SavedFlags, "ip" | "advertise" | "via">> {
+  const { options } = command;
+  const last = options.ip ?? joinedFrom ?? saved.ip;
+  const follows = options.ip === undefined && (joinedFrom ?? saved.via) !== undefined;
+  const via = follows ? serverOptions(command, last ?? "").previous ?? saved.via : undefined;
+  const ip = last !== undefined && via !== undefined ? await findOwnHost(last, via) : last;
+  const isElsewhere = options.ip !== undefined && options.ip !== saved.ip;
+  const advertise = options.advertise ??
+    (isElsewhere || options.isHidden ? undefined : saved.advertise);
+  if (isElsewhere && advertise === undefined && saved.advertise !== undefined) {
+    log.warn(
+      `With another --ip, this server does not advertise ${saved.advertise} any more. If others ` +
+        `still reach it there, add --advertise ${saved.advertise}`,
+    );
+  }
   if (ip !== undefined && isWildcard(ip) && advertise === undefined) {
     throw new ServerError(
       "usage",
@@ -66,18 +144,17 @@ export async function findRingSecret(
         "address or the name at which the other servers reach it",
     );
   }
-  const addresses = { ...optional("ip", ip), ...optional("advertise", advertise) };
-  return {
-    ...addresses,
-    secretIn: (folder, others) => {
-      const known = folder === undefined ? undefined : readSettings(folder).secret;
-      const secret = known ?? accepted?.secret ?? makeSecret(command, { folder, others });
-      if (secret === undefined || known !== undefined || folder === undefined) return secret;
-      saveSettings(folder, { secret, ...addresses });
-      if (accepted === undefined) onNewSecret(secret, folder);
-      return secret;
-    },
-  };
+  return { ...optional("ip", ip), ...optional("advertise", advertise), ...optional("via", via) };
+}
+
+/** Saves the flags of a server that has a folder. The server goes on if that fails, as on a full disk. */
+function keepFlags(folder: string | undefined, flags: SavedFlags): void {
+  try {
+    if (folder !== undefined) saveFlags(folder, flags);
+  } catch (error) {
+    if (!(error instanceof LocalError)) throw error;
+    log.warn(`${error.message}: start this server with the same flags next time`);
+  }
 }
 
 /** Makes a new secret, if other machines can reach the server. */

@@ -32,7 +32,7 @@ import { readVariable, variableOf } from "../flags/variables.ts";
 import { makeInvitation } from "../invitation.ts";
 import { OutputClosedError, type Painter, painterFor, printLine, printText } from "../output.ts";
 import { hostNameAt } from "./host_name.ts";
-import { findRingSecret, type RingSecret } from "./ring_secret.ts";
+import { findRingSecret } from "./ring_secret.ts";
 import { sandboxed } from "./sandbox.ts";
 import { ipDefaults, savePort, secretPathIn } from "./server_folder.ts";
 import { startAtHome } from "./server_home.ts";
@@ -120,25 +120,28 @@ async function startWith(
 ): Promise<RunningServer> {
   const output = new ServerOutput();
   const made: { secret: Secret; folder: string }[] = [];
-  const { ip, advertise, secretIn }: RingSecret = secret === undefined
-    ? await findRingSecret(command, {
-      onNewSecret: (secret, folder) => made.push({ secret, folder }),
-    })
-    : { ...optional("ip", command.options.ip), secretIn: () => secret };
+  const { ip, ...found } = await findRingSecret(command, {
+    given: secret,
+    onNewSecret: (secret, folder) => made.push({ secret, folder }),
+  });
   let folder: string | undefined;
   const options = (ip: string): ServerOptions =>
     sandboxed({
       ...optional("name", hostNameAt(ip)),
       ...serverOptions(command, ip),
-      ...optional("advertise", advertise ?? command.options.advertise),
+      ...found,
       ...optional("authority", authority),
       ...optional("accessLog", accessLog),
-      secretIn,
       ...optional("credentials", credentials),
       onListening: (address) => {
         output.print(`listening ${address}`);
         keepPort(command, address);
       },
+      onHidden: () =>
+        log.info(
+          "Other networks cannot connect to this server, so it keeps connections to the ring open. " +
+            "It is a full member",
+        ),
       // `href` leaves out the default port.
       onWeb: (url) => output.print(`web ${new URL(url).href}`),
       onPage: (url) => output.printPage(url),

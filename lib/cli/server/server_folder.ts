@@ -3,16 +3,19 @@
  * again without flags, and a client in the same working directory finds the server:
  *
  * ```
- * secret      the ring's secret, unless it is in a file of its own (`--secret-file`)
- * ip          the address that the server listens on, unless that is a loopback address
- * advertise   the address for other servers, if it is another one (`--advertise`)
- * port        the port that the server listens on, unless the folder is named after it
+ * secret        the ring's secret, unless it is in a file of its own
+ * secret-file   the path of that file (`--secret-file`)
+ * ip            the address that the server listens on, unless that is the default one
+ * via           if no flag has chosen that address: a server of the ring, to find the next address of this machine
+ * advertise     the address for other servers, if it is another one (`--advertise`)
+ * public        present if the server may connect to all hosts (`--public`, `--join`)
+ * port          the port that the server listens on, unless the folder is named after it
  * ```
  */
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
-import { portDefault } from "../../ring/address.ts";
+import { type Address, parseAddress, portDefault } from "../../ring/address.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
@@ -31,12 +34,19 @@ function defaultIps(os: typeof Deno.build.os): readonly [string, ...string[]] {
 /** The default addresses of this system. */
 export const ipDefaults = defaultIps(Deno.build.os);
 
-/** The settings that a server keeps in its folder. */
-export interface SavedSettings {
-  readonly secret?: Secret;
+/** The flags that a server needs to be in its ring. */
+export interface SavedFlags {
   readonly ip?: string;
   /** A host, or a host with a port. */
   readonly advertise?: string;
+  readonly secretFile?: string;
+  readonly via?: Address;
+  readonly isPublic?: true;
+}
+
+/** The settings that a server keeps in its folder. */
+export interface SavedSettings extends SavedFlags {
+  readonly secret?: Secret;
   readonly port?: number;
 }
 
@@ -108,12 +118,16 @@ export function secretPathIn(folder: string): string {
  * @throws {LocalError} if they cannot be read.
  */
 export function readSettings(folder: string): SavedSettings {
-  const [secret, ip, advertise, port] = ["secret", "ip", "advertise", "port"]
-    .map((name) => readPrivateFile(`${folder}/${name}`));
+  const read = (name: string) => readPrivateFile(`${folder}/${name}`);
+  const [secret, ip, advertise, port] = ["secret", "ip", "advertise", "port"].map(read);
+  const via = read("via")?.trim() ?? "";
   return {
     ...(secret === undefined ? {} : { secret: parseSecret(secret, secretPathIn(folder)) }),
     ...optional("ip", ip === undefined ? undefined : parseHost(ip.trim())),
     ...optional("advertise", advertise?.trim()),
+    ...optional("secretFile", read("secret-file")?.replace(/\n$/, "")),
+    ...(parseAddress(via) && { via }),
+    ...(read("public") !== undefined && { isPublic: true }),
     ...(port === undefined || !/^\d{1,5}\n$/.test(port) ? {} : { port: Number(port) }),
   };
 }
@@ -128,18 +142,40 @@ export function savePort(folder: string, port: number): void {
 }
 
 /**
- * Saves the secret and the addresses in a folder.
+ * Saves the ring's secret and the flags of a server in a folder.
  *
  * @throws {LocalError} if they cannot be written.
  */
 export function saveSettings(
   folder: string,
-  { secret, ip, advertise }: Pick<SavedSettings, "ip" | "advertise"> & { readonly secret: Secret },
+  { secret, ...flags }: SavedFlags & { readonly secret: Secret },
 ): void {
-  // The start script reads these files, and adds the addresses to the permissions (`lib/build/network.sh`).
-  if (advertise !== undefined) writePrivateFile(`${folder}/advertise`, `${advertise}\n`);
-  if (ip !== undefined) writePrivateFile(`${folder}/ip`, `${ip.includes(":") ? `[${ip}]` : ip}\n`);
+  saveFlags(folder, flags);
   writePrivateFile(secretPathIn(folder), `${secret.reveal()}\n`);
+}
+
+/**
+ * Saves the flags of a server, and removes those that it does not have any more. Writes only what has changed.
+ *
+ * @throws {LocalError} if they cannot be written.
+ */
+export function saveFlags(folder: string, flags: SavedFlags): void {
+  const { ip, advertise, secretFile, via, isPublic } = flags;
+  // The start reads `ip`, `advertise` and `public`, and chooses the permissions by them (`lib/start/reach.ts`).
+  const texts = {
+    ...{ advertise, ip: ip?.includes(":") ? `[${ip}]` : ip, via },
+    ...{ "secret-file": secretFile, public: isPublic && "" },
+  };
+  for (const [name, text] of Object.entries(texts)) {
+    const [path, line] = [`${folder}/${name}`, text === undefined ? undefined : `${text}\n`];
+    if (readPrivateFile(path) === line) continue;
+    try {
+      if (line === undefined) Deno.removeSync(path);
+      else writePrivateFile(path, line);
+    } catch (error) {
+      throw error instanceof LocalError ? error : localFailure(error, `remove ${quoteText(path)}`);
+    }
+  }
 }
 
 /** The default folders of servers: in the current folder, and those of the service. */

@@ -30,6 +30,7 @@ const commands: [string[], Record<string, unknown>][] = [
   [["--ip", "::", "--advertise", "[::1]:5", "--insecure"], { ip: "::", advertise: "[::1]:5" }],
   [["--advertise", "1.2.3.4:5", "--insecure"], { advertise: "1.2.3.4:5" }],
   [["--advertise", "[fd00::1]", "--insecure"], { advertise: "fd00::1" }],
+  [["--hidden", "--public"], { isHidden: true, isPublic: true }],
   [["--data", "d"], { data: { directory: "d" } }],
   [["--memory"], { data: "memory" }],
   [["--check-interval", "0.2s"], { checkIntervalMs: 200 }],
@@ -68,7 +69,8 @@ const commands: [string[], Record<string, unknown>][] = [
 for (const [args, expected] of commands) {
   Deno.test(`ring server ${args.join(" ")} is accepted`, () => {
     const { options, ...settings } = parseServeCommand(args);
-    assertEquals<unknown>({ ...options, ...settings }, { ...defaults, ...expected });
+    const insecure = args.includes("--insecure") && { isInsecure: true };
+    assertEquals<unknown>({ ...options, ...settings }, { ...defaults, ...insecure, ...expected });
   });
 }
 

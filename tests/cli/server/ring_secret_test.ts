@@ -7,6 +7,8 @@ import {
 } from "@std/assert";
 import { parseServerCommand, type ServeCommand } from "../../../lib/cli/flags/server_flags.ts";
 import { findRingSecret } from "../../../lib/cli/server/ring_secret.ts";
+import { readSettings } from "../../../lib/cli/server/server_folder.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { makeDirectory } from "../../../lib/storage/data_directory.ts";
 import { ServerError } from "../../../lib/server/options.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
@@ -40,6 +42,38 @@ testInDirectory(
     await Deno.remove(`${directory}/advertise`);
     const { message } = await assertRejects(() => find([]), ServerError);
     assertMatch(message, /all addresses of its machine \(0\.0\.0\.0\): add --advertise HOST/);
+  },
+);
+
+testInDirectory(
+  "a server remembers its flags at every start, and says which one it cannot do without",
+  async (directory) => {
+    const [folder, file] = [`${directory}/data`, `${directory}/ring.secret`];
+    const text = Secret.generate();
+    makeDirectory(folder);
+    await Deno.writeTextFile(file, text);
+    const start = async (...args: string[]) => {
+      const command = parse([...args, "--data", folder]);
+      const given = command.secretFile === undefined ? undefined : new Secret(text);
+      const { ip, advertise, secretIn } = await findRingSecret(command, {
+        ...{ given, onNewSecret: () => {} },
+      });
+      return [ip, advertise, secretIn(folder, [])?.reveal(), readSettings(folder).isPublic];
+    };
+    const flags = ["--ip", "10.0.0.1", "--secret-file", file];
+    assertEquals(await start(...flags), ["10.0.0.1", undefined, text, undefined]);
+    const all = ["10.0.0.1", "203.0.113.7", text, true as const];
+    assertEquals(await start("--advertise", "203.0.113.7", "--public"), all);
+    assertEquals([await start(), await start(...flags), await start("--ip", "10.0.0.1")], [
+      ...[all, all, all],
+    ]);
+    assertEquals(await start("--hidden"), ["10.0.0.1", undefined, text, true]);
+
+    await Deno.remove(file);
+    await assertRejects(() => start(), ServerError, "from --secret-file: add that flag");
+    assertEquals(await start("--insecure"), ["10.0.0.1", undefined, undefined, true]);
+    // Without a secret, only a flag opens a server to other machines.
+    assertEquals(await start(), [undefined, undefined, undefined, undefined]);
   },
 );
 
