@@ -6,7 +6,7 @@ import { optional } from "../protocol/field.ts";
 import { commandId } from "../protocol/records/command_id.ts";
 import { shortenWhat } from "../protocol/records/origin.ts";
 import { standInsOf } from "../protocol/wire/stand_ins.ts";
-import type { Address } from "../ring/address.ts";
+import { type Address, isHidden } from "../ring/address.ts";
 import type { InCommand, StatusAnswer } from "../ring/request.ts";
 import { type ConnectOptions, RingClient } from "./client.ts";
 import { connectToFirst } from "./first_answer.ts";
@@ -18,6 +18,9 @@ const nextServerMs = 300;
 
 /** The same for the servers on this machine, which can belong to different rings. */
 const nextRingMs = 1000;
+
+/** How long further connections go to the same server, in milliseconds. Later, the machine may be in another network. */
+const stayMs = 10_000;
 
 /** How long an unused connection is good for the next request, in milliseconds. Later its server may be gone. */
 const keptMsMax = 1000;
@@ -57,6 +60,8 @@ export class Remote {
   #keepers = 0;
   /** The connection for the next request, and since when it is unused. */
   #kept: { readonly client: RingClient; readonly since: number } | undefined;
+  /** When the last connection was opened, in milliseconds of `performance.now()`. */
+  #openedAt = -Infinity;
   /** The files and folders that were made private, as not everybody could read the sources of their content. */
   readonly madePrivate = new Set<string>();
 
@@ -87,6 +92,7 @@ export class Remote {
     const remote = new Remote({ ...this.#options, answering: this.#answering });
     remote.#connectOptions = this.connectOptions();
     remote.#hasAskedForServers = true;
+    remote.#openedAt = this.#openedAt;
     remote.remark = (text) => this.remark(text);
     remote.beginCommand(what);
     return remote;
@@ -178,13 +184,17 @@ export class Remote {
             ...{ madePrivate: this.madePrivate, signal },
           }),
         delayMs: isJoined ? nextServerMs : nextRingMs,
+        prefersNearby: performance.now() - this.#openedAt > stayMs,
       });
       const { address } = client;
       // Another connection of this command may have found it meanwhile.
-      if (isJoined && address !== (this.#answering ?? first)) {
+      const expected = this.#answering ?? first ?? address;
+      // A laptop that comes home, or leaves, changes its server without a word.
+      if (isJoined && address !== expected && !isHidden(address) && !isHidden(expected)) {
         this.remark(`${preferred} does not answer, using ${address}`);
       }
       this.#answering = address;
+      this.#openedAt = performance.now();
       this.#askForServers(client);
       return client;
     } catch (error) {

@@ -1,4 +1,5 @@
 /** `ring invite`: prints an invitation, with which a server or a client joins the ring. */
+import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { assertNoKey } from "../credential_files.ts";
 import type { ExitCode } from "../errors.ts";
@@ -52,7 +53,7 @@ export function runInvite(args: readonly string[]): Promise<ExitCode> {
     }
     assertNoKey(secret, "invite");
     // The server knows the address at which others reach it, and checks the secret.
-    const { address } = await context.ask((client) => client.status());
+    const address = entranceOf(await context.ask((client) => client.status()));
     const invitation = makeInvitation(secret, {
       address,
       validMs: given.value("for")?.milliseconds(validMs),

@@ -11,6 +11,8 @@ import {
 } from "../../protocol/own_files/access_key.ts";
 import { decodeLinkNote, linkNoteOf } from "../../protocol/own_files/link_note.ts";
 import { accessFolder } from "../../protocol/records/name.ts";
+import { entranceOf } from "../../protocol/wire/entrances.ts";
+import { isHidden } from "../../ring/address.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { findPublic } from "../../sync/public_places.ts";
@@ -181,8 +183,9 @@ async function addKey(
   }
   if (!context.json && Deno.stdout.isTerminal()) {
     context.remark("The password is not shown again: to get another one, add the key again");
+    const address = isHidden(client.address) ? entranceOf(await client.status()) : client.address;
     context.remark(
-      `For commands such as ring sync, type on another machine: ring join ${client.address}/${password}`,
+      `For commands such as ring sync, type on another machine: ring join ${address}/${password}`,
     );
   }
   return { name: key.name, password };

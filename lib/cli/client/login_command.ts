@@ -10,7 +10,7 @@ import {
   type StoredLogin,
 } from "../../protocol/own_files/login_files.ts";
 import { accessFolder, quoteText } from "../../protocol/records/name.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
+import { pageAddress } from "../../protocol/wire/entrances.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
@@ -21,8 +21,6 @@ import type { Flag, FlagTable, GivenFlags } from "../flags/parse_flags.ts";
 import { printLine } from "../output.ts";
 import type { ClientContext } from "./client_context.ts";
 import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
-
-const isIpAddress = /^[\d.]+$|^\[/;
 
 /** A word that can follow `ring login`. */
 interface LoginCommand extends Flag {
@@ -178,21 +176,4 @@ async function sharePage(client: RingClient, context: ClientContext): Promise<Ri
       "Log in again with `ring login`; `ring login separate` takes this back",
   );
   return {};
-}
-
-/**
- * The address of the server's page. If the server has a domain, it is at the domain: the certificate does not know the IP
- * address.
- */
-export function pageAddress(
-  { id, members, page, sites = [] }: Pick<StatusAnswer, "id" | "members" | "page" | "sites">,
-): string | undefined {
-  if (page !== undefined) return page;
-  const web = members.find((member) => member.id === id)?.web;
-  if (web === undefined) return undefined;
-  const { port, protocol } = new URL(web);
-  const site = sites.map(({ url }) => new URL(url)).find((url) =>
-    url.port === port && url.protocol === protocol && !isIpAddress.test(url.hostname)
-  );
-  return site?.href ?? web;
 }

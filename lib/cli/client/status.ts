@@ -8,6 +8,7 @@ import {
 } from "../../page/mirrors.js";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { dayOf } from "../../protocol/wire/credentials.ts";
+import { isHidden, localAddressOf } from "../../ring/address.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { countText, sizeText } from "../../sync/words.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
@@ -82,25 +83,40 @@ function mirrorLines({ mirrors, events, backups }: MirrorList): string[] {
   return lines.length === 0 ? [] : ["", ...lines];
 }
 
-/** A table of the servers. It has a column for web addresses if there are any. */
+/** A table of the servers. It has columns for web addresses and for hidden servers, if there are any. */
 function memberLines(answer: StatusAnswer): string[] {
   const { members, id, address } = answer;
   if (members.length === 0) return [`${address} is still joining its ring`];
   const hasWeb = members.some(({ web }) => web !== undefined);
+  const hasHidden = members.some(({ address }) => isHidden(address));
   const rows = members.map((member) => [
-    member.address,
+    localAddressOf(member.address),
     stateOf(member, answer),
     member.id.slice(0, idDigits),
     ...(hasWeb ? [member.web ?? "-"] : []),
+    ...(hasHidden ? [wayOf(member)] : []),
     [member.name, member.id === id && "this server"].filter(Boolean).join(", "),
   ]);
   // As wide as the longest status, so that the columns do not move when the command is repeated.
   const status = "STATUS".padEnd("joining".length);
-  const titles = ["ADDRESS", status, "ID", ...(hasWeb ? ["WEB"] : []), ""];
+  const titles = [
+    "ADDRESS",
+    status,
+    "ID",
+    ...(hasWeb ? ["WEB"] : []),
+    ...(hasHidden ? ["REACHED"] : []),
+    "",
+  ];
   const widths = titles.map((title, column) => widthOf([title, ...rows.map((row) => row[column])]));
   return [titles, ...rows].map((row) =>
     row.map((text, column) => text.padEnd(widths[column] ?? 0)).join("  ").trimEnd()
   );
+}
+
+/** How the connected server reaches a member. */
+function wayOf({ address, relay }: ListedMember): string {
+  if (relay !== undefined) return `through ${relay}`;
+  return isHidden(address) ? "only connects out" : "directly";
 }
 
 /** A full server is missing files, but unlike a joining one does not get them. */

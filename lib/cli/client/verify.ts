@@ -8,6 +8,7 @@ import {
   type Verdict,
   verifyMember,
 } from "../../client/verification.ts";
+import { reachableAddresses } from "../../protocol/wire/entrances.ts";
 import type { Member } from "../../ring/membership/member.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
@@ -17,8 +18,8 @@ import type { ClientContext, Outcome } from "./client_context.ts";
 
 /** Verifies all servers of the ring. Prints a line for each, and then the problems. */
 export async function verifyRing(context: ClientContext): Promise<Outcome> {
-  const options = await context.connectOptions();
   const { members } = await context.ask((client) => client.status());
+  const options = { ...await context.connectOptions(), relays: reachableAddresses(members) };
   const verdicts = await verifyAll(context, { members, options });
   const verified = verdicts.filter(({ outcome }) => outcome === "verified");
   const standings = await compareMembers(verified.map(({ member }) => member), options);

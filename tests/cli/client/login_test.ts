@@ -1,6 +1,6 @@
 /** The link of `ring login`. */
 import { assertEquals } from "@std/assert";
-import { pageAddress } from "../../../lib/cli/client/login_command.ts";
+import { pageAddress } from "../../../lib/protocol/wire/entrances.ts";
 
 const web = "https://10.0.0.1/";
 const id = "a".repeat(32);
