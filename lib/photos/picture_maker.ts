@@ -6,11 +6,11 @@
  * new worker.
  */
 import process from "node:process";
-import { wasmUrl, workerUrl } from "#picture_program";
 import { StatusError } from "../files/backend.ts";
 import { logger } from "../log.ts";
 import type { BodyReader, PictureSize } from "../storage/store.ts";
 import { formatOf, readRange, signatureBytes } from "./format.ts";
+import { findPictureProgram } from "./picture_program.ts";
 import type { Drawing } from "./picture_worker.ts";
 
 /** How many pictures may wait. */
@@ -90,8 +90,9 @@ export class PictureMaker {
     if (photo.size > bytesMax / 3) return none;
     const bytes = await readRange(photo, { start: 0, end: photo.size });
     if (this.#isClosed) throw busy();
-    this.#running ??= { worker: new Worker(workerUrl, { type: "module" }), bytesMax };
-    const drawing = { bytes, format, size, wasm: wasmUrl.href, bytesMax: bytesMax - photo.size };
+    const { worker, wasm } = findPictureProgram();
+    this.#running ??= { worker: new Worker(worker, { type: "module" }), bytesMax };
+    const drawing = { bytes, format, size, wasm, bytesMax: bytesMax - photo.size };
     let picture: Uint8Array = none;
     try {
       return picture = await this.#send(this.#running.worker, drawing);

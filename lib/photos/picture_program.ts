@@ -1,10 +1,12 @@
-/**
- * The files of the worker that makes small pictures, when the program runs from source. In a build, `#picture_program` is
- * another module, and names the files beside the program.
- */
+/** The files of the worker that makes small pictures. A build has them beside its bundles (`lib/build/program_files.ts`). */
 
-/** The module of the worker. */
-export const workerUrl: URL = new URL("./picture_worker.ts", import.meta.url);
-
-/** ImageMagick, compiled to WebAssembly. */
-export const wasmUrl: URL = new URL(import.meta.resolve("@imagemagick/magick-wasm/magick.wasm"));
+/** The URLs of the worker's module, and of ImageMagick in WebAssembly. */
+export function findPictureProgram(): { readonly worker: string; readonly wasm: string } {
+  const isBundled = import.meta.url.endsWith(".js");
+  return {
+    worker: new URL(isBundled ? "pictures.js" : "picture_worker.ts", import.meta.url).href,
+    wasm: isBundled
+      ? new URL("pictures.wasm", import.meta.url).href
+      : import.meta.resolve("@imagemagick/magick-wasm/magick.wasm"),
+  };
+}

@@ -4,6 +4,7 @@ import type { SiteRules } from "../files/access/site_rules.ts";
 import { andThen, type Problem } from "../files/problem.ts";
 import type { Backend, StandIn } from "../files/server_backend.ts";
 import { handleFor } from "../load/client_changes.ts";
+import type { PictureStore } from "../storage/store.ts";
 import type { Authorization } from "./auth/authorization.ts";
 import type { Keys } from "./auth/keys.ts";
 import type { Login } from "./auth/login.ts";
@@ -22,6 +23,7 @@ import {
 import { allowReading, queryOf, type WebRequest } from "./http/request.ts";
 import type { Origins } from "./origins.ts";
 import { isPagePath, pageReply } from "./page.ts";
+import { photoPaths, Photos } from "./photos.ts";
 import { isPreviewPath, type Previews, previewsPath } from "./previews.ts";
 import { act, isAction } from "./status/actions.ts";
 import { listMirrors, mirrorsPath } from "./status/mirror_file.ts";
@@ -67,6 +69,7 @@ export interface RouteParts {
   readonly login: Login | undefined;
   readonly logins: Logins | undefined;
   readonly findStandIn: (() => StandIn | undefined) | undefined;
+  readonly pictures: PictureStore | undefined;
   /** Answers the PUT of one file of a pack, with all checks of the site. */
   readonly putOne: (put: WebRequest, side: Side) => Reply | Promise<Reply>;
 }
@@ -79,6 +82,7 @@ export class RingRoutes {
   readonly #authorization: Authorization;
   readonly #handlers: HandlersByKey;
   readonly #uploads: UploadRoutes;
+  readonly #photos: Photos;
 
   constructor(backend: Backend, parts: RouteParts) {
     this.#backend = backend;
@@ -87,6 +91,12 @@ export class RingRoutes {
     this.#authorization = parts.authorization;
     this.#handlers = parts.handlers;
     this.#uploads = new UploadRoutes(backend, parts);
+    this.#photos = new Photos(backend, parts);
+  }
+
+  /** Ends the work in the background. */
+  close(): Promise<void> {
+    return this.#photos.pictures.close();
   }
 
   /** Answers a request for a path under `/_ring/`: to read there, to log in, or for one of the actions. */
@@ -112,6 +122,7 @@ export class RingRoutes {
     const aboutLogin = this.#parts.login?.handle(request, { path, side });
     if (aboutLogin !== undefined) return aboutLogin;
     if (isUploadPath(path)) return this.#uploads.handle(request, path, side);
+    if (photoPaths.includes(path)) return this.#photos.handle(request, path, side);
     const key = this.#authorization.keyOf(request) ??
       (path === "_ring/events" ? this.#parts.keys?.inTicket(request) : undefined);
     if (path === packedPutsPath) return this.#putPacked(request, side);

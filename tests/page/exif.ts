@@ -11,8 +11,8 @@ export interface Exif {
   readonly isLittle?: boolean;
 }
 
-/** The number of a TIFF field, and its value as a number of 4 or 2 bytes. */
-type Field = readonly [number: number, value: number, bytes: 2 | 4];
+/** The number of a TIFF field, and its value as a number of 2 or 4 bytes; with more bytes, the position of its text. */
+type Field = readonly [number: number, value: number, bytes: number];
 
 const encoder = new TextEncoder();
 
@@ -29,7 +29,7 @@ export function exifSegment(
   const at = { photo: 8, details: 40, small: 72, date: 104, zone: 124, preview: 132 };
   const lists: readonly (readonly [at: number, fields: readonly Field[], next: number])[] = [
     [at.photo, [[0x0112, orientation, 2], [0x8769, at.details, 4]], at.small],
-    [at.details, [[0x9003, at.date, 4], [0x9011, at.zone, 4]], 0],
+    [at.details, [[0x9003, at.date, 20], [0x9011, at.zone, 7]], 0],
     [at.small, [[0x0201, at.preview, 4], [0x0202, preview.length, 4]], 0],
   ];
   const tiff = new Uint8Array(at.preview + preview.length);
@@ -42,8 +42,8 @@ export function exifSegment(
     for (const [index, [number, value, bytes]] of fields.entries()) {
       const field = start + 2 + 12 * index;
       view.setUint16(field, number, isLittle);
-      view.setUint16(field + 2, bytes === 2 ? 3 : 4, isLittle);
-      view.setUint32(field + 4, 1, isLittle);
+      view.setUint16(field + 2, bytes === 2 ? 3 : bytes === 4 ? 4 : 2, isLittle);
+      view.setUint32(field + 4, bytes > 4 ? bytes : 1, isLittle);
       if (bytes === 2) view.setUint16(field + 8, value, isLittle);
       else view.setUint32(field + 8, value, isLittle);
     }

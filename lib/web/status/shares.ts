@@ -63,7 +63,8 @@ const kinds: ReadonlyMap<string | null, readonly string[]> = new Map(
 /**
  * Shares `folder` with the person `name`. `kind` is `read`, `write`, `add` (only adds files) or `album` (looks and adds).
  * With `days`, the share ends by itself, and `bytes` limits the size of the folder. With `file` in place
- * of `folder`, shares one file for reading. With `private`, makes the folder or the file private first.
+ * of `folder`, shares one file for reading. With `private`, makes the folder or the file private first. With
+ * `hide-places`, photos are sent without the place where they were taken.
  */
 export async function share({ backend, secret, query }: ActionContext): Promise<Reply> {
   if (secret === undefined) return noSecret;
@@ -152,15 +153,18 @@ function rightsIn(query: URLSearchParams): Partial<Omit<AccessKey, "name" | "non
   ) {
     return "The parameter bytes is a whole number above 0, and not for the kind read";
   }
+  const places = query.has("hide-places") && { hidesPlaces: true as const };
+  // A guest who edits a photo would store it without its place.
+  if (places && kind === "write") return "A link that changes files cannot leave out places";
   const file = query.get("file");
   if (file === null) {
     const folder = query.get("folder") ?? "";
     const rights = Object.fromEntries(fields.map((field) => [field, [folder]]));
-    return folderProblem(folder) ?? { ...rights, ...(bytes !== undefined && { bytes }) };
+    return folderProblem(folder) ?? { ...rights, ...places, ...(bytes !== undefined && { bytes }) };
   }
   if (kind !== "read") return "A single file can only be shared for reading";
   if (isOwnFile(file) || isHeadersFile(file)) return "This file has settings, and cannot be shared";
-  return nameError(file) ?? { files: [file] };
+  return nameError(file) ?? { files: [file], ...places };
 }
 
 /** Makes `folder` private or public, as `acl` says. An empty name, or `/`, is the whole ring. */

@@ -1,0 +1,125 @@
+/** The routes for looking at photos: small pictures, the dates at which they were taken, and archives (`lib/photos/`). */
+import { type ClientFile, findRecord, tagOf } from "../files/backend.ts";
+import type { Problem } from "../files/problem.ts";
+import type { Backend } from "../files/server_backend.ts";
+import { Archives, type Downloader, selectionBytesMax } from "../photos/archives.ts";
+import { Dates } from "../photos/dates.ts";
+import { formatOf } from "../photos/format.ts";
+import { Pictures } from "../photos/pictures.ts";
+import { isOwnFile, nameError } from "../protocol/records/name.ts";
+import { pictureSizes } from "../storage/store.ts";
+import { allowsRange } from "./files/conditional.ts";
+import { formatContentRange, parseRange } from "./files/ranges.ts";
+import { jsonReply, refuseMethod, type Reply } from "./http/reply.ts";
+import { queryOf, readText, type WebRequest } from "./http/request.ts";
+import type { RouteParts } from "./ring_routes.ts";
+import { readTime } from "./status/past.ts";
+import type { Side } from "./web_options.ts";
+
+/** The paths of these routes. */
+export const photoPaths: readonly string[] = ["_ring/picture", "_ring/taken.json", "_ring/zip"];
+
+type Parts = Pick<RouteParts, "authorization" | "passwords" | "handlers" | "pictures">;
+
+/** Answers these routes for one site. */
+export class Photos {
+  readonly pictures: Pictures;
+  readonly #archives = new Archives();
+  readonly #dates = new Dates();
+  readonly #parts: Parts;
+
+  constructor(backend: Backend, parts: Parts) {
+    this.pictures = new Pictures(backend, parts.pictures);
+    this.#parts = parts;
+  }
+
+  /** Answers clients that may see the page. Each gets only the files that it gets with a GET. */
+  async handle(request: WebRequest, path: string, side: Side): Promise<Reply> {
+    const methods = ["GET", "HEAD", ...path === "_ring/zip" ? ["POST"] : []];
+    if (!methods.includes(request.method ?? "")) return refuseMethod(request, methods.join(", "));
+    const refusal = this.#parts.authorization.refusalOf(request, "list", side);
+    if (refusal !== undefined) return refusal;
+    const query = new URLSearchParams(queryOf(request.url));
+    if (path === "_ring/picture") return await this.#picture(request, { query, side });
+    if (path === "_ring/zip") return await this.#archive(request, query);
+    const [folder, after] = [query.get("folder") ?? "", query.get("after") ?? ""];
+    return jsonReply(await this.#dates.pageOf(this.#filesFor(request), { folder, after }));
+  }
+
+  #filesFor(request: WebRequest): Backend {
+    const { authorization, handlers, passwords } = this.#parts;
+    const key = authorization.keyOf(request);
+    return key === undefined ? passwords.filesFor(request) : handlers.of(key).files;
+  }
+
+  /** Sends a small picture, or 204 if none can be made of the file. */
+  async #picture(request: WebRequest, asked: { query: URLSearchParams; side: Side }) {
+    const size = pictureSizes.find((size) => size === asked.query.get("size"));
+    if (size === undefined) return { status: 400, detail: "The parameter size is tile or screen" };
+    const file = await this.#findPhoto(request, asked);
+    if ("detail" in file) return file;
+    // Browsers ask each time, so a picture ends with its photo and with the access to it.
+    const headers = { "ETag": `"${tagOf(file)}-${size}"`, "Cache-Control": "private, no-cache" };
+    if (request.headers["if-none-match"]?.includes(headers.ETag)) return { status: 304, headers };
+    const body = await this.pictures.of(file, size);
+    if (body === undefined) return { status: 204, headers: { "Cache-Control": "no-store" } };
+    const type = formatOf(body) === "webp" ? "image/webp" : "image/jpeg";
+    return { headers: { ...headers, "Content-Type": type }, body };
+  }
+
+  /** Finds the file `name`; with `at`, as it was at that time. */
+  async #findPhoto(
+    request: WebRequest,
+    { query, side }: { query: URLSearchParams; side: Side },
+  ): Promise<ClientFile | Problem> {
+    const { authorization, handlers, passwords } = this.#parts;
+    const [name, isPast] = [query.get("name") ?? "", query.has("at")];
+    const at = readTime(query.get("at") ?? "");
+    const detail = isPast && at === undefined ? "The parameter at is a time" : nameError(name);
+    if (detail !== undefined) return { status: 400, detail };
+    const refusal = (isPast ? authorization.refusalOf(request, "write", side) : undefined) ??
+      await passwords.refusalOf(request, name, { isPast });
+    if (refusal !== undefined || isOwnFile(name)) return refusal ?? missing;
+    if (at !== undefined) {
+      const file = handlers.of(authorization.keyOf(request)).files.past.fileAt(name, at);
+      return typeof file === "string" || file.deleted ? missing : file;
+    }
+    const found = await findRecord(handlers.of(undefined).files, name);
+    if (found.outcome === "unknown") return { status: found.status, detail: found.error };
+    return found.outcome === "found" ? found.record : missing;
+  }
+
+  /** Sends the archive of each `name`, or of a `selection`. A POST of names, one in each line, describes it and makes that. */
+  async #archive(request: WebRequest, query: URLSearchParams): Promise<Reply> {
+    const { authorization, passwords } = this.#parts;
+    const client: Downloader = {
+      ...{ files: this.#filesFor(request), zone: query.get("zone") ?? "UTC" },
+      mayRead: (name) => passwords.mayUse(request, name),
+      hidesPlaces: authorization.keyOf(request)?.hidesPlaces === true,
+    };
+    const isPost = request.method === "POST";
+    const selection = isPost
+      ? this.#archives.keepSelection(await readText(request, selectionBytesMax))
+      : query.get("selection");
+    const places = selection ? this.#archives.selectionOf(selection) : query.getAll("name");
+    const { etag, size, name, files, refused, chunks, close: release } = await this.#archives
+      .open(places, client);
+    if (isPost) return { ...jsonReply({ selection, files, refused, bytes: size }), release };
+    const { range = "", "if-match": match = etag } = request.headers;
+    if (match !== etag) return { status: 412, detail: "The files have changed", release };
+    const verdict = parseRange(allowsRange(request.headers, etag) ? range : "", size);
+    const [part, other] = verdict.type === "parts" ? verdict.parts : [];
+    const { start, end } = part === undefined || other ? { start: 0, end: size } : part;
+    const isPart = part !== undefined && other === undefined;
+    const encoded = encodeURIComponent(name).replace(/['()*]/g, escape);
+    const headers = {
+      ...{ "Content-Type": "application/zip", "Content-Length": String(end - start) },
+      ...{ "ETag": etag, "Accept-Ranges": "bytes", "Cache-Control": "private, no-store" },
+      "Content-Disposition": `attachment; filename*=UTF-8''${encoded}`,
+      "Content-Range": isPart ? formatContentRange(part, size) : undefined,
+    };
+    return { status: isPart ? 206 : 200, headers, body: chunks({ start, end }), release };
+  }
+}
+
+const missing: Problem = { status: 404, detail: "There is no such file" };

@@ -1,0 +1,84 @@
+/** Photos and films without the place where they were taken, and their dates. */
+import { assert, assertEquals } from "@std/assert";
+import { Buffer } from "node:buffer";
+import { readDate } from "../../lib/photos/dates.ts";
+import { readRange } from "../../lib/photos/format.ts";
+import { hidePlace } from "../../lib/photos/places.ts";
+import { withoutPlace } from "../../lib/protocol/exif.ts";
+import { BytesReader } from "../../lib/storage/body.ts";
+import fc from "../property.ts";
+import { box, film, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";
+
+const samples = {
+  "JPEG": jpeg(),
+  "JPEG in Motorola's byte order": jpeg({ isLittle: false }),
+  "a large JPEG": jpeg({ pixels: 262_100 }),
+  "WebP": webp,
+  "HEIC": heic(),
+  "a film": film(),
+  "a film of an iPhone": film(track("meta", box("mebx", "video-orientation"))),
+};
+
+/** The file as a guest gets it; `undefined` if it is refused. */
+async function send(bytes: Uint8Array, { name = "file", contentType = "", start = 0 } = {}) {
+  const reader = await hidePlace(new BytesReader(new Uint8Array(bytes)), { name, contentType });
+  return reader && Buffer.from(await readRange(reader, { start, end: bytes.length }));
+}
+
+Deno.test("a photo keeps its size and its pixels, whatever its name is, and loses its place", async () => {
+  for (const [kind, sample] of Object.entries(samples)) {
+    const sent = await send(sample);
+    assert(sent !== undefined && !sent.includes("SECRET"), kind);
+    assertEquals([sent.length, sent.indexOf("PIXELS")], [sample.length, sample.indexOf("PIXELS")]);
+    assertEquals(sent.lastIndexOf("PIXELS"), sample.lastIndexOf("PIXELS"), kind);
+    assertEquals(sent.indexOf("COLOURS"), sample.indexOf("COLOURS"), kind);
+    assertEquals(Date.parse(await readDate(new BytesReader(sent)) ?? ""), Date.parse(taken), kind);
+    for (const start of [1, 50, sample.length - 3]) {
+      assert(sent.subarray(start).equals(await send(sample, { start }) ?? join("")), kind);
+    }
+  }
+  assertEquals((await send(png([2, 2], () => [0, 0, 0, 0])))?.includes("SECRET"), false);
+});
+
+Deno.test("Exif keeps the orientation, and loses the list with the place", () => {
+  const tiff = join(
+    "MM\0*\0\0\0\x08\0\x02",
+    "\x01\x12\0\x03\0\0\0\x01\0\x06\0\0",
+    "\x88\x25\0\x04\0\0\0\x01\0\0\0\x26",
+    "\0\0\0\0SECRET",
+  );
+  const kept = join("MM\0*\0\0\0\x08\0\x01", tiff.subarray(10, 22), "\0".repeat(22));
+  assertEquals([...withoutPlace(tiff)], [...kept]);
+});
+
+Deno.test("a file whose place cannot be found for certain is refused, and a document is sent", async () => {
+  const refused = [
+    film(track("meta", box("gpmd"))),
+    film(track("meta", box("mebx", "com.apple.quicktime.location.ISO6709"))),
+    film(box("gps ")),
+    ...["II*\0 a raw photo", "\x1aE\xdf\xa3 Matroska", "GIF89a XMP DataXMP"].map((one) =>
+      join(one)
+    ),
+  ];
+  for (const file of refused) assertEquals(await send(file), undefined);
+  assertEquals(await send(join("unknown"), { contentType: "video/mp2t" }), undefined);
+  assertEquals(await send(join("<x/>"), { name: "IMG_1.XMP" }), undefined);
+  for (const text of ["", "GIF89a", "The free text", "<svg/>"]) {
+    assertEquals(`${await send(join(text), { contentType: "image/svg+xml" })}`, text);
+  }
+});
+
+Deno.test("a damaged file is sent with its size, or is refused", async () => {
+  const all = [jpeg(), webp, heic(), film(), png([2, 2], () => [0, 0, 0, 0])];
+  await fc.assert(fc.asyncProperty(
+    fc.constantFrom(...all),
+    fc.array(fc.tuple(fc.nat(600), fc.constantFrom(0, 1, 8, 0x7f, 0xff)), { maxLength: 6 }),
+    fc.nat(1200),
+    async (sample, changes, length) => {
+      const damaged = Buffer.from(sample.subarray(0, length));
+      for (const [at, byte] of changes) damaged[at % sample.length] = byte;
+      assertEquals((await send(damaged) ?? damaged).length, damaged.length);
+      assert(Date.parse(await readDate(new BytesReader(damaged)) ?? taken) > 0);
+    },
+  ));
+});
