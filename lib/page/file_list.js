@@ -3,6 +3,7 @@ import { fileUrl } from "./addresses.js";
 import { announce } from "./announcer.js";
 import { startDragging } from "./dragging.js";
 import { element, find, setAttributes, setText } from "./element.js";
+import { describeEmpty, forAdders, forVisitors } from "./empty_list.js";
 import { isFilm, isFolder, isOfSystem, isPicture } from "./file_kind.js";
 import { fileRow } from "./file_row.js";
 import { entriesMax, Folder } from "./folder.js";
@@ -33,9 +34,6 @@ const tilesKey = "tiles";
 /** The fewest photos and films that are shown as tiles. */
 const tilesMin = 4;
 
-/** Whether users have a mouse to drop files with. */
-const canDrop = matchMedia("(hover: hover)");
-
 const collator = new Intl.Collator("en", { numeric: true });
 
 /** Shows the files. Users can move through the list, select files, and open them. */
@@ -61,11 +59,13 @@ export class FileList {
   /** @type {Entry[]} sorted */
   #shown = [];
   #layout = new ListLayout(this.#body);
-  /** @type {import("./thumbnails.js").Thumbnails | undefined} loaded for the first tiles */
+  /** @type {import("./thumbnails.js").Thumbnails | undefined} loaded for the first tiles, like the next two */
   #thumbnails;
-  #isLoadingPhotos = false;
   /** @type {import("./viewer.js").Viewer | undefined} */
   #viewer;
+  /** @type {import("./taken_order.js").TakenOrder | undefined} */
+  #takenOrder;
+  #isLoadingPhotos = false;
   #asTiles = find("files-tiles", HTMLButtonElement);
   /** @type {SortKey} */
   #sortKey = "name";
@@ -155,6 +155,13 @@ export class FileList {
   /** The files and folders in the list. */
   get shown() {
     return this.#shown;
+  }
+
+  /** The names that stand for the whole list: that of the folder, unless the list has one entry, or leaves some out. */
+  get wholeList() {
+    const { name, search, entries, isPartial } = this.#folder;
+    const isAll = search === "" && (isPartial || this.#shown.length === entries.size);
+    return isAll && entries.size > 1 ? [name] : this.#shown.map(({ name }) => name);
   }
 
   /** Whether only people with a login or a link can read the folder that is shown. */
@@ -257,12 +264,13 @@ export class FileList {
 
   #render() {
     const sign = this.#isDescending ? -1 : 1;
-    const visible = [...this.#folder.entries.values()].filter((entry) => !isOfSystem(entry));
-    this.#shown = visible.sort((a, b) =>
-      Number(isFolder(b)) - Number(isFolder(a)) || sign * this.#compare(a, b) ||
-      collator.compare(a.name, b.name)
-    );
+    this.#shown = [...this.#folder.entries.values()].filter((entry) => !isOfSystem(entry));
     this.#chooseLayout();
+    const byTaken = this.#takenOrder?.update(this.#folder, { isTiled: this.#layout.isTiled });
+    this.#shown.sort((a, b) =>
+      Number(isFolder(b)) - Number(isFolder(a)) ||
+      (byTaken?.(a, b) ?? sign * this.#compare(a, b)) || collator.compare(a.name, b.name)
+    );
     this.#selection.update(this.#folder.at === undefined ? this.#shown : []);
     this.#showSummary();
     this.#showEmpty();
@@ -289,14 +297,15 @@ export class FileList {
     if (this.#isLoadingPhotos) return;
     this.#isLoadingPhotos = true;
     try {
-      const { Thumbnails, Viewer } = await loadOnDemand();
+      const { TakenOrder, Thumbnails, Viewer } = await loadOnDemand();
       this.#thumbnails = new Thumbnails();
       this.#viewer = new Viewer({
-        onDetails: (name) => location.hash = fileRoute(name),
+        onDetails: (name) => location.replace(fileRoute(name)),
         onClose: (name) => this.#focusFar(this.#shown.findIndex((entry) => entry.name === name)),
       });
+      this.#takenOrder = new TakenOrder(() => this.#render());
       this.#rows.clear();
-      this.#renderRows();
+      this.#render();
     } catch (error) {
       // The server did not answer: tries again with the next list.
       if (!(error instanceof TypeError)) throw error;
@@ -407,7 +416,7 @@ export class FileList {
     const { isTiled } = this.#layout;
     const isPicked = this.#selection.has(name);
     return fileRow(entry, {
-      ...{ at, isSearch: search !== "", url: this.#urlOf(entry) },
+      ...{ at, isSearch: search !== "", url: this.#photoOf(entry).url },
       attributes: {
         ...{ "data-name": name, "data-index": index, "aria-rowindex": index + 2 },
         class: [isPicked && "picked", name === this.#open && "open"].filter(Boolean).join(" "),
@@ -424,20 +433,21 @@ export class FileList {
   #thumbnail(entry) {
     // Without a source it is not visible, and the icon is.
     const image = element("img", { alt: "" });
-    this.#thumbnails?.show(image, { url: this.#urlOf(entry), file: entry });
+    this.#thumbnails?.show(image, this.#photoOf(entry));
     return image;
   }
 
   /**
-   * The URL of a file, or of its older version if the list shows the past.
+   * A file with its URL: that of its older version if the list shows the past.
    *
    * @param {Entry} entry
+   * @returns {import("./pictures.js").Photo}
    */
-  #urlOf({ name }) {
+  #photoOf(entry) {
     const { at } = this.#folder;
-    return at === undefined
-      ? fileUrl(name)
-      : versionUrl(name, { written: new Date(at).toISOString() });
+    if (at === undefined) return { ...entry, url: fileUrl(entry.name) };
+    const written = new Date(at).toISOString();
+    return { ...entry, url: versionUrl(entry.name, { written }), written };
   }
 
   #showSummary() {
@@ -487,6 +497,7 @@ export class FileList {
     const key = /** @type {SortKey} */ (button.getAttribute("data-sort"));
     this.#isDescending = key === this.#sortKey ? !this.#isDescending : key !== "name";
     this.#sortKey = key;
+    this.#takenOrder?.turnOff();
     for (const header of this.#table.querySelectorAll("th")) {
       const order = this.#isDescending ? "descending" : "ascending";
       setAttributes(header, { "aria-sort": header.contains(button) && order });
@@ -510,7 +521,7 @@ export class FileList {
     const files = this.#shown.filter((entry) => isPicture(entry) || isFilm(entry));
     if (!files.some((file) => file.name === name)) return;
     event.preventDefault();
-    this.#viewer.open(files, { name, urlOf: (file) => this.#urlOf(file) });
+    this.#viewer.open(files.map((file) => this.#photoOf(file)), name);
   }
 
   /**
@@ -618,40 +629,4 @@ function replaceRows(body, rows) {
     const there = body.rows[index] ?? null;
     if (there !== row) body.insertBefore(row, there);
   }
-}
-
-/** The text for people who were asked for files. */
-const forAdders = {
-  title: "Add your files here",
-  text: "They go to the person who has sent you this link. The link does not show what was added.",
-};
-
-/** The text for a folder that may be private. */
-const forVisitors = {
-  title: "No public files here",
-  text: "If this folder is private, log in, or open your link again.",
-};
-
-/**
- * The text to show instead of an empty list.
- *
- * @param {Folder} folder
- * @param {string} [emptied] when all files were deleted
- */
-function describeEmpty({ name, search, at, problem }, emptied = "") {
-  if (problem !== undefined) return { title: "This folder cannot be shown now", text: problem };
-  if (at !== undefined) return { title: "There was nothing here then", text: "" };
-  if (search !== "") {
-    const text = name === "" ? "Searched in all folders." : `Searched in ${name}`;
-    return { title: `No file has “${search}” in its name`, text };
-  }
-  if (name === "" && emptied !== "") {
-    return { title: `All files were deleted ${emptied}`, text: "" };
-  }
-  const first = canDrop.matches ? "Drop your first files here" : "Add your first files";
-  return {
-    title: name === "" ? first : "This folder is empty",
-    text:
-      "A picture, a folder, a whole website. Everything that you put on one server is on all of them a moment later.",
-  };
 }

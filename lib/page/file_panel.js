@@ -4,8 +4,8 @@ import { copyLine } from "./copy_line.js";
 import { element } from "./element.js";
 import { ReadError, readFiles } from "./folder.js";
 import { icon } from "./icon.js";
+import { loadOnDemand } from "./load_on_demand.js";
 import { lastPart, parentOf } from "./names.js";
-import { previewOf } from "./preview.js";
 import { mayChange } from "./rights.js";
 import { fileRoute, readRoute } from "./route.js";
 import { formatMoment, formatSize } from "./units.js";
@@ -79,7 +79,7 @@ export class FilePanel {
     this.#panel.open({
       ...{ title, closeTo: fileRoute(parentOf(name)) },
       content: [
-        ...(this.#seen === undefined ? this.#present(title) : this.#past(this.#seen, title)),
+        ...(this.#seen === undefined ? this.#present() : this.#past(this.#seen)),
         ...(this.#file === undefined ? [] : [copyLine(publicUrl(name, status))]),
         ...this.#facts(),
         this.#versionsPlace,
@@ -101,12 +101,8 @@ export class FilePanel {
     this.#versionsPlace.replaceChildren(...(latest === undefined ? [] : [list]));
   }
 
-  /**
-   * Renders the current file, with buttons for actions.
-   *
-   * @param {string} title
-   */
-  #present(title) {
+  /** Renders the current file, with buttons for actions. */
+  #present() {
     const name = this.#name;
     if (this.#file === undefined) {
       const [{ deleted, written } = { deleted: false, written: "" }] = this.#versions;
@@ -115,19 +111,17 @@ export class FilePanel {
         : "There is no such file.";
       return [element("p", { class: "soft" }, text)];
     }
-    const { contentType = "" } = this.#file;
     const buttons = this.#buttons(this.#file);
     if (lacksFiles(this.#ring.status)) return [buttons];
-    return [previewOf(fileUrl(name), { name: title, contentType }), buttons];
+    return [previewOf({ ...this.#file, name, url: fileUrl(name) }), buttons];
   }
 
   /**
    * Renders an older version of the file.
    *
    * @param {Version} version
-   * @param {string} title
    */
-  #past(version, title) {
+  #past(version) {
     const back = element(
       "button",
       { type: "button", class: "primary" },
@@ -136,10 +130,7 @@ export class FilePanel {
     );
     back.addEventListener("click", () => this.#actions.onBringBack(this.#name, version));
     return [
-      previewOf(versionUrl(this.#name, version), {
-        name: title,
-        contentType: version.contentType ?? "",
-      }),
+      previewOf({ ...version, name: this.#name, url: versionUrl(this.#name, version) }),
       element("div", { class: "buttons" }, back),
     ];
   }
@@ -223,4 +214,12 @@ async function findFile(name) {
     if (!(error instanceof ReadError)) throw error;
   }
   return undefined;
+}
+
+/** @param {import("./pictures.js").Source} file */
+function previewOf(file) {
+  const host = element("div", { class: "preview" });
+  // If the server does not answer, the top of the page says so.
+  loadOnDemand().then(({ showPreview }) => showPreview(host, file), () => {});
+  return host;
 }

@@ -1,6 +1,7 @@
 /** The login dialog. In a ring with a secret, users have to log in before they can write. */
 import { home, ringUrl } from "./addresses.js";
 import { find, setText } from "./element.js";
+import { leaveIfEnded } from "./rights.js";
 
 /** The event that `window` receives after a login, so that the page can show more. */
 export const loginEvent = "ring-login";
@@ -10,10 +11,10 @@ let asking;
 
 /**
  * Asks for the secret in a dialog. Unlike a separate login page, this keeps the files that the user has chosen. Returns
- * whether the user has logged in. Concurrent calls share one dialog.
+ * whether the user has logged in. Concurrent calls share one dialog. A guest whose link has ended is told that instead.
  */
 export function logIn() {
-  return asking ??= ask().then((isLoggedIn) => {
+  return asking ??= leaveIfEnded().then((hasEnded) => !hasEnded && ask()).then((isLoggedIn) => {
     asking = undefined;
     if (isLoggedIn) dispatchEvent(new Event(loginEvent));
     return isLoggedIn;

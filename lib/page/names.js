@@ -19,17 +19,6 @@ export function lastPart(name) {
 }
 
 /**
- * The folder that all these files are in: empty, or with a slash at its end.
- *
- * @param {readonly string[]} names
- */
-export function commonFolder(names) {
-  let folder = parentOf(names[0] ?? "");
-  while (!names.every((name) => name.startsWith(folder))) folder = parentOf(folder);
-  return folder;
-}
-
-/**
  * Whether one of these files and folders is in one of the other folders, or contains one.
  *
  * @param {readonly string[]} names

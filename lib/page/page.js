@@ -71,8 +71,6 @@ let checksShownFrom = -Infinity;
 startTheme(find("theme", HTMLButtonElement));
 const toast = new Toast(announce);
 const selection = new Selection(announce);
-/** @type {import("./download.js").Download | undefined} absent before the first download */
-let downloads;
 const files = new FileList(selection, {
   firstList,
   onDelete: remove,
@@ -145,7 +143,7 @@ const loginMenu = new LoginMenu(() => {
   files.load();
   history.load();
 });
-const state = new StateView(find("state", HTMLElement), { save: () => download() });
+const state = new StateView(find("state", HTMLElement), { save: () => download([""]) });
 const picture = new Circle(find("picture", HTMLElement), {
   ...{ width: 348, radius: 104, radiusMany: 126, size: 15, labelsMax: 8, isTerse: true },
 });
@@ -163,7 +161,7 @@ const hops = new Hops((travel) => {
 });
 
 find("selection-download", HTMLButtonElement).addEventListener("click", () => {
-  download(selection.entries);
+  download(selection.names);
 });
 find("selection-delete", HTMLButtonElement).addEventListener(
   "click",
@@ -189,7 +187,7 @@ find("logins", HTMLButtonElement).addEventListener("click", async () => {
 find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
 find("download-all", HTMLButtonElement).addEventListener(
   "click",
-  () => download(files.shown),
+  () => download(files.wholeList),
 );
 startDropZone((chosen) => addFiles(chosen, files));
 openInbox(ringUrl(home));
@@ -241,12 +239,12 @@ async function loadServerParts() {
   }
 }
 
-/** @param {readonly import("./folder.js").Entry[]} [entries] the files and folders to download; all if absent */
-async function download(entries) {
+/** @param {readonly string[]} names of files and folders; empty for the folder with all files */
+async function download(names) {
   const parts = await loadOnDemand().catch(() => undefined);
   if (parts === undefined) return toast.show("Not downloaded: the server did not answer.");
-  downloads ??= new parts.Download(toast);
-  await (entries === undefined ? downloads.startAll() : downloads.start(entries));
+  const said = await parts.startDownload(names);
+  if (said !== undefined) toast.show(said);
 }
 
 /**
@@ -387,7 +385,7 @@ async function handleOwn(isHeard) {
   // The files are read again when the server answers again, as the page has missed events meanwhile.
   if (!isHeard) {
     files.stopLoading();
-    return await leaveIfEnded(ring.status);
+    return void await leaveIfEnded();
   }
   const loaded = files.load();
   // Reads the history after the files, because the history of a large ring keeps the server busy for a while.

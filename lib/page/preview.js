@@ -1,6 +1,8 @@
 /** The preview of a file: a picture, a rendered page, or the beginning of a text. Scripts in a page do not run. */
 import { element } from "./element.js";
 import { fileIcon } from "./icon.js";
+import { lastPart } from "./names.js";
+import { canShow, pictureUrl } from "./pictures.js";
 
 /** The width of the viewport of a previewed page, in pixels. */
 const pageWidth = 1024;
@@ -12,19 +14,26 @@ const textBytesMax = 1500;
 const textType = /^text\/|^application\/(?:json|xml|javascript|yaml|toml)\b|\+(?:json|xml)\b/;
 
 /**
- * @param {string} url
- * @param {{ name: string, contentType: string }} file
- * @returns {HTMLElement}
+ * @param {HTMLElement} host
+ * @param {import("./pictures.js").Source} file
  */
-export function previewOf(url, { name, contentType }) {
-  const host = element("div", { class: "preview" });
+export function showPreview(host, file) {
+  const { url, contentType = "" } = file;
+  const name = lastPart(file.name);
   if (contentType.startsWith("image/")) {
-    const picture = element("img", { src: url, alt: name });
-    // Most browsers cannot show HEIC.
-    picture.onerror = () => picture.replaceWith(fileIcon(contentType));
+    const picture = element("img", { src: pictureUrl(file, "screen") ?? url, alt: name });
+    picture.onerror = () => {
+      if (picture.src !== url && canShow(file)) picture.src = url;
+      else picture.replaceWith(fileIcon(contentType));
+    };
     host.append(picture);
   } else if (contentType.startsWith("video/")) {
-    host.append(element("video", { src: url, controls: true, preload: "metadata" }));
+    const film = element("video", { src: url, controls: true, preload: "metadata" });
+    film.onerror = film.onloadedmetadata = () => {
+      if (film.videoWidth > 0) return;
+      film.replaceWith(element("p", {}, "This film cannot be played here. Download it."));
+    };
+    host.append(film);
   } else if (contentType.startsWith("audio/")) {
     host.append(element("audio", { src: url, controls: true, preload: "metadata" }));
   } else if (contentType.startsWith("text/html")) host.append(pageAt(url, name));
@@ -32,7 +41,6 @@ export function previewOf(url, { name, contentType }) {
     host.append(fileIcon(contentType));
     if (textType.test(contentType)) showText(host, url);
   }
-  return host;
 }
 
 /**

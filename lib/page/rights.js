@@ -23,17 +23,17 @@ export function isGuest({ rights, isLink = false } = {}) {
 }
 
 /**
- * Leaves the page, with all that it shows, if the link of this user has ended. The server closes the stream of events
- * then.
- *
- * @param {OwnStatus | undefined} status the status from before
+ * Leaves the page, with all that it shows, if the link of this user has ended. Returns whether it has. The server closes
+ * the stream of events then, and answers with status 401.
  */
-export async function leaveIfEnded({ isLink, user } = {}) {
-  if (!isLink) return;
+export async function leaveIfEnded() {
+  const { link } = document.body.dataset;
+  if (link === undefined) return false;
   const answer = await fetch(ringUrl(home, "status.json")).catch(() => undefined);
   const hasEnded = answer?.status === 401 || (answer?.ok && (await answer.json()).needsLogin);
   // A ticket that is not valid gets the page that says so.
-  if (hasEnded) location.replace(ringUrl(home, `login?ticket=${user}:`));
+  if (hasEnded) location.replace(ringUrl(home, `login?ticket=${link}:`));
+  return hasEnded === true;
 }
 
 /**
@@ -54,7 +54,10 @@ export function mayChange({ rights } = {}, name = "") {
  */
 export function showRights({ status, hasSecret }, { folder, isPrivate }) {
   const { rights, needsLogin } = status ?? {};
-  const { classList } = document.body;
+  const { classList, dataset } = document.body;
+  // In the document, as the parts that are loaded later have copies of this module. It stays when the link ends.
+  if (status?.isLink) dataset.link = status.user;
+  else if (needsLogin !== true) delete dataset.link;
   classList.toggle("guest", isGuest(status));
   classList.toggle("reading", !mayChange(status, folder));
   classList.toggle("adding", isAdder(status));

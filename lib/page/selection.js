@@ -28,12 +28,8 @@ export class Selection {
   }
 
   /** The selected files and folders, sorted by name. */
-  get entries() {
-    return [...this.#picked.values()].sort((a, b) => a.name < b.name ? -1 : 1);
-  }
-
   get names() {
-    return this.entries.map(({ name }) => name);
+    return [...this.#picked.values()].map(({ name }) => name).sort();
   }
 
   /** @param {string} name */

@@ -20,6 +20,7 @@ import { formatMoment, formatSize } from "./units.js";
  * @property {readonly string[]} [files]
  * @property {number} [bytes]
  * @property {number} [until]
+ * @property {boolean} [hidesPlaces]
  */
 
 /**
@@ -189,12 +190,20 @@ function shareForm(place, onSubmit) {
     closes,
     element("span", {}, "Make it private when the link is made", effect),
   );
+  const hides = element("input", { type: "checkbox" });
+  const places = element("small", { class: "soft" });
+  const placing = element(
+    "label",
+    { class: "notify" },
+    hides,
+    element("span", {}, "Leave out where photos were taken", places),
+  );
   const inside = element("small", { class: "bad" });
   const form = element(
     "form",
     { class: "sharing" },
     element("label", { for: "sharing-name" }, "With whom?"),
-    ...[name, kind, days, bytes, closing, inside],
+    ...[name, kind, days, bytes, closing, placing, inside],
     element("button", { class: "primary" }, "Make a link"),
   );
   /** @type {Facts} */
@@ -206,6 +215,11 @@ function shareForm(place, onSubmit) {
     closing.hidden = isPrivate;
     setText(effect, closes.checked ? closingEffects[site ?? "none"] : publicEffect);
     effect.className = closes.checked && site !== "whole" ? "soft" : "bad";
+    placing.hidden = kind.value === "add";
+    hides.disabled = kind.value === "write";
+    if (hides.disabled) hides.checked = false;
+    const isOpen = !isPrivate && !closes.checked;
+    setText(places, describePlaces({ isHidden: hides.checked, isOpen, canHide: !hides.disabled }));
     inside.hidden = privateInside.length === 0 || kind.value === "add";
     setText(inside, describeInside(privateInside));
   };
@@ -219,9 +233,18 @@ function shareForm(place, onSubmit) {
       ...(days.value !== "" && { days: days.value }),
       ...(kind.value === "add" && { bytes: bytes.value }),
       ...(closes.checked && { private: "" }),
+      ...(hides.checked && !placing.hidden && { "hide-places": "" }),
     });
   });
   return { form, show };
+}
+
+/** @param {{ isHidden: boolean, isOpen: boolean, canHide: boolean }} choices `isOpen` if the files stay public */
+function describePlaces({ isHidden, isOpen, canHide }) {
+  if (isHidden && isOpen) return "The files stay public: without the link, they have their places.";
+  if (isHidden) return "Raw photos and some films are then not sent. Your files stay as they are.";
+  const fact = "Photos and films from a phone have the exact place, such as your home.";
+  return canHide ? fact : `${fact} People who can change files always get it.`;
 }
 
 /** @param {readonly string[]} folders the private ones in a shared folder */
@@ -250,6 +273,7 @@ function describeRights(share, { place, hasEnded }) {
   return [
     ...rights.map(({ verb, name }) => `${verb} ${name || "all files"}`),
     ...(bytes === undefined ? [] : [`up to ${formatSize(bytes)}`]),
+    ...(share.hidesPlaces ? ["without places"] : []),
     ...(until === undefined ? [] : [`until ${formatMoment(until)}`]),
   ].join(", ");
 }

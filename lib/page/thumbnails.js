@@ -1,24 +1,23 @@
 /**
- * Small pictures of photos and films. The browser makes them, from the preview in the photo if it has one: so they cost the
- * servers neither time nor room, and only those who may read a photo see its thumbnail.
+ * The pictures in tiles. The server makes those of photos. The browser makes those of films, and of the few photos that
+ * the server cannot read.
  */
 import { home, ringUrl } from "./addresses.js";
 import { element } from "./element.js";
-import { findPreview } from "./jpeg_preview.js";
+import { canShow, pictureUrl } from "./pictures.js";
 
 /** @typedef {import("./thumbnail_worker.js").Drawing} Drawing */
-/** @typedef {{ contentType?: string, size?: number, modified: number }} Photo */
-/** @typedef {{ key: string, url: string, file: Photo, target: HTMLImageElement }} Wanted */
+/** @typedef {import("./pictures.js").Photo} Photo */
+/** @typedef {{ key: string, photo: Photo, target: HTMLImageElement }} Wanted */
 
-/** How much of a photo is read to find its preview, and the largest photo that is read whole without one, in bytes. */
-const headBytes = 96 * 1024;
+/** The largest photo that is read whole if the server has no picture of it, in bytes. */
 const wholeBytesMax = 40_000_000;
+
+/** How long to wait before a picture is asked for again, in milliseconds. */
+const retryMs = 2000;
 
 /** How long to wait for a picture of a film, in milliseconds. */
 const filmMsMax = 10_000;
-
-/** Whether the browser shows HEIC: only Safari does. Others would load each photo of an iPhone whole, for nothing. */
-const showsHeic = navigator.vendor.startsWith("Apple");
 
 /** How long to wait before new tiles are filled, in milliseconds: most that pass during fast scrolling are gone by then. */
 const startMs = 30;
@@ -26,8 +25,8 @@ const startMs = 30;
 /** How many photos are read at a time. */
 const parallelMax = 4;
 
-/** How many thumbnails are kept in memory: each has about 15 kB. */
-const keptMax = 2000;
+/** How many thumbnails are kept in memory: each has up to 40 kB. */
+const keptMax = 1000;
 
 /** Makes thumbnails for the pictures that are in the document. */
 export class Thumbnails {
@@ -39,26 +38,27 @@ export class Thumbnails {
   #underWay = new Map();
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #starting;
-  #worker = new Worker(ringUrl(home, "thumbnail_worker.js"));
+  /** @type {Worker | undefined} started for the first picture that the browser makes */
+  #worker;
 
   /**
    * Shows the thumbnail of a photo, now or later. The target stays empty if the browser cannot show the photo.
    *
    * @param {HTMLImageElement} target
-   * @param {{ url: string, file: Photo }} photo
+   * @param {Photo} photo
    */
-  show(target, { url, file }) {
-    const key = `${url} ${file.modified} ${file.size}`;
+  show(target, photo) {
+    const key = `${photo.url} ${photo.modified} ${photo.size}`;
     const made = this.#made.get(key);
     if (made === undefined) {
-      this.#waiting.push({ key, url, file, target });
+      this.#waiting.push({ key, photo, target });
       this.#starting ??= setTimeout(() => {
         this.#starting = undefined;
         this.#next();
       }, startMs);
     } else {
       this.#keep(key, made);
-      if (made !== "") target.src = made;
+      showIn(target, made);
     }
   }
 
@@ -68,40 +68,42 @@ export class Thumbnails {
     this.#waiting = this.#waiting.filter(({ target }) => target.isConnected);
     while (this.#underWay.size < parallelMax && this.#waiting.length > 0) {
       const seen = this.#waiting.findIndex(({ target }) => isOnScreen(target));
-      for (const photo of this.#waiting.splice(Math.max(0, seen), 1)) this.#make(photo);
+      for (const wanted of this.#waiting.splice(Math.max(0, seen), 1)) this.#make(wanted);
     }
   }
 
-  /** @param {Wanted} photo */
-  async #make(photo) {
-    const { key, target } = photo;
+  /** @param {Wanted} wanted */
+  async #make(wanted) {
+    const { key, photo, target } = wanted;
     const reading = new AbortController();
-    this.#underWay.set(photo, reading);
+    this.#underWay.set(wanted, reading);
     try {
       const { signal } = reading;
       const made = await makeThumbnail(photo, { signal, draw: (drawing) => this.#draw(drawing) });
       this.#keep(key, made);
-      if (made !== "") target.src = made;
+      showIn(target, made);
     } catch (error) {
       // The tile was scrolled away; or the server does not answer, which the top of the page says.
       if (!(error instanceof TypeError || error instanceof DOMException)) throw error;
+      setTimeout(() => target.isConnected && this.show(target, photo), retryMs);
     } finally {
-      this.#underWay.delete(photo);
+      this.#underWay.delete(wanted);
       this.#next();
     }
   }
 
   /**
    * @param {Drawing} drawing
-   * @returns {Promise<string>}
+   * @returns {Promise<string>} a `data:` URL, or `""`
    */
   #draw(drawing) {
     const { port1, port2 } = new MessageChannel();
+    this.#worker ??= new Worker(ringUrl(home, "thumbnail_worker.js"));
     this.#worker.postMessage(drawing, [port2]);
     return new Promise((resolve) => {
       port1.onmessage = ({ data }) => {
         port1.close();
-        resolve(data);
+        resolve(data === undefined ? "" : dataUrlOf(data));
       };
     });
   }
@@ -118,6 +120,17 @@ export class Thumbnails {
   }
 }
 
+/**
+ * Shows a picture. If there is none, or it is damaged, the tile keeps its icon and its name.
+ *
+ * @param {HTMLImageElement} target
+ * @param {string} url
+ */
+function showIn(target, url) {
+  target.onerror = () => target.removeAttribute("src");
+  if (url !== "") target.src = url;
+}
+
 /** @param {HTMLImageElement} target */
 function isOnScreen(target) {
   const { top = 0, bottom = 0 } = target.parentElement?.getBoundingClientRect() ?? {};
@@ -125,28 +138,45 @@ function isOnScreen(target) {
 }
 
 /**
- * Returns a `data:` URL, or `""` if the browser cannot read the file.
+ * Returns the URL of a picture, or `""` if there is none.
  *
- * @param {{ url: string, file: Photo }} photo
+ * @param {Photo} photo
  * @param {{ signal: AbortSignal, draw: (drawing: Drawing) => Promise<string> }} tools
+ * @throws {TypeError} if the server does not answer, or is too busy
  */
-async function makeThumbnail({ url, file: { contentType = "", size = 0 } }, { signal, draw }) {
+async function makeThumbnail(photo, { signal, draw }) {
+  const { url, contentType = "", size = 0 } = photo;
   if (contentType.startsWith("video/")) {
-    const source = await readFrame(url, signal);
-    return source === undefined ? "" : await draw({ source });
+    const frame = await readFrame(url, signal);
+    return frame === undefined ? "" : await draw(frame);
   }
-  if (contentType.startsWith("image/jpeg") && size > headBytes) {
-    const answer = await fetch(url, { headers: { "Range": `bytes=0-${headBytes - 1}` }, signal });
-    if (!answer.ok) return "";
-    // Older versions come whole.
-    if (answer.status !== 206) return await draw({ source: await answer.blob() });
-    const { jpeg, ...preview } = findPreview(new Uint8Array(await answer.arrayBuffer())) ?? {};
-    const made = jpeg === undefined ? "" : await draw({ source: new Blob([jpeg]), ...preview });
-    if (made !== "") return made;
-  }
-  if (size > wholeBytesMax || (/^image\/hei[cf]/.test(contentType) && !showsHeic)) return "";
-  const answer = await fetch(url, { signal });
-  return answer.ok ? await draw({ source: await answer.blob() }) : "";
+  const small = pictureUrl(photo, "tile");
+  // Not aborted: the server would finish the picture anyway, and fast scrolling would fill its queue.
+  const answer = await load(small ?? url);
+  if (answer.status === 200) return await dataUrlOf(await answer.blob());
+  if (answer.status !== 204 || size > wholeBytesMax || !canShow(photo)) return "";
+  const whole = await load(url, { signal });
+  return whole.ok ? await draw(await whole.blob()) : "";
+}
+
+/**
+ * @param {string} url
+ * @param {RequestInit} [init]
+ */
+async function load(url, init) {
+  const answer = await fetch(url, init);
+  if (answer.status > 500) throw new TypeError("The server is busy");
+  return answer;
+}
+
+/**
+ * @param {Blob} blob
+ * @returns {Promise<string>}
+ */
+function dataUrlOf(blob) {
+  const reader = new FileReader();
+  reader.readAsDataURL(blob);
+  return new Promise((resolve) => reader.onloadend = () => resolve(`${reader.result ?? ""}`));
 }
 
 /**

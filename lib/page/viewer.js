@@ -1,11 +1,17 @@
 /** Photos and films in full size, one after the other: with buttons, arrow keys or a swipe. */
 import { downloadAttributes } from "./addresses.js";
+import { reasonIn } from "./command.js";
 import { element, find, setAttributes, setText } from "./element.js";
 import { isFilm } from "./file_kind.js";
 import { lastPart } from "./names.js";
+import { canShow, pictureUrl } from "./pictures.js";
+import { leaveIfEnded } from "./rights.js";
 import { formatExactly } from "./units.js";
 
-/** @typedef {import("./folder.js").Entry} Entry */
+/** @typedef {import("./pictures.js").Photo} Photo */
+
+/** How long to wait before a photo is asked for again, in milliseconds. */
+const retryMs = 2000;
 
 /** How far a finger moves for a swipe, in pixels. */
 const swipePixels = 40;
@@ -19,11 +25,11 @@ export class Viewer {
   #download = find("viewer-download", HTMLAnchorElement);
   #before = find("viewer-before", HTMLButtonElement);
   #after = find("viewer-after", HTMLButtonElement);
-  /** @type {readonly Entry[]} */
+  /** @type {readonly Photo[]} */
   #files = [];
   #index = 0;
-  /** @type {(file: Entry) => string} */
-  #urlOf = () => "";
+  /** Whether the browser's history has an entry for the open viewer: so Back closes it, and stays in the folder. */
+  #hasEntry = false;
 
   /**
    * @param {{ onDetails: (name: string) => void, onClose: (name: string) => void }} actions show what is known about a
@@ -35,13 +41,21 @@ export class Viewer {
     this.#after.addEventListener("click", () => this.#move(1));
     find("viewer-close", HTMLButtonElement).addEventListener("click", () => dialog.close());
     find("viewer-details", HTMLButtonElement).addEventListener("click", () => {
+      // The details take the place of the viewer in the history.
+      this.#hasEntry = false;
       dialog.close();
       onDetails(this.#file.name);
     });
     dialog.addEventListener("close", () => {
       // Stops a film.
       this.#stage.replaceChildren();
+      if (this.#hasEntry) history.back();
       onClose(this.#file.name);
+    });
+    addEventListener("popstate", () => {
+      this.#hasEntry = false;
+      dialog.close();
+      setTimeout(() => history.scrollRestoration = "auto");
     });
     dialog.addEventListener("keydown", ({ key, target }) => {
       // In a film the arrow keys move through time.
@@ -53,15 +67,18 @@ export class Viewer {
   }
 
   /**
-   * @param {readonly Entry[]} files
-   * @param {{ name: string, urlOf: (file: Entry) => string }} first the name of the file to begin with
+   * @param {readonly Photo[]} files
+   * @param {string} name of the file to begin with
    */
-  open(files, { name, urlOf }) {
+  open(files, name) {
     this.#files = files;
-    this.#urlOf = urlOf;
     this.#index = Math.max(0, files.findIndex((file) => file.name === name));
     this.#show();
     this.#dialog.showModal();
+    // Afterwards the list shows the photo that was seen last, not the one that was opened.
+    history.scrollRestoration = "manual";
+    history.pushState(null, "");
+    this.#hasEntry = true;
   }
 
   get #file() {
@@ -87,27 +104,57 @@ export class Viewer {
     setAttributes(this.#download, { ...downloadAttributes(name), "aria-label": "Download" });
     this.#before.disabled = this.#index === 0;
     this.#after.disabled = next === undefined;
-    this.#stage.replaceChildren(this.#picture(this.#file, title));
+    this.#showOnStage(this.#file, { src: sourceOf(this.#file) });
     // Loads the next photo while the user looks at this one.
-    if (next !== undefined && !isFilm(next)) new Image().src = this.#urlOf(next);
+    if (next !== undefined && !isFilm(next)) new Image().src = sourceOf(next);
   }
 
   /**
-   * @param {Entry} file
-   * @param {string} title
+   * @param {Photo} file
+   * @param {{ src: string, hasFailed?: boolean }} source `hasFailed` if it was tried before
    */
-  #picture(file, title) {
-    const src = this.#urlOf(file);
-    const picture = isFilm(file)
+  #showOnStage(file, { src, hasFailed = false }) {
+    const title = lastPart(file.name);
+    const shown = isFilm(file)
       ? element("video", { src, controls: true, autoplay: true, "aria-label": title })
       : element("img", { src, alt: title });
-    picture.addEventListener("error", () => {
-      const [, kind = "file"] = /\.([^.]+)$/.exec(title) ?? [];
-      const text =
-        `This browser cannot show ${title}. Download it to open it with a program for ${kind.toUpperCase()}.`;
-      if (picture.isConnected) picture.replaceWith(element("p", {}, text));
+    shown.addEventListener("error", () => this.#handleFailure(shown, { file, src, hasFailed }));
+    // A browser that lacks the decoder for the pictures of a film plays its sound, and reports no error.
+    shown.addEventListener("loadedmetadata", () => {
+      const isBlind = shown instanceof HTMLVideoElement && shown.videoWidth === 0;
+      if (isBlind) shown.replaceWith(message(cannotShow(file)));
     });
-    return picture;
+    this.#stage.replaceChildren(shown);
+  }
+
+  /**
+   * Finds out why a file is not shown, as the browser does not say that. Tries again if the reason may pass.
+   *
+   * @param {HTMLElement} shown
+   * @param {{ file: Photo, src: string, hasFailed: boolean }} source
+   */
+  async #handleFailure(shown, { file, src, hasFailed }) {
+    const isBroken = shown instanceof HTMLVideoElement &&
+      shown.error?.code === MediaError.MEDIA_ERR_NETWORK;
+    const answer = await fetch(src, { headers: { "Range": "bytes=0-0" } }).catch(() => undefined);
+    const text = await answer?.text().catch(() => "") ?? "";
+    if (answer?.status === 401) await leaveIfEnded();
+    if (!shown.isConnected) return;
+    if (answer?.status === 204 && canShow(file)) return this.#showOnStage(file, { src: file.url });
+    // The line may have been broken only for a moment.
+    if (answer?.ok && !hasFailed) return this.#showOnStage(file, { src, hasFailed: true });
+    // A picture from the server is always valid, so its transfer has failed.
+    const mayPass = answer === undefined || answer.status > 500 || isBroken ||
+      (answer.status === 200 && src !== file.url);
+    const said = message(
+      mayPass
+        ? "The server does not answer. Trying again…"
+        : answer.ok || answer.status === 416
+        ? cannotShow(file)
+        : `${reasonIn(answer.status, text)}.`,
+    );
+    shown.replaceWith(said);
+    if (mayPass) setTimeout(() => said.isConnected && this.#showOnStage(file, { src }), retryMs);
   }
 
   #listenForSwipes() {
@@ -123,4 +170,22 @@ export class Viewer {
       if (Math.abs(x) > Math.max(swipePixels, 2 * Math.abs(y))) this.#move(x > 0 ? -1 : 1);
     }, { passive: true });
   }
+}
+
+/** @param {Photo} file */
+function sourceOf(file) {
+  return pictureUrl(file, "screen") ?? file.url;
+}
+
+/** @param {string} text */
+function message(text) {
+  return element("p", { role: "status" }, text);
+}
+
+/** @param {Photo} file */
+function cannotShow(file) {
+  const verb = isFilm(file) ? "play" : "show";
+  return `This browser cannot ${verb} ${
+    lastPart(file.name)
+  }. Download it, and open it with another program.`;
 }

@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { eventually } from "../../eventually.ts";
+import { jpeg } from "../../photos/samples.ts";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
@@ -26,7 +27,7 @@ Deno.test({
         await answer.body?.cancel();
       }
       await page.click("#files-body a[title='trip']");
-      await watched.waitForCount("#files-table.tiles img[src^='data:image/jpeg']", 3);
+      await watched.waitForCount("#files-table.tiles img[src^='data:image/']", 3);
 
       // In a list of tiles, the arrow to the right leads to the next one.
       await page.focus("#files-body a[title='1.png']");
@@ -45,11 +46,30 @@ Deno.test({
       const focused = () => page.evaluate("document.activeElement.title");
       assertEquals(await focused(), "3.png");
 
+      // Back closes a photo, and stays in the folder.
+      await eventually(() => page.evaluate("history.scrollRestoration === 'auto'"));
+      await page.keyboard.press("Enter");
+      await watched.waitForText("#viewer-position", "3 of 4");
+      await page.goBack();
+      await page.waitForSelector("#viewer", { state: "hidden" });
+      assertEquals(new URL(page.url()).hash, "#/files/trip/");
+
+      // The dates in photos can decide their order.
+      for (
+        const [name, date] of [["a.jpg", "2021:01:01 12:00:00"], ["b.jpg", "2020:01:01 12:00:00"]]
+      ) {
+        const body = new Uint8Array(jpeg({ date }));
+        await (await fetch(`${origins[1]}/trip/${name}`, { method: "PUT", body })).body?.cancel();
+      }
+      await page.click("#files-taken");
+      await page.waitForSelector("tr[data-name='trip/b.jpg'][data-index='0']");
+      await page.waitForSelector("tr[data-name='trip/a.jpg'][data-index='1']");
+
       // Other files open beside the list, and the photos can be shown as rows, too.
       await page.click("#files-body a[title='notes.txt']");
       await watched.waitForText("#panel h2", "notes.txt");
       await page.click("#files-tiles");
-      await watched.waitForCount("#files-table:not(.tiles) tbody tr", 5);
+      await watched.waitForCount("#files-table:not(.tiles) tbody tr", 7);
       watched.assertNoComplaint();
     }),
 });
@@ -129,7 +149,7 @@ Deno.test({
     await reader.page.goto(link);
     await reader.waitForText("h1", "This link has ended");
     await reader.page.goto(`${origin}/_ring/#/files/trip/`);
-    await reader.waitForText("#files-empty", "If this folder is private, log in");
+    await reader.waitForText("h1", "This link has ended");
   },
 });
 

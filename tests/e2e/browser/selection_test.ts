@@ -1,6 +1,5 @@
 /** Files that are selected on the page, and deleted or downloaded together. */
 import { assert, assertEquals } from "@std/assert";
-import { archiveName } from "../../../lib/page/download.js";
 import { needsBrowser } from "./browser.ts";
 import { fakeFile } from "./fake_ring.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
@@ -185,10 +184,4 @@ Deno.test({
       await page.waitForSelector("#question :text('files in a bucket: this cannot be taken back')");
       await page.click("#question-cancel");
     }),
-});
-
-Deno.test("archiveName() names the archive after the folder that contains all files", () => {
-  assertEquals(archiveName(["a/b/1", "a/b/c/2"]), "b.zip");
-  assertEquals(archiveName(["a/1", "ab/2"]), "files.zip");
-  assertEquals(archiveName(["a/1", "2"]), "files.zip");
 });

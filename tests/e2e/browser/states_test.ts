@@ -129,10 +129,11 @@ Deno.test({
         await watched.page.emulateMedia({ colorScheme });
         await watched.assertAccessible();
       }
-      const downloading = watched.page.waitForEvent("download");
-      await watched.page.route("**/photos/*", (route) => route.fulfill({ body: "a picture" }));
+      const json = { selection: "", files: 0, refused: 0, bytes: 0 };
+      await watched.page.route("**/_ring/zip", (route) => route.fulfill({ json }));
+      const asking = watched.page.waitForRequest("**/_ring/zip");
       await watched.page.click("#state button:text('Download all')");
-      assertEquals((await downloading).suggestedFilename(), "photos.zip");
+      await asking;
       for (const server of ring.servers) Object.assign(server, { status: "alive", incarnation: 2 });
       ring.tellLists();
       await watched.waitForText("#state.calm h1", "All 4 servers");

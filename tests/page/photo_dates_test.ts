@@ -1,7 +1,7 @@
-/** Previews in JPEG files. */
+/** The dates in JPEG files. */
 import { assert, assertEquals } from "@std/assert";
 import fc from "../property.ts";
-import { findDate, findPreview } from "../../lib/page/jpeg_preview.js";
+import { findDate } from "../../lib/page/photo_dates.js";
 import { type Exif, exifSegment, segment } from "./exif.ts";
 
 const encoder = new TextEncoder();
@@ -19,15 +19,6 @@ function photo(exif: Partial<Exif>): Uint8Array<ArrayBuffer> {
   ]);
 }
 
-Deno.test("the preview in a photo is found, with its orientation, in both byte orders", () => {
-  for (const isLittle of [true, false]) {
-    const found = findPreview(photo({ isLittle }));
-    assert(found !== undefined);
-    assertEquals(new TextDecoder().decode(found.jpeg), "a small picture");
-    assertEquals([found.orientation, found.ratio], [6, 1.5]);
-  }
-});
-
 Deno.test("the date of a photo is in the zone that it names, or else in that of the device", () => {
   const date = "2024:07:14 15:30:00";
   for (const isLittle of [true, false]) {
@@ -43,9 +34,9 @@ Deno.test("the date of a photo is in the zone that it names, or else in that of 
   }
 });
 
-Deno.test("a file without a preview, and any damaged file, has none or a part of the file", () => {
-  assertEquals(findPreview(new Uint8Array(0)), undefined);
-  assertEquals(findPreview(encoder.encode("This is no JPEG file")), undefined);
+Deno.test("another file has no date, and a damaged file has none or a valid one", () => {
+  assertEquals(findDate(new Uint8Array(0)), undefined);
+  assertEquals(findDate(encoder.encode("This is no JPEG file")), undefined);
   const whole = photo({ date: "2024:07:14 15:30:00" });
   fc.assert(fc.property(
     fc.nat(whole.length),
@@ -53,8 +44,6 @@ Deno.test("a file without a preview, and any damaged file, has none or a part of
     (length, changes) => {
       const damaged = whole.slice();
       for (const [at, byte] of changes) damaged[at] = byte;
-      const found = findPreview(damaged.subarray(0, length));
-      assert(found === undefined || found.jpeg.length <= length);
       assert((findDate(damaged.subarray(0, length)) ?? 1) > 0);
     },
   ));

@@ -1,0 +1,43 @@
+/** The addresses of the small pictures that the server makes of photos (`lib/photos/pictures.ts`). */
+import { home, ringUrl } from "./addresses.js";
+
+/**
+ * A file, and where it is.
+ *
+ * @typedef {object} Source
+ * @property {string} name
+ * @property {string} url
+ * @property {string | undefined} [contentType]
+ * @property {number | undefined} [size] in bytes
+ * @property {string} [written] a time at which it was current, if it is an older version
+ */
+
+/** @typedef {Source & import("./folder.js").Entry} Photo */
+
+/** The most bytes of a small picture. A photo that has no more is shown as it is. */
+const bytesMax = { tile: 29_000, screen: 490_000 };
+
+/** The types that all browsers show, and those that only Safari does. */
+const commonType = /^image\/(?:jpeg|a?png|gif|webp|avif|svg|bmp|.*icon)/;
+const appleType = /^image\/(?:hei[cf]|tiff|jxl)/;
+
+/** @param {Source} file */
+export function canShow({ contentType = "" }) {
+  return commonType.test(contentType) ||
+    (appleType.test(contentType) && navigator.vendor.startsWith("Apple"));
+}
+
+/**
+ * The URL of a small picture; `undefined` if the file itself is better: it is small, or it moves.
+ *
+ * @param {Source} file
+ * @param {"tile" | "screen"} size
+ */
+export function pictureUrl(file, size) {
+  const { name, contentType = "", size: bytes = Infinity, written } = file;
+  const isSmall = bytes <= (contentType.includes("svg") ? bytesMax.screen : bytesMax[size]);
+  const moves = contentType.startsWith("video/") || (size === "screen" && /gif/.test(contentType));
+  if (moves || (isSmall && canShow(file))) return undefined;
+  const query = new URLSearchParams({ name, size, ...(written && { at: written }) });
+  return ringUrl(home, `picture?${query}`);
+}
