@@ -79,11 +79,17 @@ export class LargeBodies {
     for (const sha256 of this.#all()) if (!isNeeded(sha256)) this.remove(sha256);
   }
 
-  /** Moves the bodies that are not needed to another directory, and returns how many. */
-  moveOut(isNeeded: (sha256: string) => boolean, directory: string): number {
+  /** Moves the bodies that are not needed to another directory, and returns how many. A body that `stays` is copied. */
+  moveOut(
+    isNeeded: (sha256: string) => boolean,
+    { directory, stays }: { directory: string; stays: (sha256: string) => boolean },
+  ): number {
     const others = this.#all().filter((sha256) => !isNeeded(sha256));
     if (others.length > 0) makeDirectory(directory);
-    for (const sha256 of others) Deno.renameSync(this.#pathOf(sha256), `${directory}/${sha256}`);
+    for (const sha256 of others) {
+      const move = stays(sha256) ? Deno.copyFileSync : Deno.renameSync;
+      move(this.#pathOf(sha256), `${directory}/${sha256}`);
+    }
     return others.length;
   }
 

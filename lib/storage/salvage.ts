@@ -21,7 +21,7 @@ import { isStamp, type Stamp, StampClock, stampMillis, stampZero } from "../ring
 import { sha256Of } from "./body.ts";
 import { ifFound, makeDirectory, syncDirectory } from "./data_directory.ts";
 import { DatabasePages, type Value } from "./database_pages.ts";
-import { LargeBodies } from "./large_bodies.ts";
+import { BodyFiles } from "./differences/body_files.ts";
 import { columnNames as recordColumns } from "./record_row.ts";
 import {
   DormantTable,
@@ -184,7 +184,7 @@ class Salvager {
       Deno.writeFileSync(`${nameless}/${sha256}`, bytes);
       count++;
     });
-    return count + new LargeBodies(`${directory}/bodies`).moveOut(isNeeded, nameless);
+    return count + new BodyFiles(`${directory}/bodies`).moveOut(isNeeded, nameless);
   }
 
   /** Keeps the newest record of each name, as damaged pages may still have older ones, and all versions. */

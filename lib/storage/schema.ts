@@ -20,6 +20,9 @@ import { Transactions } from "./write_ahead_log.ts";
 /** The version of `schema`. Every change of `schema` raises it. */
 export const formatVersion = 7;
 
+/** The format of a store while some of its bodies are differences ({@linkcode FormatMark}). */
+export const differencesFormat = 8;
+
 /** The older formats that were released. */
 const oldFormatVersions = [4, 6];
 
@@ -168,7 +171,8 @@ export function openDatabase(
   if (pagesMax !== undefined) database.exec(`PRAGMA max_page_count = ${pagesMax}`);
 
   const version = pragmaInteger(database, "user_version");
-  if (version !== formatVersion && hasTables(database)) {
+  const isCurrent = version === formatVersion || version === differencesFormat;
+  if (!isCurrent && hasTables(database)) {
     // The tables are those of the current format, so the wrong number means that the header is damaged.
     throw new StoreDamagedError(
       `The database "${path}" is damaged: its format cannot be ${version}`,
@@ -176,7 +180,7 @@ export function openDatabase(
   }
   if (version === 0) create(database, path, isNew);
   else if (oldFormatVersions.includes(version)) convert(database, version);
-  else if (version !== formatVersion) {
+  else if (!isCurrent) {
     throw new StoreOpenError(
       `Cannot open "${path}": another version of ring wrote it (format ${version}); ` +
         "use that version, or another data folder",
@@ -224,10 +228,11 @@ function configure(database: DatabaseSync, path: string): void {
   }
 }
 
-/** The names of all tables and indexes, and of the columns of tables. */
+/** The names of all tables and indexes, and of the columns of tables. Leaves out the table of the {@linkcode FormatMark}. */
 const namesQuery = `
   SELECT group_concat(item.name || '.' || ifnull(part.name, ''), ' ' ORDER BY item.name, cid) AS names
-  FROM sqlite_schema AS item LEFT JOIN pragma_table_info(item.name) AS part`;
+  FROM sqlite_schema AS item LEFT JOIN pragma_table_info(item.name) AS part
+  WHERE item.name <> 'has_differences'`;
 
 /** Whether a database has exactly the tables, columns and indexes of `schema`. */
 function hasTables(database: DatabaseSync): boolean {
@@ -274,6 +279,33 @@ function convert(database: DatabaseSync, version: number): void {
 
 function pragmaInteger(database: DatabaseSync, pragma: string): number {
   return integerOf(database.prepare(`PRAGMA ${pragma}`).get(), pragma);
+}
+
+/**
+ * Marks a store whose bodies include differences (`differences/body_files.ts`). A program that knows none would remove these
+ * versions as lost, so it has to refuse the data. The mark is the number of the format and an empty table: with only
+ * another number, that program would take the database for damaged.
+ */
+export class FormatMark {
+  readonly #database: DatabaseSync;
+  readonly #transactions: Transactions;
+
+  constructor(database: DatabaseSync, transactions: Transactions) {
+    this.#database = database;
+    this.#transactions = transactions;
+  }
+
+  /** Sets or removes the mark, durably. */
+  set({ hasDifferences }: { readonly hasDifferences: boolean }): void {
+    const database = this.#database;
+    const version = hasDifferences ? differencesFormat : formatVersion;
+    if (pragmaInteger(database, "user_version") === version) return;
+    this.#transactions.run(() => {
+      database.prepare("DROP TABLE IF EXISTS has_differences").run();
+      if (hasDifferences) database.prepare("CREATE TABLE has_differences (none ANY) STRICT").run();
+      database.prepare(`PRAGMA user_version = ${version}`).run();
+    });
+  }
 }
 
 /** The state of a server and its list of members. Every write needs a transaction of the caller. */

@@ -11,8 +11,8 @@ import { nextTurn } from "../turn.ts";
 import { assert } from "../ring/assert.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { sha256Of } from "./body.ts";
+import type { BodyFiles } from "./differences/body_files.ts";
 import { attempt } from "./disk_error.ts";
-import type { LargeBodies } from "./large_bodies.ts";
 import type { StoredRecord } from "./record_row.ts";
 import type { RecordPage, RecordTable } from "./record_table.ts";
 import type { ScrubResult } from "./store.ts";
@@ -33,7 +33,7 @@ const turnBytesMax = 1024 * 1024;
 export interface ScrubberOptions {
   readonly transactions: Transactions;
   readonly records: RecordTable;
-  readonly large: LargeBodies;
+  readonly large: BodyFiles;
   /** Drops a version whose body is lost. */
   readonly dropVersion: (version: StoredRecord) => void;
 }
@@ -89,7 +89,7 @@ export class Scrubber {
       const { record } = stored;
       if (await this.#isBodyDamaged(stored)) {
         if (fileNameOf(record.name) === undefined) names.push(record.name);
-        else this.#options.dropVersion(stored);
+        else if (!this.#awaitsBase(record)) this.#options.dropVersion(stored);
       }
       bytes += record.size;
       if (bytes < turnBytesMax) continue;
@@ -159,6 +159,14 @@ export class Scrubber {
     }
     const isMissing = !this.#isClosed && !records.hasBody(sha256) && !large.has(sha256);
     return isMissing && !isReplaced();
+  }
+
+  /** Whether a version lacks only its base, which a current file has: that is fetched from another server. */
+  #awaitsBase({ sha256 }: FileRecord): boolean {
+    const { records, large } = this.#options;
+    const missing = large.chainOf(sha256).slice(1).at(-1);
+    const [first] = missing === undefined ? [] : records.withBody(missing);
+    return first !== undefined && fileNameOf(first.record.name) === undefined;
   }
 
   /** Returns whether the database has this small body undamaged. Removes a damaged one. */

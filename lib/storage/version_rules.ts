@@ -240,6 +240,14 @@ export class CommandShares {
     this.#shares.delete(smallest);
   }
 
+  /** Notes that a version which ended at this time takes fewer bytes now. */
+  noteSaved(ended: number, bytes: number): void {
+    const share = this.#shares.values().find((one) =>
+      ended >= one.from && ended <= one.until && one.bytes >= bytes
+    );
+    if (share !== undefined) share.bytes -= bytes;
+  }
+
   /** The command that loses its versions first; `undefined` if none takes more than a tenth of the room. */
   largestIn(room: number): CommandShare | undefined {
     const [largest] = [...this.#shares.values()].sort((a, b) => b.bytes - a.bytes);
@@ -327,7 +335,7 @@ export class MissingVersions {
   }
 }
 
-/** The room that a version takes, in bytes. A body that several versions share counts once for each. */
+/** The room that a whole version takes, in bytes. A body that several versions share counts once for each. */
 export function bytesOfVersion(
   record: Pick<FileRecord, "size"> & Partial<Pick<FileRecord, "name" | "more">> | undefined,
 ): number {

@@ -185,6 +185,27 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "const patch = patchFrom(offset && ++offset, { size, copies });",
   },
   {
+    name: "a body is removed although it is the base of a difference",
+    rule: "bodies",
+    file: "lib/storage/differences/body_files.ts",
+    find: "if (this.#dependents.has(sha256)) return false;",
+    replace: "",
+  },
+  {
+    name: "a range of a difference begins at the start of its segment",
+    rule: "bodies",
+    file: "lib/storage/differences/joined_reader.ts",
+    find: "start: from + range.start - at,",
+    replace: "start: range.end < this.size || range.start === 0 ? from + range.start - at : from,",
+  },
+  {
+    name: "a purged body stays the base of a difference",
+    rule: "purge",
+    file: "lib/storage/differences/compaction.ts",
+    find: " || records.findByBody(base) === undefined",
+    replace: "",
+  },
+  {
     name: "a link stays with the name of its folder",
     rule: "links",
     file: "lib/server/access/link_ends.ts",

@@ -38,6 +38,12 @@ export const shortcuts: readonly Mutant[] = [
       { find: "pageBytes = 32 * 1024 * 1024", replace: "pageBytes = 48 * 1024" },
     ],
   },
+  {
+    name: "older versions become differences during the next step",
+    file: "lib/storage/differences/compaction.ts",
+    find: "afterChangeMs = 2000",
+    replace: "afterChangeMs = 25",
+  },
   remembering("lib/storage/record_row.ts", "decodeRecord", "(row) => row"),
   remembering("lib/protocol/records/facts.ts", "factsOf", "({ more }) => more"),
   remembering("lib/protocol/wire/secret.ts", "hashOf", "(text) => text"),

@@ -5,7 +5,9 @@ import { placeOf } from "../../lib/protocol/own_files/own_files.ts";
 import { isFromGuest } from "../../lib/protocol/records/guest_files.ts";
 import { isOwnFile } from "../../lib/protocol/records/name.ts";
 import { originOf } from "../../lib/protocol/records/origin.ts";
+import { DiskStore } from "../../lib/storage/disk_store.ts";
 import { BodyDamagedError } from "../../lib/storage/store.ts";
+import { hurry } from "./clock.ts";
 import {
   type Content,
   contentOf,
@@ -60,11 +62,17 @@ export const storeBucket = "films/";
 /** More records than a history makes. */
 const recordsMax = 1000;
 
+const allFiles = { limit: recordsMax, tombstones: false };
+
 /** Looks at the store of a server, and sends a GET for each file. `store` has the files of the mounted folder, if there is one. */
 export async function look(
   server: Server,
   { store, purged = [] }: { store?: Server | undefined; purged?: readonly Content[] } = {},
 ): Promise<View> {
+  // A purged body stays until the differences of other files do without it.
+  if (purged.length > 0 && server.store instanceof DiskStore) {
+    await hurry("the compaction ends", server.store.compaction.finish());
+  }
   const listed = server.store.scan({ limit: recordsMax, tombstones: true });
   const all = [...listed, ...server.store.versions({ limit: recordsMax })];
   const leftovers = purged.filter((content) =>
@@ -122,7 +130,9 @@ async function hasRightBody({ store }: Server, sha256: string): Promise<boolean>
     }
     return hash.digest("hex") === sha256;
   } catch (error) {
-    if (error instanceof BodyDamagedError) return false;
+    // The version may have been dropped meanwhile, for lack of room or for its age.
+    const all = store.versions({ limit: recordsMax }).concat(store.scan(allFiles));
+    if (error instanceof BodyDamagedError) return all.every((record) => record.sha256 !== sha256);
     throw error;
   } finally {
     body.close();

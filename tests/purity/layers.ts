@@ -13,7 +13,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["protocol", ["shared_timer.ts", "ring", "certificate"]],
   ["bucket", ["protocol"]],
   ["system", []],
-  ["storage", ["turn.ts", "system", "ring"]],
+  ["storage", ["turn.ts", "system", "protocol", "ring"]],
   ["simulator", ["storage", "protocol", "ring"]],
   ["grade", ["system", "simulator"]],
   ["lab", ["grade", "simulator", "storage", "protocol", "ring", "page"]],

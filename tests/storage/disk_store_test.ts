@@ -10,7 +10,7 @@ import {
   tombstonesQuery,
 } from "../../lib/storage/record_table.ts";
 import { reserveBytes } from "../../lib/storage/disk_space.ts";
-import { formatVersion } from "../../lib/storage/schema.ts";
+import { differencesFormat } from "../../lib/storage/schema.ts";
 import { type SearchPage, StoreOpenError } from "../../lib/storage/store.ts";
 import { needs } from "../permission.ts";
 import {
@@ -107,9 +107,9 @@ testInDirectory("openDiskStore() refuses a directory that is in use", async (dir
 testInDirectory("openDiskStore() refuses the format of another version", async (directory) => {
   await visit(directory, () => {});
   const database = new DatabaseSync(`${directory}/ring.db`);
-  database.exec(`CREATE TABLE later (a); PRAGMA user_version = ${formatVersion + 1}`);
+  database.exec(`CREATE TABLE later (a); PRAGMA user_version = ${differencesFormat + 1}`);
   database.close();
-  const message = `another version of ring wrote it (format ${formatVersion + 1})`;
+  const message = `another version of ring wrote it (format ${differencesFormat + 1})`;
   assertThrows(() => openDiskStore(directory), StoreOpenError, message);
   // The directory was unlocked.
   assertThrows(() => openDiskStore(directory), StoreOpenError, message);

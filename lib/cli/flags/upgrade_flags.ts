@@ -30,6 +30,11 @@ data are restored.
         help: "change nothing: only test whether this program can read the data",
         excludes: ["service"],
       },
+      {
+        name: "expand",
+        help: "store older versions whole, for an older program; stop the server first",
+        excludes: ["check"],
+      },
       helpFlag,
     ],
   }],

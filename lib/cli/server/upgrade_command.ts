@@ -13,7 +13,14 @@ import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { quoteText } from "../../protocol/records/name.ts";
 import { isInUse, readLock } from "../../storage/data_directory.ts";
-import { copyDatabase, PrivateFolder, restoreDatabase, tryData } from "../../storage/data_trial.ts";
+import {
+  copyDatabase,
+  expandData,
+  hasDifferences,
+  PrivateFolder,
+  restoreDatabase,
+  tryData,
+} from "../../storage/data_trial.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { countText } from "../../sync/words.ts";
 import { system } from "../../system/system.ts";
@@ -65,10 +72,11 @@ async function upgradeOrCheck(given: GivenFlags): Promise<ExitCode> {
       "--check tests the program that you run, and takes no FILE: type FILE upgrade --check";
     throw new UsageError(text, upgradeFlags.command);
   }
-  if (file === undefined) {
-    throw new UsageError("Name the new program: ring upgrade FILE", upgradeFlags.command);
+  if ((file === undefined) !== given.has("expand")) {
+    const text = file ? "--expand takes no FILE" : "Name the new program: ring upgrade FILE";
+    throw new UsageError(text, upgradeFlags.command);
   }
-  if (existsSync(file) && Deno.statSync(file).isDirectory) {
+  if (file !== undefined && existsSync(file) && Deno.statSync(file).isDirectory) {
     throw new LocalError(`${quoteText(file)} is a folder: name the new program in it`);
   }
   const name = given.value("service")?.text;
@@ -79,7 +87,16 @@ async function upgradeOrCheck(given: GivenFlags): Promise<ExitCode> {
     );
   }
   const folder = findData(data ?? service?.folder ?? ".");
-  return await upgrade(file, { service, folder });
+  return await (file === undefined ? expand(folder) : upgrade(file, { service, folder }));
+}
+
+async function expand(folder: string): Promise<ExitCode> {
+  if (isInUse(folder)) throw new LocalError(`Stop the server first: it uses ${quoteText(folder)}`);
+  const format = await expandData(folder).catch((error) => {
+    throw localFailure(error, "store the versions whole");
+  });
+  printLine(`all versions are whole, in format ${format}: start the older program next`);
+  return exitCode.done;
 }
 
 /** Prints what this program finds in the data. Other versions of `ring upgrade` read these lines. */
@@ -182,7 +199,10 @@ function examine(
   if (answer?.code !== 0) {
     const reason = answer?.stderr.trimEnd().split("\n").at(-1)?.replace(/^ring: /, "") ||
       "it ended without an error message";
-    throw new LocalError(`${name} does not open the data of this server: ${reason}`);
+    const advice = hasDifferences(folder)
+      ? ". If it is an older program, stop the server, type ring upgrade --expand, and try again"
+      : "";
+    throw new LocalError(`${name} does not open the data of this server: ${reason}${advice}`);
   }
   const [, format, next] = /^format (\d+)(?: -> (\d+))?$/m.exec(found) ?? [];
   if (format === undefined) {

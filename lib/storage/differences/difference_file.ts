@@ -1,0 +1,140 @@
+/**
+ * The file of a difference: a body without the ranges that another body, its base, has too (`body_files.ts`).
+ *
+ * ```
+ * the gaps    the bytes of the body that the base lacks, one range after the other
+ * the table   JSON: the hashes of the body, the base and the gaps, the size of the body, and the ranges of the base
+ * 4 bytes     the length of the table, big endian
+ * 32 bytes    the SHA-256 of the table
+ * ```
+ */
+import { Buffer } from "node:buffer";
+import { createHash, hash } from "node:crypto";
+import { gapsOf, type ReadRange, readRanges } from "../../protocol/pieces.ts";
+import type { ByteRange, Copy } from "../../ring/request.ts";
+import { chunkBytesMax } from "../body.ts";
+import { isUnreadable } from "../disk_error.ts";
+import { BodyDamagedError } from "../store.ts";
+
+const lengthBytes = 4;
+const endBytes = lengthBytes + 32;
+
+/** The most bytes in a table: more than `copiesMax` copies need. */
+const tableBytesMax = 1024 * 1024;
+
+/** How a body is made from its base and its gaps. */
+export interface Table {
+  readonly sha256: string;
+  readonly size: number;
+  /** The hash of the base. */
+  readonly base: string;
+  readonly copies: readonly Copy[];
+  /** The hash of the gaps. With it, a scrub tells damage in this file from damage in the base. */
+  readonly gaps: string;
+}
+
+/** A range of a body that begins at `at`. Its bytes begin at `from`, in the base or in the file of the difference. */
+export interface Segment extends Copy {
+  readonly isInBase: boolean;
+}
+
+/** Writes a new file, and syncs it. `read` reads the body. */
+export async function writeDifference(
+  path: string,
+  { read, ...table }: Omit<Table, "gaps"> & { readonly read: ReadRange },
+): Promise<void> {
+  using file = await Deno.open(path, { createNew: true, write: true });
+  const write = async (bytes: Uint8Array) => {
+    for (let at = 0; at < bytes.length;) at += await file.write(bytes.subarray(at));
+  };
+  const gaps = createHash("sha256");
+  for await (const chunk of readRanges(gapsOf({ ...table, offset: 0 }), read)) {
+    gaps.update(chunk);
+    await write(chunk);
+  }
+  const text = Buffer.from(JSON.stringify({ ...table, gaps: gaps.digest("hex") } satisfies Table));
+  const length = Buffer.alloc(lengthBytes);
+  length.writeUInt32BE(text.length);
+  await write(Buffer.concat([text, length, hash("sha256", text, "buffer")]));
+  await file.sync();
+}
+
+/** @throws {BodyDamagedError} If the table is damaged, or the file is missing. */
+export function readTable(path: string): Table {
+  try {
+    using file = Deno.openSync(path);
+    const { size } = file.statSync();
+    const readBefore = (end: number, length: number) => {
+      if (length > Math.min(end, tableBytesMax)) throw damaged();
+      const bytes = Buffer.alloc(length);
+      file.seekSync(end - length, Deno.SeekMode.Start);
+      for (let at = 0; at < length;) at += file.readSync(bytes.subarray(at)) ?? length;
+      return bytes;
+    };
+    const end = readBefore(size, endBytes);
+    const text = readBefore(size - endBytes, end.readUInt32BE());
+    if (!hash("sha256", text, "buffer").equals(end.subarray(lengthBytes))) throw damaged();
+    return JSON.parse(text.toString());
+  } catch (error) {
+    throw asDamage(error);
+  }
+}
+
+/** All ranges of a body, in their order. */
+export function segmentsOf({ size, copies }: Table): readonly Segment[] {
+  let from = 0;
+  const gaps = gapsOf({ size, copies, offset: 0 }).map(({ start, end }) => {
+    const gap = { at: start, from, length: end - start, isInBase: false };
+    from += gap.length;
+    return gap;
+  });
+  return [...gaps, ...copies.map((copy) => ({ ...copy, isInBase: true }))]
+    .sort((a, b) => a.at - b.at);
+}
+
+/**
+ * Reads one chunk of the gaps, from the start of a range on. The file is opened before this returns, so it may be replaced
+ * afterwards.
+ *
+ * @throws {BodyDamagedError} If the bytes are missing.
+ */
+export async function readGaps(path: string, { start, end }: ByteRange): Promise<Uint8Array> {
+  try {
+    using file = Deno.openSync(path);
+    file.seekSync(start, Deno.SeekMode.Start);
+    const chunk = new Uint8Array(Math.min(end - start, chunkBytesMax));
+    const count = await file.read(chunk);
+    if (count === null) throw damaged();
+    return chunk.subarray(0, count);
+  } catch (error) {
+    throw asDamage(error);
+  }
+}
+
+/** Reads the whole file, and returns whether it is the undamaged difference of this body. */
+export async function isSound(path: string, sha256: string): Promise<boolean> {
+  try {
+    const table = readTable(path);
+    const end = table.copies.reduce((left, { length }) => left - length, table.size);
+    const gaps = createHash("sha256");
+    for (let start = 0; start < end;) {
+      const chunk = await readGaps(path, { start, end });
+      gaps.update(chunk);
+      start += chunk.length;
+    }
+    return table.sha256 === sha256 && gaps.digest("hex") === table.gaps;
+  } catch (error) {
+    if (error instanceof BodyDamagedError) return false;
+    throw error;
+  }
+}
+
+function damaged(cause?: unknown): BodyDamagedError {
+  return new BodyDamagedError("Cannot read a body: the file of its difference is damaged", {
+    cause,
+  });
+}
+
+function asDamage(error: unknown): unknown {
+  return error instanceof Deno.errors.NotFound || isUnreadable(error) ? damaged(error) : error;
+}
