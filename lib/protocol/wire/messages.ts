@@ -523,7 +523,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
     "WATCH",
     objectOf(
       { type: oneOf(["WATCH"]), status: oneOf([200]), files: readRecords, next: textUpTo(64) },
-      { missed: readTrue, digest: readDigest, mirrorDigest: readDigest },
+      { missed: readTrue, digest: readDigest, mirrorDigest: readDigest, listChanges: readCount },
     ),
   ],
   [

@@ -52,6 +52,7 @@ export class ChangeFeed {
   /** The digests of all files after the last batch of changes, and whether a batch is being reported. */
   #digests: Digests | undefined;
   #isInBatch = false;
+  #listChanges = 0;
   #askedAt = 0;
   #unsubscribe: (() => void) | undefined;
   #changed = Promise.withResolvers<void>();
@@ -106,7 +107,10 @@ export class ChangeFeed {
   }
 
   #answer(files: readonly FileRecord[], place: number): WatchAnswer {
-    const answer = { type: "WATCH", status: 200, files, next: `${this.#id}-${place}` } as const;
+    const answer: WatchAnswer = {
+      ...{ type: "WATCH", status: 200, files, next: `${this.#id}-${place}` },
+      ...(this.#listChanges > 0 && { listChanges: this.#listChanges }),
+    };
     return place === this.#end && !this.#isInBatch ? { ...answer, ...this.#digests } : answer;
   }
 
@@ -124,6 +128,11 @@ export class ChangeFeed {
   }
 
   #handleEvent(event: RingEvent): void {
+    if (event.type === "list") {
+      // The client has to learn a new server before the old one stops.
+      this.#listChanges++;
+      if (!this.#isInBatch) this.#wake();
+    }
     if (event.type !== "file") return;
     if (performance.now() - this.#askedAt > idleMsMax) return this.#forget();
     // A store reports all files of a batch at once, and writes the next batch later: so the digest is that of these files.
@@ -139,6 +148,10 @@ export class ChangeFeed {
   #endBatch(): void {
     this.#isInBatch = false;
     this.#digests = this.#store.readDigests();
+    this.#wake();
+  }
+
+  #wake(): void {
     this.#changed.resolve();
     this.#changed = Promise.withResolvers();
   }

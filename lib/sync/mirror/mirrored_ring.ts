@@ -149,7 +149,7 @@ export class MirroredRing {
           using _ = closeAtAbort(client, end);
           end.throwIfAborted();
           // The cursor is older than the list, so no change is missed in between.
-          let { next } = await client.watch(this.#prefix, "");
+          let { next, listChanges } = await client.watch(this.#prefix, "");
           await this.compare(client);
           this.#connection = client;
           waitMs = retryMsMin;
@@ -166,7 +166,10 @@ export class MirroredRing {
             this.#isReceiving = answer.files.length > 0 && answer.digest === undefined;
             if (hasNews && !this.#isReceiving) this.#alarm.ring();
             onAnswer();
-            if (!this.#isReceiving && this.#clock.now() - this.#serversAt >= serversMs) {
+            const isDue = answer.listChanges !== listChanges ||
+              this.#clock.now() - this.#serversAt >= serversMs;
+            if (!this.#isReceiving && isDue) {
+              ({ listChanges } = answer);
               this.#noteServers(client, await client.status());
             }
           }

@@ -1,10 +1,13 @@
 /** A folder belongs to its ring. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
+import { Remote } from "../../../lib/client/remote.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../../lib/server/server.ts";
+import { systemClock } from "../../../lib/sync/clock.ts";
 import { findJoined } from "../../../lib/sync/mirror/known_servers.ts";
 import { Owner, testAsOwner } from "../../cli/owner.ts";
+import { replaceMethod } from "../../server/double.ts";
 import { ip, Ring, untilAlive } from "../../server/ring.ts";
 import { testWithMirrors } from "./played_mirrors.ts";
 
@@ -76,3 +79,41 @@ Deno.test("a folder finds its ring among those that the user has joined", () => 
   assertEquals(findJoined(joined, known), joined[1]);
   assertEquals(findJoined(joined, { ...known, addresses: ["10.0.2.1:4043"] }), undefined);
 });
+
+testAsOwner(
+  "a running mirror goes on at the server that has just replaced its own",
+  async (owner) => {
+    const { ring, secret } = owner;
+    owner.save({ "docs/a.txt": "a" });
+    const learned = Promise.withResolvers<void>();
+    using _ = replaceMethod(
+      Remote.prototype,
+      "useServers",
+      (original) =>
+        function (this: Remote, addresses) {
+          original.call(this, addresses);
+          if (new Set(addresses).size > 1) {
+            learned.resolve();
+          }
+        },
+    );
+    let frozenAt: number | undefined = undefined;
+    const clock = {
+      ...systemClock,
+      now: () => frozenAt ?? systemClock.now(),
+    };
+    await using mirror = await owner.mirror("~/docs --private", { clock });
+    // While its clock stands still, the mirror does not ask for the servers by itself.
+    frozenAt = clock.now();
+    const previous = ring.server().address;
+    ring.servers.push(await startServer({ ip, port: 0, previous, ...(secret && { secret }) }));
+    await untilAlive(previous, 2, secret);
+    await learned.promise;
+    frozenAt = undefined;
+    await ring.server().stop();
+    owner.address = ring.server(1).address;
+    owner.save({ "b.txt": "b" });
+    await owner.run("put ~/b.txt --to docs/");
+    await mirror.says(/b\.txt/);
+  },
+);
