@@ -30,7 +30,7 @@ import { chooseMirrorSetup, MirrorDice } from "./mirrors/dice.ts";
 import { Machines } from "./mirrors/machines.ts";
 import { machineKinds, planBesideMirrors } from "./mirrors/steps.ts";
 import { type Intent, Model } from "./model.ts";
-import { contentsIn, passwordIn } from "./names.ts";
+import { contentsIn, isWithin, passwordIn } from "./names.ts";
 import { type Person, visitors } from "./people.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
 import { check, type Evidence } from "./rules.ts";
@@ -269,7 +269,10 @@ class History implements AsyncDisposable {
     // A large body that has just arrived from another server, or with a mirror's refused PUT, is kept for five minutes, in
     // case a record needs it.
     const keepsBodies = this.#setup.servers > 1 || this.machines !== undefined;
-    const purged = model.versionsOf(plan.purges ?? "").map(({ content }) => content)
+    const purged = [...model.ended, ...model.files.values()]
+      .filter(({ name, isPurged }) => plan.purges && isWithin(name, plan.purges) && !isPurged).map((
+        { content },
+      ) => content)
       .filter((content) => !keepsBodies || !content.startsWith("large"));
     for (const server of this.#ring.live) {
       views.set(server.name, await look(server, { store: this.#store, purged }));
@@ -305,7 +308,7 @@ class History implements AsyncDisposable {
     if (changed.length > 0 || hasNewRule) model.lastChange = id;
     const names = this.#knownNames.filter((name) =>
       doors === "all" || plan.affectsAll || model.privacy !== privacyBefore ||
-      changed.includes(name) || name === done.purges ||
+      changed.includes(name) || (done.purges !== undefined && isWithin(name, done.purges)) ||
       plan.touches?.includes(name) ||
       rulesBefore.readersAt(name).size !== model.rules.readersAt(name).size
     );

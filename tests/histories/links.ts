@@ -63,7 +63,7 @@ export async function followLinks(played: Played): Promise<string[]> {
 }
 
 /** Whether a link that has worked has to work after a step; `undefined` if both are right. */
-function dueAfter({ step, isOk, before, after }: Played, { place, kind }: Grant) {
+function dueAfter({ step, intent, isOk, before, after }: Played, { place, kind }: Grant) {
   const [had, has] = [namesAt(before, place), namesAt(after, place)];
   if (step.do === "race") return undefined;
   if (has.length > 0) {
@@ -80,6 +80,7 @@ function dueAfter({ step, isOk, before, after }: Played, { place, kind }: Grant)
   if (hasFolders && isWithin(place, step.place ?? "/")) {
     return kind === "add" && place.startsWith(mountedFolder) ? undefined : false;
   }
+  if (step.do === "purge" && kind === "add" && intent.purges?.endsWith("/")) return undefined;
   if (withoutFolders.includes(step.do) || step.via === "s3") return kind === "add";
   // The page shows the empty folder.
   const isInside = step.place?.startsWith(place) === true;

@@ -401,11 +401,13 @@ export class Model {
     }
   }
 
-  #purge(name: string): void {
+  #purge(place: string): void {
     for (const version of [...this.ended, ...this.#previewed]) {
-      if (version.name === name) version.isPurged = true;
+      if (isWithin(version.name, place)) version.isPurged = true;
     }
-    this.#tombstones.delete(name);
+    for (const name of this.#tombstones.keys()) {
+      if (isWithin(name, place)) this.#tombstones.delete(name);
+    }
   }
 
   /** Opens the files that stay where the owner has set, changed or removed a password. */

@@ -6,7 +6,7 @@ import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../nam
 import { RingPrivacy } from "../ring_privacy.ts";
 import { Ring, type Server } from "../servers.ts";
 import { look } from "../view.ts";
-import { canUseS3 } from "./files.ts";
+import { canUseS3, deletionsAt } from "./files.ts";
 import type { ByGuest, Dice, StepKind } from "./step.ts";
 
 interface Undo {
@@ -147,16 +147,28 @@ export const revert: StepKind<Revert> = {
   },
 };
 
-/** Deletes a file with all its versions. */
+/** Deletes a file with all its versions, or all files that a folder has had. */
 export const purge: StepKind<{ readonly name: string }> = {
   weight: 4,
-  choose: (dice) => ({
-    name: dice.pick([...dice.model.ended, ...dice.model.files.values()]).name,
-  }),
-  plan: ({ name }, { actor }) => ({
-    ...{ writes: [{ name }], purges: name },
-    run: () => actor.ring("purge", name),
-  }),
+  choose(dice) {
+    const { name } = dice.pick([...dice.model.ended, ...dice.model.files.values()]);
+    const takesFolder = dice.setup.mirrors === undefined && dice.chance(0.3);
+    return { name: takesFolder ? dice.pick(foldersOf([name])) : name };
+  },
+  plan({ name }, { actor, model, files }) {
+    if (!isFolder(name)) {
+      return {
+        writes: [{ name }],
+        purges: name,
+        run: () => actor.ring("purge", name),
+      };
+    }
+    // The names that only a preview has are not in the folder yet.
+    const previewed = [...model.previews.values().flatMap(({ lines }) => lines.keys())];
+    if (previewed.some((line) => isWithin(line, name) && !files.has(line))) return undefined;
+    const writes = deletionsAt(files, name);
+    return { writes, purges: name, run: () => actor.ring("purge", name, "--yes") };
+  },
 };
 
 /** Removes the tombstones. */
