@@ -1,7 +1,12 @@
-/** `ring`: runs the command that the first argument names, and exits with its exit code. */
+/**
+ * `ring`: runs the command that the first argument names, such as `server` or `client`, and exits with its exit code.
+ *
+ * In a build, `lib/start/start.ts` runs first, and gives the command its permissions.
+ */
 import { commands } from "./lib/cli/commands.ts";
-import type { ExitCode } from "./lib/cli/errors.ts";
+import { type ExitCode, exitCode } from "./lib/cli/errors.ts";
 import { asksFor, reportFailure } from "./lib/cli/failure.ts";
+import { printNote } from "./lib/cli/output.ts";
 
 /** Runs the command with these words, and returns its exit code. */
 export async function main(words: readonly string[]): Promise<ExitCode> {
@@ -10,11 +15,23 @@ export async function main(words: readonly string[]): Promise<ExitCode> {
   return await (await import("./lib/cli/ring_command.ts")).runRing(words);
 }
 
-if (import.meta.main) {
+/** Runs the command of this process, and ends the process. */
+export async function runProcess(): Promise<never> {
   const verbose = asksFor(Deno.args, "verbose");
   const fail = (error: unknown) => Deno.exit(reportFailure(error, { verbose }));
   // Reports an error that nothing has caught in one line, not with a stack trace.
   addEventListener("error", (event) => fail(event.error));
   addEventListener("unhandledrejection", (event) => fail(event.reason));
-  Deno.exit(await main(Deno.args).catch(fail));
+  return Deno.exit(await main(Deno.args).catch(fail));
+}
+
+if (import.meta.main) {
+  if (Deno.build.standalone) {
+    printNote(
+      "`deno compile main.ts` leaves out the page and the permissions. Type `deno task compile`, " +
+        "which runs `deno compile` with them",
+    );
+    Deno.exit(exitCode.failed);
+  }
+  await runProcess();
 }

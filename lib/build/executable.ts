@@ -1,125 +1,106 @@
 /**
- * Builds one executable file from a Deno program, in one of two forms:
+ * Builds one executable file from the files of the program, in one of two forms:
  *
- * 1. The output of `deno compile`.
- * 2. If `deno compile` cannot download Deno's runtime, a self-extracting file: a shell script (`self_extracting.sh`),
- *    followed by the bundled programs and this version of Deno, both compressed. To run it, a machine needs `sh`, `gzip`,
- *    `head`, `tail`, `ls`, `id`, `find` and `env`.
+ * 1. The output of `deno compile`, which has to download Deno's runtime.
+ * 2. A self-extracting file: a shell script (`self_extracting.sh`), followed by the files and this version of Deno, both
+ *    compressed. To run it, a machine needs `sh`, `gzip`, `head`, `tail`, `ls`, `id`, `find`, `sed` and `env`.
  *
  * Both are built in a temporary directory and then renamed, so that the file is never incomplete.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import { basename, dirname, join } from "node:path";
-import { BuildError, bundleProgram, runDeno } from "./run_deno.ts";
-import { fillScript, scriptValues } from "./start_script.ts";
-
-/**
- * How long `deno compile` may take, in milliseconds. Without a network it fails at once, but behind a firewall that drops
- * packets it would wait for minutes.
- */
-const compileMsMax = 30_000;
+import { basename, dirname, join, resolve } from "node:path";
+import { isolationFlags } from "./permissions.ts";
+import { type ProgramFiles, writeProgramFiles } from "./program_files.ts";
+import { BuildError, runDeno } from "./run_deno.ts";
+import { fillScript } from "./start_script.ts";
 
 /** The size of the shell script in a self-extracting file. It is fixed, as the script contains the sizes of all parts. */
 const headBytes = 12 * 1024;
 
-/** An executable to build. */
+/** An executable to build. An existing one is replaced. */
 export interface ExecutableOptions {
-  /** The main module. */
-  readonly main: string;
+  readonly files: ProgramFiles;
   readonly output: string;
-  /** The permissions, as flags of `deno run`. */
-  readonly permissions: readonly string[];
-  /** Replaces the imports of `deno.json`. */
-  readonly importMap?: string;
 }
 
-/** The form of an executable. */
-export type ExecutableForm = "compiled" | "selfExtracting";
+/** An executable for `deno compile`. */
+export interface CompiledOptions extends ExecutableOptions {
+  /** The flags of `deno run` that it stores. */
+  readonly flags: readonly string[];
+  /** Tries the new file with this command, and returns the reason if it does not work. */
+  readonly tryRing: (command: string[], signal: AbortSignal) => Promise<string | undefined>;
+}
+
+/** `deno compile` cannot make a working file on this machine. The message is the reason, in one line. */
+class NotCompiledError extends Error {
+  override readonly name = "NotCompiledError";
+}
 
 /**
- * Builds an executable, and replaces an existing one. Calls `onFallback` with a short reason if it builds the
- * self-extracting form.
+ * Builds an executable with `deno compile`, and tries it. If Deno's runtime cannot be downloaded, or the file does not
+ * work, writes nothing and returns the reason.
  *
- * @throws {BuildError} if the program has errors.
+ * @throws {BuildError} if `deno compile` fails for another reason.
  */
-export function buildExecutable(
-  options: ExecutableOptions,
-  onFallback: (reason: string) => void,
-): Promise<ExecutableForm> {
-  return writeInPlace(options.output, async (output, signal) => {
-    const reason = await compile({ ...options, output }, signal);
-    if (reason === undefined) return "compiled";
-    onFallback(reason);
-    await selfExtract({ ...options, output }, signal);
-    return "selfExtracting";
-  });
-}
-
-/** Builds the self-extracting form, even if Deno's runtime can be downloaded. */
-export function buildSelfExtracting(options: ExecutableOptions): Promise<void> {
-  return writeInPlace(
-    options.output,
-    (output, signal) => selfExtract({ ...options, output }, signal),
-  );
-}
-
-/** The arguments for `deno` that compile a program. */
-export function compileArguments(options: ExecutableOptions): readonly string[] {
-  const map = options.importMap === undefined ? [] : [`--import-map=${options.importMap}`];
-  // Leaves out packages that only the tests import.
-  const flags = ["--exclude-unused-npm", ...map, "--output", options.output];
-  return ["compile", ...options.permissions, ...flags, options.main];
-}
-
-/** Runs `deno compile`. Returns a reason if it cannot download Deno's runtime. */
-async function compile(
-  options: ExecutableOptions,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  const { success, timedOut, error } = await runDeno(compileArguments(options), {
-    directory: dirname(options.main),
-    signal,
-    msMax: compileMsMax,
-  });
-  if (success) return undefined;
-  // With `DENORT_BIN`, Deno downloads nothing, so the error has another cause.
-  if (Deno.env.get("DENORT_BIN") === undefined) {
-    if (timedOut) return `no answer in ${compileMsMax / 1000} s`;
-    // The causes of the error come before its stack.
-    const [causes = ""] = error.split(/^Stack backtrace:/m);
-    const reason = /Setting up base binary[\s\S]*^\s*(?:\d+: )?(\S.*)$/m.exec(causes.trimEnd());
-    if (reason !== null) return reason[1];
+export async function buildCompiled(options: CompiledOptions): Promise<string | undefined> {
+  try {
+    await writeInPlace(options.output, async (output, signal) => {
+      await compile({ ...options, output }, signal);
+      const reason = await options.tryRing([output], signal);
+      if (reason === undefined) return;
+      throw new NotCompiledError(`The file of deno compile does not work, as ${reason}`);
+    });
+    return undefined;
+  } catch (error) {
+    if (error instanceof NotCompiledError) return error.message;
+    throw error;
   }
-  throw new BuildError(`Cannot compile ${options.main}: deno compile failed.\n${error.trimEnd()}`);
 }
 
-async function selfExtract(options: ExecutableOptions, signal: AbortSignal): Promise<void> {
+async function compile(
+  { files, output, flags }: CompiledOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const directory = `${output}-files`;
+  await writeProgramFiles(files, directory);
+  const included = [...files.keys()].map((name) => `--include=${name}`);
+  const { success, error } = await runDeno(
+    ["compile", ...flags, ...isolationFlags, ...included, `--output=${output}`, "start.js"],
+    { directory, signal },
+  );
+  if (success) return;
+  // The causes of the error come before its stack.
+  const [causes = ""] = error.split(/^Stack backtrace:/m);
+  const [, reason] = /Setting up base binary[\s\S]*^\s*(?:\d+: )?(\S.*)$/m.exec(causes.trimEnd()) ??
+    [];
+  if (reason !== undefined) throw new NotCompiledError(`Cannot download Deno's runtime: ${reason}`);
+  throw new BuildError(`deno compile has failed.\n${error.trimEnd()}`);
+}
+
+/**
+ * Builds a self-extracting executable with the Deno that runs this build.
+ *
+ * @throws {BuildError} on Windows.
+ */
+export async function buildSelfExtracting({ files, output }: ExecutableOptions): Promise<void> {
   if (Deno.build.os === "windows") {
     throw new BuildError(
       "Cannot build a self-extracting executable on Windows, as it begins with a shell script. " +
         "Download Deno's runtime (denort) elsewhere, and set DENORT_BIN to its path.",
     );
   }
-  const { main, output, permissions, importMap } = options;
-  const bundle = `${output}.js`;
-  const client = `${output}-client.js`;
-  const bundled = { main, signal, ...(importMap && { importMap }) };
-  await bundleProgram({ ...bundled, output: bundle });
-  await bundleProgram({ ...bundled, output: client, isClient: true });
-  const runtime = Deno.execPath();
-  await writeSelfExtracting({ bundle, client, runtime, permissions, output, signal });
+  await writeInPlace(
+    output,
+    (output, signal) => writeSelfExtracting({ files, runtime: Deno.execPath(), output, signal }),
+  );
 }
 
 /** The parts of a self-extracting executable. */
 export interface SelfExtractingOptions {
-  /** The bundled program: a JavaScript file that imports only `node:` modules. */
-  readonly bundle: string;
-  /** The same program without the modules that only a server needs. */
-  readonly client: string;
+  readonly files: ProgramFiles;
   /** The path of the Deno to include. */
   readonly runtime: string;
-  readonly permissions: readonly string[];
   /** The file to write, which must not exist. */
   readonly output: string;
   /** Stops the build early. */
@@ -128,19 +109,19 @@ export interface SelfExtractingOptions {
 
 /** Writes a self-extracting executable. */
 export async function writeSelfExtracting(options: SelfExtractingOptions): Promise<void> {
-  const { bundle, client, runtime, permissions, output, signal } = options;
-  const program = await Deno.readFile(bundle);
-  const clientProgram = await Deno.readFile(client);
-  const programs = new Uint8Array(Buffer.concat([clientProgram, program]));
+  const { files, runtime, output, signal } = options;
+  // The script compares them with the lines of `ls`, which are sorted.
+  const names = [...files.keys(), "deno"].sort();
+  const programs = new Uint8Array(Buffer.concat(names.flatMap((name) => files.get(name) ?? [])));
   const packed = await gzip(programs);
+  const { size: runtimeBytes } = await Deno.stat(runtime);
   const script = await fillScript("self_extracting.sh", {
-    CLIENT_BYTES: String(clientProgram.length),
     CONTENT: await hashContent(runtime, programs),
+    FILES: names.map((name) => `${name}:${files.get(name)?.length ?? runtimeBytes}`).join(" "),
     HEAD_BYTES: String(headBytes),
+    NAMES: names.join(" "),
     PACKED_BYTES: String(packed.length),
-    PROGRAM_BYTES: String(program.length),
-    RUNTIME_BYTES: String((await Deno.stat(runtime)).size),
-    ...scriptValues(permissions),
+    RUNTIME_BYTES: String(runtimeBytes),
   });
   await Deno.writeFile(output, padHead(script), { createNew: true, mode: 0o755 });
   await Deno.writeFile(output, packed, { append: true });
@@ -178,19 +159,21 @@ export async function gzip(bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array<A
  * Calls `write` with a temporary path beside `output`, and then renames the file to `output`. Ctrl-C aborts the signal
  * that `write` gets, so that the temporary files are removed.
  */
-async function writeInPlace<Result>(
+async function writeInPlace(
   output: string,
-  write: (path: string, signal: AbortSignal) => Promise<Result>,
-): Promise<Result> {
+  write: (path: string, signal: AbortSignal) => Promise<void>,
+): Promise<void> {
   const interruption = new AbortController();
   const interrupt = () => interruption.abort(new BuildError("The build was interrupted."));
   Deno.addSignalListener("SIGINT", interrupt);
-  const directory = await Deno.makeTempDir({ dir: dirname(output), prefix: ".ring-build-" });
+  const directory = await Deno.makeTempDir({
+    dir: resolve(dirname(output)),
+    prefix: ".ring-build-",
+  });
   try {
     const path = join(directory, basename(output));
-    const result = await write(path, interruption.signal);
+    await write(path, interruption.signal);
     await Deno.rename(path, output);
-    return result;
   } finally {
     Deno.removeSignalListener("SIGINT", interrupt);
     await Deno.remove(directory, { recursive: true });

@@ -1,5 +1,5 @@
 /**
- * Builds the npm package. It contains the program as one JavaScript file, and a script that starts it with Deno, which
+ * Builds the npm package. It contains the files of the program, and a script that starts it with Deno, which
  * npm installs as a dependency.
  *
  * - `deno task package` makes the file of the package, `ring-server-….tgz`.
@@ -8,10 +8,10 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import metadata from "../../package.json" with { type: "json" };
-import { withBrowserFiles } from "./browser_files.ts";
-import { parseExtraHosts, runtimeFlags } from "./permissions.ts";
-import { BuildError, bundleProgram, runBuild } from "./run_deno.ts";
-import { fillScript, scriptValues } from "./start_script.ts";
+import { builtReach } from "./permissions.ts";
+import { makeProgramFiles, writeProgramFiles } from "./program_files.ts";
+import { BuildError, runBuild } from "./run_deno.ts";
+import { fillScript } from "./start_script.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 
@@ -36,18 +36,11 @@ export async function makePackage(output: string): Promise<string> {
   }
 }
 
-/** Writes the command `dist/ring` and its programs, `dist/ring.js` and `dist/client.js`, into a directory. */
+/** Writes the command `dist/ring` and the files of the program into a directory. */
 async function writeCommand(directory: string): Promise<void> {
-  const permissions = runtimeFlags(parseExtraHosts(Deno.env.get("RING_NET") ?? ""));
-  const main = join(root, "main.ts");
   const dist = join(directory, "dist");
-  await Deno.mkdir(dist, { recursive: true });
-  await withBrowserFiles(async (importMap) => {
-    await bundleProgram({ main, output: join(dist, "ring.js"), importMap });
-    await bundleProgram({ main, output: join(dist, "client.js"), isClient: true, importMap });
-  });
+  await writeProgramFiles(await makeProgramFiles(builtReach()), dist);
   const launcher = await fillScript("launcher.sh", {
-    ...scriptValues(permissions),
     DENO_VERSION: metadata.optionalDependencies["@deno/linux-x64-glibc"],
   });
   await Deno.writeTextFile(join(dist, "ring"), launcher, { mode: 0o755 });

@@ -15,14 +15,13 @@
  * Arguments such as `linux-arm64` choose the platforms.
  */
 import { createHash } from "node:crypto";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { unpackTar } from "modern-tar";
 import metadata from "../../package.json" with { type: "json" };
 import { writeSelfExtracting } from "./executable.ts";
 import { imageArchitectures, writeImage } from "./image.ts";
 import { makePackage, packWithNpm } from "./package.ts";
-import { parseExtraHosts, runtimeFlags } from "./permissions.ts";
 import { BuildError, runBuild } from "./run_deno.ts";
 
 /** The npm packages with Deno, by the names of their platforms, such as `macos-arm64`. */
@@ -82,26 +81,23 @@ async function writeFiles(
     readonly print: (line: string) => void;
   },
 ): Promise<void> {
-  const permissions = runtimeFlags(parseExtraHosts(Deno.env.get("RING_NET") ?? ""));
   const install = join(files, "install.sh");
   await Deno.copyFile(new URL("install.sh", import.meta.url), install);
   await Deno.chmod(install, 0o755);
   // The executables and the images contain the same programs as the npm package.
   const program = await readPackage(join(files, await makePackage(files)));
-  const write = async (name: string, data: Uint8Array) => {
-    const path = join(directory, name);
-    await Deno.writeFile(path, data);
-    return path;
-  };
-  const bundle = await write("ring.js", fileIn(program, "dist/ring.js"));
-  const client = await write("client.js", fileIn(program, "dist/client.js"));
+  const programFiles = new Map(
+    [...program].filter(([path]) => path.startsWith("dist/") && path !== "dist/ring")
+      .map(([path, bytes]) => [basename(path), bytes]),
+  );
+  const runtime = join(directory, "deno");
   for (const [platform, runtimePackage] of platforms) {
     print(`Packing ring for ${platform}.`);
     const name = await packWithNpm([runtimePackage], { directory, output: directory });
     const deno = fileIn(await readPackage(join(directory, name)), "deno");
-    const runtime = await write("deno", deno);
+    await Deno.writeFile(runtime, deno);
     const output = join(files, `ring-${platform}`);
-    await writeSelfExtracting({ bundle, client, runtime, permissions, output });
+    await writeSelfExtracting({ files: programFiles, runtime, output });
     const architecture = imageArchitectures.get(platform);
     if (architecture !== undefined) {
       await writeImage(`${output}.image.tar`, { architecture, program, runtime: deno, directory });

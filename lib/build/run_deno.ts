@@ -23,17 +23,13 @@ export interface RunOptions {
   readonly directory: string;
   /** Stops Deno early. */
   readonly signal?: AbortSignal;
-  /** Stops Deno after this time. */
-  readonly msMax?: number;
 }
 
 /** Runs this version of Deno, and returns what it wrote to stderr. */
 export async function runDeno(
   args: readonly string[],
-  { directory, signal, msMax }: RunOptions,
-): Promise<{ success: boolean; timedOut: boolean; error: string }> {
-  const timeout = msMax === undefined ? undefined : AbortSignal.timeout(msMax);
-  const signals = [signal, timeout].filter((signal) => signal !== undefined);
+  { directory, signal }: RunOptions,
+): Promise<{ success: boolean; error: string }> {
   const { success, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [...args],
     cwd: directory,
@@ -41,14 +37,10 @@ export async function runDeno(
     stdin: "null",
     stdout: "null",
     stderr: "piped",
-    signal: AbortSignal.any(signals),
+    ...(signal && { signal }),
   }).output();
   signal?.throwIfAborted();
-  return {
-    success,
-    timedOut: !success && timeout?.aborted === true,
-    error: new TextDecoder().decode(stderr),
-  };
+  return { success, error: new TextDecoder().decode(stderr) };
 }
 
 /** A program to bundle. */
@@ -60,8 +52,6 @@ export interface BundleOptions {
   readonly isClient?: boolean;
   /** Replaces the imports of `deno.json`. */
   readonly importMap?: string;
-  /** Stops the build early. */
-  readonly signal?: AbortSignal;
 }
 
 /** The commands that a client leaves out, as `lib/cli/commands.ts` imports them. */
@@ -83,16 +73,28 @@ const outerFolder = /(?:\.\.\/)+(?:[^\s"]*?\/)?(?:npm\/[^\s"/]+|ring-build-[0-9a
  * @throws {BuildError} if the program has errors.
  */
 export async function bundleProgram(
-  { main, output, isClient = false, importMap, signal }: BundleOptions,
+  { main, output, isClient = false, importMap }: BundleOptions,
 ): Promise<void> {
   const map = importMap === undefined ? [] : [`--import-map=${importMap}`];
   const external = isClient ? serverModules.map((module) => `--external=${module}`) : [];
   const { success, error } = await runDeno(
     ["bundle", "--platform=deno", ...map, ...external, `--output=${output}`, main],
-    { directory: dirname(main), ...(signal && { signal }) },
+    { directory: dirname(main) },
   );
   if (!success) {
     throw new BuildError(`Cannot bundle ${main}: deno bundle failed.\n${error.trimEnd()}`);
   }
-  await Deno.writeTextFile(output, (await Deno.readTextFile(output)).replaceAll(outerFolder, ""));
+  const text = (await Deno.readTextFile(output)).replaceAll(outerFolder, "");
+  await Deno.writeTextFile(output, escapeUnicode(text));
+}
+
+/**
+ * Escapes the characters beyond ASCII that a bundle still has, in patterns and comments. With only one of them, V8 keeps the
+ * whole program with two bytes for each character: 4 MB more in a server.
+ */
+function escapeUnicode(program: string): string {
+  return program.replace(
+    /[\u0080-\uffff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 }

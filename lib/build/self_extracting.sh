@@ -1,7 +1,5 @@
 #!/bin/sh
-# ring in one file: this script, then the programs and Deno, both compressed.
-#
-# client.js is ring.js without the modules of the server, and starts faster.
+# ring in one file: this script, then the files of the program and Deno, both compressed.
 #
 # The first start unpacks them into a private directory in the user's cache. Every start checks that
 # the files are complete and belong to the user, and then runs the program.
@@ -9,16 +7,14 @@
 
 content='@CONTENT@'         # SHA-256 of the unpacked files
 head_bytes='@HEAD_BYTES@'   # this script, with line breaks at its end
-packed_bytes='@PACKED_BYTES@' # the compressed programs; the rest of the file is Deno
-client_bytes='@CLIENT_BYTES@'
-program_bytes='@PROGRAM_BYTES@'
+packed_bytes='@PACKED_BYTES@' # the compressed files of the program; the rest of the file is Deno
+names='@NAMES@' # the files of the program and deno, sorted
+files='@FILES@' # the same as NAME:BYTES
 runtime_bytes='@RUNTIME_BYTES@'
 
 self=$0
 case $self in */*) ;; *) [ -f "./$self" ] && self=./$self || self=$(command -v -- "$self") ;; esac
 
-@PROGRAM@
-@NETWORK@
 @RUN@
 
 # Whether $1, or its first existing parent, belongs to the user, or is a shared directory such as /tmp.
@@ -34,22 +30,22 @@ END
   case $mode in d????????[tT]*) ;; *) [ "$owner" = "$(id -u)" ] ;; esac
 }
 
-# Whether directory $1 contains the programs and Deno in their full sizes, and all of it belongs to the
+# Whether directory $1 contains the program and Deno in their full sizes, and all of it belongs to the
 # user. Runs only one other program, `ls`, so that a start is fast.
+# shellcheck disable=SC2086
 is_whole() {
   [ -O "$1" ] && {
     read -r mode links user group size rest &&
       case $mode in drwx------*) ;; *) false ;; esac &&
       read -r mode links owner group size rest &&
       case $mode in d????-??-?*) [ "$owner" = "$user" ] ;; *) false ;; esac &&
-      read -r mode links owner group size rest &&
-      case $mode in -r--------*) [ "$owner $size" = "$user $client_bytes" ] ;; *) false ;; esac &&
-      read -r mode links owner group size rest &&
-      case $mode in -r-x------*) [ "$owner $size" = "$user $runtime_bytes" ] ;; *) false ;; esac &&
-      read -r mode links owner group size rest &&
-      case $mode in -r--------*) [ "$owner $size" = "$user $program_bytes" ] ;; *) false ;; esac
+      for file in $files; do
+        read -r mode links owner group size rest &&
+          case $mode in -r-x------*) [ "$owner $size" = "$user ${file#*:}" ] ;; *) false ;; esac ||
+          return 1
+      done
   } <<END
-$(cd "$1" 2>/dev/null && LC_ALL=C ls -lnd . .. client.js deno ring.js 2>/dev/null)
+$(cd "$1" 2>/dev/null && LC_ALL=C ls -lnd . .. $names 2>/dev/null)
 END
 }
 
@@ -65,11 +61,15 @@ unpack() (
   find "$1" -name 'new.*' -prune -mtime +1 -exec rm -rf {} +
   rm -rf "$new" && mkdir "$new" || exit 1
   tail -c "+$((head_bytes + 1))" <"$self" | head -c "$packed_bytes" |
-    gzip -dc >"$new/programs" || exit 1
-  head -c "$client_bytes" "$new/programs" >"$new/client.js" || exit 1
-  tail -c "+$((client_bytes + 1))" "$new/programs" >"$new/ring.js" || exit 1
+    gzip -dc >"$new/packed" || exit 1
+  end=0
+  for file in $files; do
+    case $file in deno:*) continue ;; esac
+    end=$((end + ${file#*:}))
+    head -c "$end" "$new/packed" | tail -c "${file#*:}" >"$new/${file%:*}" || exit 1
+  done
   tail -c "+$((head_bytes + packed_bytes + 1))" <"$self" | gzip -dc >"$new/deno" || exit 1
-  chmod 400 "$new/client.js" "$new/ring.js" && chmod 500 "$new/deno" || exit 1
+  chmod 500 "$new"/* || exit 1
   env -i DENO_DIR="$new" "$new/deno" --version >"$new/version" || {
     # Linux programs name their processor in these bytes.
     [ "$(uname)" != Linux ] ||
@@ -77,7 +77,7 @@ unpack() (
       echo "Deno does not run here: perhaps this file is for another processor"
     exit 1
   }
-  for name in client.js ring.js deno; do
+  for name in $names; do
     if [ -d "$1/$name" ] && [ ! -L "$1/$name" ]; then rm -rf "${1:?}/$name"; fi
     mv -f "$new/$name" "$1/$name" || exit 1
   done
@@ -109,10 +109,8 @@ start() {
   fi
   : >"$directory/used"
   case $self in /*) ;; *) self=$PWD/${self#./} ;; esac
-  run RING_PROGRAM="$self" \
-    DENO_DIR="$directory/deno_dir" DENO_NO_UPDATE_CHECK=1 \
-    "$directory/deno" run "$net" ${programs:+"$programs"} @FLAGS@ \
-    "$directory/$program" "$@"
+  export RING_PROGRAM="$self"
+  run "$directory/deno" "$directory" "$@"
 }
 
 case ${XDG_CACHE_HOME-} in /*) start "$XDG_CACHE_HOME/ring" "$@" ;; esac

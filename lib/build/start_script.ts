@@ -1,8 +1,5 @@
 /** Fills in the shell scripts that start the program with Deno and its permissions. */
-import { envNames } from "./permissions.ts";
-
-/** Flags of `deno run` besides the permissions. They make Deno ignore configuration files of the user. */
-const runFlags: readonly string[] = ["--quiet", "--no-config", "--no-lock", "--no-npm"];
+import { commonFlags, envNames, isolationFlags } from "./permissions.ts";
 
 /**
  * Environment variables that the runtime reads for the terminal, the language, the time zone and temporary files. The
@@ -10,32 +7,21 @@ const runFlags: readonly string[] = ["--quiet", "--no-config", "--no-lock", "--n
  */
 const runtimeEnvNames: readonly string[] = ["TERM", "LANG", "LC_ALL", "TZ", "TMPDIR", "PATH"];
 
-/**
- * The values that all start scripts need: `@NET@` is the network permission, which `network.sh` extends; `@FLAGS@` are
- * the other flags of `deno run`; `@ENVIRONMENT@` is a pattern for the names of the variables that the program gets.
- */
-export function scriptValues(permissions: readonly string[]): Readonly<Record<string, string>> {
-  const isNet = (flag: string) => flag.startsWith("--allow-net=");
-  const [net = ""] = permissions.filter(isNet);
-  return {
-    NET: net,
-    ENVIRONMENT: [...envNames, ...runtimeEnvNames].join(" | "),
-    FLAGS: [...permissions.filter((flag) => !isNet(flag)), ...runFlags].map(quote).join(" "),
-  };
-}
+/** The values of `run.sh`: the flags of `deno run`, and a pattern for the names of the variables that the program gets. */
+const runValues: Readonly<Record<string, string>> = {
+  FLAGS: [...commonFlags, ...isolationFlags, "--quiet"].map(quote).join(" "),
+  ENVIRONMENT: [...envNames, ...runtimeEnvNames].join(" | "),
+};
 
 /** Reads a script in this folder, and replaces each `@NAME@` by its value. */
 export async function fillScript(
   script: string,
-  values: Readonly<Record<string, string>>,
+  values: Readonly<Record<string, string>> = {},
 ): Promise<string> {
   const template = await readScript(script);
-  const whole = template
-    .replace("@PROGRAM@\n", await readScript("program.sh"))
-    .replace("@NETWORK@\n", await readScript("network.sh"))
-    .replace("@RUN@\n", await readScript("run.sh"));
+  const whole = template.replace("@RUN@\n", await readScript("run.sh"));
   return whole.replaceAll(/@([A-Z_]+)@/g, (_, name: string) => {
-    const value = values[name];
+    const value = values[name] ?? runValues[name];
     if (value === undefined) throw new Error(`${script} contains @${name}@, which has no value.`);
     return value;
   });

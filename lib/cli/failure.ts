@@ -122,6 +122,10 @@ function permissionText(refused: Error): string {
 
 /** Explains that this program may not connect to a host, and how to allow it. */
 export function refusedHostText(host: string): string {
+  // Hosts that are only missing from the list have the state "prompt".
+  if (Deno.permissions.querySync({ name: "net", host }).state === "denied") {
+    return `Cannot use ${host}: link-local addresses and the metadata services of clouds are always blocked`;
+  }
   const variable = "RING_PUBLIC";
   // Without the permission, reading the variable would throw another error.
   const isReadable = Deno.permissions.querySync({ name: "env", variable }).state === "granted";

@@ -239,11 +239,11 @@ testOnMachine(
 );
 
 testOnMachine(
-  "a build with the fixed permissions of a server names the way out",
+  "a build with fixed permissions names the way out",
   async (machine) => {
     const program = [Deno.execPath(), "run", "--no-config", ...runtimeFlags(), ringBundle("ring")];
     const { code, stderr } = await machine.run(["grade", "--", "cat"], { program });
     assertEquals(code, 1);
-    assertStringIncludes(stderr, "use the npm package");
+    assertStringIncludes(stderr, "without --fixed");
   },
 );

@@ -34,7 +34,7 @@ testOnMachine(
     await using network = await OwnNetwork.open([one, two]);
     const program = network.within(
       ringCommand().map((word) =>
-        // The launcher also allows all addresses if --join is among the arguments.
+        // The start also allows all addresses if --join is among the arguments.
         word.startsWith("--allow-net") ? "--allow-net" : word
       ),
     );

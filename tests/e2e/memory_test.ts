@@ -1,7 +1,6 @@
 /** Tests a server on a machine with as little memory as `docs/start.md` names. */
 import { assertEquals } from "@std/assert";
-import { runtimeFlags } from "../../lib/build/permissions.ts";
-import { fillScript, scriptValues } from "../../lib/build/start_script.ts";
+import { fillScript } from "../../lib/build/start_script.ts";
 import { listedFilesMax } from "../../lib/protocol/change_list.ts";
 import { ControlGroup, needsControlGroups } from "../control_group.ts";
 import { ringCommand } from "./ring_process.ts";
@@ -44,8 +43,8 @@ testOnMachine(
 
 /** Starts a program as `./ring` does, with the same variables for its memory. */
 async function startedLikeRing(command: readonly string[]): Promise<readonly string[]> {
-  const run = await fillScript("run.sh", scriptValues(runtimeFlags()));
-  return ["sh", "-c", `${run}\nrun "$@"`, "sh", ...command];
+  const run = await fillScript("run.sh");
+  return ["sh", "-c", `${run}\nset_environment; exec env "$@"`, "sh", ...command];
 }
 
 function zeros(bytes: number): ReadableStream<Uint8Array<ArrayBuffer>> {

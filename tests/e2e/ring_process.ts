@@ -12,6 +12,7 @@ import { join, resolve } from "node:path";
 import { ringBundle } from "./ring_bundle.ts";
 import { runtimeFlags } from "../../lib/build/permissions.ts";
 import { type Address, parseAddress } from "../../lib/ring/address.ts";
+import { bundleFor } from "../../lib/start/start.ts";
 import { eventually } from "../eventually.ts";
 
 /** How many characters are kept of a server's stdout, and of its stderr: the last ones. */
@@ -404,10 +405,8 @@ export function parseRingLine(line: string): readonly Address[] {
 export function ringCommand(command = "server"): readonly string[] {
   const executable = Deno.env.get("RING_EXECUTABLE");
   if (executable !== undefined) return [resolve(executable)];
-  // As in `lib/build/program.sh`.
-  const needsAll = /^(server|lab|grade|upgrade|help|-h|--?help)$/.test(command);
-  const bundle = ringBundle(needsAll ? "ring" : "client");
-  // As in `lib/build/network.sh`.
+  const bundle = ringBundle(bundleFor(command) === "ring.js" ? "ring" : "client");
+  // Saves the process in which a start script asks for the flags. `tests/e2e/build/` tests that way.
   const flags = [...runtimeFlags(), ...(command === "grade" ? ["--allow-run"] : [])];
   return [Deno.execPath(), "run", "--quiet", "--no-config", ...flags, bundle];
 }

@@ -71,7 +71,8 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "protocol",
     "ring",
   ]],
-  ["build", []],
+  ["start", ["system", "ring"]],
+  ["build", ["start"]],
 ]);
 
 /** For each folder of `lib/web/`: the others that it may import. */

@@ -86,7 +86,7 @@ export const jsonFlag: Flag = {
   help: "print the result, or the error, as one JSON object on stdout",
 };
 
-/** The script that starts the program also reads this flag, and sets the permissions by it (`lib/build/network.sh`). */
+/** The start of the program also reads this flag, and sets the permissions by it (`lib/start/reach.ts`). */
 export const publicFlag: Flag = {
   name: "public",
   help: "allow public IP addresses, not only private networks",

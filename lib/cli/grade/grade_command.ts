@@ -63,12 +63,11 @@ async function gradeAll(
   }
 }
 
-/** The output of `deno compile` has the same permissions for all commands, and servers may not run programs. */
+/** A build with `--fixed` has the permissions of a server for all commands. */
 function assertMayRun(): void {
   if (Deno.permissions.querySync({ name: "run" }).state === "granted") return;
   throw new LocalError(
-    "This build of ring has fixed permissions, and may not run programs; use the npm package " +
-      `for ring grade: npx -y deno@${Deno.version.deno} task package`,
+    "This build of ring may not run programs: for ring grade, build one without --fixed",
   );
 }
 

@@ -1,32 +1,36 @@
 /**
- * Builds both forms of the executable with `probe.ts` in place of ring. Building takes seconds, so each form is built
- * once for all checks.
+ * The start of both forms of the executable, with `probe.ts` in place of ring. Building takes seconds, so each form is
+ * built once for all checks.
  */
-import { assert, assertEquals, assertRejects } from "@std/assert";
-import { basename, dirname, join } from "node:path";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { buildSelfExtracting } from "../../../lib/build/executable.ts";
+import { compiledFlags, isolationFlags, runtimeFlags } from "../../../lib/build/permissions.ts";
 import {
-  buildExecutable,
-  buildSelfExtracting,
-  compileArguments,
-} from "../../../lib/build/executable.ts";
-import { netHosts, runtimeFlags } from "../../../lib/build/permissions.ts";
-import { BuildError } from "../../../lib/build/run_deno.ts";
+  bundleStart,
+  type ProgramFiles,
+  writeProgramFiles,
+} from "../../../lib/build/program_files.ts";
+import { bundleProgram } from "../../../lib/build/run_deno.ts";
 import { needs } from "../../permission.ts";
 import { ringBundle } from "../ring_bundle.ts";
+import { isInstalled } from "../web_front.ts";
 
 const needed: { ignore: boolean } = Deno.build.os === "windows"
   ? { ignore: true }
   : needs("run", "read", "write", "env");
 
 const probe = fileURLToPath(new URL("./probe.ts", import.meta.url));
-const ring = fileURLToPath(new URL("../../../main.ts", import.meta.url));
 const permissions = runtimeFlags();
+const built = { hosts: [], isFixed: false };
 
 /** The expected result of each attempt in `probe.ts`. */
 const outcomes: Readonly<Record<string, string>> = {
   "connect to a public address": "NotCapable",
   "connect to a public name": "NotCapable",
+  "connect to a metadata service": "NotCapable",
+  "ask for a public name": "NotCapable",
   "listen on every interface": "done",
   "listen on loopback": "done",
   "listen on localhost": "done",
@@ -83,8 +87,8 @@ function testBuild(
   });
 }
 
-function spawn(output: string, args: readonly string[]): Deno.ChildProcess {
-  return new Deno.Command(output, {
+function spawn(output: string, args: readonly string[], program = output): Deno.ChildProcess {
+  return new Deno.Command(program, {
     args: [...args],
     clearEnv: true,
     env: { PATH: "/usr/bin:/bin", XDG_CACHE_HOME: join(dirname(output), "cache"), HOME: "/" },
@@ -151,6 +155,22 @@ async function checkExecutable(output: string, t: Deno.TestContext): Promise<voi
     assertEquals(JSON.parse(stdout), outcomes);
     assertEquals(stderr, "");
   });
+  await t.step("reaches the host that it is given, or all but metadata services", async () => {
+    const name = { "connect to a public name": "done", "ask for a public name": "done" };
+    const named = await run(output, ["attempt", "--ip", "example.com"]);
+    assertEquals(JSON.parse(named.stdout), { ...outcomes, ...name });
+    const all = await run(output, ["attempt", "--public"]);
+    const address = { "connect to a public address": "done" };
+    assertEquals(JSON.parse(all.stdout), { ...outcomes, ...name, ...address });
+  });
+  await t.step({
+    name: "asks questions at a terminal",
+    ignore: Deno.build.os !== "linux" || !isInstalled("script"),
+    fn: async () => {
+      const answers = new Map([["Name?", "Jörg\r"], ["Sure?", "y\r"]]);
+      assertStringIncludes(await answerAtTerminal(output, answers), '["Jörg",true]');
+    },
+  });
   await t.step(
     "reads and writes nothing outside a directory to which it confines itself",
     async () => {
@@ -166,13 +186,42 @@ async function checkExecutable(output: string, t: Deno.TestContext): Promise<voi
   );
 }
 
-testBuild("deno run enforces the same permissions as the executable", async (directory, t) => {
+/** Runs `ask` at a terminal, and types each answer when its question appears. Returns all output. */
+async function answerAtTerminal(output: string, answers: Map<string, string>): Promise<string> {
+  const child = spawn(output, ["-qec", `'${output}' ask`, "/dev/null"], "script");
+  const writer = child.stdin.getWriter();
+  let text = "";
+  for await (const more of child.stdout.pipeThrough(new TextDecoderStream())) {
+    text += more;
+    for (const [question, answer] of answers) {
+      if (!text.includes(question)) continue;
+      answers.delete(question);
+      await writer.write(new TextEncoder().encode(answer));
+    }
+  }
+  await Promise.all([writer.close(), child.stderr.cancel(), child.status]);
+  return text;
+}
+
+let madeFiles: ProgramFiles | undefined;
+
+/** The files of a program that is the probe. `directory` is for a temporary file. */
+async function probeFiles(directory: string): Promise<ProgramFiles> {
+  if (madeFiles !== undefined) return madeFiles;
+  const output = join(directory, "probe.js");
+  await bundleProgram({ main: probe, output });
+  const client = await Deno.readFile(output);
+  await Deno.remove(output);
+  return madeFiles = new Map([["start.js", await bundleStart(built)], ["client.js", client]]);
+}
+
+testBuild("with the flags of deno compile, a command", async (directory, t) => {
   const output = join(directory, "ring");
-  const words = [Deno.execPath(), "run", "--quiet", ...permissions, probe];
+  await writeProgramFiles(await probeFiles(directory), directory);
+  const flags = [...compiledFlags(built), ...isolationFlags];
+  const words = [Deno.execPath(), "run", ...flags, join(directory, "start.js")];
   const quoted = words.map((word) => `'${word}'`).join(" ");
-  // Uses the modules that are already in the cache of this user.
-  const cache = `DENO_DIR='${await denoDirectory()}'`;
-  await Deno.writeTextFile(output, `#!/bin/sh\n${cache} exec ${quoted} "$@"\n`, { mode: 0o700 });
+  await Deno.writeTextFile(output, `#!/bin/sh\nexec ${quoted} "$@"\n`, { mode: 0o700 });
   await checkExecutable(output, t);
 });
 
@@ -201,76 +250,70 @@ testBuild("deno run with these permissions refuses to import modules from URLs",
   );
 }, needs("net"));
 
-testBuild("buildExecutable() makes an executable", async (directory, t) => {
+testBuild("the self-extracting executable", async (directory, t) => {
   const output = join(directory, "ring");
-  const reasons: string[] = [];
-  const form = await buildExecutable({ main: probe, output, permissions }, (reason) => {
-    reasons.push(reason);
-  });
+  await buildSelfExtracting({ files: await probeFiles(directory), output });
   assertEquals(namesIn(directory), ["ring"]);
-  assertEquals(reasons.length, form === "selfExtracting" ? 1 : 0);
-  assert(reasons.every((reason) => !reason.includes("\n")), "the reason is one line");
-  if (form === "compiled") {
-    await t.step("compiled", (t) => checkExecutable(output, t));
-    await buildSelfExtracting({ main: probe, output, permissions });
-  }
-  await t.step("self-extracting", async (t) => {
-    await t.step("can be started twice at the same time before it is unpacked", async () => {
-      const runs = await Promise.all([run(output, ["args", "1"]), run(output, ["args", "2"])]);
-      assertEquals(runs.map(({ stdout }) => stdout), ['["1"]\n', '["2"]\n']);
-    });
-    await checkExecutable(output, t);
-    await t.step("keeps no compiled code, because V8 would run it even if it were damaged", () => {
-      const kept = [...namesBelow(join(directory, "cache"))];
-      assert(kept.includes("ring.js"));
-      assertEquals(kept.filter((name) => name.includes("code_cache")), []);
-    });
+  await t.step("can be started twice at the same time before it is unpacked", async () => {
+    const runs = await Promise.all([run(output, ["args", "1"]), run(output, ["args", "2"])]);
+    assertEquals(runs.map(({ stdout }) => stdout), ['["1"]\n', '["2"]\n']);
+  });
+  await checkExecutable(output, t);
+  await t.step("keeps no compiled code, because V8 would run it even if it were damaged", () => {
+    const kept = [...namesBelow(join(directory, "cache"))];
+    assert(kept.includes("client.js"));
+    assertEquals(kept.filter((name) => name.includes("code_cache")), []);
   });
 });
 
-const embedded: readonly { main: string; texts: readonly string[] }[] = [
-  { main: probe, texts: ["connect to a public address", "closestString"] },
-  { main: ring, texts: ["runServer", "runClient", "mergeMember", "@logtape", "deno-std"] },
-];
-
-for (const { main, texts } of embedded) {
-  testBuild(`deno compile embeds ${basename(main)} and its permissions`, async (directory) => {
+testBuild(
+  "a file of deno compile has the program and its flags, and is kept only if it works",
+  async (directory) => {
     const output = join(directory, "ring");
-    const [compile = "", ...words] = compileArguments({ main, output, permissions });
-    const { code, stderr } = await new Deno.Command(Deno.execPath(), {
-      // `deno task check` checks the types.
-      args: [compile, "--no-check", ...words],
-      cwd: dirname(main),
-      // Any executable serves as the base for making the archive.
+    await Deno.writeTextFile(output, "the earlier program");
+    await writeProgramFiles(await probeFiles(directory), join(directory, "files"));
+    const lib = new URL("../../../lib/build/", import.meta.url);
+    const build = `
+    import { buildCompiled } from "${lib}executable.ts";
+    import { tryRing } from "${lib}trial.ts";
+    const files = new Map(["start.js", "client.js"].map((name) => [name, Deno.readFileSync("files/" + name)]));
+    console.log(await buildCompiled({
+      files,
+      output: "ring",
+      flags: ${JSON.stringify(compiledFlags(built))},
+      tryRing: ([path]) => Deno.copyFile(path, "tried").then(() => tryRing([path])),
+    }));`;
+    const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+      args: ["eval", "--no-config", build],
+      cwd: directory,
+      // Any executable serves as the runtime for making the file, which then does not work.
       env: { DENORT_BIN: "/bin/sh", NO_COLOR: "1" },
     }).output();
-    assertEquals(code, 0, new TextDecoder().decode(stderr));
-    const archive = new TextDecoder("latin1").decode(await Deno.readFile(output));
-    for (const text of [...texts, ...netHosts]) assert(archive.includes(text), text);
-    assert(
-      !archive.includes("xoroshiro128plus"),
-      "the program contains fast-check, which only tests need",
-    );
-  });
-}
+    const decoder = new TextDecoder("latin1");
+    const reason = /^The file of deno compile does not work, as its server does not start: .+\n$/;
+    assertMatch(decoder.decode(stdout), reason, decoder.decode(stderr));
+    assertEquals(await Deno.readTextFile(output), "the earlier program");
+    assertEquals(namesIn(directory), ["files", "ring", "tried"]);
+    const archive = decoder.decode(await Deno.readFile(join(directory, "tried")));
+    const texts = ["connect to a public address", '"deny_net":["169.254.0.0/16"', "worker-options"];
+    for (const text of texts) assert(archive.includes(text), text);
+  },
+);
 
-testBuild("buildExecutable() leaves the executable alone when it fails", async (directory) => {
-  const output = join(directory, "ring");
-  const broken = join(directory, "broken.ts");
-  await Deno.writeTextFile(output, "the earlier program");
-  await Deno.writeTextFile(broken, "const text: string = 1;\n");
-  const build = () => buildExecutable({ main: broken, output, permissions }, () => {});
-  await assertRejects(build, BuildError, "is not assignable to type 'string'");
-  assertEquals(await Deno.readTextFile(output), "the earlier program");
-  assertEquals(namesIn(directory), ["broken.ts", "ring"]);
+Deno.test("a plain deno compile of main.ts says what to type", needed, async () => {
+  const standalone = "Deno.build={...Deno.build,standalone:true}";
+  const { code, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: [
+      "run",
+      "--no-config",
+      `--preload=data:text/javascript,${encodeURIComponent(standalone)}`,
+      ringBundle("client"),
+      "server",
+    ],
+  }).output();
+  assertEquals(code, 1);
+  assertStringIncludes(new TextDecoder().decode(stderr), "Type `deno task compile`");
 });
-
-async function denoDirectory(): Promise<string> {
-  const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["info", "--json"] }).output();
-  const info: unknown = JSON.parse(new TextDecoder().decode(stdout));
-  if (typeof info === "object" && info !== null && "denoDir" in info) return String(info.denoDir);
-  throw new Error("deno info does not name its directory");
-}
 
 /** The names of all files in a directory and its subdirectories. */
 function* namesBelow(directory: string): Generator<string> {
@@ -303,6 +346,7 @@ Deno.test("the same sources give the same program in every folder", needed, asyn
   const program = await Deno.readTextFile(ringBundle("ring"));
   // Modules outside the project are named without their folders.
   assert(program.includes("\n// @logtape/logtape/"));
+  assert(!program.includes("xoroshiro128plus"), "the program contains fast-check");
   assertEquals(program.match(/^\/\/ \.\.\/.*$/gm), null);
   assert(!program.includes("ring-build-"), "the program names the temporary folder of the build");
 });

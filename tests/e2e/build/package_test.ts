@@ -4,7 +4,7 @@ import { delimiter } from "node:path";
 import project from "../../../deno.json" with { type: "json" };
 import metadata from "../../../package.json" with { type: "json" };
 import { makePackage } from "../../../lib/build/package.ts";
-import { runtimeFlags } from "../../../lib/build/permissions.ts";
+import { commonFlags } from "../../../lib/build/permissions.ts";
 import { type Machine, waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram, webUrl } from "../web_front.ts";
@@ -41,12 +41,14 @@ testOnMachine("the npm package installs a ring that runs in any folder", async (
   await Deno.mkdir(place, { recursive: true });
 
   await t.step("with the permissions of ./ring, and with unchanged arguments", async () => {
-    const standIn = "#!/bin/sh\nprintf '%s\\n' \"$@\"\n";
+    const standIn = `#!/bin/sh
+case "$*" in *--permissions*) echo --allow-net=a.example ;; *) printf '%s\\n' "$@" ;; esac
+`;
     await Deno.writeTextFile(`${place}/deno`, standIn, { mode: 0o755 });
     const args = ["a b", "", "--allow-all", "$(id)", "*"];
     const { stdout } = await machine.run(args, { program });
     const words = stdout.split("\n").slice(0, -1);
-    const flags = runtimeFlags();
+    const flags = ["--allow-net=a.example", ...commonFlags];
     assertEquals(words.slice(0, 1 + flags.length), ["run", ...flags]);
     assertEquals(words.slice(-args.length), args);
     await Deno.remove(`${place}/deno`);

@@ -12,6 +12,9 @@ import { assertGranted, type Attempts, makeAttempts } from "../../build/attempts
 const attempts: Attempts = {
   "connect to a public address": () => assertGranted({ name: "net", host: "192.0.2.1:443" }),
   "connect to a public name": () => assertGranted({ name: "net", host: "example.com:443" }),
+  "connect to a metadata service": () => assertGranted({ name: "net", host: "169.254.169.254" }),
+  "ask for a public name": () =>
+    assertDenied(Deno.permissions.requestSync({ name: "net", host: "example.com" })),
   "listen on every interface": () => assertGranted({ name: "net", host: "0.0.0.0" }),
   "listen on loopback": () => Deno.listen({ hostname: "127.0.0.1", port: 0 }).close(),
   "listen on localhost": () => Deno.listen({ hostname: "localhost", port: 0 }).close(),
@@ -56,36 +59,45 @@ function assertDenied({ state }: Deno.PermissionStatus): void {
   if (state !== "granted") throw new Deno.errors.NotCapable(state);
 }
 
-const [command = "", ...rest] = Deno.args;
-switch (command) {
-  case "args":
-    console.log(JSON.stringify(rest));
-    break;
-  case "nearest":
-    console.log(closestString(rest[0] ?? "", ["server", "client"]));
-    break;
-  case "exit":
-    Deno.exit(Number(rest[0]));
-    break;
-  case "import":
-    console.log(JSON.stringify(await makeAttempts({ "import": () => import(rest[0] ?? "") })));
-    break;
-  case "echo":
-    await Deno.stdin.readable.pipeTo(Deno.stdout.writable);
-    break;
-  case "signal":
-    await awaitSignal();
-    break;
-  case "attempt":
-    console.log(JSON.stringify(await makeAttempts(attempts)));
-    break;
-  case "confined": {
-    const [directory = ""] = rest;
-    restrictFiles({ read: [directory], write: [directory] });
-    console.log(JSON.stringify(await makeAttempts(fileAttempts(directory))));
-    break;
+/** Runs the command, as the function of `main.ts` does. */
+export async function runProcess(): Promise<never> {
+  const [command = "", ...rest] = Deno.args;
+  switch (command) {
+    case "args":
+      console.log(JSON.stringify(rest));
+      break;
+    case "nearest":
+      console.log(closestString(rest[0] ?? "", ["server", "client"]));
+      break;
+    case "exit":
+      Deno.exit(Number(rest[0]));
+      break;
+    case "import":
+      console.log(JSON.stringify(await makeAttempts({ "import": () => import(rest[0] ?? "") })));
+      break;
+    case "echo":
+      await Deno.stdin.readable.pipeTo(Deno.stdout.writable);
+      break;
+    case "ask":
+      console.log(JSON.stringify([prompt("Name?"), confirm("Sure?")]));
+      break;
+    case "signal":
+      await awaitSignal();
+      break;
+    case "attempt":
+      console.log(JSON.stringify(await makeAttempts(attempts)));
+      break;
+    case "confined": {
+      const [directory = ""] = rest;
+      restrictFiles({ read: [directory], write: [directory] });
+      console.log(JSON.stringify(await makeAttempts(fileAttempts(directory))));
+      break;
+    }
   }
+  return Deno.exit();
 }
+
+if (import.meta.main) await runProcess();
 
 async function awaitSignal(): Promise<void> {
   const keepAlive = setInterval(() => {}, 60_000);

@@ -5,9 +5,8 @@
 import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { join } from "node:path";
 import { writeSelfExtracting } from "../../../lib/build/executable.ts";
-import { runtimeFlags } from "../../../lib/build/permissions.ts";
-import { JoinedRings } from "../../../lib/cli/client/find_ring.ts";
-import { saveSettings } from "../../../lib/cli/server/server_folder.ts";
+import { commonFlags } from "../../../lib/build/permissions.ts";
+import type { ProgramFiles } from "../../../lib/build/program_files.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
@@ -16,12 +15,24 @@ const needed: { ignore: boolean } = Deno.build.os === "windows"
   ? { ignore: true }
   : needs("run", "read", "write", "sys");
 
-/** Writes its process number, umask, directory and arguments, each ended by NUL; then its environment. */
+/**
+ * Answers the question for the permissions with `RING_ANSWER`. Otherwise writes its process number, umask, directory and
+ * arguments, each ended by NUL; then its environment.
+ */
 const standIn = `#!/bin/sh
 if [ "$1" = --version ]; then exit 0; fi
+case "$*" in *--permissions*) echo "$RING_ANSWER"; exit "\${RING_CODE-0}" ;; esac
 printf '%s\\0' "$$" "$(umask)" "$(pwd)" "$@" '' 
 exec env
 `;
+
+const texts = { "start.js": "// the start\n", "ring.js": "// the program\n", "client.js": "//\n" };
+
+function filesWith(texts: Readonly<Record<string, string>>): ProgramFiles {
+  return new Map(
+    Object.entries(texts).map(([name, text]) => [name, new TextEncoder().encode(text)]),
+  );
+}
 
 interface Setting {
   readonly directory: string;
@@ -55,18 +66,8 @@ function testHead(
       try {
         const ring = join(directory, "ring");
         const runtime = join(directory, "deno");
-        const bundle = join(directory, "bundle.js");
         await Deno.writeTextFile(runtime, standIn);
-        const client = join(directory, "client.js");
-        await Deno.writeTextFile(bundle, "// the program\n");
-        await Deno.writeTextFile(client, "// the client\n");
-        await writeSelfExtracting({
-          bundle,
-          client,
-          runtime,
-          permissions: runtimeFlags(),
-          output: ring,
-        });
+        await writeSelfExtracting({ files: filesWith(texts), runtime, output: ring });
         await body({ directory, ring, cache: join(directory, "cache") });
       } finally {
         await Deno.remove(directory, { recursive: true });
@@ -132,7 +133,7 @@ function spawn(command: string, options: Deno.CommandOptions): Promise<Deno.Chil
 
 /** The arguments of the program, which follow those of `deno run`. */
 function programArgs(report: Report): readonly string[] {
-  return report.args.slice(report.args.findIndex((arg) => /\/(ring|client)\.js$/.test(arg)) + 1);
+  return report.args.slice(report.args.findIndex((arg) => arg.endsWith("/start.js")) + 1);
 }
 
 /** The only directory into which the executable has unpacked its files. */
@@ -144,25 +145,12 @@ function unpackedDirectory(parent: string): string {
 
 function assertUnpacked(directory: string): void {
   const names = [...Deno.readDirSync(directory)].map((entry) => entry.name).sort();
-  assertEquals(names, ["client.js", "deno", "ring.js", "used"]);
+  assertEquals(names, ["client.js", "deno", "ring.js", "start.js", "used"]);
   assertEquals(Deno.readTextFileSync(join(directory, "deno")), standIn);
-  assertEquals(Deno.readTextFileSync(join(directory, "ring.js")), "// the program\n");
-  assertEquals(Deno.readTextFileSync(join(directory, "client.js")), "// the client\n");
+  for (const [name, text] of Object.entries(texts)) {
+    assertEquals(Deno.readTextFileSync(join(directory, name)), text);
+  }
 }
-
-testHead("runs the small client for commands that do not need more", async ({ ring, cache }) => {
-  const env = { XDG_CACHE_HOME: cache };
-  const programOf = async (...args: readonly string[]) => {
-    const report = await start(ring, { args, env });
-    return report.args.find((arg) => arg.endsWith(".js"))?.split("/").at(-1);
-  };
-  for (const command of ["server", "lab", "upgrade", "--help"]) {
-    assertEquals(await programOf(command), "ring.js", command);
-  }
-  for (const args of [["get", "server"], ["client", "--list"], ["secret"], []]) {
-    assertEquals(await programOf(...args), "client.js", args.join(" "));
-  }
-});
 
 testHead("passes every argument exactly", async ({ ring, cache }) => {
   const args = [
@@ -184,108 +172,21 @@ testHead("passes every argument exactly", async ({ ring, cache }) => {
   assertEquals(programArgs(report), args);
 });
 
-testHead("runs Deno with exactly the permission flags of the project", async ({ ring, cache }) => {
-  const report = await start(ring, { env: { XDG_CACHE_HOME: cache } });
-  assertEquals(report.args.slice(0, runtimeFlags().length + 1), ["run", ...runtimeFlags()]);
-});
-
 testHead(
-  "allows connections to the hosts in RING_NET and in the arguments, or to all if they are not known",
-  async ({ ring, cache }) => {
-    const [privateNets = ""] = runtimeFlags();
-    const netOf = async (args: readonly string[], net?: string) => {
-      const env = { XDG_CACHE_HOME: cache, ...(net === undefined ? {} : { RING_NET: net }) };
-      return (await start(ring, { args, env })).args[1];
-    };
-    assertEquals(
-      await netOf([
-        "server",
-        "--prev-ip",
-        "a.example",
-        "--http-ip=b.example",
-        "-i",
-        "10.0.0.1",
-      ]),
-      `${privateNets},a.example,b.example`,
-    );
-    // The names and addresses of the other servers in such a ring are not known yet.
-    for (const flag of ["--advertise=b.example:4043", "--ip=fd00::1", "--prev-ip=[FD00::1]"]) {
-      assertEquals(await netOf(["server", flag]), "--allow-net");
-    }
-    assertEquals(await netOf(["server", "--advertise=10.0.0.1:4043"]), privateNets);
-    for (
-      const flags of [["--notify", "https://c.example/a/b:1"], ["-notify=http://c.example:81"]]
-    ) {
-      assertEquals(await netOf(["server", ...flags, "--port", "5"]), `${privateNets},c.example`);
-    }
-    assertEquals(
-      await netOf(["server"], "c.example,8.0.0.0/8"),
-      `${privateNets},c.example,8.0.0.0/8`,
-    );
-    assertEquals(await netOf(["client", "--get", "a.example", "--ip", "8.8.8.8"]), privateNets);
-    assertEquals(await netOf(["client", "--ip", "$(id)"]), privateNets);
-    for (const flag of ["--public", "--join=LINE", "--domain"]) {
-      assertEquals(await netOf(["server", flag, "a.example"], "c.example"), "--allow-net");
-    }
-    assertEquals(await netOf(["join", "LINE"]), "--allow-net");
-    const { args: [, ...flags] } = await start(ring, {
-      args: ["upgrade", "new"],
-      env: { XDG_CACHE_HOME: cache },
-    });
-    assertEquals(flags.slice(0, 2), ["--allow-net", "--allow-run"]);
-    const mayRun = async (...args: string[]) =>
-      (await start(ring, { args, env: { XDG_CACHE_HOME: cache } })).args.includes("--allow-run");
-    assertEquals([await mayRun("grade"), await mayRun("server", "--data", "grade")], [true, false]);
-    // A server takes the flags from variables, too.
-    const serverNetOf = async (env: Record<string, string>, command = "server") =>
-      (await start(ring, { args: [command], env: { XDG_CACHE_HOME: cache, ...env } })).args[1];
-    const names = { RING_PREV_IP: "a.example", RING_NOTIFY: "https://c.example:81/a" };
-    assertEquals(await serverNetOf(names), `${privateNets},a.example,c.example`);
-    for (const name of ["RING_PUBLIC", "RING_JOIN", "RING_DOMAIN"]) {
-      assertEquals(await serverNetOf({ [name]: "true" }), "--allow-net");
-    }
-    assertEquals(await serverNetOf({ RING_JOIN: "LINE" }, "status"), privateNets);
-    assertEquals(await serverNetOf({ RING_PUBLIC: "false" }), privateNets);
-    // Allows the addresses of joined rings. A secret may look like an address, and is ignored.
-    const rings = new JoinedRings({ configurationHome: cache });
-    const addresses = ["203.0.113.7:4043", "[2001:db8::1]:5000"];
-    rings.write({ addresses, secret: new Secret("a-secret-with-a-port:4043"), joinedAt: 1 });
-    const env = { XDG_CACHE_HOME: cache, XDG_CONFIG_HOME: cache };
-    const { args } = await start(ring, { args: ["client", "--list"], env });
-    assertEquals(args[1], `${privateNets},203.0.113.7,[2001:db8::1]`);
-    // A server that is started again without flags needs the same as before.
-    const folder = `${cache}/ring-data/4043`;
-    for (
-      const [settings, net] of [
-        [{ ip: "203.0.113.7" }, `${privateNets},203.0.113.7`],
-        [{ ip: "fd00::1" }, "--allow-net"],
-        [{ ip: "0.0.0.0", advertise: "a.example" }, "--allow-net"],
-      ] as const
-    ) {
-      await Deno.mkdir(folder, { recursive: true });
-      saveSettings(folder, { secret: new Secret(Secret.generate()), ...settings });
-      const again = await start(ring, {
-        args: ["server"],
-        env: { XDG_CACHE_HOME: cache },
-        cwd: cache,
-      });
-      assertEquals(again.args[1], net);
-      const elsewhere = await start(ring, {
-        args: ["server", "--data", folder],
-        env: { XDG_CACHE_HOME: cache },
-      });
-      assertEquals(elsewhere.args[1], net);
-      await Deno.remove(folder, { recursive: true });
-    }
+  "runs Deno with the permissions that the program names",
+  async ({ directory, ring, cache }) => {
+    // As a pattern, the first flag would match this file.
+    await Deno.writeTextFile(join(directory, "--allow-net=2"), "");
+    const flags = ["--allow-net=[2001:db8::1]", "--allow-run"];
+    const env = { XDG_CACHE_HOME: cache, RING_ANSWER: flags.join(" ") };
+    const { args } = await start(ring, { env, cwd: directory });
+    assertEquals(args.slice(0, commonFlags.length + 3), ["run", ...flags, ...commonFlags]);
   },
 );
 
-testHead("refuses a RING_NET that is not a list of hosts", async ({ ring, cache }) => {
-  const { code, stderr } = await start(ring, { env: { XDG_CACHE_HOME: cache, RING_NET: "a b" } });
-  assertEquals([code, stderr], [
-    2,
-    "ring: Cannot read RING_NET: it must be a list of hosts, separated by commas.\n",
-  ]);
+testHead("runs no command if the program cannot name its permissions", async ({ ring, cache }) => {
+  const { code, args } = await start(ring, { env: { XDG_CACHE_HOME: cache, RING_CODE: "2" } });
+  assertEquals([code, args], [2, []]);
 });
 
 testHead("removes unpacked versions that were not started for a month", async ({ ring, cache }) => {
@@ -325,25 +226,19 @@ testHead("passes only the variables that the program may read", async ({ ring, c
 
 testHead(
   "passes on the flags in variables, and hides their values from other users",
-  async ({ directory, ring, cache }) => {
-    // Replaces `env` with a program that records its arguments, because other users can see the arguments of a
-    // process.
-    const [bin, seen] = [join(directory, "bin"), join(directory, "seen")];
-    await Deno.mkdir(bin);
-    const script = `#!/bin/sh\nprintf '%s\\n' "$@" >>'${seen}'\nexec /usr/bin/env "$@"\n`;
-    await Deno.writeTextFile(join(bin, "env"), script, { mode: 0o755 });
+  async ({ ring, cache }) => {
     const secret = Secret.generate();
     const variables = {
       RING_SECRET: secret,
       RING_NOTIFY: `https://a.example/${secret}?a b "c" $d`,
     };
-    const env = { XDG_CACHE_HOME: cache, PATH: `${bin}:/usr/bin:/bin`, ...variables };
-    const { environment } = await start(ring, { env });
+    const env = { XDG_CACHE_HOME: cache, ...variables };
+    const { environment, args } = await start(ring, { env });
     for (const [name, value] of Object.entries(variables)) {
       assertEquals(environment.get(name), value);
     }
-    const text = await Deno.readTextFile(seen);
-    assertEquals([text.includes("RING_PROGRAM="), text.includes(secret)], [true, false]);
+    // Other users can see the arguments of a process.
+    assertEquals(args.filter((arg) => arg.includes(secret)), []);
   },
 );
 
@@ -391,7 +286,7 @@ testHead(
       });
       const { code, stdout, stderr } = await child.output();
       assertEquals([code, new TextDecoder().decode(stderr)], [0, ""]);
-      assertStringIncludes(new TextDecoder().decode(stdout), "/client.js\0x\0");
+      assertStringIncludes(new TextDecoder().decode(stdout), "/start.js\0x\0");
     }
   },
 );
@@ -407,7 +302,7 @@ const damages: Readonly<Record<string, (unpacked: string) => Promise<void>>> = {
   "a missing client": (unpacked) => Deno.remove(`${unpacked}/client.js`),
   "a longer program": async (unpacked) => {
     await Deno.remove(`${unpacked}/ring.js`);
-    await Deno.writeTextFile(`${unpacked}/ring.js`, "// another program\n", { mode: 0o400 });
+    await Deno.writeTextFile(`${unpacked}/ring.js`, "// another program\n", { mode: 0o500 });
   },
   "a runtime that others may write": (unpacked) => Deno.chmod(`${unpacked}/deno`, 0o777),
   "a runtime that is a link": async (unpacked) => {
@@ -512,12 +407,10 @@ testHead("reports a damaged executable in one line", async ({ ring, cache }) => 
 });
 
 testHead("says if it may be for another processor", async ({ directory, cache }) => {
-  const [runtime, bundle, output] = ["deno", "bundle.js", "other"]
-    .map((name) => join(directory, name)) as [string, string, string];
+  const [runtime, output] = [join(directory, "deno"), join(directory, "other")];
   // An ELF file for a processor that does not exist.
   await Deno.writeFile(runtime, new Uint8Array([127, 69, 76, 70, 2, 1, 1, ...Array(11), 254, 254]));
-  const permissions = runtimeFlags();
-  await writeSelfExtracting({ bundle, client: bundle, runtime, permissions, output });
+  await writeSelfExtracting({ files: filesWith(texts), runtime, output });
   const { code, stderr } = await start(output, { env: { XDG_CACHE_HOME: cache, TMPDIR: cache } });
   assertEquals(code, 1);
   assertStringIncludes(stderr, "perhaps this file is for another processor");
@@ -533,10 +426,8 @@ Deno.test({
       await Deno.writeTextFile(runtime, standIn);
       const heads: string[] = [];
       for (const program of ["1", "2", "1"]) {
-        const bundle = join(directory, "bundle.js");
         const output = join(directory, `ring${heads.length}`);
-        await Deno.writeTextFile(bundle, program);
-        await writeSelfExtracting({ bundle, client: bundle, runtime, permissions: [], output });
+        await writeSelfExtracting({ files: filesWith({ "ring.js": program }), runtime, output });
         heads.push(new TextDecoder().decode(await Deno.readFile(output)));
       }
       assertNotEquals(heads[0], heads[1]);

@@ -1,0 +1,58 @@
+/** The files of the program. Every form contains the same ones: the npm package, the images, and both executables. */
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { BuiltReach } from "../start/reach.ts";
+import { withBrowserFiles } from "./browser_files.ts";
+import { bundleProgram } from "./run_deno.ts";
+
+/** Files by their names, which need no quotes in a shell. They are in one folder, and Deno runs `start.js`. */
+export type ProgramFiles = ReadonlyMap<string, Uint8Array<ArrayBuffer>>;
+
+const main = fileURLToPath(new URL("../../main.ts", import.meta.url));
+
+/**
+ * Makes the files of `ring`.
+ *
+ * @throws {BuildError} if the program has errors.
+ */
+export function makeProgramFiles(built: BuiltReach): Promise<ProgramFiles> {
+  return withBrowserFiles(async (importMap) => {
+    const bundle = (isClient: boolean) =>
+      readOutput((output) => bundleProgram({ main, output, isClient, importMap }));
+    return new Map([
+      ["start.js", await bundleStart(built)],
+      ["ring.js", await bundle(false)],
+      ["client.js", await bundle(true)],
+    ]);
+  });
+}
+
+/** Makes `start.js`, which gives a command its permissions, and then imports one of the bundles beside it. */
+export async function bundleStart(built: BuiltReach): Promise<Uint8Array<ArrayBuffer>> {
+  const start = fileURLToPath(new URL("../start/start.ts", import.meta.url));
+  return await readOutput(async (output) => {
+    await bundleProgram({ main: start, output });
+    const call = `await start(import.meta.url, ${JSON.stringify(built)});\n`;
+    await Deno.writeTextFile(output, call, { append: true });
+  });
+}
+
+/** Writes the files into a folder, which need not exist. */
+export async function writeProgramFiles(files: ProgramFiles, folder: string): Promise<void> {
+  await Deno.mkdir(folder, { recursive: true });
+  for (const [name, bytes] of files) await Deno.writeFile(join(folder, name), bytes);
+}
+
+/** Calls `write` with a temporary path, and returns the file that it has written there. */
+async function readOutput(
+  write: (path: string) => Promise<void>,
+): Promise<Uint8Array<ArrayBuffer>> {
+  const directory = await Deno.makeTempDir({ prefix: "ring-build-" });
+  try {
+    const path = join(directory, "output.js");
+    await write(path);
+    return await Deno.readFile(path);
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+}

@@ -1,0 +1,121 @@
+/** Tries a new executable once, before the build calls it done: a server, a file, and the page. */
+import { join } from "node:path";
+import { BuildError } from "./run_deno.ts";
+
+/** After this time the build fails, in milliseconds. It does not make another form: the machine may only be slow. */
+const trialMsMax = 300_000;
+
+const content = "This file has been in a ring.\n";
+
+/** The executable does not work. The message is the reason, in one line. */
+class TrialError extends Error {
+  override readonly name = "TrialError";
+}
+
+/** A command that runs `ring`, with its folder. */
+interface Trial {
+  readonly command: readonly string[];
+  readonly directory: string;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Tries the `ring` that this command starts. Returns the reason if it does not work.
+ *
+ * @throws {BuildError} if it hangs.
+ */
+export async function tryRing(
+  command: readonly string[],
+  interruption?: AbortSignal,
+): Promise<string | undefined> {
+  const timeout = AbortSignal.timeout(trialMsMax);
+  const signal = AbortSignal.any([timeout, ...(interruption === undefined ? [] : [interruption])]);
+  const directory = await Deno.makeTempDir({ prefix: "ring-trial-" });
+  try {
+    await tryServer({ command, directory, signal });
+    return undefined;
+  } catch (error) {
+    interruption?.throwIfAborted();
+    if (timeout.aborted) {
+      throw new BuildError(
+        `The new file has not answered in ${trialMsMax / 60_000} minutes. ` +
+          "To build the other form, add --self-extracting.",
+      );
+    }
+    if (error instanceof TrialError) return error.message;
+    throw error;
+  } finally {
+    await Deno.remove(directory, { recursive: true });
+  }
+}
+
+async function tryServer(trial: Trial): Promise<void> {
+  const ip = ["--ip", "127.0.0.1"];
+  const server = spawn(["server", ...ip, "--port", "0", "--http-port", "0"], trial);
+  const log = new Response(server.stderr).text();
+  try {
+    const lines = await readUntil(server.stdout, /^ring /m);
+    const [, port] = /^listening \S+:(\d+)$/m.exec(lines) ?? [];
+    const [, web] = /^web (\S+)$/m.exec(lines) ?? [];
+    if (port === undefined || web === undefined) {
+      throw new TrialError(`its server does not start: ${lastLine(await log)}`);
+    }
+    await Deno.writeTextFile(join(trial.directory, "trial.txt"), content);
+    const put = await spawn(["put", "trial.txt", ...ip, "--port", port], trial).output();
+    if (!put.success) {
+      throw new TrialError(`ring put fails: ${lastLine(new TextDecoder().decode(put.stderr))}`);
+    }
+    await assertServed(`${web}trial.txt`, { text: content, signal: trial.signal });
+    await assertServed(`${web}_ring/`, { text: "<title>ring", signal: trial.signal });
+    await assertServed(`${web}_ring/page.js`, { text: "status.json", signal: trial.signal });
+  } finally {
+    // Also ends the server.
+    await server[Symbol.asyncDispose]();
+    await log;
+  }
+}
+
+/** Starts `ring` without the settings of the user. */
+function spawn(args: readonly string[], { command, directory, signal }: Trial): Deno.ChildProcess {
+  const [program = "", ...words] = command;
+  const names = Object.keys(Deno.env.toObject()).filter((name) => name.startsWith("RING_"));
+  const env = {
+    ...Object.fromEntries(names.map((name) => [name, ""])),
+    XDG_CONFIG_HOME: directory,
+  };
+  const streams = { stdin: "null", stdout: "piped", stderr: "piped" } as const;
+  const options = { args: [...words, ...args], cwd: directory, env, signal, ...streams };
+  try {
+    return new Deno.Command(program, options).spawn();
+  } catch (error) {
+    throw new TrialError(`it cannot be started: ${lastLine(String(error))}`, { cause: error });
+  }
+}
+
+/** Reads a stream until its text matches, or it ends. Then closes it. */
+async function readUntil(
+  stream: ReadableStream<Uint8Array<ArrayBuffer>>,
+  pattern: RegExp,
+): Promise<string> {
+  let text = "";
+  for await (const more of stream.pipeThrough(new TextDecoderStream())) {
+    if (pattern.test(text += more)) break;
+  }
+  return text;
+}
+
+async function assertServed(
+  url: string,
+  { text, signal }: { readonly text: string; readonly signal: AbortSignal },
+): Promise<void> {
+  const { pathname } = new URL(url);
+  const response = await fetch(url, { signal }).catch((cause) => {
+    throw new TrialError(`its server does not answer at ${pathname}`, { cause });
+  });
+  if ((await response.text()).includes(text) && response.ok) return;
+  throw new TrialError(`its server has a wrong answer at ${pathname} (status ${response.status})`);
+}
+
+function lastLine(text: string): string {
+  return text.trim().split("\n").at(-1) || "it has printed no reason";
+}

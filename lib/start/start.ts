@@ -1,0 +1,82 @@
+/**
+ * The start of `ring`, in every form in which it is built: gives a command the permissions that it needs (`reach.ts`),
+ * and then loads it. Deno enforces them, and a program cannot regain a permission.
+ *
+ * Deno cannot reduce the permission for all hosts to a list of hosts. There are two ways round that:
+ *
+ * 1. A start script asks `start.js --permissions WORDS` for the flags, and then starts Deno with only these
+ *    (`lib/build/run.sh`). The question takes a process, but no memory afterwards.
+ * 2. The flags of `deno compile` are the same for all commands, and so allow all hosts. This module then starts itself
+ *    again in a worker that has only the list (`worker.ts`). The worker costs about 10 MB.
+ */
+import { HostListError } from "./hosts.ts";
+import { type BuiltReach, type Reach, reachOf, type Surroundings } from "./reach.ts";
+import { connectToMainThread, isWorker, startWorker } from "./worker.ts";
+
+/** The commands that need the modules of the server. */
+const serverCommands = ["server", "lab", "grade", "upgrade", "help", "-h", "-help", "--help"];
+
+/** The exit code for a command line that is not valid (`lib/cli/errors.ts`). */
+const usageExitCode = 2;
+
+/** The bundle of `main.ts` that runs a command. The smaller one for clients starts faster. */
+export function bundleFor(command = ""): "ring.js" | "client.js" {
+  return serverCommands.includes(command) ? "ring.js" : "client.js";
+}
+
+/**
+ * Runs the command of this process.
+ *
+ * @param url The URL of `start.js`. The bundles are beside it.
+ */
+export async function start(url: string, built: BuiltReach): Promise<void> {
+  const [command, ...others] = Deno.args;
+  if (command === "--permissions") return console.log(flagsFor(reachHere(others, built)).join(" "));
+  if (isWorker()) {
+    connectToMainThread();
+  } else if (isGranted("net") || isGranted("run")) {
+    const { hosts, runsPrograms } = reachHere(Deno.args, built);
+    if (!runsPrograms) Deno.permissions.revokeSync({ name: "run" });
+    if (hosts !== "all" && isGranted("net")) return startWorker(url, hosts);
+  }
+  const { runProcess } = await import(new URL(bundleFor(command), url).href);
+  await runProcess();
+}
+
+/** The flags of `deno run` that give a command this reach. */
+export function flagsFor({ hosts, runsPrograms }: Reach): readonly string[] {
+  const net = hosts === "all" ? "--allow-net" : `--allow-net=${hosts.join(",")}`;
+  return runsPrograms ? [net, "--allow-run"] : [net];
+}
+
+/** Whether the process has a permission as a whole, and not only for a list. */
+function isGranted(name: "net" | "run"): boolean {
+  return Deno.permissions.querySync({ name }).state === "granted";
+}
+
+/** The reach of a command on this machine. Ends the process if `RING_NET` is not valid. */
+function reachHere(words: readonly string[], built: BuiltReach): Reach {
+  try {
+    return reachOf(words, { built, machine: thisMachine });
+  } catch (error) {
+    if (!(error instanceof HostListError)) throw error;
+    console.error(`ring: ${error.message}`);
+    return Deno.exit(usageExitCode);
+  }
+}
+
+const thisMachine: Surroundings = {
+  variable: (name) => Deno.env.get(name),
+  readText: (path) => ifReadable(() => Deno.readTextFileSync(path)),
+  namesIn: (folder) =>
+    ifReadable(() => [...Deno.readDirSync(folder)].map(({ name }) => name)) ?? [],
+};
+
+function ifReadable<Content>(read: () => Content): Content | undefined {
+  try {
+    return read();
+  } catch {
+    // Most of these files do not exist, or belong to other users. A command that needs one reports the reason.
+    return undefined;
+  }
+}
