@@ -39,6 +39,12 @@ export const shortcuts: readonly Mutant[] = [
     ],
   },
   {
+    name: "a file of 70 kB is too large to be read into memory and searched for passwords",
+    file: "lib/sync/folder/read_file.ts",
+    find: "textBytesMax = 1024 * 1024",
+    replace: "textBytesMax = 64 * 1024",
+  },
+  {
     name: "older versions become differences during the next step",
     file: "lib/storage/differences/compaction.ts",
     find: "afterChangeMs = 2000",

@@ -2,6 +2,7 @@
 import { ConnectionError, FrameConnection } from "../../lib/protocol/wire/connection.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { replaceMethod } from "../server/double.ts";
+import { leafOf, ruleLeaves } from "./names.ts";
 
 /** A line breaks after so many bytes of one body: twice for a large file. */
 const breakBytes = 30_000;
@@ -60,5 +61,7 @@ export class Transfers implements Disposable {
 function directionOf(frame: Readonly<Record<string, unknown>>, size = 0): Direction | undefined {
   if (frame.type === "PUT" && "transfer" in frame) return "up";
   const isLarge = frame.type === "GET" && size > inlineBytesMax && frame.sha256 !== undefined;
-  return isLarge || frame.type === "READ" ? "down" : undefined;
+  // Commands read rules into memory, in one go: outside of histories, these files are small.
+  const isRule = ruleLeaves.includes(leafOf(String(frame.item)));
+  return (isLarge && !isRule) || frame.type === "READ" ? "down" : undefined;
 }
