@@ -11,10 +11,9 @@ import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
 import { PatchError } from "../protocol/pieces.ts";
 import { inlineBytesMax } from "../ring/file_record.ts";
-import { assertSyncUnsupported } from "../system/files.ts";
-import { writeAll } from "./folder/read_file.ts";
-import { removeIfExists, removePart } from "./folder/write_file.ts";
-import { type Bases, contentOf, hasBase } from "./receive_pieces.ts";
+import { removePart, writePart } from "./folder/part_files.ts";
+import { removeIfExists } from "./folder/write_file.ts";
+import { type Bases, contentOf, prepareBases } from "./receive_pieces.ts";
 import { counted, noProgress, type Progress } from "./report.ts";
 import { bytesOf } from "./ring_files.ts";
 
@@ -75,7 +74,7 @@ export async function* receive<File>(
   /** The files whose bases were of no use. */
   const wholes = new Set<File>();
   const request = (client: RingClient, file: File) => {
-    const isBrief = !wholes.has(file) && hasBase(options.basesOf?.(file));
+    const isBrief = prepareBases(options.basesOf?.(file)) && !wholes.has(file);
     return options.request(client, file, isBrief ? { brief: true } : {});
   };
   while (next < files.length) {
@@ -93,10 +92,13 @@ export async function* receive<File>(
           const content = answer.size <= inlineBytesMax ? await bytesOf(bytes) : bytes;
           try {
             path = await options.temporaryPath(file);
-            await write(path, {
-              content,
-              syncs: options.syncsLarge === true && answer.size >= syncedBytesMin,
-            });
+            const syncs = options.syncsLarge === true && answer.size >= syncedBytesMin;
+            // For thousands of files the synchronous call takes a third of the time.
+            if (content instanceof Uint8Array) {
+              Deno.writeFileSync(path, content, { createNew: true });
+            } else {
+              await writePart(path, { body: joined(content), kept: bases?.kept, syncs });
+            }
           } catch (error) {
             // The next answer would wait for the rest of the body.
             if (content === bytes && !(error instanceof RingError)) client.close();
@@ -158,20 +160,6 @@ export function* pipelined<File>(
     if (requested.length === pipelinedMax) yield* requested.splice(0, 1);
   }
   yield* requested;
-}
-
-async function write(
-  path: string,
-  { content, syncs }: {
-    readonly content: Uint8Array | AsyncIterable<Uint8Array>;
-    readonly syncs: boolean;
-  },
-): Promise<void> {
-  // For thousands of files the synchronous call takes a third of the time.
-  if (content instanceof Uint8Array) return Deno.writeFileSync(path, content, { createNew: true });
-  using file = await Deno.open(path, { write: true, createNew: true });
-  for await (const piece of joined(content)) await writeAll(file, piece);
-  if (syncs) await file.syncData().catch(assertSyncUnsupported);
 }
 
 /** Joins chunks to pieces of `writtenBytes`. All pieces use the same buffer. */

@@ -16,6 +16,7 @@ import {
 import { inlineBytesMax } from "../ring/file_record.ts";
 import type { ByteRange, Copy, Piece } from "../ring/request.ts";
 import { Breaks } from "./breaks.ts";
+import { recoverPart } from "./folder/part_files.ts";
 import { openFile, type UploadSource } from "./folder/read_file.ts";
 import { LocalError, localFailure } from "./local_error.ts";
 
@@ -27,8 +28,9 @@ export interface Bases {
   readonly kept: string;
 }
 
-/** Whether there is a base. Then a `brief` GET makes sense. */
-export function hasBase(bases: Bases | undefined): boolean {
+/** Prepares the bases before a GET. Returns whether there is one: then a `brief` GET makes sense. */
+export function prepareBases(bases: Bases | undefined): boolean {
+  if (bases !== undefined) recoverPart(bases.kept);
   return pathsOf(bases).length > 0;
 }
 

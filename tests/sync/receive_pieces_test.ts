@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { piecedBytesMin } from "../../lib/protocol/pieces.ts";
 import { PieceRequests } from "../../lib/server/port/piece_requests.ts";
-import { keptPathIn } from "../../lib/sync/folder/write_file.ts";
+import { keptPathIn } from "../../lib/sync/folder/part_files.ts";
 import { sampleBytes, sha256 } from "../e2e/sample.ts";
 import { replaceMethod } from "../server/double.ts";
 import { damage, edited, fewBytes, large, type LargeOwner, testOverLine } from "./large_files.ts";
@@ -68,6 +68,39 @@ testOverLine(
     await owner.assertStored("a", large);
   },
 );
+
+for (const [command, path] of [commands[0], ["mirror", "got/docs/a"]] as const) {
+  testOverLine(`${command} goes on after it was killed`, async (owner, line) => {
+    const run = () => command === "mirror" ? owner.mirrorOnce("~/got") : owner.succeed(command);
+    await owner.store("docs/a", large);
+    let part: { path: string; bytes: Uint8Array } | undefined;
+    {
+      // A download renames its part when it ends. Until then, a kill leaves the file as it is.
+      using _ = replaceMethod(Deno, "renameSync", (rename) => (from, to) => {
+        const bytes = Deno.readFileSync(from);
+        if (bytes.length === large.length) part ??= { path: `${from}`, bytes };
+        rename(from, to);
+      });
+      await run();
+    }
+    assert(part);
+    const longer = sampleBytes(large.length + 300_000);
+    await owner.store("docs/a", Uint8Array.of(1));
+    await run();
+    Deno.writeFileSync(part.path, part.bytes);
+    await owner.store("docs/a", longer);
+    assert(await line.count(run) < 300_000 + fewBytes);
+    assertSaved(owner, path, longer);
+    assertEquals(partsIn(owner, command === "mirror" ? "got/.ring/tmp" : "got"), []);
+  });
+}
+
+testOverLine("two downloads of one file at the same time both succeed", async (owner) => {
+  await owner.store("a", large);
+  await Promise.all([owner.succeed("get a -o ~/a"), owner.succeed("get a -o ~/a")]);
+  assertSaved(owner, "a", large);
+  assertEquals(partsIn(owner, ""), []);
+});
 
 testOverLine("the part of an interrupted download is never uploaded", async (owner) => {
   owner.write("got/b", Uint8Array.of(1));

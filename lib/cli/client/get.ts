@@ -7,18 +7,16 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
 import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
 import {
-  findOutput,
-  findTarget,
   keptPathIn,
-  outputOf,
   partPathBeside,
   removeAtInterrupt,
   saveFile,
-} from "../../sync/folder/write_file.ts";
+} from "../../sync/folder/part_files.ts";
+import { findOutput, findTarget, outputOf } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { currentVersion, receive } from "../../sync/receive.ts";
-import { type Bases, contentOf, hasBase } from "../../sync/receive_pieces.ts";
+import { type Bases, contentOf, prepareBases } from "../../sync/receive_pieces.ts";
 import { counted } from "../../sync/report.ts";
 import { countHidden } from "../../sync/ring_files.ts";
 import { countText, sizeText } from "../../sync/words.ts";
@@ -43,7 +41,7 @@ export async function getFile(
   try {
     return await getOnce(context, action, {
       bases,
-      options: hasBase(bases) ? { brief: true } : {},
+      options: prepareBases(bases) ? { brief: true } : {},
     });
   } catch (error) {
     if (!(error instanceof PatchError)) throw error;

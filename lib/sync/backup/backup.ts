@@ -26,7 +26,8 @@ import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
 import { assertDiskMounted } from "../folder/known_disks.ts";
 import { writePrivateList } from "../folder/private_list.ts";
 import { hashFile } from "../folder/read_file.ts";
-import { keptPathIn, removeAtInterrupt, removeIfExists } from "../folder/write_file.ts";
+import { keptPathIn, removeAtInterrupt, removePartsIn } from "../folder/part_files.ts";
+import { removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { isDrasticDeletion } from "../plan.ts";
 import { currentVersion, receive } from "../receive.ts";
@@ -39,9 +40,6 @@ import { beginBackup, closeFolder, finishBackup, listBackups } from "./kept_back
 
 /** A file is saved under this name in the folder of the backup until it is complete. */
 const partName = ".ring-0.part";
-
-/** The names of incomplete files, also those of `saveFile`. */
-const partNames = /^\.ring-[0-9a-f]+\.part$/;
 
 /** Dates of files that differ by less are equal: some disks store only even seconds. */
 const dateMsMax = 2000;
@@ -166,7 +164,7 @@ class Backup {
       from: "",
     });
     await this.#get(wanted);
-    this.#removeParts();
+    removePartsIn(this.#folder);
     this.#makeFolders(disk);
     await this.#writeList();
     for (const sentence of ring.missing) this.#context.remark(sentence);
@@ -176,16 +174,9 @@ class Backup {
     return { fileCount, bytes: this.#bytes, deleted: old.map(({ name }) => name) };
   }
 
-  /** Removes what is left of a backup that was interrupted. */
-  #removeParts(): void {
-    for (const { name } of Deno.readDirSync(this.#folder)) {
-      if (partNames.test(name)) Deno.removeSync(join(this.#folder, name));
-    }
-  }
-
   /** Begins a backup in an empty folder. */
   async #begin(): Promise<readonly BackedFile[]> {
-    this.#removeParts();
+    removePartsIn(this.#folder);
     for (const { name } of Deno.readDirSync(this.#folder)) {
       if (newDiskFolders.has(name)) continue;
       const hint = listBackups(this.#folder).length === 0

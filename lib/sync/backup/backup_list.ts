@@ -30,7 +30,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { readLines } from "../folder/read_file.ts";
-import { saveFile } from "../folder/write_file.ts";
+import { saveFile } from "../folder/part_files.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 
 /** The name of the file. */

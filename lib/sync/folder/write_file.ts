@@ -1,12 +1,9 @@
 /** Writes local files. A file is written under a temporary name and then renamed, so it is never incomplete. */
-import { hash, randomBytes } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
-import { RingError } from "../../client/ring_error.ts";
-import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import { interruptedExitCode, isMissing, LocalError, localFailure } from "../local_error.ts";
+import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { pathOn, systemRules } from "./disk_paths.ts";
-import { writeAll } from "./read_file.ts";
 
 /** The modes of a private file, and of the folder that is created for it: only the owner has access. */
 const privateFileMode = 0o600;
@@ -45,22 +42,6 @@ async function isFolder(path: string): Promise<boolean> {
 }
 
 /**
- * Saves `body` at `path`. If that fails, an existing file stays as it was. Devices and pipes are written to directly.
- * An interrupted download leaves its part at `kept`, and a complete one removes that.
- *
- * @throws {LocalError} if the file cannot be written. Errors of `body` are passed on.
- */
-export async function saveFile(
-  path: string,
-  body: AsyncIterable<Uint8Array>,
-  { kept }: { readonly kept?: string | undefined } = {},
-): Promise<void> {
-  const target = await findTarget(path);
-  if (target.replace) await replaceFile(target.path, body, { kept });
-  else await writeFile({ path: target.path, options: { write: true } }, body);
-}
-
-/**
  * The file that a write to `path` changes, and whether it is replaced: devices and pipes are not.
  *
  * @throws {LocalError} if it is a folder.
@@ -76,73 +57,6 @@ export async function findTarget(path: string): Promise<{ path: string; replace:
     if (error instanceof Deno.errors.NotFound) return { path, replace: true };
     throw localFailure(error, `write ${quoteText(path)}`);
   }
-}
-
-async function replaceFile(
-  path: string,
-  body: AsyncIterable<Uint8Array>,
-  { kept }: { readonly kept: string | undefined },
-): Promise<void> {
-  const temporary = partPathBeside(path);
-  using _ = removeAtInterrupt(() => temporary, () => kept);
-  try {
-    await writeFile({ path: temporary, options: { write: true, createNew: true } }, body);
-    await Deno.rename(temporary, path);
-    if (kept !== undefined) removeIfExists(kept);
-  } catch (error) {
-    removePart(temporary, error instanceof RingError ? kept : undefined);
-    throw localFailure(error, `write ${quoteText(path)}`);
-  }
-}
-
-/** A free temporary path in the same folder as `path`. */
-export function partPathBeside(path: string): string {
-  return join(dirname(path), `.ring-${randomBytes(8).toString("hex")}.part`);
-}
-
-/** The path in a folder at which an interrupted download of a file leaves its part. */
-export function keptPathIn(folder: string, name: string): string {
-  return join(folder, `.ring-${hash("sha256", name, "hex").slice(0, 16)}.part`);
-}
-
-/** Removes an incomplete file. Moves a large one to `kept` instead, for the next download, unless a larger one is there. */
-export function removePart(path: string, kept: string | undefined): void {
-  const sizeOf = (path: string) => exists(path) ? Deno.statSync(path).size : 0;
-  try {
-    if (kept !== undefined && sizeOf(path) >= Math.max(piecedBytesMin, sizeOf(kept))) {
-      Deno.renameSync(path, kept);
-    }
-  } catch {
-    // `kept` may be on another disk. Then the next download begins at the first byte.
-  }
-  removeIfExists(path);
-}
-
-/** Lets Ctrl-C call {@linkcode removePart} before it ends the program, until the result is disposed of. */
-export function removeAtInterrupt(
-  partPath: () => string | undefined,
-  keptPath: () => string | undefined = () => undefined,
-): Disposable {
-  const interrupt = () => {
-    const path = partPath();
-    if (path !== undefined) removePart(path, keptPath());
-    Deno.exit(interruptedExitCode);
-  };
-  const signals = ["SIGINT", "SIGTERM"] as const;
-  for (const signal of signals) Deno.addSignalListener(signal, interrupt);
-  return {
-    [Symbol.dispose]() {
-      for (const signal of signals) Deno.removeSignalListener(signal, interrupt);
-    },
-  };
-}
-
-async function writeFile(
-  { path, options }: { path: string; options: Deno.OpenOptions },
-  body: AsyncIterable<Uint8Array>,
-): Promise<void> {
-  using file = await Deno.open(path, options);
-  for await (const chunk of body) await writeAll(file, chunk);
 }
 
 /** Whether there is anything at a path. */

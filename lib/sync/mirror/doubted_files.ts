@@ -11,6 +11,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
+import { contentOf } from "../receive_pieces.ts";
 import type { Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
@@ -121,9 +122,10 @@ export class DoubtedFiles {
       return true;
     }
     return await this.#parts.remote.ask(async (client) => {
+      const source = { remote: this.#parts.remote, client };
       const hash = createHash("sha256");
       let leftBytes = content.facts.size;
-      for await (const chunk of (await client.get(remote.name)).body) {
+      for await (const chunk of contentOf(await client.get(remote.name), source)) {
         hash.update(chunk.subarray(0, leftBytes));
         leftBytes = Math.max(0, leftBytes - chunk.length);
       }

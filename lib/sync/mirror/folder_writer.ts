@@ -9,7 +9,8 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { isSystemError, readableNames, syncPath } from "../../system/files.ts";
 import { system } from "../../system/system.ts";
 import type { Clock } from "../clock.ts";
-import { exists, keptPathIn } from "../folder/write_file.ts";
+import { isPartName, keptPathIn, removePartsIn } from "../folder/part_files.ts";
+import { exists } from "../folder/write_file.ts";
 import { isMissing, localFailure } from "../local_error.ts";
 import {
   type DiskTraits,
@@ -46,10 +47,12 @@ export function makeOwnFolder(root: string): void {
   }
 }
 
-/** Removes the temporary files of an earlier run, and tries out what the disk can do. */
+/** Removes the temporary files of an earlier run, except for the parts of downloads. Tries out what the disk can do. */
 export function prepareDisk(root: string): DiskTraits {
   const folder = `${root}/${temporaryFolder}`;
-  for (const { name } of Deno.readDirSync(folder)) Deno.removeSync(`${folder}/${name}`);
+  for (const { name } of Deno.readDirSync(folder)) {
+    if (!isPartName(name)) Deno.removeSync(`${folder}/${name}`);
+  }
   const probe = `${folder}/a`;
   Deno.writeTextFileSync(probe, "");
   const keepsModes = [0o700, 0o600].every((mode) => {
@@ -93,6 +96,7 @@ export class FolderWriter {
   /** By their temporary paths, the oldest first. */
   readonly #replaced = new Map<string, Replaced>();
   #temporaryCount = 0;
+  #mayHaveParts = true;
 
   constructor(tree: LocalTree, clock: Clock) {
     this.#tree = tree;
@@ -106,7 +110,15 @@ export class FolderWriter {
 
   /** Where an interrupted download of a file leaves its part. */
   keptPathOf(name: string): string {
+    this.#mayHaveParts = true;
     return keptPathIn(`${this.#tree.root}/${temporaryFolder}`, name);
+  }
+
+  /** Removes the parts of all downloads, when no file is missing any more. */
+  dropParts(): void {
+    const folder = `${this.#tree.root}/${temporaryFolder}`;
+    if (this.#mayHaveParts && exists(folder)) removePartsIn(folder);
+    this.#mayHaveParts = false;
   }
 
   /** Creates the folders that a file is in. Returns what is in the way, if that is not possible. */

@@ -197,6 +197,7 @@ export class Mirror {
     this.#reporter.noteTurn({ isIdle: isEqual, stuck });
     if (stuck.keys().some((name) => folder.changed.has(name))) this.#toldExceptions = undefined;
     if (!isEqual) return Math.min(due.nextMs, foldersMs, lookMs.busy);
+    if (stuck.size === 0) writer.dropParts();
     state.noteFact("restored", "");
     // The next start has to list the ring again to find the files that are left there.
     state.noteFact("digest", this.#books.leftInRing.size === 0 ? ring.digest : "");

@@ -51,7 +51,7 @@ testOnRing(
     await b.start(second);
     await eventually(() =>
       /got large/.test(b.output) ||
-      [...Deno.readDirSync(b.path(".ring/tmp"))].some(({ name }) => name === "1")
+      [...Deno.readDirSync(b.path(".ring/tmp"))].some(({ name }) => name.endsWith(".part"))
     );
     await b.stop("SIGKILL");
     assert([undefined, large].includes(b.read("large.txt")));

@@ -7,7 +7,8 @@ import { openDiskStore } from "../../../lib/storage/disk_store.ts";
 import { KnownHashes } from "../../../lib/sync/folder/known_hashes.ts";
 import { findLocalFiles } from "../../../lib/sync/folder/local_files.ts";
 import { openFile } from "../../../lib/sync/folder/read_file.ts";
-import { findOutput, saveFile } from "../../../lib/sync/folder/write_file.ts";
+import { saveFile } from "../../../lib/sync/folder/part_files.ts";
+import { findOutput } from "../../../lib/sync/folder/write_file.ts";
 import { ArgumentError, LocalError } from "../../../lib/sync/local_error.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 

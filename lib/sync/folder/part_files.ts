@@ -1,0 +1,158 @@
+/**
+ * Parts: the incomplete files of downloads. A download that is interrupted leaves its part at a path that follows from the
+ * name of the file, the **kept** path. The next download takes the pieces of that part (`../receive_pieces.ts`).
+ *
+ * A process that is killed cannot move its part there. So the part has a second known path while it **grows**, and the next
+ * download moves it. A lock on the part tells whether its download still runs.
+ */
+import { hash, randomBytes } from "node:crypto";
+import { dirname, join } from "node:path";
+import { RingError } from "../../client/ring_error.ts";
+import { piecedBytesMin } from "../../protocol/pieces.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { assertSyncUnsupported } from "../../system/files.ts";
+import { interruptedExitCode, LocalError, localFailure } from "../local_error.ts";
+import { writeAll } from "./read_file.ts";
+import { exists, findTarget, removeIfExists } from "./write_file.ts";
+
+/** Whether a file in a folder is a part, by its name. */
+export function isPartName(name: string): boolean {
+  return /^\.ring-[0-9a-f]+\.part$/.test(name);
+}
+
+/** A free temporary path in the same folder as `path`. */
+export function partPathBeside(path: string): string {
+  return join(dirname(path), `.ring-${randomBytes(8).toString("hex")}.part`);
+}
+
+/** The path in a folder at which an interrupted download of a file leaves its part. */
+export function keptPathIn(folder: string, name: string): string {
+  return join(folder, `.ring-${hash("sha256", name, "hex").slice(0, 16)}.part`);
+}
+
+function growingPathOf(kept: string): string {
+  return kept.replace(/\.part$/, "0.part");
+}
+
+/** Writes a new file, which is at `path` afterwards, even if it is incomplete. With `syncs`, it is durable. */
+export async function writePart(
+  path: string,
+  { body, kept, syncs = false }: {
+    readonly body: AsyncIterable<Uint8Array>;
+    readonly kept: string | undefined;
+    readonly syncs?: boolean;
+  },
+): Promise<void> {
+  const growing = kept !== undefined && areInOneFolder(path, kept) ? growingPathOf(kept) : path;
+  // Another download of the same file may be running.
+  const written = exists(growing) ? path : growing;
+  using file = Deno.openSync(written, { write: true, createNew: true });
+  if (written !== path) tryLock(file);
+  try {
+    for await (const chunk of body) await writeAll(file, chunk);
+    if (syncs) await file.syncData().catch(assertSyncUnsupported);
+  } finally {
+    // On a disk without locks, another download may have taken the path.
+    const isOwn = exists(written) && Deno.statSync(written).ino === file.statSync().ino;
+    if (written !== path && isOwn) Deno.renameSync(written, path);
+  }
+}
+
+function areInOneFolder(one: string, other: string): boolean {
+  return Deno.realPathSync(dirname(one)) === Deno.realPathSync(dirname(other));
+}
+
+/** Returns `false` if another process has locked the file. */
+function tryLock(file: Deno.FsFile): boolean {
+  try {
+    return file.tryLockSync(true);
+  } catch {
+    return true; // some network disks have no locks
+  }
+}
+
+/** Moves the part of a download that was killed to `kept`, unless a larger one is there. */
+export function recoverPart(kept: string): void {
+  const growing = growingPathOf(kept);
+  try {
+    if (!exists(growing)) return;
+    using file = Deno.openSync(growing, { write: true });
+    if (tryLock(file)) removePart(growing, kept);
+  } catch (error) {
+    // Writing the file reports an error of the disk, if it matters.
+    if (!(localFailure(error, "use a part") instanceof LocalError)) throw error;
+  }
+}
+
+/** Removes an incomplete file. Moves a large one to `kept` instead, for the next download, unless a larger one is there. */
+export function removePart(path: string, kept: string | undefined): void {
+  const sizeOf = (path: string) => exists(path) ? Deno.statSync(path).size : 0;
+  try {
+    if (kept !== undefined && sizeOf(path) >= Math.max(piecedBytesMin, sizeOf(kept))) {
+      Deno.renameSync(path, kept);
+    }
+  } catch {
+    // `kept` may be on another disk. Then the next download begins at the first byte.
+  }
+  removeIfExists(path);
+}
+
+/** Removes all parts in a folder. */
+export function removePartsIn(folder: string): void {
+  for (const { name } of Deno.readDirSync(folder)) {
+    if (isPartName(name)) removeIfExists(join(folder, name));
+  }
+}
+
+/** Lets Ctrl-C call {@linkcode removePart} before it ends the program, until the result is disposed of. */
+export function removeAtInterrupt(
+  partPath: () => string | undefined,
+  keptPath: () => string | undefined = () => undefined,
+): Disposable {
+  const interrupt = () => {
+    const [path, kept] = [partPath(), keptPath()];
+    if (path !== undefined) removePart(kept && !exists(path) ? growingPathOf(kept) : path, kept);
+    Deno.exit(interruptedExitCode);
+  };
+  const signals = ["SIGINT", "SIGTERM"] as const;
+  for (const signal of signals) Deno.addSignalListener(signal, interrupt);
+  return {
+    [Symbol.dispose]() {
+      for (const signal of signals) Deno.removeSignalListener(signal, interrupt);
+    },
+  };
+}
+
+/**
+ * Saves `body` at `path`. If that fails, an existing file stays as it was. Devices and pipes are written to directly.
+ * An interrupted download leaves its part at `kept`, and a complete one removes that.
+ *
+ * @throws {LocalError} if the file cannot be written. Errors of `body` are passed on.
+ */
+export async function saveFile(
+  path: string,
+  body: AsyncIterable<Uint8Array>,
+  { kept }: { readonly kept?: string | undefined } = {},
+): Promise<void> {
+  const target = await findTarget(path);
+  if (target.replace) return await replaceFile(target.path, body, { kept });
+  using file = await Deno.open(target.path, { write: true });
+  for await (const chunk of body) await writeAll(file, chunk);
+}
+
+async function replaceFile(
+  path: string,
+  body: AsyncIterable<Uint8Array>,
+  { kept }: { readonly kept: string | undefined },
+): Promise<void> {
+  const temporary = partPathBeside(path);
+  using _ = removeAtInterrupt(() => temporary, () => kept);
+  try {
+    await writePart(temporary, { body, kept });
+    await Deno.rename(temporary, path);
+    if (kept !== undefined) removeIfExists(kept);
+  } catch (error) {
+    removePart(temporary, error instanceof RingError ? kept : undefined);
+    throw localFailure(error, `write ${quoteText(path)}`);
+  }
+}
