@@ -40,6 +40,9 @@ export interface RemoteOptions {
   readonly onServers?: (addresses: readonly Address[]) => void;
 }
 
+/** How often a waiting command asks for the servers, in milliseconds. */
+const followMs = 10_000;
+
 /** Options of {@linkcode Remote.each}. */
 export interface EachOptions<Item, Result> {
   /** Handles one item. Its connection is used by nobody else meanwhile. */
@@ -106,6 +109,21 @@ export class Remote {
   /** Passes on the servers that a status names, so that later commands know them. */
   noteServers({ members }: StatusAnswer): void {
     this.#options.onServers?.(members.map(({ address }) => address));
+  }
+
+  /** Keeps learning the servers of a joined ring, until the result is disposed of: a command may wait for months. */
+  followServers(): Disposable {
+    const learn = (status: StatusAnswer) => {
+      this.noteServers(status);
+      this.useServers([
+        this.#answering ?? status.address,
+        ...status.members.map(({ address }) => address),
+      ]);
+    };
+    // If no server answers, the next request of the command reports it.
+    const ask = () => this.#options.isJoined && this.status().then(learn, () => {});
+    const timer = setInterval(ask, followMs);
+    return { [Symbol.dispose]: () => clearInterval(timer) };
   }
 
   /** Asks for the servers ahead of the first request. That request does not wait for the answer. */

@@ -4,6 +4,7 @@ import { RingError } from "../../lib/client/ring_error.ts";
 import { uploadsMax } from "../../lib/client/upload_limit.ts";
 import { testAsOwner } from "../cli/owner.ts";
 import { testWithNet } from "../permission.ts";
+import { replaceMethod } from "../server/double.ts";
 import { Ring } from "../server/ring.ts";
 import { Wire } from "../sync/wire.ts";
 
@@ -84,3 +85,25 @@ testRemote(
     assert(count.begun < items.length - 1);
   },
 );
+
+testWithNet("Remote: a waiting command learns the server that replaces its own", async () => {
+  await using ring = await Ring.start({ size: 2 });
+  const learned = Promise.withResolvers<unknown>();
+  using stack = new DisposableStack();
+  const remote = new Remote({
+    ...{ addresses: [ring.server(0).address], isJoined: true },
+    readOptions: () => Promise.resolve({ timeoutMs: 20_000 }),
+  });
+  {
+    // The first interval ends at once.
+    using _timer = replaceMethod(
+      globalThis,
+      "setInterval",
+      () => (ask: () => unknown) => setTimeout(() => learned.resolve(ask())),
+    );
+    stack.use(remote.followServers());
+  }
+  await learned.promise;
+  await ring.server(0).stop();
+  assertEquals((await remote.status()).address, ring.server(1).address);
+});
