@@ -269,6 +269,13 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: `if (line.source) permission = { acl, aclFrom: factOf(line, "aclFrom") ??`,
   },
   {
+    name: "the purge of a folder leaves the versions of its deleted files",
+    rule: "purge",
+    file: "lib/sync/purge.ts",
+    find: "[{ versions: true }, { tombstones: true }]",
+    replace: "[{}]",
+  },
+  {
     name: "a purge leaves the older versions",
     rule: "purge",
     file: "lib/storage/version_rules.ts",
