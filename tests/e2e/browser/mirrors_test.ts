@@ -1,11 +1,12 @@
-/** The page lists the mirrors. */
+/** The page lists the mirrors and the backups. */
 import { assertMatch } from "@std/assert";
 import { MirroredFolder } from "../mirror/mirrored_folder.ts";
 import { needsBrowser } from "./browser.ts";
 import { withRealScene } from "./real_scene.ts";
 
 Deno.test({
-  name: "the page shows that a mirror at another server is up to date, and that it was killed",
+  name:
+    "the page shows that a mirror at another server is up to date, that it was killed, and a failed backup",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ machine, servers: [first, server], origins: [origin], watched }) => {
@@ -21,5 +22,10 @@ Deno.test({
       await mirror.stop("SIGKILL");
       await watched.waitForCount("#mirrors .mirror-away", 1);
       assertMatch(await watched.page.innerText("#mirrors"), /docs ↔ \/\s+last seen/);
+      // The folder has other files.
+      await machine.run(["backup", "docs", ...first.clientFlags]);
+      await watched.page.reload();
+      await watched.page.getByText(/^The backup on \S+ has failed$/).first().waitFor();
+      await watched.page.getByText(/never complete; failed/).waitFor();
     }),
 });
