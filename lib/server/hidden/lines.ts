@@ -53,6 +53,8 @@ export interface LinesOptions {
   readonly dialler: Pick<Dialler, "dial">;
   /** Serves a connection as if the other side had opened it. */
   readonly accept: (conn: Deno.TcpConn) => void;
+  /** Called when the line to the server at this address has ended. */
+  readonly onBreak: (address: Address) => void;
   /** Called when the server cannot go on. */
   readonly onFatal: (error: ServerError) => void;
 }
@@ -150,6 +152,7 @@ export class Lines {
       line.page = pageAddress(status);
       if (status.lines) await this.#serve(connection, { address, line });
     } finally {
+      if (line.isOpen) this.#options.onBreak(address);
       line.isOpen = false;
       signal.removeEventListener("abort", close);
       close();

@@ -1,5 +1,6 @@
 /** A pipe: copies the bytes of a relayed connection in both directions, with one buffer for each. */
 import { writeAll } from "../../protocol/wire/line_messages.ts";
+import type { Address } from "../../ring/address.ts";
 import type { Ticketed } from "./switchboard.ts";
 
 /** The size of each buffer, in bytes. */
@@ -10,6 +11,14 @@ export class Pipe {
   readonly #streams = new Set<Deno.TcpConn>();
   #movedAt = performance.now();
   #isClosed = false;
+
+  /** `target` is the server that the connection leads to. */
+  constructor(readonly target: Address) {}
+
+  /** Whether both streams are open. */
+  get isRunning(): boolean {
+    return this.#streams.size === 2;
+  }
 
   /** For how long no bytes have passed, in milliseconds. */
   get idleMs(): number {

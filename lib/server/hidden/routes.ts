@@ -7,8 +7,11 @@
  * | this server has a line to it  | directly                                           |
  * | is hidden, and this one is not| a call as soon as it has a line; relays            |
  * | otherwise                     | directly, as it may be in the same network; relays |
+ *
+ * A connection is closed with the line that it depends on. A router that has forgotten the line has forgotten the
+ * connection, too, and nothing else would show this on one that carries only messages without answers.
  */
-import { ConnectionError } from "../../protocol/wire/connection.ts";
+import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
 import { reachableAddresses } from "../../protocol/wire/entrances.ts";
 import type { Attempt } from "../../protocol/wire/first_success.ts";
 import { HandshakeError } from "../../protocol/wire/handshake.ts";
@@ -25,19 +28,27 @@ import type { ListedMember } from "../../ring/request.ts";
 import { Lines, type LinesOptions } from "./lines.ts";
 import { Switchboard } from "./switchboard.ts";
 
+/** Dependencies and settings of {@linkcode Routes}. */
+export type RoutesOptions = Omit<LinesOptions, "onBreak">;
+
 /** The ways between one server and the others. */
 export class Routes {
   readonly switchboard: Switchboard;
   /** Present if this server is hidden. */
   readonly lines: Lines | undefined;
-  readonly #options: LinesOptions;
+  readonly #options: RoutesOptions;
   /** The relays of the last connections, by the address of the other server. */
   readonly #relays = new Map<Address, Address>();
+  /** The connections that this server has opened, each with the server that it goes to first. */
+  readonly #opened = new Map<FrameConnection, Address>();
 
-  constructor(options: LinesOptions) {
+  constructor(options: RoutesOptions) {
     this.#options = options;
-    this.switchboard = new Switchboard(options);
-    this.lines = isHidden(options.address) ? new Lines(options) : undefined;
+    const onBreak = (address: Address) => {
+      for (const [connection, next] of this.#opened) if (next === address) connection.close();
+    };
+    this.switchboard = new Switchboard({ ...options, onBreak });
+    this.lines = isHidden(options.address) ? new Lines({ ...options, onBreak }) : undefined;
   }
 
   /** Whether this server or the one at `address` is hidden. */
@@ -57,6 +68,7 @@ export class Routes {
       const greeted = await connectByAny(this.#waysTo(address, options));
       if (greeted.relay === undefined) this.#relays.delete(address);
       else this.#relays.set(address, greeted.relay);
+      this.#opened.set(greeted.connection, greeted.relay ?? address);
       return greeted;
     } catch (error) {
       if (!(error instanceof AggregateError)) throw error;
@@ -75,9 +87,12 @@ export class Routes {
     return relay === undefined ? member : { ...member, relay };
   }
 
-  /** Follows the list of members. Call this whenever it changes. */
+  /** Follows the list of members, and forgets closed connections. Call this when the list changes, and regularly. */
   refresh(): void {
     this.lines?.refresh();
+    for (const connection of this.#opened.keys()) {
+      if (connection.closed) this.#opened.delete(connection);
+    }
     for (const address of this.#relays.keys()) {
       const isListed = this.#options.members().some((member) => member.address === address);
       if (!isListed) this.#relays.delete(address);

@@ -46,6 +46,8 @@ export interface SwitchboardOptions {
   /** The address of this server. */
   readonly address: Address;
   readonly members: () => readonly Member[];
+  /** Called when the line of a hidden server has ended, or was replaced. */
+  readonly onBreak: (address: Address) => void;
 }
 
 /** A connection that a hidden server keeps open to this one. */
@@ -146,6 +148,7 @@ export class Switchboard {
     const { address, connection } = line;
     const refusal = this.#refuseLine(line);
     if (refusal !== undefined) return sendLineMessage(connection, refusal);
+    if (this.hasLine(address)) this.#handleBreak(address);
     this.#lines.add(line);
     try {
       for (const [ticket, { callee }] of this.#expected) {
@@ -161,8 +164,14 @@ export class Switchboard {
         }
       }
     } finally {
+      if (this.#lineOf(address) === line) this.#handleBreak(address);
       this.#lines.delete(line);
     }
+  }
+
+  #handleBreak(address: Address): void {
+    for (const pipe of this.#pipes) if (pipe.target === address && pipe.isRunning) pipe.close();
+    this.#options.onBreak(address);
   }
 
   #refuseLine({ address, boot }: Line): LineAnswer | undefined {
@@ -183,7 +192,7 @@ export class Switchboard {
     }
     if (!this.#makeRoom()) return refused(503, "This server relays too many connections");
     const [ticket, signal] = [makeTicket(), this.#limit()];
-    const pipe = new Pipe();
+    const pipe = new Pipe(address);
     this.#pipes.add(pipe);
     const far = isHidden(address)
       ? this.call(address, signal)

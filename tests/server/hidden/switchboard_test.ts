@@ -80,7 +80,12 @@ class Board implements AsyncDisposable {
   readonly #member: Member = {
     ...{ id: "a".repeat(32), incarnation: 1, status: "alive", address: hidden, position: "80" },
   };
-  readonly switchboard = new Switchboard({ address: `${ip}:2`, members: () => [this.#member] });
+  /** The servers whose lines have ended, or were replaced. */
+  readonly broken: string[] = [];
+  readonly switchboard = new Switchboard({
+    ...{ address: `${ip}:2`, members: () => [this.#member] },
+    onBreak: (address) => this.broken.push(address),
+  });
   readonly #ends: (() => Promise<void>)[] = [];
 
   /** Sends a request over a new connection, and returns the side that gets the answers. */
@@ -131,12 +136,15 @@ Deno.test("lines and relayed connections are limited, and a copy of a server get
   assertEquals(await board.answerTo(relay), 503);
 });
 
-Deno.test("a call waits for the next line of its server", async () => {
+Deno.test("a call waits for the next line of its server, which ends the connections of the last one", async () => {
   await using board = new Board();
   const end = new AbortController();
   const call = board.switchboard.call(hidden, end.signal);
   assertEquals(await board.answerTo(line), "CALL");
   assert(board.switchboard.hasLine(hidden) && board.switchboard.hasLineFrom(ip));
+  assertEquals(board.broken, []);
+  assertEquals(await board.answerTo(line), "CALL");
+  assertEquals(board.broken, [hidden]);
   end.abort();
   await assertRejects(() => call, ConnectionError);
 });
