@@ -21,7 +21,8 @@ export async function readBack(
   const names = history.lastWritten(namesMax);
   await Promise.all(servers.map(async (server) => {
     let client: RingClient | undefined;
-    const connect = async () => client ??= await RingClient.connect(server.address, timeouts);
+    const options = { ...timeouts, ...server.access };
+    const connect = async () => client ??= await RingClient.connect(server.address, options);
     for (const name of names) {
       const { outcome } = await perform({ type: "GET", name }, { server, connect, history });
       // The server is down, or needs other servers that are down.

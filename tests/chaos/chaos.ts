@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { readBack } from "./audit.ts";
 import type { Limits } from "../control_group.ts";
 import { Cluster } from "./cluster.ts";
+import { copiesMsMax, timeUntilAllCopies } from "./copies.ts";
 import { runDeployWorkload } from "./deploy_workload.ts";
 import { beginFault, type Begun, type FaultScene } from "./faults.ts";
 import { checkFiles, checkProcesses, checkSettled, checkUsage } from "./final_checks.ts";
@@ -17,7 +18,15 @@ import { Observer } from "./observer.ts";
 import { pause } from "./pause.ts";
 import { duration, operationLines, Recoveries, usageLine } from "./report.ts";
 import { runS3Workload } from "./s3_workload.ts";
-import { divides, type FaultKind, faultKinds, planFaults, type PlannedFault } from "./schedule.ts";
+import {
+  divides,
+  dividesHomes,
+  type FaultKind,
+  faultKinds,
+  planFaults,
+  type PlannedFault,
+  routerKinds,
+} from "./schedule.ts";
 import type { ServerProcess } from "./server_process.ts";
 import { runWorkload } from "./workload.ts";
 
@@ -25,6 +34,9 @@ import { runWorkload } from "./workload.ts";
 const wholeMsMax = 30_000;
 
 const serversDefault = 5;
+
+/** A rented machine, and two homes. */
+const homeServersDefault = 3;
 
 /** The maximum number of violations that are printed. */
 const violationsMax = 100;
@@ -35,12 +47,14 @@ export interface ChaosOptions {
   readonly lastsMs: number;
   /** The kinds of faults. Kinds that this machine does not support are ignored. */
   readonly kinds?: readonly FaultKind[];
-  /** How many servers there are; 5 if absent. */
+  /** How many servers there are; 5 if absent, or 3 with homes. */
   readonly serversCount?: number;
   /** The memory and CPU time of each server, as on a small machine; everything if absent. */
   readonly limits?: Limits | undefined;
   /** Whether to use only loopback addresses, without mounts and changed clocks, which need root. */
   readonly isLoopback?: boolean;
+  /** Whether all servers but the first are behind routers (`homes.ts`). */
+  readonly hasHomes?: boolean;
   /** Arguments for every server, for example `-v`. */
   readonly serverArgs?: readonly string[];
   /** Prints a line of the log. */
@@ -92,13 +106,14 @@ class ChaosRun implements AsyncDisposable {
 
   constructor(options: ChaosOptions, directory: string) {
     this.#options = options;
-    this.#serversCount = options.serversCount ?? serversDefault;
+    this.#serversCount = options.serversCount ??
+      (options.hasHomes ? homeServersDefault : serversDefault);
     this.#directory = directory;
     this.history = new History(this.#serversCount, (text) => this.#violate(text));
   }
 
   async play(): Promise<void> {
-    const { isLoopback = false, serverArgs = [], limits, signal } = this.#options;
+    const { isLoopback = false, hasHomes = false, serverArgs = [], limits, signal } = this.#options;
     const serversCount = this.#serversCount;
     const onViolation = (text: string) => this.#violate(text);
     const directory = this.#directory;
@@ -109,6 +124,7 @@ class ChaosRun implements AsyncDisposable {
         limits,
         directory,
         isLoopback,
+        hasHomes,
         serverArgs,
         onViolation,
       }),
@@ -158,6 +174,7 @@ class ChaosRun implements AsyncDisposable {
         formed === undefined ? "the ring has not formed" : `formed: ${observer.describe()}`,
       );
       if (formed === undefined) this.#violate("The ring has not formed");
+      else if (cluster.homes !== undefined) await this.#checkCopies({ cluster, observer, history });
       const until = performance.now() + this.#options.lastsMs;
       const kinds = (this.#options.kinds ?? faultKinds).filter((kind) => cluster.canSuffer(kind));
       for (const fault of planFaults(seed, { kinds, servers: this.#serversCount })) {
@@ -208,7 +225,9 @@ class ChaosRun implements AsyncDisposable {
   async #inject(fault: PlannedFault, scene: FaultScene): Promise<void> {
     const { kind, number, lastsMs } = fault;
     const { observer, history } = scene;
-    history.noteFault({ divides: divides(kind) }, performance.now());
+    const wasWhole = observer.isWhole(0);
+    const isDividing = scene.cluster.homes === undefined ? divides(kind) : dividesHomes(fault);
+    history.noteFault({ divides: isDividing }, performance.now());
     const begun = await beginFault(fault, scene);
     history.noteGroups(begun?.groups?.map(numbersOf), performance.now());
     this.#lastKind = begun === undefined ? undefined : kind;
@@ -221,6 +240,13 @@ class ChaosRun implements AsyncDisposable {
     this.#print(`      at its end: ${observer.describe()}`);
     history.noteGroups(undefined, performance.now());
     await begun.end();
+    if (wasWhole && routerKinds.some((each) => each === kind)) await this.#checkCopies(scene);
+  }
+
+  async #checkCopies(scene: FaultScene): Promise<void> {
+    const ms = await timeUntilAllCopies(scene);
+    this.#print(`      a write at each server has all copies after ${duration(ms)}`);
+    if (ms > copiesMsMax) this.#violate(`Writes have lacked copies for ${duration(ms)}`);
   }
 
   /** Measures, during a fault, how long the unaffected servers take to agree on a circle. */

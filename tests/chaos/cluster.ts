@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { ControlGroup, type Limits } from "../control_group.ts";
 import { DataDisk } from "./data_disk.ts";
+import { Homes } from "./homes.ts";
 import { type Network, openNetwork } from "./network.ts";
 import type { FaultKind } from "./schedule.ts";
 import { ServerProcess } from "./server_process.ts";
@@ -16,6 +17,8 @@ export interface ClusterOptions {
   readonly directory: string;
   /** Whether to work without network namespaces, mounts and changed clocks, which need root. */
   readonly isLoopback: boolean;
+  /** Whether all servers but the first are behind routers. */
+  readonly hasHomes?: boolean;
   /** Arguments for every server. */
   readonly serverArgs: readonly string[];
   /** Called with a message when a server breaks a guarantee. */
@@ -47,9 +50,8 @@ export class Cluster implements AsyncDisposable {
   static async open(options: ClusterOptions): Promise<Cluster> {
     const { serversCount, limits, directory, isLoopback, serverArgs, onViolation } = options;
     await using resources = new AsyncDisposableStack();
-    const network = resources.use(
-      await openNetwork(serversCount, { isLoopback, isReachable: true }),
-    );
+    const outer = resources.use(await openNetwork(serversCount, { isLoopback, isReachable: true }));
+    const network = options.hasHomes ? resources.use(await Homes.open(outer, serversCount)) : outer;
     const hasClocks = !isLoopback && await canSetClocks(directory);
     const [servers, clocks]: [ServerProcess[], WallClock[]] = [[], []];
     for (let index = 0; index < serversCount; index++) {
@@ -68,12 +70,18 @@ export class Cluster implements AsyncDisposable {
         prefix: [...group?.within([]) ?? [], ...network.prefix(index)],
         environment: clock?.environment ?? {},
         args: serverArgs,
+        ...(options.hasHomes && { rented: () => servers[0] }),
         onViolation,
       });
       resources.defer(() => server.kill());
       servers.push(server);
     }
     return new Cluster({ servers, network, clocks, resources: resources.move() });
+  }
+
+  /** The routers, if the ring has homes. */
+  get homes(): Homes | undefined {
+    return this.network instanceof Homes ? this.network : undefined;
   }
 
   /** Whether a kind of fault can happen on this machine. */

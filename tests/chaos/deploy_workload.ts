@@ -62,12 +62,13 @@ async function uploadPack(
 
 /** Calls `use` with a function that connects to a server, and closes that connection afterwards. */
 async function withClient<Result>(
-  { address }: ServerProcess,
+  { address, access }: ServerProcess,
   use: (connect: () => Promise<RingClient>) => Promise<Result>,
 ): Promise<Result> {
   let client: RingClient | undefined;
+  const options = { ...timeouts, ...access };
   try {
-    return await use(async () => client ??= await RingClient.connect(address, timeouts));
+    return await use(async () => client ??= await RingClient.connect(address, options));
   } finally {
     client?.close();
   }

@@ -40,12 +40,23 @@ export async function beginFault(
   fault: PlannedFault,
   scene: FaultScene,
 ): Promise<Begun | undefined> {
+  const begun = await strike(fault, scene);
+  if (begun?.groups === undefined || scene.cluster.homes === undefined) return begun;
+  // Homes reach each other only through the rented machine.
+  const groups = begun.groups.flatMap((group) =>
+    group.some(({ index }) => index === 0) ? [group] : group.map((server) => [server])
+  );
+  return { ...begun, groups };
+}
+
+async function strike(fault: PlannedFault, scene: FaultScene): Promise<Begun | undefined> {
   const { cluster, observer } = scene;
   const servers = fault.order.flatMap((index) => cluster.servers[index] ?? []);
   const [first, second] = servers;
   if (first === undefined || second === undefined) return undefined;
   const successor = observer.successor(first) ?? second;
   const neighbours = [first, successor];
+  const home = first.index === 0 ? second : first;
   switch (fault.kind) {
     case "kill one":
       return await kill(fault, { scene, victims: [first] });
@@ -64,7 +75,8 @@ export async function beginFault(
     case "rolling restart":
       return await restartAll(servers);
     case "wiped disk":
-      return await wipe(fault, { scene, victim: first });
+      // A new rented machine cannot join homes: they have to join it.
+      return await wipe(fault, { scene, victim: cluster.homes === undefined ? first : home });
     case "cut in halves":
       return await cut(scene, [servers.slice(0, 2), servers.slice(2)]);
     case "cut off one":
@@ -79,7 +91,19 @@ export async function beginFault(
       return await fillDisk(first);
     case "clock step":
       return await stepClock(fault, { scene, victim: first });
+    case "new address":
+    case "router restart":
+      return await restartRouter(scene, { victim: home, isNew: fault.kind === "new address" });
   }
+}
+
+async function restartRouter(
+  { cluster: { homes } }: FaultScene,
+  { victim, isNew }: { victim: ServerProcess; isNew: boolean },
+): Promise<Begun | undefined> {
+  if (homes === undefined) return undefined;
+  await homes.disconnect(victim.index);
+  return { text: victim.name, end: () => homes.connect(victim.index, { isNew }) };
 }
 
 async function kill(

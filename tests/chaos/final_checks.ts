@@ -31,7 +31,7 @@ export interface FilesScene extends Pick<FinalScene, "history" | "onViolation"> 
 }
 
 /** A server whose files are read. */
-type Asked = Pick<ServerProcess, "name" | "address">;
+type Asked = Pick<ServerProcess, "name" | "address"> & Partial<Pick<ServerProcess, "access">>;
 
 /**
  * Waits until all servers have the same list of members and the same files. If that takes too long, reports the
@@ -86,7 +86,7 @@ async function readAll(
 ): Promise<ReadonlyMap<string, FileRecord>> {
   const records = new Map<string, FileRecord>();
   try {
-    const client = await RingClient.connect(server.address, { timeoutMs });
+    const client = await RingClient.connect(server.address, { timeoutMs, ...server.access });
     try {
       for await (const record of client.list()) records.set(record.name, record);
       for (const record of records.values()) {

@@ -1,13 +1,15 @@
 /**
  * `deno task chaos [--minutes M] [--seed S] [--servers N] [--memory MIB] [--cpu PERCENT] [--only KIND] [--without KIND]
- * [--loopback] [-v]`: runs real servers with faults for M minutes.
+ * [--loopback | --homes] [-v]`: runs real servers with faults for M minutes.
  *
  * `--memory` and `--cpu` limit what each server can use, in MiB and in percent of one core: this needs root. `--only` and
- * `--without` may be repeated.
+ * `--without` may be repeated. With `--homes`, all servers but the first are behind routers (`homes.ts`).
  */
 import { parseArgs } from "@std/cli";
 import { runChaos } from "./chaos.ts";
-import { type FaultKind, faultKinds } from "./schedule.ts";
+import { type FaultKind, faultKinds, routerKinds } from "./schedule.ts";
+
+const allKinds = [...faultKinds, ...routerKinds];
 
 const minutesDefault = "2";
 const minutesMax = 24 * 60;
@@ -29,13 +31,16 @@ export async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["minutes", "seed", "servers", "memory", "cpu", "only", "without"],
     collect: ["only", "without"],
-    boolean: ["loopback", "verbose"],
+    boolean: ["loopback", "homes", "verbose"],
     alias: { verbose: "v" },
     default: { minutes: minutesDefault, seed: "1" },
     unknown: refuseFlag,
   });
   const [only, without] = [readKinds("only", flags.only), readKinds("without", flags.without)];
-  const kinds = (only.length > 0 ? only : faultKinds).filter((kind) => !without.includes(kind));
+  const hasHomes = flags.homes === true;
+  const all = hasHomes ? allKinds : faultKinds;
+  const kinds = (only.length > 0 ? only : all).filter((kind) => all.some((each) => each === kind))
+    .filter((kind) => !without.includes(kind));
   if (kinds.length === 0) return refuse("No kind of fault is left");
   const stop = new AbortController();
   const abort = () => stop.abort();
@@ -52,6 +57,7 @@ export async function main(args: readonly string[]): Promise<number> {
     kinds,
     ...(serversCount !== undefined && { serversCount }),
     ...((memoryMiB ?? cpuPercent) !== undefined && { limits: { memoryMiB, cpuPercent } }),
+    hasHomes,
     isLoopback: flags.loopback === true,
     serverArgs: flags.verbose === true ? ["--verbose"] : [],
     print: (line) => console.log(line),
@@ -89,15 +95,15 @@ function readWhole(
 function readKinds(flag: string, value: unknown): readonly FaultKind[] {
   const texts: readonly unknown[] = Array.isArray(value) ? value : [];
   return texts.map((text) =>
-    faultKinds.find((kind) => kind === text) ??
-      refuse(`--${flag} must be one of: ${faultKinds.join(", ")}; not "${text}"`)
+    allKinds.find((kind) => kind === text) ??
+      refuse(`--${flag} must be one of: ${allKinds.join(", ")}; not "${text}"`)
   );
 }
 
 function refuseFlag(flag: string): never {
   return refuse(
     `Unknown flag ${flag}; there are --minutes, --seed, --servers, --memory, --cpu, --only, --without, ` +
-      "--loopback and --verbose",
+      "--loopback, --homes and --verbose",
   );
 }
 

@@ -75,11 +75,9 @@ export class Observer {
   /** The successor of `server`, according to its own status. */
   successor(server: ServerProcess): ServerProcess | undefined {
     const circle = this.status(server)?.members.filter(isLive) ?? [];
-    const at = circle.findIndex(({ address }) => address === server.address);
+    const at = circle.findIndex(({ address }) => address === server.listedAddress);
     const next = circle[(at + 1) % Math.max(circle.length, 1)];
-    return this.#servers.find(({ address }) =>
-      address === next?.address && address !== server.address
-    );
+    return this.#servers.find((other) => other.listedAddress === next?.address && other !== server);
   }
 
   /**
@@ -88,7 +86,7 @@ export class Observer {
    */
   agree(groups: readonly (readonly ServerProcess[])[], since: number): boolean {
     return groups.every((group) =>
-      areOneCircle(this.#statuses(group, since), group.map(({ address }) => address))
+      areOneCircle(this.#statuses(group, since), group.map(({ listedAddress }) => listedAddress))
     );
   }
 
@@ -145,7 +143,10 @@ export class Observer {
   }
 
   #describeMember({ address, status }: Member): string {
-    const number = this.#servers.findIndex((server) => address.startsWith(`${server.ip}:`)) + 1;
+    const number =
+      this.#servers.findIndex((server) =>
+        address.startsWith(`${server.ip}:`) || address === server.listedAddress
+      ) + 1;
     return `${number || "?"}${status === "alive" ? "" : status.charAt(0)}`;
   }
 
@@ -156,7 +157,10 @@ export class Observer {
       try {
         if (client === undefined || client.closed || client.address !== server.address) {
           client?.close();
-          client = await RingClient.connect(server.address, this.#connectOptions);
+          client = await RingClient.connect(server.address, {
+            ...this.#connectOptions,
+            ...server.access,
+          });
         }
         this.#views.set(server.index, { status: await client.status(), askedAt });
       } catch (error) {

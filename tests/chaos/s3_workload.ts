@@ -5,6 +5,8 @@
  * received the earlier parts is killed. Answers have no stamps, so each object is put only once.
  */
 import { createHash } from "node:crypto";
+import { signatureDate, signContent } from "../../lib/protocol/s3/aws_signature.ts";
+import type { Secret } from "../../lib/protocol/wire/secret.ts";
 import { Random } from "../../lib/simulator/random.ts";
 import type { Operation, Outcome } from "./history.ts";
 import { pause } from "./pause.ts";
@@ -116,7 +118,8 @@ class S3Client {
     const server = this.#server;
     const start = performance.now();
     const { status, bytes, text } = await this.#send({ method: "GET", target: `/${key}` }, server);
-    const outcome = outcomeOfGet(status);
+    // A server whose clock was set rejects the date of a signature.
+    const outcome = text.includes("RequestTimeTooSkewed") ? "refused" : outcomeOfGet(status);
     this.#note({
       ...{ type: "GET", name: nameOf(key), server: server.index, start, outcome },
       ...(outcome === "done" && { sha256: hashOf(bytes) }),
@@ -214,14 +217,15 @@ class S3Client {
     return undefined;
   }
 
-  /** Sends a request. A ring without a secret accepts any signature. */
+  /** Sends a request. */
   async #send({ method, target, body }: Ask, server: ServerProcess): Promise<Answer> {
     const none = { status: 0, bytes: new Uint8Array(0), text: "", etag: null };
     if (server.web === undefined) return none;
     try {
-      const response = await fetch(`${server.web}${bucket}${target}`, {
+      const url = new URL(`${server.web}${bucket}${target}`);
+      const response = await fetch(url, {
         ...{ method, body: body ?? null },
-        headers: { "Authorization": "AWS4-HMAC-SHA256 any" },
+        headers: signatureOf({ method, url }, server.access.secret),
         signal: AbortSignal.timeout(answerMsMax),
       });
       const bytes = await response.bytes();
@@ -274,4 +278,22 @@ function outcomeOfGet(status: number): Outcome {
 
 function hashOf(bytes: Uint8Array): string {
   return createHash("sha256").update(bytes).digest("hex");
+}
+
+/** The header fields that sign a request. A ring without a secret accepts any signature. */
+function signatureOf(
+  { method, url }: { method: string; url: URL },
+  secret: Secret | undefined,
+): Record<string, string> {
+  if (secret === undefined) return { "authorization": "AWS4-HMAC-SHA256 any" };
+  const [date, payload] = [signatureDate(Date.now()), "UNSIGNED-PAYLOAD"];
+  const headers = { "host": url.host, "x-amz-content-sha256": payload, "x-amz-date": date };
+  const scope = [date.slice(0, 8), "us-east-1", "s3", "aws4_request"];
+  const signature = signContent(secret.reveal(), {
+    ...{ method, path: url.pathname, parameters: [...url.searchParams] },
+    ...{ fields: Object.entries(headers), payload, date, scope },
+  });
+  const authorization = `AWS4-HMAC-SHA256 Credential=ring/${scope.join("/")}, ` +
+    `SignedHeaders=${Object.keys(headers).join(";")}, Signature=${signature}`;
+  return { ...headers, authorization };
 }

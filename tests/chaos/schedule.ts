@@ -26,8 +26,11 @@ export const faultKinds = [
   "clock step",
 ] as const;
 
-/** One of {@linkcode faultKinds}. */
-export type FaultKind = typeof faultKinds[number];
+/** The further kinds in a ring with homes. */
+export const routerKinds = ["new address", "router restart"] as const;
+
+/** One of {@linkcode faultKinds} or {@linkcode routerKinds}. */
+export type FaultKind = typeof faultKinds[number] | typeof routerKinds[number];
 
 /** A fault that is going to happen. */
 export interface PlannedFault {
@@ -80,6 +83,8 @@ const durations: Readonly<Record<FaultKind, Duration>> = {
   "packet loss": lossy,
   "full disk": lossy,
   "clock step": lossy,
+  "new address": atOnce,
+  "router restart": cut,
 };
 
 const gap: Duration = { least: 300, most: 3_000 };
@@ -114,10 +119,18 @@ export function divides(kind: FaultKind): boolean {
     case "cut to successor":
     case "cut from successor":
     case "packet loss":
+    case "new address":
+    case "router restart":
       return true;
     default:
       return false;
   }
+}
+
+/** The same in a ring with homes, which lose each other while the rented machine, server 0, is away. */
+export function dividesHomes({ kind, order: [first] }: PlannedFault): boolean {
+  const strikesOne = ["kill one", "pause one", "terminate one", "wiped disk"].includes(kind);
+  return strikesOne ? first === 0 : kind !== "full disk" && kind !== "clock step";
 }
 
 /**

@@ -4,9 +4,13 @@
  * The output of all its processes goes into one log file. A process that ends although nobody has stopped it is a bug
  * of ring, and is reported.
  */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { makeInvitation } from "../../lib/cli/invitation.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { ringCommand, sendSignal } from "../e2e/ring_process.ts";
 import type { DataDisk } from "./data_disk.ts";
+import { rentedIp } from "./homes.ts";
 import { pause } from "./pause.ts";
 
 /**
@@ -38,6 +42,8 @@ export interface ServerPlace {
   readonly environment: Readonly<Record<string, string>>;
   /** Arguments for every start. */
   readonly args: readonly string[];
+  /** In a ring with homes: finds the first server. That ring is started as its users do, and has a secret. */
+  readonly rented?: () => ServerProcess | undefined;
   /** Called with a message when this server breaks a guarantee. */
   readonly onViolation: (text: string) => void;
 }
@@ -65,6 +71,9 @@ export class ServerProcess {
   #port = portFirst;
   #isStopped = false;
   #output = "";
+  /** The secret and the invitation that this server has printed, if it has started a ring with homes. */
+  #founded: { readonly secret: Secret; readonly invitation: string } | undefined;
+  #starts = 0;
 
   constructor(place: ServerPlace) {
     this.#place = place;
@@ -89,9 +98,21 @@ export class ServerProcess {
     return `${this.ip}:${this.#port}`;
   }
 
+  /** The address of the server in the list of members. */
+  get listedAddress(): string {
+    return this.#place.rented ? /^ring (\S+)/m.exec(this.#output)?.[1] ?? "" : this.address;
+  }
+
+  /** The options that a client needs to be admitted. */
+  get access(): { readonly secret?: Secret } {
+    const rented = this.#place.rented?.();
+    const founded = rented && rented.#founded;
+    return founded === undefined ? {} : { secret: founded.secret };
+  }
+
   /** The URL for HTTP and S3; `undefined` before a process has printed it. */
   get web(): string | undefined {
-    return /^web (\S+)$/m.exec(this.#output)?.[1];
+    return /^web (\S+)$/m.exec(this.#output)?.[1]?.replace(/\/\/[^:]+/, `//${this.ip}`);
   }
 
   get disk(): DataDisk {
@@ -121,13 +142,24 @@ export class ServerProcess {
   /** Starts a process, and waits until it listens or has ended. */
   async start({ previous, hasNewPort = false }: StartOptions = {}): Promise<void> {
     if (this.#running !== undefined) return;
-    if (hasNewPort) this.#port = portFirst + (this.#port - portFirst + 1) % 100;
+    const rented = this.#place.rented?.();
+    if (hasNewPort && rented === undefined) {
+      this.#port = portFirst + (this.#port - portFirst + 1) % 100;
+    }
     const [command = "", ...args] = [
       ...this.#place.prefix,
       ...ringCommand(),
-      ...["server", "--ip", this.#place.ip, "--port", `${this.#port}`, "--insecure"],
-      ...["--data", this.disk.data],
-      ...previousFlags(previous?.address),
+      ...["server", "--data", this.disk.data],
+      ...rented === undefined
+        ? [
+          "--ip",
+          this.ip,
+          "--port",
+          `${this.#port}`,
+          "--insecure",
+          ...previousFlags(previous?.address),
+        ]
+        : this.#flagsWithHomes(rented),
       ...this.#place.args,
     ];
     const child = new Deno.Command(command, {
@@ -145,10 +177,17 @@ export class ServerProcess {
       isDoomed: false,
     };
     this.#running = running;
-    const listens = () => this.#running !== running || this.#output.includes("listening ");
+    const isFounder = rented === this && this.#founded === undefined;
+    const awaited = isFounder ? "--join " : "listening ";
+    const listens = () => this.#running !== running || this.#output.includes(awaited);
     const end = performance.now() + listenMsMax;
     while (!listens() && performance.now() < end) await pause(20);
     running.listensSince = performance.now();
+    this.#starts++;
+    if (isFounder) {
+      const secret = new Secret(Deno.readTextFileSync(join(this.disk.data, "secret")).trim());
+      this.#founded = { secret, invitation: /--join (\S+)/.exec(this.#output)?.[1] ?? "" };
+    }
     if (listens()) return;
     this.#place.onViolation(`${this.name} has not listened in ${listenMsMax / 1000} s`);
   }
@@ -188,6 +227,16 @@ export class ServerProcess {
   async findTraces(): Promise<readonly string[]> {
     const text = await Deno.readTextFile(this.logFile).catch(ignoreNotFound);
     return traces.flatMap((pattern) => pattern.exec(text)?.[0] ?? []);
+  }
+
+  /** The flags of a server in a ring with homes. It needs none once it has data. */
+  #flagsWithHomes(rented: ServerProcess): readonly string[] {
+    const founded = rented.#founded;
+    if (founded === undefined) return ["--ip", rentedIp];
+    if (this.#starts === 0) return ["--join", founded.invitation];
+    if (existsSync(join(this.disk.data, "secret"))) return [];
+    // The printed invitation may have ended.
+    return ["--join", makeInvitation(founded.secret, { address: `${rentedIp}:${portFirst}` })];
   }
 
   async #end(signal: Deno.Signal): Promise<Deno.CommandStatus | undefined> {

@@ -150,10 +150,10 @@ class WorkloadClient {
     if (type === "PUT" && isSingle && outcome === "done") this.#names.add(name);
   }
 
-  async #connect({ address }: ServerProcess): Promise<RingClient> {
+  async #connect({ address, access }: ServerProcess): Promise<RingClient> {
     const open = this.#connections.get(address);
     if (open !== undefined && !open.closed) return open;
-    const client = await RingClient.connect(address, timeouts);
+    const client = await RingClient.connect(address, { ...timeouts, ...access });
     this.#connections.set(address, client);
     return client;
   }
