@@ -12,8 +12,8 @@
  * The last row is for S3, syncs, mirrors and older releases, where a folder is only the beginning of names.
  */
 import { markerNameOf } from "../protocol/own_files/marker.ts";
-import { factOf, withFacts } from "../protocol/records/facts.ts";
-import { foldersOf } from "../protocol/records/name.ts";
+import { factOf } from "../protocol/records/facts.ts";
+import { depthOf } from "../protocol/records/removal.ts";
 import { type FileRecord, purgedFolder } from "../ring/file_record.ts";
 import { type Stamp, stampLast, stampMillis } from "../ring/stamp.ts";
 import type { Store } from "../storage/store.ts";
@@ -35,11 +35,6 @@ export interface KnownPlace {
 interface Life {
   readonly from: Stamp;
   readonly until: Stamp;
-}
-
-/** The facts of a deletion that is part of the removal of `place`: one file, or a folder with a slash at its end. */
-export function removalFacts(place: string): string {
-  return withFacts(undefined, { removes: place.endsWith("/") ? depthOf(place) : 0 });
 }
 
 /** Whether a deletion in a place ends it always, never, or if no file is left. */
@@ -116,10 +111,6 @@ function* recordsAt(store: Store, place: string): Generator<readonly FileRecord[
 }
 
 /** 1 for a folder at the top of the ring. */
-function depthOf(folder: string): number {
-  return foldersOf(folder).length;
-}
-
 function compare(a: Stamp, b: Stamp): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -1,7 +1,7 @@
 /** `ring delete`: deletes files, or all files in a folder of the ring. */
 import { RingError } from "../../client/ring_error.ts";
-import { removalFacts } from "../../files/place_end.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../../sync/local_error.ts";

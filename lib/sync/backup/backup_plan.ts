@@ -1,7 +1,7 @@
 /** Finds what the next backup would change, from the list of the last one. Writes nothing. */
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Remote } from "../../client/remote.ts";
+import { exists } from "../folder/write_file.ts";
 import { type BackedFile, readBackupList } from "./backup_list.ts";
 import { backedFile, listRing } from "./backup_records.ts";
 import { expiredBackups, listBackups } from "./kept_backups.ts";
@@ -11,7 +11,7 @@ export async function planBackup(
   remote: Remote,
   { folder, keep }: { readonly folder: string; readonly keep: number | undefined },
 ): Promise<{ readonly wanted: readonly BackedFile[]; readonly deleted: readonly string[] }> {
-  const kept = keep !== undefined && existsSync(folder) ? listBackups(folder) : [];
+  const kept = keep !== undefined && exists(folder) ? listBackups(folder) : [];
   const last = kept.at(-1) ?? folder;
   const isFile = ({ text }: BackedFile) => text === undefined;
   const before = new Map(
@@ -20,7 +20,7 @@ export async function planBackup(
   const files = (await remote.ask(listRing)).records.map(backedFile).filter(isFile);
   const wanted = files.filter(({ name, sha256 }) => {
     const known = before.get(name);
-    return known?.sha256 !== sha256 || known.isPending || !existsSync(join(last, known.path));
+    return known?.sha256 !== sha256 || known.isPending || !exists(join(last, known.path));
   });
   if (keep !== undefined) return { wanted, deleted: expiredBackups(kept, keep) };
   for (const { name } of files) before.delete(name);

@@ -7,8 +7,8 @@
  */
 import type { ClientFile } from "../../files/backend.ts";
 import type { FileChange } from "../../files/change.ts";
-import { removalFacts } from "../../files/place_end.ts";
 import { lockFolder, nameError, propertyFolder } from "../../protocol/records/name.ts";
+import { removalFacts } from "../../protocol/records/removal.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { contentOf, type Copying } from "./folder_copy.ts";
 import { assertChanged, ResourceError, type Resources, triesMax } from "./resources.ts";
