@@ -1,13 +1,13 @@
 /**
  * Ignores tests whose permissions were not granted, so that `deno test` without flags passes. It runs the tests that
- * need no permission, and prints why the others are ignored.
+ * need no permission, and `without_permissions_test.ts` says how to run the others.
  */
 
 const reported = new Set<string>();
 
 /**
- * Returns the options for a test that needs these permissions. If one is missing, the test is ignored, and the reason
- * is printed once for each set of permissions. Never prompts. `net` is the permission to use loopback.
+ * Returns the options for a test that needs these permissions. If one is missing, the test is ignored. A run with
+ * some permissions is told which ones it lacks. Never prompts. `net` is the permission to use loopback.
  *
  * @example
  * ```ts ignore
@@ -17,10 +17,16 @@ const reported = new Set<string>();
 export function needs(...names: Deno.PermissionName[]): { ignore: boolean } {
   const missing = names.filter((name) => !isGranted(name));
   if (missing.length === 0) return { ignore: false };
+  if (hasNoPermission()) return { ignore: true };
   const flags = missing.map((name) => `--allow-${name}`).join(" ");
   if (!reported.has(flags)) console.info(`Some tests are ignored: they need ${flags}.`);
   reported.add(flags);
   return { ignore: true };
+}
+
+/** Whether the tests run without any flag for permissions. */
+export function hasNoPermission(): boolean {
+  return !(["read", "write", "net", "env", "run", "sys"] as const).some(isGranted);
 }
 
 function isGranted(name: Deno.PermissionName): boolean {
