@@ -55,13 +55,6 @@ declare module "@std/fmt/colors" {
   export function red(text: string): string;
 }
 
-declare module "@std/fmt/duration" {
-  export function format(
-    milliseconds: number,
-    options?: { style?: "narrow" | "full" | "digital"; ignoreZero?: boolean },
-  ): string;
-}
-
 declare module "@std/media-types" {
   export function contentType(extensionOrType: string): string | undefined;
 }

@@ -1,6 +1,6 @@
 /** Replaces `node:crypto` in browsers, whose own hash function is asynchronous. */
-import { sha256 } from "npm:@noble/hashes@2.5.1/sha2.js";
-import { bytesToHex } from "npm:@noble/hashes@2.5.1/utils.js";
+import { sha256 } from "@noble/hashes/sha2";
+import { bytesToHex } from "@noble/hashes/utils";
 
 const encoder = new TextEncoder();
 
