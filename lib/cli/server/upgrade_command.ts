@@ -79,6 +79,7 @@ async function upgradeOrCheck(given: GivenFlags): Promise<ExitCode> {
   if (file !== undefined && existsSync(file) && Deno.statSync(file).isDirectory) {
     throw new LocalError(`${quoteText(file)} is a folder: name the new program in it`);
   }
+  if (file === undefined && data !== undefined) return await expand(findData(data));
   const name = given.value("service")?.text;
   const service = findService(name ?? "ring");
   if (service === undefined && name !== undefined) {
