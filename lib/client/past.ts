@@ -1,0 +1,154 @@
+/** Reads the past of a ring, page by page: its log, the versions of a file, and the plans that bring them back. */
+import { commandTime } from "../protocol/records/command_id.ts";
+import { logNamesMax } from "../protocol/wire/history_messages.ts";
+import { type FileRecord, tombstoneOf } from "../ring/file_record.ts";
+import type {
+  ClientAnswer,
+  ClientRequest,
+  LoggedCommand,
+  PlanAnswer,
+  PlannedStep,
+} from "../ring/request.ts";
+import type { Stamp } from "../ring/stamp.ts";
+import { refusal } from "./answer.ts";
+import { assertFewEnough } from "./files_limit.ts";
+import type { Pipeline } from "./pipeline.ts";
+
+/** The undo of a command, or the state of a file or a folder at some time. */
+export type Planned =
+  | { readonly undo: string; readonly lost?: true; readonly ageMs?: number }
+  | { readonly prefix: string; readonly at: number; readonly partial?: true };
+
+/** How long to look for files that an undo could not bring back, in milliseconds. */
+const lostMsMax = 2000;
+
+/** The steps that undo a command, or restore files. */
+export interface Plan {
+  readonly steps: readonly PlannedStep[];
+  /** The ID of the command that the steps undo. */
+  readonly command?: string;
+  /** The writes of that command. Servers of older versions leave them out. */
+  readonly undone?: LoggedCommand;
+}
+
+/** See `RingClient.log`. */
+export async function* readLog(
+  pipeline: Pipeline,
+  { limit = Infinity }: { readonly limit?: number } = {},
+): AsyncGenerator<
+  LoggedCommand,
+  void,
+  void
+> {
+  const seen = new Set<string>();
+  let before: Stamp | undefined;
+  do {
+    const request: ClientRequest = {
+      type: "LOG",
+      ...(limit === Infinity ? {} : { limit: limit - seen.size }),
+      ...(before === undefined ? {} : { before }),
+    };
+    const answer = await pipeline.ask(request);
+    if (answer.type !== "LOG") throw refusal(answer, request);
+    for (const command of answer.commands) {
+      // A long command may be on several pages. Only its first entry is returned.
+      const key = command.id || `${command.until}`;
+      if (!seen.has(key) && seen.size < limit) yield command;
+      seen.add(key);
+    }
+    before = answer.next;
+  } while (before !== undefined && seen.size < limit);
+}
+
+/** See `RingClient.versions`. */
+export async function* readVersions(
+  pipeline: Pipeline,
+  name: string,
+): AsyncGenerator<FileRecord, void, void> {
+  let before: Stamp | undefined;
+  do {
+    const request: ClientRequest = {
+      type: "VERSIONS",
+      item: name,
+      ...(before === undefined ? {} : { before }),
+    };
+    const answer = await pipeline.ask(request);
+    if (answer.type !== "VERSIONS") throw refusal(answer, request);
+    yield* answer.records;
+    before = answer.next;
+  } while (before !== undefined);
+}
+
+/** See `RingClient.newestVersion`. */
+export async function readNewestVersion(
+  pipeline: Pipeline,
+  name: string,
+): Promise<FileRecord | undefined> {
+  const request: ClientRequest = { type: "VERSIONS", item: name };
+  const answer = await pipeline.ask(request);
+  if (answer.type !== "VERSIONS") throw refusal(answer, request);
+  const { records: [newest], dropped = "" } = answer;
+  return dropped > (newest?.stamp ?? "") ? tombstoneOf(name, dropped) : newest;
+}
+
+/** See `RingClient.plan`. */
+export async function readPlan(
+  pipeline: Pipeline,
+  { what, purpose }: { what: Planned; purpose: string | undefined },
+): Promise<Plan> {
+  let count = 0;
+  const pages = await Array.fromAsync(pagesOfPlan(pipeline, { what, purpose }), (page) => {
+    assertFewEnough(count += page.steps.length);
+    return page;
+  });
+  const command = pages.at(-1)?.command;
+  const undone = pages.flatMap(({ undone }) => undone ?? []);
+  return {
+    steps: pages.flatMap(({ steps }) => steps),
+    ...(command === undefined ? {} : { command }),
+    ...(undone.length === 0 ? {} : { undone: undone.reduce(joinWrites) }),
+  };
+}
+
+async function* pagesOfPlan(
+  pipeline: Pipeline,
+  { what, purpose }: { what: Planned; purpose?: string | undefined },
+): AsyncGenerator<PlanAnswer, void, void> {
+  let command: string | undefined;
+  for (let after: string | undefined = ""; after !== undefined;) {
+    // `undo` may be only the beginning of an ID. The first answer has the whole ID.
+    const wanted = "undo" in what ? { ...what, undo: command ?? what.undo } : what;
+    const request: ClientRequest = { type: "PLAN", ...wanted, after };
+    const answer: ClientAnswer = await pipeline.ask(request);
+    if (answer.type !== "PLAN" || answer.status !== 200) {
+      throw refusal(answer, request, purpose);
+    }
+    yield answer;
+    command = answer.command;
+    after = answer.next;
+  }
+}
+
+/** See `RingClient.findLost`. */
+export async function readLost(pipeline: Pipeline, command: string): Promise<readonly string[]> {
+  const end = performance.now() + lostMsMax;
+  const ageMs = Math.max(0, Date.now() - commandTime(command));
+  const found: string[] = [];
+  const what = { undo: command, lost: true, ageMs } as const;
+  for await (const { steps } of pagesOfPlan(pipeline, { what })) {
+    for (const { item, lost } of steps) if (lost) found.push(item);
+    if (performance.now() > end) break;
+  }
+  return found;
+}
+
+/** Joins two parts of a command; `older` has its earlier writes. */
+function joinWrites(newer: LoggedCommand, older: LoggedCommand): LoggedCommand {
+  return {
+    ...older,
+    until: newer.until,
+    put: newer.put + older.put,
+    deleted: newer.deleted + older.deleted,
+    names: [...older.names, ...newer.names].slice(0, logNamesMax),
+  };
+}
