@@ -1,0 +1,107 @@
+/** The answer to STATUS: all that a server tells about itself and its ring. */
+import type { Member, MemberId } from "./membership/member.ts";
+import type { Replaceable } from "./request.ts";
+
+/** A member as one server sees it. */
+export interface ListedMember extends Member {
+  /** Present, and true, while it has no room for files; it may lack files that others have. */
+  readonly full?: true;
+  /** The name by which people know it (`--name`), if the server that answers knows it and the client may see it. */
+  readonly name?: string;
+  /** Present, and true, if it is hidden and has a line to the server that answers, which asks it to connect back. */
+  readonly callsBack?: true;
+  /** The server that has passed on the last connection to it, if there was one. */
+  readonly relay?: string;
+}
+
+/** Where browsers find the files of one folder. */
+export interface SiteAddress {
+  /** Ends in a slash. */
+  readonly url: string;
+  /** Empty for all files, else with a slash at its end. */
+  readonly folder: string;
+}
+
+/** The privacy of a whole ring (`lib/protocol/own_files/privacy.ts`). */
+export interface Privacy {
+  /** Present, and true, if the ring is private: reading needs the secret or a key. */
+  readonly isPrivate?: true;
+  /** The exceptions in a private ring: folders, with a slash at the end, and single files. */
+  readonly published?: readonly string[];
+}
+
+/** The ring as one server sees it. */
+export interface StatusAnswer extends Privacy {
+  readonly type: "STATUS";
+  readonly status: 200;
+  readonly version: string;
+  readonly id: MemberId;
+  readonly address: string;
+  /** Every member known, dead ones included, in the order of the circle from this server on. */
+  readonly members: readonly ListedMember[];
+  /** Where this server shows files: for each of its domains, or at its own address. Absent without HTTP. */
+  readonly sites?: readonly SiteAddress[];
+  /** Present, and true, while there is no room on the server's disk: it accepts no files. */
+  readonly readOnly?: true;
+  /** The time from which the certificate of HTTPS is valid, in milliseconds since 1970, if the server has one. */
+  readonly certifiedFrom?: number;
+  /** When the certificate of HTTPS expires, in milliseconds since 1970, if the server has one. */
+  readonly certifiedUntil?: number;
+  /** While the server is joining: how many records of another it has compared with its own. */
+  readonly compared?: number;
+  /**
+   * How many bytes of files can be deleted at once so that `ring undo` can bring all of them back. Absent if commands
+   * cannot be undone: this server keeps no versions, or a live server is of an older version.
+   */
+  readonly undoBytes?: number;
+  /** Present, and true, if the ring can change many files at one moment: no live server is of an older version. */
+  readonly changes?: true;
+  /**
+   * The servers that were started with `--private`; in a public ring, this one at most. Absent if the server is of an
+   * older version: its `isPrivate` is only its own flag.
+   */
+  readonly withPrivateFlag?: readonly string[];
+  /** In a private ring: the servers of older versions. They ignore the privacy of the ring, and follow their flag. */
+  readonly older?: readonly string[];
+  /** Present, and true, if copies of private files stay private: the server is not of an older version. */
+  readonly keepsPrivate?: true;
+  /** Present, and true, if `files` and `bytes` are 0 because they would include files that the client may not read. */
+  readonly hidesTotals?: true;
+  /**
+   * Present, and true, if S3 at this server finds objects whose keys no file can have in ordinary files
+   * (`lib/protocol/s3/object_key.ts`).
+   */
+  readonly namesObjects?: true;
+  /** The URL of the origin that has the ring's page, if the site does not share its logins. */
+  readonly page?: string;
+  /** Present, and true, if clients may send a {@linkcode PackRequest}: no live server is of an older version. */
+  readonly packs?: true;
+  /** Present, and true, if this server knows a {@linkcode PieceRequest}, and a PUT with `transfer`. */
+  readonly pieces?: true;
+  /** Present, and true, if this server can be in a ring with hidden servers (`lib/protocol/wire/line_messages.ts`). */
+  readonly lines?: true;
+  /** If this server is hidden: the URL of the page at a server that is not, for links. */
+  readonly outerPage?: string;
+  /**
+   * Present, and true, if `ring mirror` can use the server: it knows WATCH, a LIST with `tombstones`, and a PUT with
+   * `before`.
+   */
+  readonly mirrors?: true;
+  /**
+   * The stamp of the record of the last deploys (`lib/server/sites/deploys.ts`), for a {@linkcode Deploy}; empty if there was
+   * none. Absent if the server is of an older version, or may lack it.
+   */
+  readonly deployed?: Replaceable;
+  /**
+   * The folders whose files are in buckets. Absent if the server is of an older version, which cannot mount buckets.
+   */
+  readonly mounts?: readonly string[];
+  readonly files: number;
+  readonly bytes: number;
+  /** The bytes of older versions, and of the log, on this server. Absent for clients that may not read them. */
+  readonly pastBytes?: { readonly versions: number; readonly log: number };
+  /** Equal on two servers when, and only when, they have the same records, those of deletions included. */
+  readonly digest: string;
+  /** The digest without the list of mirrors, which changes at each start of a mirror. Absent if there is no such list. */
+  readonly mirrorDigest?: string;
+}
