@@ -4,7 +4,7 @@
  *
  * An upload goes round the ring ahead of its record: each server stores the body and sends it on while it arrives
  * (BODY), so a large file takes the time of one transfer and not of one for each server. The record follows when the
- * hash is known. A server that lacks the body of a record asks others for it (FETCH).
+ * hash is known. A server that lacks the body of a record asks others for it (`body_fetches.ts`).
  *
  * If a transfer is interrupted, this server keeps the received part for a while (`partial_bodies.ts`), and asks another
  * source for the rest. If the client has interrupted its upload, there will be no record: this server sends an empty
@@ -14,34 +14,26 @@
  * A body that a client has sent as a patch does not go round the ring. Each server fetches the pieces that it lacks when
  * the record arrives (`fetch_pieces.ts`).
  */
-import { createHash } from "node:crypto";
 import type { ReceivedBody } from "../../files/backend.ts";
 import type { Transfer } from "../../files/file_request.ts";
 import type { Refusals } from "../../load/activity.ts";
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
-import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
-import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
-import { decodeReply, encodeRequest } from "../../protocol/wire/messages.ts";
+import { PatchError } from "../../protocol/pieces.ts";
+import type { FrameConnection } from "../../protocol/wire/connection.ts";
+import { encodeRequest } from "../../protocol/wire/messages.ts";
 import { stallMs } from "../../protocol/wire/stall.ts";
 import type { Address } from "../../ring/address.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
-import { rangeWithin } from "../../storage/body.ts";
-import {
-  BodyDamagedError,
-  type BodyRange,
-  type BodyReader,
-  type Store,
-  StoreFailedError,
-  StoreFullError,
-} from "../../storage/store.ts";
+import { type BodyReader, type Store, StoreFullError } from "../../storage/store.ts";
 import type { Dialler } from "../peers/dialler.ts";
-import { type BodyConnection, BodyConnections } from "./body_connections.ts";
-import { fetchPieces, mayHaveBase } from "./fetch_pieces.ts";
+import { BodyConnections } from "./body_connections.ts";
+import { BodyFetches, type FetchTask, type Outcome } from "./body_fetches.ts";
 import { GrowingBody, type StoredBody } from "./growing_body.ts";
 import { PartialBodies } from "./partial_bodies.ts";
 import { PieceLists } from "./piece_lists.ts";
+import { openRemoteBody } from "./remote_body.ts";
 
 /**
  * How long a record waits for the upload of its body to begin, in milliseconds. Record and body arrive on two
@@ -58,18 +50,6 @@ const uploadStallMs = 4000;
 
 /** The same if the server that was sending the upload is no longer live. */
 const orphanStallMs = 1000;
-
-/**
- * How long a source may stall while it sends a fetched body, in milliseconds: its disk may be slow, and TCP needs a
- * while to resume after an interruption.
- */
-const fetchStallMs = 8000;
-
-/** How long after the last received byte the sources are still asked again, in milliseconds. */
-const patienceMs = 10_000;
-
-/** The pause before the sources are asked again, in milliseconds. */
-const pauseMs = 500;
 
 /** How many finished uploads are remembered: a record does not wait for an upload that has ended. */
 const endedMax = 256;
@@ -89,35 +69,6 @@ export interface Upload {
   readonly label?: string | undefined;
   /** False if it stays on this server. */
   readonly isPassedOn?: boolean;
-}
-
-/** Which body to fetch, and from where. */
-export interface FetchTask {
-  readonly record: FileRecord;
-  readonly sources: readonly Address[];
-  /** The upload in which a large body went ahead of its record. */
-  readonly upload?: string;
-}
-
-/** How a fetch ended: the body is in the store, or there is no room for it, or no source has it. */
-export type Outcome = "stored" | "full" | "missing";
-
-/**
- * How an attempt at one source ended. `broken`: the connection has failed. `mixed`: the parts from two sources do not
- * have the expected hash together; the error may be in the first part.
- */
-type Attempted = Outcome | "broken" | "mixed";
-
-/** A fetch that is under way. */
-interface Fetch {
-  readonly record: FileRecord;
-  readonly onMoving: () => void;
-  /** The part that this server has received. */
-  body: GrowingBody;
-  /** Whether an attempt was `mixed`. Then the fetch is not repeated: a damaged source could send wrong parts again. */
-  isMixed: boolean;
-  /** Whether the next attempt asks only for the pieces that a base lacks. */
-  usesPieces: boolean;
 }
 
 /** An upload that arrives. */
@@ -149,18 +100,21 @@ export class BodyTransfers {
   readonly #options: BodyTransfersOptions;
   readonly #connections: BodyConnections;
   readonly #partialBodies: PartialBodies;
+  readonly #fetches: BodyFetches;
   readonly #arrivals = new Map<string, Arrival>();
   readonly #ended = new Set<string>();
   /** For records that have arrived before their uploads: each resolves when the upload begins. */
   readonly #awaitedUploads = new Map<string, PromiseWithResolvers<void>>();
-  readonly #closing = Promise.withResolvers<void>();
-  #isClosed = false;
   #count = 0;
 
   constructor(options: BodyTransfersOptions) {
     this.#options = options;
     this.#connections = new BodyConnections(options.dialler, options.refusals);
     this.#partialBodies = new PartialBodies(options.partialBodyMs);
+    this.#fetches = new BodyFetches({
+      ...{ store: options.store, lists: this.lists },
+      ...{ connections: this.#connections, partialBodies: this.#partialBodies },
+    });
   }
 
   /**
@@ -269,27 +223,14 @@ export class BodyTransfers {
    */
   async fetch(task: FetchTask, onMoving: () => void): Promise<Outcome> {
     const { store } = this.#options;
-    const { record, sources, upload } = task;
+    const { record, upload } = task;
     if (upload !== undefined) await this.#untilArrived(upload, onMoving);
-    if (store.hasBody(record.sha256)) return "stored";
-    const usesPieces = record.size >= piecedBytesMin && mayHaveBase(store, record);
-    const fetch = { record, onMoving, body: this.#partOf(task), isMixed: false, usesPieces };
-    do {
-      for (const address of sources) {
-        const fetched = await this.#fetchFrom(address, fetch);
-        if (fetched === "stored" || fetched === "full") return fetched;
-      }
-    } while (await this.#mayTryAgain(fetch));
-    if (fetch.isMixed) this.#partialBodies.discard(fetch.body);
-    else this.#partialBodies.keep(record.sha256, fetch.body);
-    return "missing";
+    return store.hasBody(record.sha256) ? "stored" : await this.#fetches.fetch(task, onMoving);
   }
 
   /** Opens a body at another server, to read it from there; `undefined` if that is not possible. */
-  async open(address: Address, record: FileRecord): Promise<BodyReader | undefined> {
-    const request = (offset: number) => this.#open(address, record, offset);
-    const first = await request(0);
-    return first && new RemoteBody(record, first, request);
+  open(address: Address, record: FileRecord): Promise<BodyReader | undefined> {
+    return openRemoteBody(record, { address, connections: this.#connections });
   }
 
   /** Handles a new circle: waits less for uploads from servers that are no longer live, and drops their parts. */
@@ -308,8 +249,7 @@ export class BodyTransfers {
 
   /** Ends all transfers, and starts no more. */
   close(): void {
-    this.#isClosed = true;
-    this.#closing.resolve();
+    this.#fetches.close();
     for (const { resolve } of this.#awaitedUploads.values()) resolve();
     this.#connections.close();
     this.#partialBodies.close();
@@ -434,200 +374,5 @@ export class BodyTransfers {
     if (source === undefined || !isAwaited) return;
     const isLive = this.#options.others().some(({ id }) => id === visited.at(-1));
     source.stallMs = isLive ? uploadStallMs * visited.length : orphanStallMs;
-  }
-
-  /** The part of a body that this server has received earlier, or an empty body. */
-  #partOf({ record: { sha256, size }, upload }: FetchTask): GrowingBody {
-    const { store } = this.#options;
-    const body = (upload && this.#partialBodies.take(upload)) || this.#partialBodies.take(sha256);
-    if (body !== undefined && body.size <= size) return body;
-    if (body !== undefined) this.#partialBodies.discard(body);
-    return new GrowingBody(store);
-  }
-
-  /** Returns whether to ask the sources once more, after a pause. */
-  async #mayTryAgain({ body, isMixed }: Fetch): Promise<boolean> {
-    if (body.size === 0 || body.stillForMs > patienceMs || isMixed || this.#isClosed) return false;
-    const pause = Promise.withResolvers<void>();
-    const timer = setTimeout(() => pause.resolve(), pauseMs);
-    await Promise.race([pause.promise, this.#closing.promise]);
-    clearTimeout(timer);
-    return !this.#isClosed;
-  }
-
-  async #fetchFrom(address: Address, fetch: Fetch): Promise<Attempted> {
-    const connections = this.#connections;
-    if (fetch.usesPieces) {
-      const patched = await this.#attempt(fetch, () => this.#addPieces(address, fetch));
-      if (patched !== "mixed" && patched !== "missing") return patched;
-      fetch.usesPieces = false;
-    }
-    const kept = connections.take(address);
-    const attempt = (opened: Promise<BodyConnection>) =>
-      this.#attempt(fetch, () => this.#addRest(opened, fetch));
-    // The other side may be closing a connection that was kept: then a new one is tried.
-    let fetched = kept === undefined ? "broken" : await attempt(Promise.resolve(kept));
-    if (fetched === "broken" && !this.#isClosed) {
-      fetched = await attempt(connections.dial(address));
-    }
-    // If the parts did not match, asks the same source for the whole body.
-    return fetched === "mixed" ? await this.#fetchFrom(address, fetch) : fetched;
-  }
-
-  /** Adds the rest of a body as the source has it. Returns whether it has. */
-  async #addRest(opened: Promise<BodyConnection>, { record, body }: Fetch): Promise<boolean> {
-    using source = await opened;
-    source.connection.stallMs = fetchStallMs;
-    const chunks = await request(source, record, body.size);
-    if (chunks === undefined) return false;
-    await body.add(chunks);
-    this.#connections.keep(source);
-    return true;
-  }
-
-  /** Adds the rest of a body from a base, and from the pieces that the base lacks. Returns whether that was possible. */
-  async #addPieces(address: Address, { record, body, onMoving }: Fetch): Promise<boolean> {
-    using source = await this.#connections.dial(address);
-    source.connection.stallMs = fetchStallMs;
-    const { store } = this.#options;
-    try {
-      const options = { record, offset: body.size, store, lists: this.lists, onMoving };
-      await body.add(fetchPieces(source, options));
-      return true;
-    } catch (error) {
-      if (!(error instanceof PatchError)) throw error;
-      log.debug(() => `fetches all of ${JSON.stringify(record.name)}, as ${error.message}`);
-      return false;
-    }
-  }
-
-  /** Completes the body of a fetch with `add`, and checks its hash. */
-  async #attempt(fetch: Fetch, add: () => Promise<boolean>): Promise<Attempted> {
-    const { record, body, onMoving } = fetch;
-    const start = body.size;
-    body.onMoving = onMoving;
-    try {
-      if (!await add()) return "missing";
-      const { sha256 } = await body.commit();
-      if (sha256 === record.sha256) return "stored";
-      fetch.body = new GrowingBody(this.#options.store);
-      if (start === 0) return "missing";
-      fetch.isMixed = true;
-      return "mixed";
-    } catch (error) {
-      if (error instanceof StoreFailedError) throw error;
-      const name = JSON.stringify(record.name);
-      if (error instanceof StoreFullError) {
-        this.#partialBodies.clear();
-        log.warn(() => `Cannot fetch ${name}: ${error.message}`);
-        return "full";
-      }
-      // The other side has failed, so another source is asked.
-      log.debug(() =>
-        `cannot fetch ${name}, of which ${body.size} bytes are here: ${String(error)}`
-      );
-      return "broken";
-    }
-  }
-
-  /** Asks a server for a body, from byte `start` on, on a new connection; `undefined` if it does not send it. */
-  async #open(address: Address, record: FileRecord, start: number): Promise<Delivery | undefined> {
-    let source: BodyConnection | undefined;
-    try {
-      source = await this.#connections.dial(address);
-      const chunks = await request(source, record, start);
-      if (chunks !== undefined) return { source, chunks };
-    } catch (error) {
-      log.debug(() => `cannot read ${JSON.stringify(record.name)} at ${address}: ${String(error)}`);
-    }
-    source?.[Symbol.dispose]();
-    return undefined;
-  }
-}
-
-/**
- * Asks for the body of a record from byte `start` on. Returns the chunks as they arrive, or `undefined` if the other
- * side does not have the body.
- */
-async function request(
-  source: BodyConnection,
-  { sha256, size }: FileRecord,
-  start: number,
-): Promise<AsyncIterable<Uint8Array> | undefined> {
-  const message = { type: "FETCH", sha256, ...(start === 0 ? {} : { offset: start }) } as const;
-  await source.connection.send(encodeRequest(message));
-  const received = await source.receive();
-  if (received === undefined) throw new ConnectionError("the source closed the connection");
-  const answer = decodeReply(received.value, received.size);
-  if (answer.type !== "FETCH" || answer.status !== 200) return undefined;
-  // A server of an older version sends all of the body.
-  const { offset = 0 } = answer;
-  if (offset > start || received.size !== size - offset) return undefined;
-  return skip(source.connection.body(), start - offset);
-}
-
-/** Removes the first bytes from a stream of chunks. Passes on chunks that are empty then, to show that data arrives. */
-async function* skip(
-  chunks: AsyncIterable<Uint8Array>,
-  bytes: number,
-): AsyncGenerator<Uint8Array> {
-  let left = bytes;
-  for await (const chunk of chunks) {
-    yield left === 0 ? chunk : chunk.subarray(left);
-    left = Math.max(0, left - chunk.length);
-  }
-}
-
-/** A body, or the rest of one, that arrives on a connection. */
-interface Delivery {
-  readonly source: BodyConnection;
-  readonly chunks: AsyncIterable<Uint8Array>;
-}
-
-/** A large body for which this server has no room: it is read from another server while it is sent to a client. */
-class RemoteBody implements BodyReader {
-  readonly size: number;
-  readonly #sha256: string;
-  /** The whole body, opened in advance: so the server knows before it answers that it can send the body. */
-  #first: Delivery | undefined;
-  readonly #request: (start: number) => Promise<Delivery | undefined>;
-
-  /** `request` opens the body again, from the given byte on. */
-  constructor(
-    { sha256, size }: FileRecord,
-    first: Delivery,
-    request: (start: number) => Promise<Delivery | undefined>,
-  ) {
-    this.size = size;
-    this.#sha256 = sha256;
-    this.#first = first;
-    this.#request = request;
-  }
-
-  /** @throws {ConnectionError} If the connection to the source fails, in addition to the errors of `BodyReader`. */
-  async *chunks(range?: BodyRange): AsyncGenerator<Uint8Array> {
-    const { start, end } = rangeWithin(this.size, range);
-    const hash = start === 0 && end === this.size ? createHash("sha256") : undefined;
-    if (start > 0) this.close();
-    const delivery = this.#first ?? await this.#request(start);
-    this.#first = undefined;
-    if (delivery === undefined) throw new BodyDamagedError("Cannot read a body: no server has it");
-    using _ = delivery.source;
-    let at = start;
-    for await (const chunk of delivery.chunks) {
-      hash?.update(chunk);
-      const wanted = chunk.subarray(0, end - at);
-      at += chunk.length;
-      if (at === this.size && hash !== undefined && hash.digest("hex") !== this.#sha256) {
-        throw new BodyDamagedError("Cannot read a body: its bytes have changed");
-      }
-      if (wanted.length > 0) yield wanted;
-      if (at >= end) return;
-    }
-  }
-
-  close(): void {
-    this.#first?.source[Symbol.dispose]();
-    this.#first = undefined;
   }
 }

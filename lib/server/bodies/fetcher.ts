@@ -24,7 +24,8 @@ import { BytesReader, sha256Of } from "../../storage/body.ts";
 import type { BodyReader } from "../../storage/store.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { peerIdleMs } from "../peers/peers.ts";
-import type { BodyTransfers, FetchTask } from "./body_transfers.ts";
+import type { FetchTask } from "./body_fetches.ts";
+import type { BodyTransfers } from "./body_transfers.ts";
 import { ArrivedBodies } from "./page_bodies.ts";
 
 /** The wait for an answer before another source is tried, in milliseconds: about when a server counts as dead. */
