@@ -20,6 +20,7 @@ import {
   site,
 } from "./names.ts";
 import { isWriterOf, type Person, visitors } from "./people.ts";
+import { pictureDoor } from "./photos.ts";
 import type { Setup } from "./script.ts";
 import type { Server } from "./servers.ts";
 
@@ -131,6 +132,25 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
       usesS3(person) && name.includes("/") && server.sendS3(person, { method: "GET", name }),
   },
   {
+    name: "S3 with the cookie of a link",
+    ask: ({ server, person }, name) =>
+      person.grant?.hidesPlaces && server.get(person, encodePath(name), { "x-amz-date": "0" }),
+  },
+  {
+    ...{ name: pictureDoor, isExact: true },
+    ask: ({ server, person }, name) => isKnown(person) && server.get(person, pictureOf(name)),
+  },
+  {
+    // Visitors get pictures only where they may see the page.
+    name: pictureDoor,
+    ask: ({ server, person }, name) => !isKnown(person) && server.get(person, pictureOf(name)),
+  },
+  {
+    name: "an archive",
+    ask: ({ server, person }, name) =>
+      name.endsWith("y.txt") && server.get(person, `_ring/zip?name=${encodePath(name)}`),
+  },
+  {
     ...{ name: "the ring's port", isExact: true },
     ask: ({ server, person }, name) => person.login && server.download(person, name),
   },
@@ -144,6 +164,11 @@ const versionDoors: readonly Door<Version, HttpAnswer | string>[] = [
         person,
         `_ring/at/${new Date(stampMillis(stamp)).toISOString()}/${encodePath(name)}`,
       ),
+  },
+  {
+    name: "the small picture of a version",
+    ask: ({ server, person }, { name, stamp }) =>
+      server.get(person, `${pictureOf(name)}&at=${new Date(stampMillis(stamp)).toISOString()}`),
   },
   {
     name: "a version of S3",
@@ -306,6 +331,15 @@ function knock<Subject, Answer>(
     isAdmitted ||= isAllowed;
   }
   return answers;
+}
+
+/** Whether a person is the owner or a guest. */
+function isKnown({ name, visitor }: Person): boolean {
+  return name !== visitor;
+}
+
+function pictureOf(name: string): string {
+  return `_ring/picture?size=tile&name=${encodePath(name)}`;
 }
 
 /** Programs for S3 sign their requests, or send none of the passwords and cookies of a browser. */

@@ -50,6 +50,8 @@ function shownAt({ name, version, preview }: Sent, model: Model): Version | unde
 
 function isSentAsData(answer: { readonly head: string }): boolean {
   const field = (name: string) => fieldsIn(answer, name).join();
+  // Browsers only save an archive.
+  if (field("content-type").includes("application/zip")) return true;
   return field("content-security-policy").trim() === "sandbox" &&
     field("x-content-type-options").trim() === "nosniff" &&
     !field("content-type").includes("javascript");

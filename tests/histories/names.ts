@@ -76,6 +76,7 @@ export function encodePath(name: string): string {
  * | ---------------------- | ------------------------------------------------------------------- |
  * | `text7`                | one line                                                            |
  * | `large7`               | has 70 kB, and travels in pieces. Most differ only in two lines     |
+ * | `film7`                | an MP4 file with the label as its pixels, and with a place          |
  * | `draft7`               | the line of `cut` and one more: cut off, it has that content        |
  * | `password7:ada:sub/`   | a `_headers` with which Ada's password opens `sub/` beside the file |
  * | `rewrite`              | a `_redirects` with which `/via/NAME` shows the file `NAME`         |
@@ -139,6 +140,14 @@ function numbersOf(content: Content): string {
 const contentsByHash = new Map<string, Content>();
 const hashes = new Map<Content, string>();
 
+/** The place in a film. */
+export const placeMark = "{{place}}";
+
+/** A short box of an MP4 file. */
+function boxOf(type: string, content: string): string {
+  return `\0\0\0${String.fromCharCode(8 + content.length)}${type}${content}`;
+}
+
 /** The text of a file. */
 export function textOf(content: Content): string {
   const label = `# [[${content}]]\n`;
@@ -147,6 +156,8 @@ export function textOf(content: Content): string {
     ? `${label}/${folder}*\n  Basic-Auth: ${member}:${passwords[member]}\n`
     : content === "rewrite"
     ? `${label}/via/* /:splat 200\n`
+    : content.startsWith("film")
+    ? boxOf("ftyp", "isom") + boxOf("mdat", label) + boxOf("moov", boxOf("udta", placeMark))
     : content.startsWith("draft")
     ? textOf("cut") + label
     : label + (isLarge(content) ? numbersOf(content) : "");

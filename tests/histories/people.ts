@@ -11,6 +11,8 @@ export interface Grant {
   readonly place: string;
   /** An `album` is for looking and adding. */
   readonly kind: "read" | "write" | "add" | "album";
+  /** Whether a link leaves out where photos were taken. */
+  readonly hidesPlaces?: true | undefined;
   /** The size up to which a link may fill its folder. */
   readonly bytes?: number | undefined;
 }

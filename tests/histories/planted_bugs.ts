@@ -4,6 +4,7 @@
  */
 import type { Mutant } from "../simulator/mutants/mutant.ts";
 import { mirrorBugs } from "./mirrors/planted_bugs.ts";
+import { photoBugs } from "./photo_bugs.ts";
 import type { RuleName } from "./rules.ts";
 
 /** A patch, and the rule that has to find it. */
@@ -311,5 +312,6 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: " && !this.#hasEnded(session);",
     replace: ";",
   },
+  ...photoBugs,
   ...mirrorBugs,
 ];

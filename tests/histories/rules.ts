@@ -21,6 +21,7 @@ import {
   parentOf,
 } from "./names.ts";
 import { isBeforeLink, isReaderOf, isWriterOf, type Person } from "./people.ts";
+import { wrongPictures, wrongPlaces } from "./photos.ts";
 import type { Finding, Setup } from "./script.ts";
 import { wrongDeletions } from "./spared_files.ts";
 import { changedNames, differences, isInPrivateFolder, listOf, type View } from "./view.ts";
@@ -107,6 +108,12 @@ export const rules = {
 
   /** A link ends with its file or folder, comes back with an undo, and shows no addresses (`links.ts`). */
   links: ({ wrongLinks }: Evidence) => wrongLinks,
+
+  /** A small picture shows its photo to those who may read that, and ends with it. */
+  pictures: wrongPictures,
+
+  /** A link that leaves out places does so at every door. */
+  places: wrongPlaces,
 
   /** A login counts at the page of every server until it ends, and never at a site with a separate page. */
   *logins({ visits, setup }: Evidence) {

@@ -50,6 +50,12 @@ export const shortcuts: readonly Mutant[] = [
     find: "afterChangeMs = 2000",
     replace: "afterChangeMs = 25",
   },
+  {
+    name: "the small picture of a file is its start, which has its label",
+    file: "lib/photos/picture_maker.ts",
+    find: "    const format = formatOf(",
+    replace: "return await readRange(photo, { start: 0, end: 100 }); const format = formatOf(",
+  },
   remembering("lib/storage/record_row.ts", "decodeRecord", "(row) => row"),
   remembering("lib/protocol/records/facts.ts", "factsOf", "({ more }) => more"),
   remembering("lib/protocol/wire/secret.ts", "hashOf", "(text) => text"),

@@ -15,6 +15,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "put", name: "mnt/x.txt", content: "text7", via: "http" },
   { do: "undo", step: 1, via: "cli" },
   { do: "revert", name: "bbb/y.txt", step: 1 },
+  { do: "lookAt", name: "aaa/y.txt" },
   { do: "edit", name: "aaa/x.txt", content: "text8" },
   { do: "private", place: "aaa/", via: "page" },
   { do: "public", place: "aaa/y.txt", via: "s3" },

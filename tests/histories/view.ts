@@ -48,6 +48,8 @@ export interface View {
   readonly stored: readonly Stored[];
   /** The contents that the last step has purged, and whose bodies are in the store, although no record or version has them. */
   readonly leftovers: readonly Content[];
+  /** The purged contents whose bodies are gone, and whose small pictures are not. */
+  readonly leftPictures?: readonly Content[];
   /** The deleted files that still have a record. */
   readonly tombstones: ReadonlySet<string>;
   /** The ID of the command that has written each file or tombstone, by its stamp. */
@@ -78,6 +80,9 @@ export async function look(
   const leftovers = purged.filter((content) =>
     server.store.hasBody(hashOf(content)) && all.every(({ sha256 }) => sha256 !== hashOf(content))
   );
+  const leftPictures = purged.filter((content) =>
+    !server.store.hasBody(hashOf(content)) && server.store.pictures?.get(hashOf(content), "tile")
+  );
   const bodies = new Map<string, Promise<boolean>>();
   const stored = await Promise.all(
     all.filter(({ name, deleted }) => !deleted && !isOwnFile(name)).map(async (record) => {
@@ -105,7 +110,7 @@ export async function look(
   return {
     files: new Map(await Promise.all(files)),
     stored,
-    leftovers,
+    ...{ leftovers, leftPictures },
     tombstones: new Set(listed.filter(({ deleted }) => deleted).map(({ name }) => name)),
     commands: new Map(
       listed.filter(({ name }) => !isOwnFile(name)).map((

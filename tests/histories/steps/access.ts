@@ -142,7 +142,7 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
     ];
     return { place, kind, ...limit, ...days, ...closes };
   },
-  plan: ({ id, place, kind, bytes, days, closes }, { actor, model }) => ({
+  plan: ({ id, place, kind, bytes, days, closes, hidesPlaces }, { actor, model }) => ({
     guest: id,
     ...(closes && { closes: place }),
     async run() {
@@ -150,7 +150,8 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
       const [time, isExtended] = [days === undefined ? "" : `&days=${days}`, id % 2 === 0];
       const path = `_ring/share?${isFolder(place) ? "folder" : "file"}=${encodePath(place)}` +
         `&kind=${kind}&name=${name}${isExtended ? "&days=1" : time}` +
-        (bytes === undefined ? "" : `&bytes=${bytes}`) + (closes ? "&private" : "");
+        (bytes === undefined ? "" : `&bytes=${bytes}`) + (closes ? "&private" : "") +
+        (hidesPlaces ? "&hide-places" : "");
       const result = await actor.http({ method: "POST", path });
       if (!result.isOk) return result;
       if (isExtended) {
@@ -159,9 +160,10 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
       const shown = isExtended &&
         await actor.http({ method: "POST", path: `_ring/link?name=${name}` });
       const { link }: { link: string } = JSON.parse((shown || result).text);
+      const grant = { place, kind, bytes, hidesPlaces };
       const guest: Person = {
-        ...{ name, visitor: "stranger", fields: {}, link, grant: { place, kind, bytes } },
-        ...{ shared: { place, kind, bytes }, pastFrom: Date.now() },
+        ...{ name, visitor: "stranger", fields: {}, link, grant },
+        ...{ shared: grant, pastFrom: Date.now() },
         ...(days !== undefined && { until: Date.now() + days * 86_400_000 }),
       };
       await followLink(actor.server, guest);

@@ -9,6 +9,7 @@ import { download, mirror, preview, privateMirror, publish, sync } from "./folde
 import { guestPut, promote } from "./guests.ts";
 import { login, logout } from "./logins.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, undo } from "./past.ts";
+import { lookAt, placelessLink, putFilm } from "./photos.ts";
 import { getLarge, guess, putLarge } from "./pieces.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
@@ -22,6 +23,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(Object.entries<StepK
   ...{ private: close, public: open, password, key, link, revoke, guestPut, promote },
   ...{ upload, resume },
   ...{ login, logout },
+  ...{ lookAt, putFilm, placelessLink },
   ...{ putLarge, getLarge, guess },
   ...{ sync, preview, publish, download, mirror, privateMirror },
   ...{ undo, restore, revert, purge, gc, backup, recover, rebuild },
