@@ -1,6 +1,7 @@
 /** The files of the program. Every form contains the same ones: the npm package, the images, and both executables. */
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { findPackagedWasm } from "../photos/picture_program.ts";
 import type { BuiltReach } from "../start/reach.ts";
 import { withBrowserFiles } from "./browser_files.ts";
 import { bundleProgram } from "./run_deno.ts";
@@ -23,8 +24,24 @@ export function makeProgramFiles(built: BuiltReach): Promise<ProgramFiles> {
       ["start.js", await bundleStart(built)],
       ["ring.js", await bundle(false)],
       ["client.js", await bundle(true)],
+      ...await makePictureFiles(),
     ]);
   });
+}
+
+/**
+ * Makes the worker that draws small pictures (`lib/photos/picture_program.ts`), its WebAssembly, and the licences of the
+ * libraries in that. `deno compile` would take a file that ends with `.wasm` for a module.
+ */
+export async function makePictureFiles(): Promise<ProgramFiles> {
+  const worker = fileURLToPath(new URL("../photos/picture_worker.ts", import.meta.url));
+  const bundle = await readOutput((output) => bundleProgram({ main: worker, output }));
+  const wasm = findPackagedWasm();
+  return new Map([
+    ["pictures.js", bundle],
+    ["pictures.bin", await Deno.readFile(wasm)],
+    ["pictures.txt", await Deno.readFile(new URL("../../NOTICE", wasm))],
+  ]);
 }
 
 /** Makes `start.js`, which gives a command its permissions, and then imports one of the bundles beside it. */

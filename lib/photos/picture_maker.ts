@@ -10,15 +10,18 @@ import { StatusError } from "../files/backend.ts";
 import { logger } from "../log.ts";
 import type { BodyReader, PictureSize } from "../storage/store.ts";
 import { formatOf, readRange, signatureBytes } from "./format.ts";
-import { findPictureProgram } from "./picture_program.ts";
+import { builtFiles } from "./picture_program.ts";
 import type { Drawing } from "./picture_worker.ts";
 
 /** How many pictures may wait. */
-export const waitingMax = 256;
+const waitingMax = 256;
 
 /** How long one picture may take, and how long an idle worker stays, in milliseconds. */
 const drawMsMax = 60_000;
 const idleMs = 15_000;
+
+/** How long it takes until the memory of a worker is free after its end, in milliseconds. */
+const endingMs = 500;
 
 const mebibyte = 1024 * 1024;
 
@@ -45,6 +48,7 @@ export class PictureMaker {
   /** Ends the picture that the worker is drawing. */
   #fail: ((error: Error) => void) | undefined;
   #idle: ReturnType<typeof setTimeout> | undefined;
+  #endedAt = -Infinity;
   #isClosed = false;
 
   /**
@@ -84,15 +88,16 @@ export class PictureMaker {
   async #draw(photo: BodyReader, size: PictureSize): Promise<Uint8Array> {
     const format = formatOf(await readRange(photo, { start: 0, end: signatureBytes }));
     if (format === undefined || format === "film" || format === "other") return none;
+    const waitMs = this.#endedAt + endingMs - performance.now();
+    if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));
     const bytesMax = this.#running?.bytesMax ?? findRoom();
-    if (bytesMax < photoBytes.min) throw busy();
     // The file is in memory twice: here, and in the memory of WebAssembly.
-    if (photo.size > bytesMax / 3) return none;
+    if (bytesMax < photoBytes.min || photo.size > bytesMax / 3) return none;
     const bytes = await readRange(photo, { start: 0, end: photo.size });
     if (this.#isClosed) throw busy();
-    const { worker, wasm } = findPictureProgram();
-    this.#running ??= { worker: new Worker(worker, { type: "module" }), bytesMax };
-    const drawing = { bytes, format, size, wasm, bytesMax: bytesMax - photo.size };
+    const url = builtFiles?.worker ?? new URL("picture_worker.ts", import.meta.url);
+    this.#running ??= { worker: new Worker(url, { type: "module" }), bytesMax };
+    const drawing = { bytes, format, size, bytesMax: bytesMax - photo.size };
     let picture: Uint8Array = none;
     try {
       return picture = await this.#send(this.#running.worker, drawing);
@@ -119,7 +124,9 @@ export class PictureMaker {
 
   #endWorker(): void {
     clearTimeout(this.#idle);
-    this.#running?.worker.terminate();
+    if (this.#running === undefined) return;
+    this.#running.worker.terminate();
+    this.#endedAt = performance.now();
     this.#running = undefined;
   }
 }

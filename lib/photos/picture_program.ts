@@ -1,12 +1,14 @@
 /** The files of the worker that makes small pictures. A build has them beside its bundles (`lib/build/program_files.ts`). */
 
-/** The URLs of the worker's module, and of ImageMagick in WebAssembly. */
-export function findPictureProgram(): { readonly worker: string; readonly wasm: string } {
-  const isBundled = import.meta.url.endsWith(".js");
-  return {
-    worker: new URL(isBundled ? "pictures.js" : "picture_worker.ts", import.meta.url).href,
-    wasm: isBundled
-      ? new URL("pictures.wasm", import.meta.url).href
-      : import.meta.resolve("@imagemagick/magick-wasm/magick.wasm"),
-  };
+/** The worker's module, and ImageMagick in WebAssembly; `undefined` if the program runs from source. */
+export const builtFiles = import.meta.url.endsWith(".js")
+  ? {
+    worker: new URL("pictures.js", import.meta.url),
+    wasm: new URL("pictures.bin", import.meta.url),
+  }
+  : undefined;
+
+/** Finds ImageMagick in its package. */
+export function findPackagedWasm(): URL {
+  return new URL(import.meta.resolve("@imagemagick/magick-wasm/magick.wasm"));
 }

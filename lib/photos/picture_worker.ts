@@ -17,14 +17,13 @@ import {
 } from "@imagemagick/magick-wasm";
 import type { PictureSize } from "../storage/store.ts";
 import type { Format } from "./format.ts";
+import { builtFiles, findPackagedWasm } from "./picture_program.ts";
 
 /** A request to the worker. */
 export interface Drawing {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly format: Exclude<Format, "film" | "other">;
   readonly size: PictureSize;
-  /** The URL of ImageMagick. */
-  readonly wasm: string;
   /** The most memory that ImageMagick may use, in bytes. */
   readonly bytesMax: number;
 }
@@ -58,17 +57,19 @@ let started: Promise<void> | undefined;
 addEventListener("message", async (event) => {
   const drawing: Drawing = (event as MessageEvent).data;
   memoryBytesMax = drawing.bytesMax;
-  await (started ??= start(drawing.wasm));
+  await (started ??= start());
   let picture = new Uint8Array();
   try {
     picture = draw(drawing);
   } catch {
     // A damaged photo and a lack of memory both throw, with errors of many types.
   }
+  // Frees the photo now: the garbage collector would wait for many more.
+  drawing.bytes.buffer.transfer(0);
   (self as unknown as MessagePort).postMessage(picture, [picture.buffer]);
 });
 
-async function start(wasm: string): Promise<void> {
+async function start(): Promise<void> {
   // ImageMagick's own limits do not cover its decoders. All of them get their memory here.
   const { grow } = WebAssembly.Memory.prototype;
   WebAssembly.Memory.prototype.grow = function (pages) {
@@ -78,7 +79,10 @@ async function start(wasm: string): Promise<void> {
   };
   // The decoders print their warnings, which are no news for the log of a server.
   console.log = console.error = console.warn = () => {};
-  await initializeImageMagick(await WebAssembly.compile(await Deno.readFile(new URL(wasm))));
+  const wasm = await Deno.readFile(builtFiles?.wasm ?? findPackagedWasm());
+  const library = await WebAssembly.compile(wasm);
+  wasm.buffer.transfer(0);
+  await initializeImageMagick(library);
   // Its disk would be memory, too.
   ResourceLimits.disk = 0n;
 }

@@ -15,20 +15,25 @@ import type { ClientFile } from "../files/backend.ts";
 import { ByteCache } from "../files/byte_cache.ts";
 import type { Backend } from "../files/server_backend.ts";
 import type { PictureSize, PictureStore } from "../storage/store.ts";
-import { contentKeyOf, withContent } from "./open_file.ts";
+import { ContentFacts, contentKeyOf, withContent } from "./open_file.ts";
 import { PictureMaker } from "./picture_maker.ts";
 
 /** The memory for pictures that are not stored on the disk, such as those of photos in a bucket, in bytes. */
 const memoryBytesMax = 8 * 1024 * 1024;
+
+/** How many failures are remembered, and for how many milliseconds. Later, the server may have more memory left. */
+const failedMax = 1000;
+const failedMs = 600_000;
 
 /** The small pictures of one server. */
 export class Pictures {
   readonly #backend: Backend;
   readonly #disk: PictureStore | undefined;
   readonly #maker = new PictureMaker();
-  /** A file of which no picture can be made has an empty one here, so that it is not tried again. */
   readonly #memory = new ByteCache<Uint8Array>(memoryBytesMax);
-  readonly #making = new Map<string, Promise<Uint8Array>>();
+  /** When each picture has failed. */
+  readonly #failed = new ContentFacts<number>(failedMax);
+  readonly #making = new Map<string, Promise<Uint8Array | undefined>>();
 
   constructor(backend: Backend, disk: PictureStore | undefined) {
     this.#backend = backend;
@@ -42,11 +47,10 @@ export class Pictures {
    */
   async of(file: ClientFile, size: PictureSize): Promise<Uint8Array | undefined> {
     const key = `${size} ${contentKeyOf(file)}`;
+    if (performance.now() < (this.#failed.get(key) ?? -Infinity) + failedMs) return undefined;
     const stored = file.sha256 === undefined ? undefined : this.#disk?.get(file.sha256, size);
     const make = () => this.#make(file, { size, key }).finally(() => this.#making.delete(key));
-    const picture = stored ?? this.#memory.get(key) ??
-      await this.#making.getOrInsertComputed(key, make);
-    return picture.length === 0 ? undefined : picture;
+    return stored ?? this.#memory.get(key) ?? await this.#making.getOrInsertComputed(key, make);
   }
 
   /** Ends the work. Resolves when the files are not used any more. */
@@ -56,8 +60,11 @@ export class Pictures {
 
   async #make(file: ClientFile, { size, key }: { size: PictureSize; key: string }) {
     const picture = await this.#maker.make(size, (read) => withContent(this.#backend, file, read));
-    const isStored = picture.length > 0 && file.sha256 !== undefined &&
-      this.#disk?.put(file.sha256, { size, picture });
+    if (picture.length === 0) {
+      this.#failed.set(key, performance.now());
+      return undefined;
+    }
+    const isStored = file.sha256 !== undefined && this.#disk?.put(file.sha256, { size, picture });
     if (!isStored) this.#memory.set(key, picture, picture.length);
     return picture;
   }

@@ -12,6 +12,7 @@ import { allowsRange } from "./files/conditional.ts";
 import { formatContentRange, parseRange } from "./files/ranges.ts";
 import { jsonReply, refuseMethod, type Reply } from "./http/reply.ts";
 import { queryOf, readText, type WebRequest } from "./http/request.ts";
+import { asData } from "./origins.ts";
 import type { RouteParts } from "./ring_routes.ts";
 import { readTime } from "./status/past.ts";
 import type { Side } from "./web_options.ts";
@@ -64,7 +65,7 @@ export class Photos {
     const body = await this.pictures.of(file, size);
     if (body === undefined) return { status: 204, headers: { "Cache-Control": "no-store" } };
     const type = formatOf(body) === "webp" ? "image/webp" : "image/jpeg";
-    return { headers: { ...headers, "Content-Type": type }, body };
+    return asData({ headers: { ...headers, "Content-Type": type }, body });
   }
 
   /** Finds the file `name`; with `at`, as it was at that time. */

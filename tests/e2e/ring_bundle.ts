@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { withBrowserFiles } from "../../lib/build/browser_files.ts";
+import { makePictureFiles } from "../../lib/build/program_files.ts";
 import { bundleProgram } from "../../lib/build/run_deno.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -60,6 +61,10 @@ function exists(path: string): boolean {
 async function writeBundle(name: string, path: string): Promise<void> {
   await Deno.mkdir(cache, { recursive: true });
   const output = `${path}.${Deno.pid}`;
+  for (const [file, bytes] of name === "ring" ? await makePictureFiles() : []) {
+    await Deno.writeFile(output, bytes);
+    await Deno.rename(output, `${cache}/${file}`);
+  }
   await withBrowserFiles((importMap) =>
     bundleProgram({ main: `${root}main.ts`, output, isClient: name === "client", importMap })
   );

@@ -60,6 +60,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "system",
     "sync",
     "page",
+    "photos",
     "client",
     "grade",
     "lab",
@@ -72,7 +73,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "ring",
   ]],
   ["start", ["system", "ring"]],
-  ["build", ["start"]],
+  ["build", ["photos", "start"]],
 ]);
 
 /** For each folder of `lib/web/`: the others that it may import. */

@@ -2,10 +2,12 @@
  * Restricts which files a running server can read and write.
  *
  * `ring` starts with access to all files, as users keep theirs anywhere. Before a server accepts its first connection it
- * gives up all access but that to its data and its certificates. An attacker who finds a hole in the server then cannot
+ * gives up all access but that to its data, its certificates and its own program. An attacker who finds a hole in the server then cannot
  * read the other files of the machine. The access cannot be regained.
  */
 import { dirname } from "node:path";
+import { fileURLToPath } from "node:url";
+import { builtFiles } from "../../photos/picture_program.ts";
 import { optional } from "../../protocol/field.ts";
 import type { ServerOptions } from "../../server/options.ts";
 import { system } from "../../system/system.ts";
@@ -48,8 +50,9 @@ export function sandboxed(
     }),
     onListening: (address) => {
       const data = directory === undefined ? [] : withTargets([directory]);
+      const program = Object.values(builtFiles ?? {}).map((url) => fileURLToPath(url));
       restrictFiles({
-        read: [...data, ...withTargets(certificates).map((path) => dirname(path))],
+        read: [...data, ...program, ...withTargets(certificates).map((path) => dirname(path))],
         write: [...data, ...withTargets(written)],
       });
       onListening?.(address);
