@@ -75,7 +75,7 @@ testOnMachine(
     const joined = await client("elsewhere", ["--join", invited.stdout.trim()]);
     assertEquals([joined.code, joined.stderr], [0, ""]);
     assertEquals((await client("elsewhere", ["--get", "a.txt"])).stdout, "abc");
-    const [file] = [...Deno.readDirSync(machine.path("config/ring"))];
+    const [file] = Deno.readDirSync(machine.path("config/ring")).filter(({ isFile }) => isFile);
     assertEquals(await modeOf(machine.path("config/ring", file?.name ?? "")), privateMode);
 
     // If the server that sent the invitation is dead, the client uses another one.

@@ -186,6 +186,9 @@ for (const [name, habits, variables] of stores) {
         [...words, ...server.clientFlags, ...flags],
         { env },
       );
+      if (words[0] === "mount") {
+        assertEquals(stderr.includes("both may be confirmed"), habits.conditions === "refused");
+      }
       const [first, ...lines] = stdout.trim().split("\n");
       // A sync lists the files first.
       const summary = lines.find((line) => line.includes(" unchanged")) ?? first;
