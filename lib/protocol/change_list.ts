@@ -63,7 +63,7 @@ export interface PreviewFacts {
 /** The most files in one change. */
 export const listedFilesMax = 100_000;
 
-/** About how many bytes of a list are decoded at a time. */
+/** About how many bytes of a list are encoded or decoded at a time. */
 const pieceBytes = 64 * 1024;
 
 const lineEnd = "\n".charCodeAt(0);
@@ -117,6 +117,9 @@ export function encodeList(
   files: Iterable<ListedFile>,
   preview?: PreviewFacts,
 ): Uint8Array<ArrayBuffer> {
+  // One text for all lines would take three times the memory of the list.
+  const encoder = new TextEncoder();
+  const parts: Uint8Array[] = [];
   let text = preview === undefined ? "" : `${JSON.stringify({ preview })}\n`;
   let lastUsers: Readers["users"];
   for (const file of files) {
@@ -128,8 +131,11 @@ export function encodeList(
     if (users !== undefined) lastUsers = users;
     const line = { name, replaces, sha256, size, contentType, modified, more, moved, readers };
     text += `${JSON.stringify(line)}\n`;
+    if (text.length < pieceBytes) continue;
+    parts.push(encoder.encode(text));
+    text = "";
   }
-  return new TextEncoder().encode(text);
+  return joinBytes([...parts, encoder.encode(text)]);
 }
 
 /**
@@ -203,7 +209,7 @@ export class ListDecoder {
   }
 }
 
-function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
+function joinBytes(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let end = 0;
   for (const part of parts) {

@@ -28,7 +28,8 @@ export function orderChanges<Change extends { readonly name: string }>(
   isDeletion: (change: Change) => boolean,
 ): readonly (readonly Change[])[] {
   const order = new ChangeOrder(isDeletion);
-  for (const change of changes) order.note(change);
+  // Only the turn of a deletion depends on the other changes.
+  if (changes.some(isDeletion)) { for (const change of changes) order.note(change); }
   for (const change of changes) order.add(change);
   return order.turns;
 }

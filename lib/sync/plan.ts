@@ -34,17 +34,12 @@ export async function planSync(
   { files, records, isSame, isKept }: SyncSides,
 ): Promise<SyncPlan> {
   // The ring treats names as equal whose accents are encoded differently.
-  const known = new Map(records.map((record) => [record.name.normalize(), record]));
+  const known = new Map(records.values().map((record) => [record.name.normalize(), record]));
   const differing: Upload[] = [];
   for (const file of files) {
     const record = known.get(file.name.normalize());
     if (record !== undefined && await isSame(file, record)) continue;
-    differing.push({
-      type: "upload",
-      ...file,
-      replaces: record?.stamp ?? "",
-      fields: deployedFields,
-    });
+    differing.push(uploadOf(file, record?.stamp ?? ""));
   }
   const deleted = findMissing({ files, records, isKept });
   return {
@@ -54,11 +49,20 @@ export async function planSync(
   };
 }
 
+function uploadOf(file: LocalFile, replaces: string): Upload {
+  const { path, name, size, sha256, content } = file;
+  // Literals with all fields are the smallest objects, and there may be millions.
+  return sha256 !== undefined && content === undefined
+    ? { type: "upload", path, name, size, sha256, replaces, fields: deployedFields }
+    : { type: "upload", ...file, replaces, fields: deployedFields };
+}
+
 /** The files of the ring that the folder lacks, and that no rule keeps. */
 export function findMissing(
   { files, records, isKept }: Omit<SyncSides, "isSame">,
 ): readonly FileRecord[] {
-  const names = new Set(files.map(({ name }) => name.normalize()));
+  if (records.length === 0) return [];
+  const names = new Set(files.values().map(({ name }) => name.normalize()));
   return records.filter(({ name }) => !names.has(name.normalize()) && !isKept(name));
 }
 

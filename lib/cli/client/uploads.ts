@@ -22,6 +22,7 @@ import {
   sendPreview,
 } from "../../sync/send/send.ts";
 import { isDeletion, isUpload, type Step, type Upload } from "../../sync/send/step.ts";
+import { joined, only } from "../../sync/shared_lists.ts";
 import { countText, sizeText } from "../../sync/words.ts";
 import { describeFailure, exitCodeFor, type Failure, failureJson } from "../failure.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
@@ -257,7 +258,7 @@ export class Uploads {
 
 /** The order in which the files of a list are reported. */
 function uploadsLast(steps: readonly Step[]): readonly Step[] {
-  return [...steps.filter((step) => !isUpload(step)), ...steps.filter(isUpload)];
+  return joined<Step>(only(steps, (step) => !isUpload(step)), only(steps, isUpload));
 }
 
 /** Counts the steps that are left: `2 files to upload and 1 file to delete`. */

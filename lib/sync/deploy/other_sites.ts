@@ -34,7 +34,7 @@ export async function withoutOtherSites(
   context: Remote & Report,
   { files, listed, isKept, prefix, status }: SyncedFolder,
 ): Promise<readonly FileRecord[]> {
-  const folders = new Set(files.flatMap(({ name }) => foldersOf(name.normalize())));
+  const folders = new Set(files.values().flatMap(({ name }) => foldersOf(name.normalize())));
   // In folders that the sync would delete.
   const missing = listed.filter(({ name }) =>
     foldersOf(name).some((folder) => !folders.has(folder)) && !isKept(name)

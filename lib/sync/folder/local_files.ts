@@ -23,6 +23,9 @@ export const allHint = "add --all if everybody may read it";
 /** How many bytes of small files a search keeps in memory, so that the upload need not read them again. */
 const keptBytesMax = 16 * 1024 * 1024;
 
+/** The memory that a kept content takes besides its bytes. */
+const keptOverheadBytes = 512;
+
 /** A file to upload. */
 export interface LocalFile {
   readonly path: string;
@@ -93,7 +96,7 @@ interface Search {
   /** Files and folders that are left out unless the ring has them already. */
   readonly undecided: UndecidedEntry[];
   readonly listed: ListedPlaces;
-  /** The bytes of all contents in `files`. */
+  /** The memory of all contents in `files`, in bytes. */
   keptBytes: number;
 }
 
@@ -305,14 +308,11 @@ function addFile(
     const content = bytes && search.keptBytes < keptBytesMax
       ? smallContentOf(bytes, info)
       : undefined;
-    search.keptBytes += content?.body.length ?? 0;
-    search.files.push({
-      path,
-      name,
-      size: info.size,
-      ...(sha256 && { sha256 }),
-      ...(content && { content }),
-    });
+    const { size } = info;
+    // Literals with all fields are the smallest objects, and there may be millions.
+    const file = sha256 === undefined ? { path, name, size } : { path, name, size, sha256 };
+    search.files.push(content === undefined ? file : { ...file, content });
+    if (content !== undefined) search.keptBytes += content.body.length + keptOverheadBytes;
     return;
   }
   if (info === undefined && !isSymlink && name.includes("\ufffd")) {

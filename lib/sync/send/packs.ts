@@ -31,8 +31,8 @@ export function isSmall({ source, size }: Upload): boolean {
 }
 
 /**
- * Uploads small files to the staging area, and calls `done` for each. Returns all others. These include files that were
- * refused together: one by one, the user learns which of them is the reason.
+ * Uploads small files to the staging area, and calls `done` for each. The caller sends all others one by one. These
+ * include files that were refused together: so the user learns which of them is the reason.
  */
 export async function putPacks(
   client: RingClient,
@@ -41,9 +41,8 @@ export async function putPacks(
     readonly limit: UploadLimit;
     readonly done: (task: Upload, kept: KeptFile & { readonly size: number }) => void;
   },
-): Promise<readonly Upload[]> {
-  const sent = new Set<Upload>();
-  const queue = new SmallFiles(tasks.filter(isSmall));
+): Promise<void> {
+  const queue = new SmallFiles(tasks.values().filter(isSmall));
   let [bytesMax, isRefused] = [bytesAtFirst, false];
   const work = async () => {
     for (;;) {
@@ -59,7 +58,6 @@ export async function putPacks(
         for (const [index, file] of kept.entries()) {
           const { task, body } = pack[index] ?? {};
           if (task === undefined || body === undefined) continue;
-          sent.add(task);
           done(task, { ...file, size: body.length });
         }
       } catch (error) {
@@ -71,7 +69,6 @@ export async function putPacks(
     }
   };
   await Promise.all(Array.from({ length: packsMax }, work));
-  return tasks.filter((task) => !sent.has(task));
 }
 
 /** The most bytes of files in a pack, after one with `bytesMax` was answered in `ms` milliseconds. */
@@ -89,8 +86,8 @@ class SmallFiles {
   /** A file that was read, but did not fit into the last pack. */
   #read: ReadFile | undefined;
 
-  constructor(tasks: readonly Upload[]) {
-    this.#tasks = tasks.values();
+  constructor(tasks: Iterator<Upload, unknown>) {
+    this.#tasks = tasks;
   }
 
   /** Takes the next files: at least one if there is one, and then as many as have `bytesMax` bytes. */

@@ -4,7 +4,7 @@ import type { Remote } from "../../client/remote.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { isWithin, quoteText } from "../../protocol/records/name.ts";
+import { isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Readers, StatusAnswer } from "../../ring/request.ts";
 import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { privateListName } from "../folder/private_list.ts";
@@ -79,7 +79,10 @@ export function withPasswords(
   { files, isInBucket }: { readonly files: readonly LocalFile[]; readonly isInBucket: boolean },
 ): readonly Step[] {
   // A `_headers` that the ring has already is in force, but one in a bucket is not.
-  const uploaded = new Set(steps.filter(isUpload).map(({ name }) => name));
+  const uploaded = new Set(
+    steps.filter((step) => isUpload(step) && isHeadersFile(step.name)).map(({ name }) => name),
+  );
+  if (uploaded.size === 0 && !isInBucket) return steps;
   const readersOf = readPasswords(files.filter(({ name }) => isInBucket || uploaded.has(name)));
   return steps.map((step) => {
     const readers = isUpload(step) && step.readers === undefined ? readersOf(step.name) : undefined;

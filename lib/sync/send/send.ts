@@ -14,11 +14,13 @@ import { listedFilesMax, type PreviewFacts } from "../../protocol/change_list.ts
 import { orderChanges } from "../../protocol/change_order.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { SharedTexts } from "../../protocol/wire/shared_texts.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
 import type { BucketTags } from "../folder/bucket_tags.ts";
 import { LocalError } from "../local_error.ts";
 import { areInBucket } from "../places.ts";
 import { noProgress, type Progress, type Report } from "../report.ts";
+import { only } from "../shared_lists.ts";
 import { moveFile } from "./move_file.ts";
 import { isSmall, putPacks } from "./packs.ts";
 import { cannotHide, noPrivateParts, type PrivateParts } from "./private_places.ts";
@@ -146,7 +148,9 @@ class Sender {
   readonly #options: SendOptions;
   readonly #private: PrivateParts;
   readonly #limit = new UploadLimit();
+  /** The contents of the uploads, from their arrival in the staging area until their list is accepted. */
   readonly #staged = new Map<Step, Staged>();
+  readonly #types = new SharedTexts();
   #status: StatusAnswer | undefined;
 
   constructor(remote: Remote, options: SendOptions) {
@@ -175,7 +179,7 @@ class Sender {
       );
       return yield* this.#oneByOne(steps);
     }
-    const ready = yield* this.#stage(steps.filter((step) => !isInBucket(step)));
+    const ready = yield* this.#stage(only(steps, (step) => !isInBucket(step)));
     let { deploy } = this.#options;
     for (const list of listsOf(ready ?? [])) {
       if (mode === "whole") yield* await this.#change(list, deploy);
@@ -207,12 +211,12 @@ class Sender {
   /** Uploads contents to the staging area. Returns the steps for the list; `undefined` if a whole change has failed. */
   async *#stage(steps: readonly Step[]): AsyncGenerator<Result, readonly Step[] | undefined, void> {
     const isWhole = this.#options.mode === "whole";
-    const uploads = steps.filter(isUpload);
+    const uploads = only(steps, isUpload);
     const failed = new Set<Step>();
     const act = async (client: RingClient, step: Upload): Promise<Result | undefined> => {
       try {
         const options = { remote: this.#remote, progress, beside: true };
-        this.#staged.set(step, stagedOf(await putFile(client, step, options)));
+        this.#noteStaged(step, await putFile(client, step, options));
         return undefined;
       } catch (error) {
         // A whole change cannot succeed then, so the other files are not sent.
@@ -220,7 +224,7 @@ class Sender {
         return { type: "failed", step, error };
       }
     };
-    const others = () => steps.filter((step) => !failed.has(step));
+    const others = () => only(steps, (step) => !failed.has(step));
     const progress = this.#beginProgress(uploads);
     let hasRingFailed = false;
     try {
@@ -245,7 +249,7 @@ class Sender {
 
   /** Uploads small files to the staging area together, if the ring supports that. */
   async #stagePacks(uploads: readonly Upload[], progress: Progress): Promise<void> {
-    if (uploads.filter(isSmall).length < 2) return;
+    if (only(uploads, isSmall).length < 2) return;
     await this.#remote.ask(async (client) => {
       try {
         this.#status ??= await client.status();
@@ -259,11 +263,22 @@ class Sender {
         done: (step, staged) => {
           // The PUT of a file that has changed reports that.
           if (step.expected !== undefined && step.expected.sha256 !== staged.sha256) return;
-          this.#staged.set(step, staged);
+          this.#noteStaged(step, staged);
           progress.addFile();
           progress.add(staged.size);
         },
       });
+    });
+  }
+
+  /** Keeps what a list needs of an answer, in little memory: there may be millions. */
+  #noteStaged(step: Upload, { size, sha256, contentType, modified, isNew }: Staged): void {
+    this.#staged.set(step, {
+      size,
+      sha256: sha256 === step.sha256 ? step.sha256 : sha256,
+      contentType: contentType && this.#types.share(contentType),
+      modified,
+      isNew,
     });
   }
 
@@ -290,11 +305,19 @@ class Sender {
       }
       const staged = this.#staged.get(step);
       if (staged === undefined) return { type: "done", step, answer: changed };
+      this.#staged.delete(step);
+      const { size, sha256 } = staged;
       const status = staged.isNew || step.replaces === "" ? 201 : 200;
       return {
         type: "done",
         step,
-        answer: { ...staged, ...changed, status, hasReplaced: replaced > 0 },
+        answer: {
+          size,
+          ...optional("sha256", sha256),
+          ...changed,
+          status,
+          hasReplaced: replaced > 0,
+        },
       };
     });
   }
@@ -431,7 +454,7 @@ class Sender {
 
   #withoutBack(steps: readonly Step[]): readonly Step[] {
     const { isBack } = this.#options;
-    return steps.filter((step) => !(isDeletion(step) && isBack?.(step.name)));
+    return only(steps, (step) => !(isDeletion(step) && isBack?.(step.name)));
   }
 
   #beginProgress(uploads: readonly Upload[]): Progress {
@@ -440,14 +463,6 @@ class Sender {
     const totalBytes = uploads.reduce((sum, { size }) => sum + size, 0);
     return report.progress("put", { totalBytes, totalFiles: uploads.length });
   }
-}
-
-/** Picks from the answer to a PUT what a list needs. */
-function stagedOf({ size, sha256, contentType, modified, isNew }: Staged): Staged {
-  return {
-    ...{ size, ...optional("sha256", sha256), ...optional("isNew", isNew) },
-    ...{ ...optional("contentType", contentType), ...optional("modified", modified) },
-  };
 }
 
 function leave(step: Step): Result {

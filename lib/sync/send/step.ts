@@ -76,8 +76,12 @@ export interface Deletion extends StepBase {
 }
 
 /** The content of an upload in the staging area, as the server has described it. */
-export interface Staged extends Pick<FileAnswer, "sha256" | "contentType" | "modified" | "isNew"> {
+export interface Staged {
   readonly size: number;
+  readonly sha256?: string | undefined;
+  readonly contentType?: string | undefined;
+  readonly modified?: number | undefined;
+  readonly isNew?: FileAnswer["isNew"];
 }
 
 /** Whether a step deletes a file. */
@@ -127,7 +131,13 @@ export function linesOf(step: Step, staged?: Staged): readonly ListedFile[] {
   switch (step.type) {
     case "upload": {
       assert(staged?.sha256 !== undefined, "an upload is listed before it is staged");
-      const { isNew: _, ...found } = staged;
+      const { size, sha256, contentType, modified } = staged;
+      const found = {
+        size,
+        sha256,
+        ...optional("contentType", contentType),
+        ...optional("modified", modified),
+      };
       return written({ ...found, ...step.fields, ...optional("readers", step.readers) }, step.old);
     }
     case "copy":

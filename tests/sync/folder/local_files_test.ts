@@ -457,5 +457,5 @@ testInDirectory("findLocalFiles() keeps small files in memory, up to 16 MiB", as
   const [large, ...files] = (await findLocalFiles([folder])).files;
   assertEquals(large?.content, undefined);
   assertEquals(files[0]?.content, { body: small, modified: 5000 });
-  assertEquals([files.length, files.filter(({ content }) => content).length], [260, 256]);
+  assertEquals([files.length, files.filter(({ content }) => content).length], [260, 255]);
 });

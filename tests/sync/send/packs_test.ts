@@ -33,12 +33,12 @@ async function putAll(
     }));
     const client = { closed: false, putPack } as unknown as RingClient;
     const done: string[] = [];
-    const left = await putPacks(client, tasks, {
+    await putPacks(client, tasks, {
       limit: new UploadLimit(),
       done: ({ name }) => done.push(name),
     });
     assertEquals(done.toSorted(), packs.flat().toSorted());
-    return { packs, left: left.map(({ name }) => name) };
+    return { packs, left: tasks.map(({ name }) => name).filter((name) => !done.includes(name)) };
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
