@@ -26,7 +26,8 @@ export function twoColumns(rows: readonly (readonly [string, string])[]): string
   }).join("");
 }
 
-function flagText({ name, short, value }: Flag): string {
+/** A flag as the help shows it: `-p, --port PORT`. */
+export function flagText({ name, short, value }: Flag): string {
   const dashed = short === undefined ? `    --${name}` : `-${short}, --${name}`;
   return value === undefined ? dashed : `${dashed} ${value}`;
 }
