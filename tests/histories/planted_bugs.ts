@@ -51,6 +51,13 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "true",
   },
   {
+    name: "ring delete --dry-run deletes a file that is named alone",
+    rule: "effect",
+    file: "lib/cli/client/delete.ts",
+    find: " && !dryRun",
+    replace: "",
+  },
+  {
     name: "a file that was opened stays open when its folder is made private",
     rule: "privacy",
     file: "lib/files/access/permitted_list.ts",
