@@ -1,6 +1,6 @@
 /**
  * The door to `lib/files/uploads/`: resumable uploads in the protocol tus 1.0.0 (https://tus.io/protocols/resumable-upload)
- * with its extensions `creation` and `termination`, and additions in one PUT. docs/http.md has the ring's own fields.
+ * with its extensions `creation`, `creation-with-upload` and `termination`, and additions in one PUT. docs/http.md has the ring's own fields.
  */
 import { Buffer } from "node:buffer";
 import { IncomingMessage } from "node:http";
@@ -9,7 +9,7 @@ import type { BodySource } from "../files/file_request.ts";
 import type { ReplyFields } from "../files/problem.ts";
 import type { Backend } from "../files/server_backend.ts";
 import { addFile, mayKnow, type Sender, wantedName } from "../files/uploads/additions.ts";
-import { type Progress, ResumableUploads } from "../files/uploads/resumable.ts";
+import { type Patch, type Progress, ResumableUploads } from "../files/uploads/resumable.ts";
 import type { Room } from "../files/uploads/room.ts";
 import { preflightFields } from "./http/cors.ts";
 import { refuseMethod, type Reply } from "./http/reply.ts";
@@ -24,12 +24,16 @@ export const tusPath = "_ring/tus/";
 export const additionsPath = "_ring/add/";
 
 const version = "1.0.0";
+const bytesType = "application/offset+octet-stream";
 
 /** The fields of all replies. Other origins may read them, as browsers then send no cookies. */
 export function tusFields(bytesMax: number): ReplyFields {
   return {
     ...{ "Tus-Resumable": version, "Tus-Version": version, "Tus-Max-Size": `${bytesMax}` },
-    ...{ "Tus-Extension": "creation,termination", "Cache-Control": "no-store" },
+    ...{
+      "Tus-Extension": "creation,creation-with-upload,termination",
+      "Cache-Control": "no-store",
+    },
     ...{ "Access-Control-Allow-Origin": "*", "Access-Control-Expose-Headers": "*" },
   };
 }
@@ -103,28 +107,37 @@ export class Tus {
     const replaces = headers.overwrite === "T";
     if (replaces && this.#isAppendOnly) return appendOnlyRefusal;
     const [, digest] = /\bsha-256=:([\w+/]{43}=):/.exec(`${headers["repr-digest"]}`) ?? [];
-    const { id, ...progress } = await this.#uploads.begin(sender, {
+    const { id, ...begun } = await this.#uploads.begin(sender, {
       ...{ name, size, replaces, isNew: headers["if-none-match"] === "*" },
       sha256: digest && Buffer.from(digest, "base64").toString("hex"),
       contentType: (metadata.get("filetype") ?? metadata.get("type")) || undefined,
       modified: modifiedOf(request),
     });
+    const hasBytes = id && headers["content-type"] === bytesType && begun.offset === 0 &&
+      !begun.added;
+    const progress = hasBytes
+      ? await this.#uploads.append({ sender, id }, patchOf(request, 0))
+      : begun;
     return { status: id ? 201 : 200, headers: { ...fieldsOf(progress, sender), "Location": id } };
   }
 
   async #append(request: WebRequest, upload: { sender: Sender; id: string }): Promise<Reply> {
-    if (request.headers["content-type"] !== "application/offset+octet-stream") {
-      return { status: 415, detail: "Send Content-Type: application/offset+octet-stream" };
+    if (request.headers["content-type"] !== bytesType) {
+      return { status: 415, detail: `Send Content-Type: ${bytesType}` };
     }
-    const progress = await this.#uploads.append(upload, {
-      ...{ offset: numberIn(request, "upload-offset"), size: lengthOf(request) },
-      open: (bytesMax) => sourceOf(request, bytesMax),
-      interrupt() {
-        if (request instanceof IncomingMessage && !request.complete) request.socket.destroy();
-      },
-    });
+    const patch = patchOf(request, numberIn(request, "upload-offset"));
+    const progress = await this.#uploads.append(upload, patch);
     return { status: 204, headers: fieldsOf(progress, upload.sender) };
   }
+}
+
+function patchOf(request: WebRequest, offset: number): Patch {
+  return {
+    ...{ offset, size: lengthOf(request), open: (bytesMax) => sourceOf(request, bytesMax) },
+    interrupt() {
+      if (request instanceof IncomingMessage && !request.complete) request.socket.destroy();
+    },
+  };
 }
 
 function fieldsOf({ size, offset, isWhole, added }: Progress, sender: Sender): ReplyFields {

@@ -171,6 +171,16 @@ testWithNet(
     const withoutHash = await owner.upload("é/a.txt", "new", { "repr-digest": "" });
     assertEquals([withoutHash.headers.get("ring-equal"), home.names("é/").length], ["?1", 5]);
     assertEquals((await owner.begin("empty", "")).headers.get("ring-name"), "empty");
+    const withBytes = {
+      ...tus,
+      ...patchType,
+      "upload-length": "3",
+      "upload-metadata": "filename Yg==",
+    };
+    assertEquals(
+      (await owner.send("POST _ring/tus/", withBytes, "one")).headers.get("ring-name"),
+      "b",
+    );
     const changed = await owner.begin("changed", "before");
     assertEquals((await owner.patch(changed.path, 0, "after!")).status, 460);
     assertEquals([home.names("changed"), await owner.offsetOf(changed.path)], [[], -404]);
