@@ -198,7 +198,7 @@ export function hasEnded(
 }
 
 /** The size of all files in a folder, and in the buckets that are mounted in it. */
-async function bytesIn(backend: Backend, folder: string): Promise<number> {
+export async function bytesIn(backend: Backend, folder: string): Promise<number> {
   const { bytes: all, mounts = [] } = backend.status();
   const counted = folder === "" ? all : folderOf(backend, folder).countBytes?.(folder);
   let bytes = counted ?? sizeOf(await listAll(backend, folder));

@@ -13,6 +13,7 @@ import { findRecord, isInRing, StatusError } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import type { Problem } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
+import { bytesIn } from "../../files/uploads/room.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import {
   type AccessKey,
@@ -233,14 +234,15 @@ export async function unshare({ backend, query }: ActionContext): Promise<Reply>
   return { status: answer.status, detail: answer.error ?? "The share could not be ended" };
 }
 
-/** Lists all shares and other keys. With the parameter `folder` or `file`, also describes that `place`. */
+/** Lists all shares and other keys. With the parameter `folder` or `file`, also describes that `place`, and has the `bytes` in a folder. */
 export async function listShares(backend: Backend, { url }: WebRequest): Promise<Reply> {
   const query = new URLSearchParams(queryOf(url));
   const asked = query.get("file") ?? query.get("folder");
   const keys = await listKeys(backend);
   if (keys === undefined) return incompleteList;
   const place = asked === null ? undefined : await describePlace(backend, asked);
-  return jsonReply({ shares: [], ...keys, place });
+  const bytes = query.has("folder") ? await bytesIn(backend, asked ?? "") : undefined;
+  return jsonReply({ shares: [], ...keys, place, bytes });
 }
 
 /** Why a folder cannot be shared; `undefined` if it can. */
