@@ -1,7 +1,7 @@
 /** Collects the facts about each server from the events of all servers, for the state, the circle and the list. */
 import { ringUrl } from "./addresses.js";
 import { joinCommand } from "./join_command.js";
-import { isLive, shortNames, stateOf } from "./members.js";
+import { isHidden, isLive, shortNames, stateOf } from "./members.js";
 import { isGuest } from "./rights.js";
 import { formatMs } from "./state.js";
 import { formatMoment } from "./units.js";
@@ -13,6 +13,7 @@ import { formatMoment } from "./units.js";
  * @typedef {ServerFacts & Partial<import("./ring.js").Numbers> & {
  *   id: string,
  *   aheadMs?: number,
+ *   way?: string,
  *   certifiedUntil?: number,
  * }} ListedFacts `aheadMs` is how far the clock of this server is ahead of the clock of the server that the page came
  *   from
@@ -72,7 +73,8 @@ function serversOf(ring, silentSince) {
   const usualMs = answers[Math.floor((answers.length - 1) / 2)] ?? 0;
   const ownAheadMs = ring.numbersOf(ownId)?.aheadMs ?? 0;
   return [...members.slice(start), ...members.slice(0, start)].map((member) => {
-    const { id, address, web } = member;
+    const { id, address, web, relay } = member;
+    const way = relay === undefined ? isHidden(address) && "only connects out" : `through ${relay}`;
     const isOwn = id === ownId;
     // The other servers notice later that this one is silent. If none answers, the last list is not true any more.
     const isSilent = silentSince !== undefined && isLive(member) && (isOwn || !ring.isHeard);
@@ -90,6 +92,7 @@ function serversOf(ring, silentSince) {
       ...shownNumbers(numbers),
       ...{ id, address, name: names.get(id) ?? address, isOwn, state },
       equality: ring.equality(id),
+      ...(way && { way }),
       ...(since === undefined ? {} : { since }),
       ...(web === undefined || !hasPage ? {} : { href: ringUrl(web) }),
       ...(isCounted ? { share: Math.min(1, numbers.files / most) } : {}),

@@ -14,6 +14,7 @@
  * @property {string} position
  * @property {string} [web]
  * @property {string} [name] the name by which people know it
+ * @property {string} [relay] the server through which the page's server reaches it
  * @property {true} [full] the server has no room for files, and may lack some
  */
 
@@ -106,7 +107,17 @@ export function isIp(host) {
 
 /** @param {string} host */
 function firstLabel(host) {
-  return host.split(".")[0] ?? host;
+  // The first label of a hidden server is a part of an IP address, and the last but one is its ID.
+  return host.split(".").at(isHidden(`${host}:`) ? -2 : 0) ?? host;
+}
+
+/**
+ * Whether a server only connects out (`lib/ring/address.ts`).
+ *
+ * @param {string} address
+ */
+export function isHidden(address) {
+  return /\.[0-9a-f]{8}\.hidden:/.test(address);
 }
 
 /**

@@ -3,7 +3,7 @@
  * of events from each server.
  */
 import { home, ringUrl } from "./addresses.js";
-import { isLive, mergeLists } from "./members.js";
+import { isHidden, isLive, mergeLists } from "./members.js";
 import { readJson } from "./read_json.js";
 import { Streams } from "./streams.js";
 import { stampMillis } from "./units.js";
@@ -407,10 +407,10 @@ export class Ring {
 
   #merge() {
     const previous = this.members;
-    const names = new Map(this.status?.members?.map(({ id, name }) => [id, name]));
+    const listed = new Map(this.status?.members?.map((member) => [member.id, member]));
     this.members = mergeLists(this.#lists.values()).map((member) => {
-      const name = names.get(member.id) ?? member.name;
-      return name === undefined ? member : { ...member, name };
+      const { name = member.name, relay } = listed.get(member.id) ?? {};
+      return { ...member, ...(name !== undefined && { name }), ...(relay && { relay }) };
     });
     this.#noteGone(previous);
     this.#follow();
@@ -432,8 +432,9 @@ export class Ring {
   /** Opens streams to all live servers that accept this page, and always to the one that it came from. */
   #follow() {
     const heard = this.status === undefined || this.properHref !== "" ? [] : this.circle;
-    const others = heard.flatMap(({ id, web }) =>
-      web === undefined || id === this.ownId ? [] : [new URL(web).href]
+    // In the network of this browser, another machine may have the address of a hidden server, and would get the ticket.
+    const others = heard.flatMap(({ id, web, address }) =>
+      web === undefined || id === this.ownId || isHidden(address) ? [] : [new URL(web).href]
     );
     const wanted = [home, ...others];
     for (const web of this.#lists.keys()) {

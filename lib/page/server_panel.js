@@ -142,6 +142,7 @@ function factsOf(server) {
     : `${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead" : "behind"}`;
   return [
     ["Address", address],
+    ...known("Reached", server.way, (way) => way),
     ...known("Files", files, (files) => files.toLocaleString("en")),
     ...known("Size of files", storedBytes, formatSize),
     ...known("Older versions", pastBytes?.versions, formatSize),

@@ -69,7 +69,10 @@ class ServerRow {
     setAttributes(this.root, { class: state });
     setAttributes(this.#link, { href: serverRoute(address), "aria-current": isChosen && "true" });
     setText(this.#name, name);
-    setText(this.#said, `${describeServer(server)}${answer}`);
+    setText(
+      this.#said,
+      `${describeServer(server)}${answer}${server.way ? ` · ${server.way}` : ""}`,
+    );
     showDisk(this.#disk, server);
   }
 }

@@ -1,6 +1,7 @@
 /** The list as the page merges it, against the ring's own core. */
 import { assertEquals } from "@std/assert";
 import { mergeLists, shortNames } from "../../lib/page/members.js";
+import { hideAddress } from "../../lib/ring/address.ts";
 import { type Member, memberStatuses } from "../../lib/ring/membership/member.ts";
 import { mergeMember } from "../../lib/ring/membership/member.ts";
 import fc from "../property.ts";
@@ -42,6 +43,8 @@ Deno.test("shortNames() returns the shortest names that distinguish the servers"
   assertEquals(names("10.0.0.7:4043", "10.0.0.8:4043"), ["10.0.0.7", "10.0.0.8"]);
   assertEquals(names("a.example:4043", "b.example:4043"), ["a", "b"]);
   assertEquals(names("www.a.example:1", "www.b.example:1"), ["www.a.example", "www.b.example"]);
+  const homes = ["3f9a2c1b", "0a6c008f"];
+  assertEquals(names(...homes.map((id) => hideAddress("192.168.1.10:4043", id))), homes);
   assertEquals(names("10.0.0.7:1", "10.0.0.7:2", "10.0.0.8:1"), [
     ...["10.0.0.7:1", "10.0.0.7:2", "10.0.0.8"],
   ]);
