@@ -58,7 +58,7 @@ export function reachOf(
     always,
     parseHostList(machine.variable("RING_NET") ?? ""),
     command === "join" || command === "upgrade" ? "all" : [],
-    command === "server" && wasPublic(flags, machine) ? "all" : [],
+    (command === "server" || command === "verify") && wasPublic(flags, machine) ? "all" : [],
     ...hostsOfFlags(flags),
     ...hostsOfServers(flags, machine),
     hostsOfJoinedRings(machine),

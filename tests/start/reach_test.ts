@@ -78,6 +78,7 @@ const cases: readonly (readonly [line: string, machine: Machine, hosts: string])
   ["server --data a", { "ring-data/4043/public": "" }, ""],
   ["server -p 4044", { "ring-data/4043/public": "" }, ""],
   ["status", { "ring-data/4043/public": "" }, ""],
+  ["verify", { "ring-data/4043/public": "" }, "all"],
   ["list", { HOME: "/h", "/h/.config/ring/a.json": joined }, "a.example nas [2001:db8::1]"],
   ["list", { XDG_CONFIG_HOME: "/c", "/c/ring/a.json": "{", "/c/ring/b.json": "null" }, ""],
 ];
