@@ -18,7 +18,7 @@ import {
 import { connectTcp, targetOf } from "../../protocol/wire/opening.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
-import { type Member, membersMax } from "../../ring/membership/member.ts";
+import type { Member } from "../../ring/membership/member.ts";
 import { Pipe } from "./pipe.ts";
 
 /** How long a line may be silent before it is closed, in milliseconds. */
@@ -27,8 +27,8 @@ export const lineSilenceMs = 5000;
 /** How long a connection with a ticket may take to come, or to be opened, in milliseconds. */
 export const ticketMs = 4000;
 
-/** How many lines a server holds. A hidden server has two for a moment when it gets a new address. */
-export const linesMax = 2 * membersMax;
+/** How many lines a server holds: two for each possible member, as a new line comes before the old one ends. */
+export const linesMax = 1024;
 
 /** How many connections a server relays at a time. */
 export const pipesMax = 256;
