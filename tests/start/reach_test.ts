@@ -1,7 +1,7 @@
 /** Which hosts each command may reach. `tests/e2e/build/` shows that Deno enforces it. */
 import { assertEquals, assertThrows } from "@std/assert";
 import { JoinedRings } from "../../lib/cli/client/find_ring.ts";
-import { saveSettings } from "../../lib/cli/server/server_folder.ts";
+import { folderOf, saveSettings, serviceFolderOf } from "../../lib/cli/server/server_folder.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { HostListError, privateHosts } from "../../lib/start/hosts.ts";
 import { type BuiltReach, type Reach, reachOf } from "../../lib/start/reach.ts";
@@ -68,7 +68,8 @@ const cases: readonly (readonly [line: string, machine: Machine, hosts: string])
   ["status", { RING_PUBLIC: "true" }, "all"],
   ["status", { RING_JOIN: "LINE", RING_IP: "nas" }, "nas"],
   ["server", { "ring-data/4043/ip": "203.0.113.7\n" }, "203.0.113.7"],
-  ["status", { "/var/lib/ring/ring-data/4043/ip": "nas\n" }, "nas"],
+  ["status", { [`${serviceFolderOf("linux")}/${folderOf()}/ip`]: "nas\n" }, "nas"],
+  ["status", { [`${serviceFolderOf("darwin")}/${folderOf()}/ip`]: "nas\n" }, "nas"],
   ["server", { "ring-data/4043/ip": "[fd00::1]\n" }, "all"],
   ["server", { "ring-data/4043/ip": "a b\n" }, ""],
   ["server --data a", { "a/advertise": "a.example\n" }, "all"],
