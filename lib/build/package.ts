@@ -2,33 +2,53 @@
  * Builds the npm package. It contains the files of the program, and a script that starts it with Deno, which
  * npm installs as a dependency.
  *
- * - `deno task package` makes the file of the package, `ring-server-….tgz`.
+ * - `deno task package` makes the files of the packages, `ring-server-….tgz` and `ring-server-windows-….tgz`.
  * - With the argument `prepare`, this module only writes `dist/`. npm does that when it installs from git.
  */
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import metadata from "../../package.json" with { type: "json" };
+import { makeManPage } from "./man_page.ts";
 import { builtReach } from "./permissions.ts";
-import { makeProgramFiles, writeProgramFiles } from "./program_files.ts";
+import { makeProgramFiles, type ProgramFiles, writeProgramFiles } from "./program_files.ts";
 import { BuildError, runBuild } from "./run_deno.ts";
 import { fillScript } from "./start_script.ts";
+import { windowsFields, withWindowsCommand } from "./windows_package.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 
 /**
- * Makes the package in a directory, and returns the name of its file.
+ * Makes the package for Linux and macOS in a directory, and returns the name of its file.
  *
  * @throws {BuildError} if the program has errors, or npm fails or is not installed.
  */
-export async function makePackage(output: string): Promise<string> {
+export async function makePackage(output: string, program?: ProgramFiles): Promise<string> {
+  const files = program ?? await makeProgramFiles(builtReach());
+  return await pack(output, { fields: {}, write: (dist) => writeCommand(files, dist) });
+}
+
+/** The same for Windows. */
+export async function makeWindowsPackage(output: string, program: ProgramFiles): Promise<string> {
+  const files = await withWindowsCommand(program);
+  return await pack(output, {
+    fields: windowsFields,
+    write: (dist) => writeProgramFiles(files, dist),
+  });
+}
+
+/** Makes a package with these `fields` in its `package.json`. `write` fills its folder `dist`. */
+async function pack(
+  output: string,
+  { fields, write }: { readonly fields: object; readonly write: (dist: string) => Promise<void> },
+): Promise<string> {
   const directory = await Deno.makeTempDir({ prefix: "ring-package-" });
   try {
-    await writeCommand(directory);
+    await write(join(directory, "dist"));
     for (const name of ["LICENSE", "README.md"]) {
       await Deno.copyFile(join(root, name), join(directory, name));
     }
     // The `prepare` script is only for git. npm would print a warning about it at each installation.
-    const { scripts: _, ...packed } = metadata;
+    const packed = { ...metadata, scripts: undefined, ...fields };
     await Deno.writeTextFile(join(directory, "package.json"), JSON.stringify(packed, null, 2));
     return await packWithNpm([], { directory, output });
   } finally {
@@ -36,14 +56,14 @@ export async function makePackage(output: string): Promise<string> {
   }
 }
 
-/** Writes the command `dist/ring` and the files of the program into a directory. */
-async function writeCommand(directory: string): Promise<void> {
-  const dist = join(directory, "dist");
-  await writeProgramFiles(await makeProgramFiles(builtReach()), dist);
+/** Writes the command `ring`, its man page and the files of the program into the folder `dist`. */
+async function writeCommand(files: ProgramFiles, dist: string): Promise<void> {
+  await writeProgramFiles(files, dist);
   const launcher = await fillScript("launcher.sh", {
     DENO_VERSION: metadata.optionalDependencies["@deno/linux-x64-glibc"],
   });
   await Deno.writeTextFile(join(dist, "ring"), launcher, { mode: 0o755 });
+  await Deno.writeTextFile(join(dist, "ring.1"), await makeManPage());
 }
 
 /**
@@ -69,7 +89,9 @@ export async function packWithNpm(
 
 if (import.meta.main) {
   await runBuild(async () => {
-    if (Deno.args[0] === "prepare") await writeCommand(root);
-    else console.log(`Made ${await makePackage(root)}.`);
+    const files = await makeProgramFiles(builtReach());
+    if (Deno.args[0] === "prepare") return await writeCommand(files, join(root, "dist"));
+    const names = [await makePackage(root, files), await makeWindowsPackage(root, files)];
+    console.log(`Made ${names.join(", and for Windows ")}.`);
   });
 }

@@ -11,10 +11,8 @@
 import { deniedHosts, HostListError, parseHostList, privateHosts } from "../start/hosts.ts";
 import type { BuiltReach } from "../start/reach.ts";
 import { flagsFor } from "../start/start.ts";
+import { type System, system } from "../system/system.ts";
 import { BuildError } from "./run_deno.ts";
-
-/** The root directory. Windows has none, so a server keeps access to all files there. */
-const files = Deno.build.os === "windows" ? "" : "=/";
 
 /**
  * The environment variables that the program reads. `RING_*` are mostly flags, such as `RING_PORT` for `--port`
@@ -45,17 +43,22 @@ export const heapFlags: readonly string[] = [
  * The flags that all commands have: permissions, those for garbage, and no cache of compiled code. V8 does not check
  * that cache: if it is damaged, every start crashes.
  */
-export const commonFlags: readonly string[] = [
-  `--deny-net=${deniedHosts.join(",")}`,
-  `--allow-env=${envNames.join(",")}`,
-  `--allow-read${files}`,
-  `--allow-write${files}`,
-  "--allow-sys=statfs,hostname,systemMemoryInfo",
-  "--no-remote",
-  "--no-prompt",
-  "--no-code-cache",
-  `--v8-flags=${heapFlags.join(",")}`,
-];
+export const commonFlags: readonly string[] = commonFlagsOn(system);
+
+function commonFlagsOn({ fileRoot, variables }: System): readonly string[] {
+  const files = fileRoot === undefined ? "" : `=${fileRoot}`;
+  return [
+    `--deny-net=${deniedHosts.join(",")}`,
+    `--allow-env=${[...envNames, ...variables].join(",")}`,
+    `--allow-read${files}`,
+    `--allow-write${files}`,
+    "--allow-sys=statfs,hostname,systemMemoryInfo",
+    "--no-remote",
+    "--no-prompt",
+    "--no-code-cache",
+    `--v8-flags=${heapFlags.join(",")}`,
+  ];
+}
 
 /** Flags that make Deno ignore the configuration files of the user. */
 export const isolationFlags: readonly string[] = ["--no-config", "--no-lock", "--no-npm"];
@@ -70,10 +73,13 @@ export function runtimeFlags(extraHosts: readonly string[] = []): readonly strin
  * The flags that `deno compile` stores. They allow all that any command may need, and `start.js` takes away the rest. They
  * also suit `deno run start.js` on a system without a start script.
  */
-export function compiledFlags({ hosts, isFixed }: BuiltReach): readonly string[] {
+export function compiledFlags(
+  { hosts, isFixed }: BuiltReach,
+  target: System = system,
+): readonly string[] {
   if (isFixed) return runtimeFlags(hosts);
   const widest = flagsFor({ hosts: "all", runsPrograms: true });
-  return [...widest, ...commonFlags, "--unstable-worker-options"];
+  return [...widest, ...commonFlagsOn(target), "--unstable-worker-options"];
 }
 
 /**

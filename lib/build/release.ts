@@ -5,6 +5,8 @@
  * ring-linux-x64            an executable for each platform
  * ring-linux-x64.image.tar  a container image for each Linux platform
  * ring-server-0.1.0.tgz     the npm package
+ * ring-windows-x64.tar.gz   a folder with the program for Windows
+ * ring-server-windows-….tgz the npm package for Windows
  * install.sh                installs the executable for the machine that it runs on
  * SHA256SUMS                the checksums of all these files
  * ```
@@ -21,16 +23,22 @@ import { unpackTar } from "modern-tar";
 import metadata from "../../package.json" with { type: "json" };
 import { writeSelfExtracting } from "./executable.ts";
 import { imageArchitectures, writeImage } from "./image.ts";
-import { makePackage, packWithNpm } from "./package.ts";
+import { makePackage, makeWindowsPackage, packWithNpm } from "./package.ts";
 import { BuildError, runBuild } from "./run_deno.ts";
+import { windowsRuntime, writeWindowsArchive } from "./windows_package.ts";
+
+const windowsPlatform = "windows-x64";
 
 /** The npm packages with Deno, by the names of their platforms, such as `macos-arm64`. */
-const runtimes: ReadonlyMap<string, string> = new Map(
-  Object.entries(metadata.optionalDependencies).map(([name, version]) => [
-    name.replace("@deno/", "").replace("-glibc", "").replace("darwin", "macos"),
-    `${name}@${version}`,
-  ]),
-);
+const runtimes: ReadonlyMap<string, string> = new Map([
+  ...Object.entries(metadata.optionalDependencies).map(([name, version]) =>
+    [
+      name.replace("@deno/", "").replace("-glibc", "").replace("darwin", "macos"),
+      `${name}@${version}`,
+    ] as const
+  ),
+  [windowsPlatform, windowsRuntime],
+]);
 
 /**
  * Makes a release in the folder `output`, and removes the files of an older one. Calls `print` with each line of output.
@@ -87,14 +95,26 @@ async function writeFiles(
   // The executables and the images contain the same programs as the npm package.
   const program = await readPackage(join(files, await makePackage(files)));
   const programFiles = new Map(
-    [...program].filter(([path]) => path.startsWith("dist/") && path !== "dist/ring")
+    [...program].filter(([path]) =>
+      path.startsWith("dist/") && ![metadata.bin.ring, metadata.man].includes(path)
+    )
       .map(([path, bytes]) => [basename(path), bytes]),
   );
   const runtime = join(directory, "deno");
   for (const [platform, runtimePackage] of platforms) {
     print(`Packing ring for ${platform}.`);
     const name = await packWithNpm([runtimePackage], { directory, output: directory });
-    const deno = fileIn(await readPackage(join(directory, name)), "deno");
+    const unpacked = await readPackage(join(directory, name));
+    if (platform === windowsPlatform) {
+      const archive = join(files, `ring-${platform}.tar.gz`);
+      await writeWindowsArchive(archive, {
+        files: programFiles,
+        runtime: fileIn(unpacked, "deno.exe"),
+      });
+      await makeWindowsPackage(files, programFiles);
+      continue;
+    }
+    const deno = fileIn(unpacked, "deno");
     await Deno.writeFile(runtime, deno);
     const output = join(files, `ring-${platform}`);
     await writeSelfExtracting({ files: programFiles, runtime, output });

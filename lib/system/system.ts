@@ -26,6 +26,8 @@ export interface System {
   readonly expandsPatterns: boolean;
   /** Quotes a word of a command that the user may copy into a shell. */
   shellWord(word: string): string;
+  /** The environment variables that the program reads only on this system. */
+  readonly variables: readonly string[];
   /** The user's folder for settings or for caches; `undefined` if the environment names none. */
   userFolder(kind: "config" | "cache", variables: Variables): string | undefined;
 

@@ -10,6 +10,7 @@ export const linux: System = {
   expandsPatterns: true,
   shellWord: (word) =>
     /^[\p{L}\p{M}\p{N}_@%+:,./-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`,
+  variables: [],
   userFolder(kind, variables) {
     const home = variables("HOME");
     return variables(`XDG_${kind.toUpperCase()}_HOME`) || (home ? `${home}/.${kind}` : undefined);

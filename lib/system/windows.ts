@@ -32,6 +32,7 @@ export const windows: System = {
   // cmd knows no single quotes.
   shellWord: (word) =>
     /^[\p{L}\p{M}\p{N}_+:./-]+$/u.test(word) ? word : `"${word.replaceAll('"', '""')}"`,
+  variables: [...programVariables, "USERDOMAIN", "USERNAME"],
   userFolder(kind, variables) {
     const folder = variables(`XDG_${kind.toUpperCase()}_HOME`) ||
       variables(kind === "config" ? "APPDATA" : "LOCALAPPDATA");

@@ -73,7 +73,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "ring",
   ]],
   ["start", ["system", "ring"]],
-  ["build", ["photos", "start"]],
+  ["build", ["cli", "photos", "start", "system"]],
 ]);
 
 /** For each folder of `lib/web/`: the others that it may import. */
