@@ -17,7 +17,25 @@ export const home = new URL("../", import.meta.url).href;
  * @param {string} [path]
  */
 export function ringUrl(web, path = "") {
-  return new URL(`_ring/${path}`, web).href;
+  const url = new URL(`_ring/${path}`, web);
+  const link = web === home && path !== "" ? linkOfPage() : null;
+  if (link !== null) url.searchParams.set("link", link);
+  return url.href;
+}
+
+/** The name of the link that this page uses. The browser may have the cookies of several. */
+function linkOfPage() {
+  return new URLSearchParams(globalThis.location?.search).get("link");
+}
+
+/**
+ * Writes the name of the link into the address of the page, so that the page keeps it when another link is opened.
+ *
+ * @param {import("./ring.js").OwnStatus} [status]
+ */
+export function keepLink({ isLink, user } = {}) {
+  if (!isLink || linkOfPage() !== null) return;
+  history.replaceState(history.state, "", `?link=${user}${location.hash}`);
 }
 
 /**

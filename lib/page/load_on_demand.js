@@ -3,6 +3,9 @@ import { element } from "./element.js";
 /** @type {Promise<unknown> | undefined} resolves when the style sheet has loaded, or has failed */
 let styles;
 
+/** How often the script has failed to load. The browser remembers that for its address. */
+let failures = 0;
+
 /**
  * Loads the parts of the page that only some users need, and their style sheet.
  *
@@ -18,7 +21,11 @@ export async function loadOnDemand() {
   });
   // The bundler leaves out what it cannot see.
   const [parts] = await Promise.all([
-    import(new URL("on_demand.js", import.meta.url).href),
+    import(new URL(`on_demand.js${failures ? `?${failures}` : ""}`, import.meta.url).href)
+      .catch((error) => {
+        failures++;
+        throw error;
+      }),
     styles,
   ]);
   return parts;

@@ -14,4 +14,5 @@ export { ServerPanel } from "./server_panel.js";
 export { openSharing } from "./sharing.js";
 export { TakenOrder } from "./taken_order.js";
 export { Thumbnails } from "./thumbnails.js";
+export { Uploads } from "./uploads.js";
 export { Viewer } from "./viewer.js";

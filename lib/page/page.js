@@ -3,10 +3,10 @@
  * page.
  */
 import { firstList } from "./first_list.js"; // first, as it sends a request
-import { fileUrl, home, lacksFiles, ringUrl } from "./addresses.js";
+import { home, keepLink, lacksFiles, ringUrl } from "./addresses.js";
 import { announce } from "./announcer.js";
 import { Circle, keyOf } from "./circle.js";
-import { noteClock, restoreAll, undoCommand } from "./command.js";
+import { beginCommand, noteClock, restoreAll, undoCommand } from "./command.js";
 import { deleteFiles } from "./deletion.js";
 import { Deploys } from "./deploys.js";
 import { startDropZone } from "./drop_zone.js";
@@ -24,8 +24,8 @@ import { showInvitation } from "./invitation.js";
 import { loadOnDemand } from "./load_on_demand.js";
 import { mayWrite } from "./log_in.js";
 import { LoginMenu } from "./login_menu.js";
-import { isIp, isLive, stateOf } from "./members.js";
-import { lastPart, overlap, parentOf } from "./names.js";
+import { isIp, stateOf } from "./members.js";
+import { overlap, parentOf } from "./names.js";
 import { NumbersPanel } from "./numbers.js";
 import { Panel } from "./panel.js";
 import { ask } from "./question.js";
@@ -42,7 +42,6 @@ import { startTheme } from "./theme.js";
 import { TimeSlider } from "./time_slider.js";
 import { Toast } from "./toast.js";
 import { formatBriefly, formatCount, formatExactly } from "./units.js";
-import { Uploads } from "./uploads.js";
 import { bringBack } from "./versions.js";
 
 /** How often parts that depend on the time are refreshed, in milliseconds. */
@@ -88,14 +87,6 @@ const timeSlider = new TimeSlider({
     if (await restoreTo(at, files.folder)) timeSlider.close();
   },
 });
-const uploads = new Uploads({
-  onDone: showDone,
-  countServers: () => ring.members.filter(isLive).length,
-  urlOf: (name) =>
-    isAdder(ring.status)
-      ? ringUrl(home, `add/${encodeURIComponent(lastPart(name))}`)
-      : fileUrl(name),
-});
 const ring = new Ring({
   onMembers: handleMembers,
   onNumbers: (id, numbers, previous) => {
@@ -108,7 +99,7 @@ const ring = new Ring({
     if (!document.hidden && (hop.message !== "CHECK" || isCheckShown())) hops.handle(hop);
   },
   onFile: (id, change) => {
-    uploads.handleStored(id, change.record.name);
+    uploads?.handleStored(id, change.record.name);
     if (id !== ring.ownId) return;
     files.apply(change.record);
     history.refresh();
@@ -118,6 +109,8 @@ const ring = new Ring({
   onLock: () => files.locks.load(),
   onOwn: handleOwn,
 });
+/** @type {import("./uploads.js").Uploads | undefined} absent until files are added */
+let uploads;
 const history = new History(ring, showHistory);
 const historyView = new HistoryView(history, { onUndo: undoFromHistory, onRestore: restoreTo });
 const deploys = new Deploys(ring, history, { onDone: showDone, onUndo: undoFromHistory });
@@ -266,6 +259,17 @@ async function addFiles(chosen, place) {
   // Returns to the present, because past files cannot be changed.
   timeSlider.close();
   if (wanted.length === 0 && note !== "") toast.show(note);
+  // A browser that is refused during an upload sends the rest of the file before it reads the answer.
+  if (wanted.length === 0 || !await mayWrite()) return;
+  while (uploads === undefined) {
+    const parts = await loadOnDemand().catch(() => undefined);
+    if (parts !== undefined) {
+      uploads ??= new parts.Uploads(ring, { onDone: showDone, beginCommand });
+    } else {
+      toast.show("No connection. The uploads wait, and begin by themselves.");
+      await new Promise((resolve) => setTimeout(resolve, refreshMs));
+    }
+  }
   await uploads.add(await withDates(placeFiles(wanted, place)), note);
 }
 
@@ -325,11 +329,16 @@ function showRing() {
     return;
   }
   const past = readRoute().part === "files" ? files.past : undefined;
-  const facts = factsOf(ring, { uploads: uploads.left, ...(past === undefined ? {} : { past }) });
+  const facts = factsOf(ring, {
+    uploads: uploads?.left ?? 0,
+    ...(past === undefined ? {} : { past }),
+  });
   const { servers, files: count } = facts;
   state.show(describeState(facts), servers);
-  document.body.classList.toggle("stopped", facts.silentSince !== undefined);
-  for (const id of ["view", "rail"]) find(id, HTMLElement).inert = facts.silentSince !== undefined;
+  // Uploads wait for the line, so people on a train can go on adding files.
+  const isStopped = facts.silentSince !== undefined && !facts.isGuest && !uploads?.left;
+  document.body.classList.toggle("stopped", isStopped);
+  for (const id of ["view", "rail"]) find(id, HTMLElement).inert = isStopped;
   setText(find("server-count", HTMLElement), formatCount(servers.length, "server"));
   const { part, rest } = readRoute();
   if (part === "servers") {
@@ -357,6 +366,7 @@ function handleMembers(members, previous) {
   if (previous.length > 0 && states[0] !== states[1]) history.refresh();
   showRing();
   showElsewhere();
+  keepLink(ring.status);
   files.areReadable = !lacksFiles(ring.status);
   files.isForAdding = isAdder(ring.status);
   files.needsLogin = ring.status?.needsLogin === true;

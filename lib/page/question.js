@@ -23,6 +23,14 @@ export async function ask(question) {
   return (await choose(question))?.text;
 }
 
+/** Waits until no question is open. For a question that comes by itself, and not after a click. */
+export async function whenFree() {
+  const dialog = find("question", HTMLDialogElement);
+  while (dialog.open) {
+    await new Promise((resolve) => dialog.addEventListener("close", resolve, { once: true }));
+  }
+}
+
 /**
  * Like {@linkcode ask}, for a question with two buttons. `isOther` tells whether the second one was pressed.
  *

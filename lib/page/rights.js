@@ -60,6 +60,7 @@ export function showRights({ status, hasSecret }, { folder, isPrivate }) {
   else if (needsLogin !== true) delete dataset.link;
   classList.toggle("guest", isGuest(status));
   classList.toggle("reading", !mayChange(status, folder));
+  classList.toggle("adds", rights?.add.some((own) => folder.startsWith(own)) ?? false);
   classList.toggle("adding", isAdder(status));
   classList.toggle("owner", hasSecret === true && needsLogin !== true && rights === undefined);
   setText(find("access", HTMLElement), isPrivate ? "private" : "public");

@@ -46,6 +46,7 @@ import { stampMillis } from "./units.js";
  *
  * @typedef {object} OwnStatus
  * @property {string} [ticket]
+ * @property {string} [uploadTicket] lets uploads go on at another server
  * @property {string} [web] the address of its page for other servers and browsers
  * @property {string} [page] the origin of the page, if that is not the site's
  * @property {readonly { url: string, folder: string }[]} [sites] the addresses of its files for browsers
@@ -54,6 +55,7 @@ import { stampMillis } from "./units.js";
  * @property {boolean} [takesInvitations]
  * @property {boolean} [needsLogin] whether this user has to log in to change files
  * @property {string} [user] the name of the key that this user has logged in with; absent for the ring's secret
+ * @property {string} [label] the name of this key for people
  * @property {{ read: readonly string[], write: readonly string[], add: readonly string[] }} [rights] the folders of this
  *   key
  * @property {string} [mirrorDigest] present if the ring has a list of mirrors
@@ -129,6 +131,8 @@ export class Ring {
   #heard = new Set();
   /** @type {boolean | undefined} */
   #isOwnHeard;
+  /** Whether the server answers this guest, but has no room for another stream of events. */
+  #lacksStream = false;
   /** When the server that the page came from has sent its last event, in milliseconds since 1970. */
   #ownHeardAt = 0;
   /**
@@ -151,6 +155,8 @@ export class Ring {
   alerts = [];
   /** @type {readonly Member[]} */
   members = [];
+  /** @type {Map<string, string>} the names of links as they were typed, by the names of their keys */
+  labels = new Map();
 
   /** @param {RingHandlers} handlers */
   constructor(handlers) {
@@ -313,7 +319,30 @@ export class Ring {
    * @param {boolean} isOpen
    */
   #handleState(web, isOpen) {
+    if (web === home && isOpen && this.#lacksStream) {
+      // Reads the files again: the page has missed events.
+      [this.#lacksStream, this.#isOwnHeard] = [false, undefined];
+    }
     if (isOpen) return;
+    if (web === home && (this.status?.isLink ?? true)) this.#askWithoutStream();
+    if (web !== home || !this.#lacksStream) this.#handleSilence(web);
+  }
+
+  /** Lets the page of a guest work without events, for as long as the server answers. */
+  async #askWithoutStream() {
+    /** @type {OwnStatus | undefined} */
+    const status = await readJson("status.json");
+    if (this.#heard.has(home)) return;
+    const lackedStream = this.#lacksStream;
+    this.#lacksStream = status?.isLink === true;
+    if (this.#lacksStream) {
+      this.status = status;
+      this.#handleList(home, status?.members ?? []);
+    } else if (lackedStream) this.#handleSilence(home);
+  }
+
+  /** @param {string} web */
+  #handleSilence(web) {
     this.#heard.delete(web);
     // Keeps the last remaining list even if its server does not answer, so that the page still shows the servers.
     if (this.#lists.size > 1) this.#lists.delete(web);

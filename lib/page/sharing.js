@@ -14,6 +14,8 @@ import { formatMoment, formatSize } from "./units.js";
  *
  * @typedef {object} Share
  * @property {string} name
+ * @property {string} [label] the name as it was typed
+ * @property {boolean} [isLink]
  * @property {readonly string[]} read
  * @property {readonly string[]} write
  * @property {readonly string[]} [add]
@@ -30,11 +32,13 @@ import { formatMoment, formatSize } from "./units.js";
  * @property {boolean} isPrivate whether it needs a link or a login
  * @property {readonly string[]} [privateInside]
  * @property {"whole" | "part"} [site] whether it is a public web site, or a part of one
+ * @property {number | undefined} [bytes] the size of a folder
  */
 
 /** The kinds of shares, with what people can do then. */
 const kinds = /** @type {const} */ ([
   ["read", "can look and download"],
+  ["album", "can look and add, but not delete"],
   ["write", "can also add and delete"],
   ["add", "can only add files"],
 ]);
@@ -56,7 +60,7 @@ const times = /** @type {const} */ ([
 ]);
 
 /** The most characters in the name of a share, and the most private folders that are named. */
-const nameLengthMax = 24;
+const nameLengthMax = 60;
 const namedMax = 3;
 
 /** The effect of making a public place private, by its part in a web site; and of leaving it public. */
@@ -69,8 +73,11 @@ const closingEffects = {
 const publicEffect =
   "It stays public: everybody can read it without the link, also what is added, and also after End.";
 
-/** How large a folder may become by additions, in bytes. */
-const sizes = [10e9, 1e9, 100e9, 1000e9].map((
+/** By how many days a click extends a link. */
+const extensionDays = 30;
+
+/** How large a link may make a folder, in bytes. The first one that leaves room is the default. */
+const sizes = [10e9, 1e9, 100e9, 1e12, 10e12].map((
   bytes,
 ) => /** @type {const} */ ([`${bytes}`, `until the folder has ${formatSize(bytes)}`]));
 
@@ -104,14 +111,10 @@ export async function openSharing(place, { isPrivate, onAccess }) {
     }
     const answer = await send(ringUrl(home, `share?${query}`), { method: "POST" });
     if ("error" in answer) return result.replaceChildren(`No link was made: ${answer.error}`);
-    const { name, link, isPrivate } = await answer.reply.json();
+    const { name, label = name, link, isPrivate } = await answer.reply.json();
     if (isPrivate !== facts.isPrivate) onAccess();
-    const line = copyLine(new URL(link, home).href);
-    const text =
-      `Send this link to ${name}. It is shown only now, and works for everybody who has it.`;
     form.querySelector("input")?.setRangeText("", 0, nameLengthMax);
-    result.replaceChildren(element("p", {}, text), line, ...reachWarning());
-    line.querySelector("button")?.focus();
+    showLink(label, link);
     await (loading = load());
   });
   const dialog = element(
@@ -124,20 +127,42 @@ export async function openSharing(place, { isPrivate, onAccess }) {
   close.addEventListener("click", () => dialog.close());
   dialog.addEventListener("close", () => dialog.remove());
 
+  /** @type {(label: string, link: string) => void} */
+  function showLink(label, link) {
+    const line = copyLine(new URL(link, home).href);
+    const text = `Send this link to ${label}. It works for everybody who has it.`;
+    result.replaceChildren(element("p", {}, text), line, ...reachWarning());
+    line.querySelector("button")?.focus();
+  }
+
+  /** @type {(share: Share, action: Action) => Promise<void>} */
+  async function act({ name, label = name, until = 0 }, action) {
+    const daysLeft = Math.max(0, Math.floor((until - Date.now()) / 86_400_000));
+    const days = action === "extend" ? `&days=${daysLeft + extensionDays}` : "";
+    const answer = await send(ringUrl(home, `${action}?name=${name}${days}`), { method: "POST" });
+    if ("error" in answer) return result.replaceChildren(`That has failed: ${answer.error}`);
+    const done = await answer.reply.json();
+    if (action === "link") return showLink(label, done.link);
+    result.replaceChildren(
+      action === "extend"
+        ? `The link for ${label} now works until ${formatMoment(done.until)}.`
+        : `The share with ${label} has ended.`,
+    );
+    close.focus();
+    await (loading = load());
+  }
+
   async function load() {
-    /** @type {{ shares?: readonly Share[], ended?: readonly Share[], place?: Facts }} */
-    const { shares = [], ended = [], place: found = facts } =
+    /** @type {{ shares?: Share[], ended?: Share[], expired?: Share[], place?: Facts, bytes?: number }} */
+    const { shares = [], ended = [], expired = [], place: found = facts, bytes } =
       await readJson(`shares.json?${new URLSearchParams(placeQuery)}`) ?? {};
-    facts = found;
+    facts = { ...found, bytes };
     access.show(facts);
     show(facts);
-    list.replaceChildren(...[...shares, ...ended].flatMap((share) => {
-      const rights = describeRights(share, { place, hasEnded: ended.includes(share) });
-      return rights === undefined ? [] : [shareItem(share, rights, (text) => {
-        result.replaceChildren(text);
-        close.focus();
-        loading = load();
-      })];
+    list.replaceChildren(...[...shares, ...expired, ...ended].flatMap((share) => {
+      const hasEnded = ended.includes(share);
+      const rights = describeRights(share, { place, hasEnded });
+      return rights === undefined ? [] : [shareItem(share, { rights, hasEnded, act })];
     }));
   }
 
@@ -211,7 +236,13 @@ function shareForm(place, onSubmit) {
   /** @param {Facts} facts */
   const show = (facts) => {
     const { isPrivate, privateInside = [], site } = shown = facts;
-    bytes.hidden = kind.value !== "add";
+    bytes.hidden = kind.value === "read";
+    for (const option of bytes.options) {
+      option.disabled = Number(option.value) <= (facts.bytes ?? 0);
+    }
+    if (bytes.selectedOptions[0]?.disabled) {
+      bytes.selectedIndex = [...bytes.options].findIndex(({ disabled }) => !disabled);
+    }
     closing.hidden = isPrivate;
     setText(effect, closes.checked ? closingEffects[site ?? "none"] : publicEffect);
     effect.className = closes.checked && site !== "whole" ? "soft" : "bad";
@@ -231,7 +262,7 @@ function shareForm(place, onSubmit) {
     onSubmit({
       ...{ name: name.value, kind: kind.value },
       ...(days.value !== "" && { days: days.value }),
-      ...(kind.value === "add" && { bytes: bytes.value }),
+      ...(!bytes.hidden && bytes.value !== "" && { bytes: bytes.value }),
       ...(closes.checked && { private: "" }),
       ...(hides.checked && !placing.hidden && { "hide-places": "" }),
     });
@@ -264,12 +295,17 @@ function describeInside(folders) {
 function describeRights(share, { place, hasEnded }) {
   /** @type {(outer: string, inner: string) => boolean} */
   const contains = (outer, inner) => isFile(outer) ? outer === inner : inner.startsWith(outer);
+  /** @type {{ verb: string, name: string }[]} */
   const rights = verbs.flatMap(([field, verb]) =>
     (share[field] ?? []).map((name) => ({ verb, name }))
   );
   if (!rights.some(({ name }) => contains(name, place) || contains(place, name))) return undefined;
   if (hasEnded) return `no longer works, as ${rights[0]?.name} was renamed or deleted`;
   const { bytes, until } = share;
+  if (until !== undefined && until < Date.now()) return `has expired on ${formatMoment(until)}`;
+  if (share.add !== undefined && share.read.length > 0) {
+    rights.splice(0, 2, { verb: "can look at and add to", name: share.add[0] ?? "" });
+  }
   return [
     ...rights.map(({ verb, name }) => `${verb} ${name || "all files"}`),
     ...(bytes === undefined ? [] : [`up to ${formatSize(bytes)}`]),
@@ -278,27 +314,31 @@ function describeRights(share, { place, hasEnded }) {
   ].join(", ");
 }
 
+/** @typedef {"link" | "extend" | "unshare"} Action the path of a request about a share */
+
 /**
  * @param {Share} share
- * @param {string} rights
- * @param {(text: string) => void} onEnd called with the result as a sentence
+ * @param {{ rights: string, hasEnded: boolean, act: (share: Share, action: Action) => void }} options
  */
-function shareItem({ name }, rights, onEnd) {
-  const end = element(
-    "button",
-    { type: "button", "aria-label": `End the share with ${name}` },
-    "End",
+function shareItem(share, { rights, hasEnded, act }) {
+  const { name, label = name, isLink = false, until } = share;
+  /** @type {(action: Action, text: string, rest: string) => HTMLElement} */
+  const button = (action, text, rest) => {
+    const button = element("button", { type: "button", "aria-label": `${text} ${rest}` }, text);
+    button.addEventListener("click", () => act(share, action));
+    return button;
+  };
+  const isUsable = isLink && !hasEnded;
+  const buttons = element(
+    "div",
+    {},
+    ...(isUsable ? [button("link", "Show", `the link for ${label}`)] : []),
+    ...(isUsable && until !== undefined
+      ? [button("extend", "Extend", `the link for ${label} by ${extensionDays} days`)]
+      : []),
+    button("unshare", "End", `the share with ${label}`),
   );
-  end.addEventListener("click", async () => {
-    end.disabled = true;
-    const answer = await send(ringUrl(home, `unshare?name=${name}`), { method: "POST" });
-    onEnd(
-      "error" in answer
-        ? `The share was not ended: ${answer.error}`
-        : `The share with ${name} has ended.`,
-    );
-  });
-  return element("li", {}, element("span", {}, element("b", {}, name), ` ${rights}`), end);
+  return element("li", {}, element("span", {}, element("b", {}, label), ` ${rights}`), buttons);
 }
 
 /**

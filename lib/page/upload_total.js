@@ -10,15 +10,20 @@ const watchMs = 2000;
 /** Counts the uploads since all earlier ones were done. */
 export class UploadTotal {
   #files = 0;
-  #stored = 0;
-  #failed = 0;
+  /** How many files have ended in each way. The servers had the `equal` ones already. */
+  #ended = { stored: 0, equal: 0, failed: 0 };
   #bytes = 0;
   #sentBytes = 0;
   #startedAt = 0;
 
   /** How many files are still waiting or being uploaded. */
   get left() {
-    return this.#files - this.#stored - this.#failed;
+    const { stored, equal, failed } = this.#ended;
+    return this.#files - stored - equal - failed;
+  }
+
+  get hasStored() {
+    return this.#ended.stored > 0;
   }
 
   get isSeveral() {
@@ -27,13 +32,15 @@ export class UploadTotal {
 
   /** How much is done, from 0 to 1. */
   get fraction() {
-    const done = this.#sentBytes + fileCostBytes * (this.#stored + this.#failed);
+    const done = this.#sentBytes + fileCostBytes * (this.#files - this.left);
     return done / Math.max(1, this.#bytes + fileCostBytes * this.#files);
   }
 
   /** The result, for example `12 files added, 1 failed.` */
   get outcome() {
-    return `${formatCount(this.#stored, "file")} added${this.#failures}.`;
+    const { stored, equal } = this.#ended;
+    const there = equal === 0 ? "" : `, ${equal.toLocaleString("en")} already there`;
+    return `${formatCount(stored, "file")} added${there}${this.#failures}.`;
   }
 
   /**
@@ -51,10 +58,9 @@ export class UploadTotal {
     this.#sentBytes += bytes;
   }
 
-  /** @param {boolean} isStored whether the file was stored; `false` if it has failed */
-  handleEnd(isStored) {
-    if (isStored) this.#stored++;
-    else this.#failed++;
+  /** @param {"stored" | "equal" | "failed"} end */
+  handleEnd(end) {
+    this.#ended[end]++;
   }
 
   /**
@@ -65,7 +71,7 @@ export class UploadTotal {
   describe(now) {
     if (!this.isSeveral) return this.left === 0 ? "" : "1 file to go";
     if (this.left === 0) return this.outcome;
-    const done = (this.#stored + this.#failed).toLocaleString("en");
+    const done = (this.#files - this.left).toLocaleString("en");
     const bytes = `${formatSize(this.#sentBytes)} of ${formatSize(this.#bytes)}`;
     return `${done} of ${formatCount(this.#files, "file")}, ${bytes}${
       this.#timeLeft(now)
@@ -73,7 +79,8 @@ export class UploadTotal {
   }
 
   get #failures() {
-    return this.#failed === 0 ? "" : `, ${this.#failed.toLocaleString("en")} failed`;
+    const { failed } = this.#ended;
+    return failed === 0 ? "" : `, ${failed.toLocaleString("en")} failed`;
   }
 
   /** @param {number} now */

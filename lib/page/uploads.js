@@ -1,66 +1,106 @@
 /**
- * Uploads files to the server that the page came from, a few at a time. Shows for each how many servers have stored it.
- * Many small files are sent together, and have one row in the list.
+ * Uploads files, a few at a time, and shows each in a list. No file replaces another one unless the user says so.
+ *
+ * Small files are sent with one request, many of them together. All others, and the small ones whose request has failed, are
+ * resumable uploads (`resumable_upload.js`): these wait when the line breaks.
  */
 import { fileUrl, home, ringUrl } from "./addresses.js";
-import { beginCommand, reasonIn } from "./command.js";
-import { element, find, setText } from "./element.js";
-import { words } from "./file_row.js";
+import { reasonIn } from "./command.js";
+import { find, setText } from "./element.js";
 import { mayWrite } from "./log_in.js";
+import { isLive } from "./members.js";
+import { lastPart } from "./names.js";
 import { parallelMax } from "./parallel.js";
-import { formatCount } from "./units.js";
+import { choose, whenFree } from "./question.js";
+import { Route, uploadResumably } from "./resumable_upload.js";
+import { isAdder, mayChange } from "./rights.js";
 import { encodePack, takePack } from "./upload_packs.js";
+import { dateField, mayRetry, sendRequest } from "./upload_request.js";
+import { UploadRow } from "./upload_row.js";
 import { UploadTotal } from "./upload_total.js";
 
-/** The most uploads in the list. Successful ones are removed first, then failed ones. */
+/** The most successful uploads in the list, and how long each stays there, in milliseconds. Failed ones all stay. */
 const shownMax = 40;
-
-/** How long a successful upload stays in the list, in milliseconds. */
 const doneMs = 4000;
 
-/** An upload shows a dot for each server, up to this number of servers. */
-const dotsMax = 8;
+/** The largest file that is sent with one request, in bytes. */
+const smallBytesMax = 256 * 1024;
+
+/** The header fields for a name that is taken, by what the user wants. */
+const takenFields = { ask: { "If-None-Match": "*" }, keep: {}, replace: { "Overwrite": "T" } };
 
 /** @typedef {import("./dropped.js").NamedFile} NamedFile */
+/** @typedef {import("./resumable_upload.js").Outcome} Outcome */
+
+/**
+ * The files that were chosen together have one answer for names that are taken. `answer` resolves when it is given.
+ *
+ * @typedef {{ ifTaken: keyof typeof takenFields, answer?: Promise<boolean> }} Choice
+ */
+
+/** @typedef {NamedFile & { choice: Choice, isAlone: boolean }} Job `isAlone` if it has to be a resumable upload */
 
 /** The uploads of this page. */
 export class Uploads {
   #panel = find("uploads", HTMLElement);
   #list = find("uploads-list", HTMLElement);
   #summary = find("uploads-summary", HTMLElement);
+  #note = find("uploads-note", HTMLElement);
   #bar = find("uploads-progress", HTMLProgressElement);
   #close = find("uploads-close", HTMLButtonElement);
+  #again = find("uploads-again", HTMLButtonElement);
+  #ring;
   #onDone;
-  #countServers;
-  #urlOf;
-  /** @type {(NamedFile & { isAlone?: boolean })[]} `isAlone` if the file may not be sent in a pack */
+  #beginCommand;
+  #route = new Route(() => {
+    const { members, ownId, status } = this.#ring;
+    const others = members.filter((member) => isLive(member) && member.id !== ownId);
+    return { webs: others.flatMap(({ web }) => web ?? []), ticket: status?.uploadTicket };
+  });
+  /** @type {Job[]} */
   #waiting = [];
-  /** @type {Map<XMLHttpRequest, UploadRow>} */
+  /** @type {Map<UploadRow, string>} the rows of the running requests, each with the reason why it waits, if it does */
   #underWay = new Map();
+  /** @type {Job[]} */
+  #failed = [];
+  #stopper = new AbortController();
+  /** @type {Promise<WakeLockSentinel | undefined> | undefined} */
+  #wakeLock;
+  // The following are about the files since the list was last done.
   #total = new UploadTotal();
-  #command = beginCommand("put");
+  #command = { id: "", headers: {} };
   /** @type {Set<string>} */
   #notes = new Set();
-  /** @type {string[]} the files of the command */
-  #names = [];
+  /** @type {Map<string, number>} how often each name was chosen */
+  #names = new Map();
+  /** @type {string[]} the names of the files that have got a number */
+  #numbered = [];
 
   /**
+   * @param {import("./ring.js").Ring} ring
    * @param {{
-   *   onDone: (done: { text: string, command: string, names: readonly string[] }) => void,
-   *   countServers: () => number,
-   *   urlOf: (name: string) => string,
-   * }} options `onDone` is called when all uploads are done, with a sentence about the result, the ID of the command, and its
-   *   files; `countServers` returns the number of live servers, and `urlOf` the address to which a file is sent
+   *   onDone: (done: { text: string, command: string | undefined, names: readonly string[] }) => void,
+   *   beginCommand: typeof import("./command.js").beginCommand,
+   * }} options `onDone` is called when all uploads are done, with a sentence about the result, the ID of the command, and
+   *   its files. Only the first script of the page knows the server's clock for `beginCommand`.
    */
-  constructor({ onDone, countServers, urlOf }) {
+  constructor(ring, { onDone, beginCommand }) {
+    this.#ring = ring;
     this.#onDone = onDone;
-    this.#countServers = countServers;
-    this.#urlOf = urlOf;
+    this.#beginCommand = beginCommand;
     this.#close.addEventListener("click", () => this.#stop());
+    this.#again.addEventListener("click", async () => {
+      if (!await mayWrite()) return;
+      for (const row of this.#list.querySelectorAll(".failed")) row.remove();
+      this.#close.focus();
+      this.add(this.#failed.splice(0));
+    });
     // The browser then asks the user whether to leave the page.
     addEventListener("beforeunload", (event) => {
       if (this.left > 0) event.preventDefault();
     });
+    // The browser takes the lock away from a page that is hidden.
+    document.addEventListener("visibilitychange", () => this.#keepScreenOn());
   }
 
   /** How many files are still waiting or being uploaded. */
@@ -69,28 +109,33 @@ export class Uploads {
   }
 
   /**
-   * Uploads files. The user has to log in first, because a browser that is refused during an upload sends the rest of
-   * the file before it reads the answer.
+   * Uploads files. The caller checks that the user is logged in.
    *
    * @param {readonly NamedFile[]} files
    * @param {string} [note] about the choice of the files, for the end
    */
   async add(files, note = "") {
     const [first] = files;
-    if (first === undefined || !await mayWrite()) return;
+    if (first === undefined) return;
+    if (this.#ring.status === undefined) await this.#ring.loadStatus();
     if (this.#total.left === 0) {
       this.#total = new UploadTotal();
-      this.#command = beginCommand(`put ${first.name}${files.length > 1 ? " …" : ""}`);
-      this.#names = [];
-      this.#notes = new Set();
+      this.#command = this.#beginCommand(`put ${first.name}${files.length > 1 ? " …" : ""}`);
+      [this.#names, this.#notes, this.#numbered] = [new Map(), new Set(), []];
+      this.#route.web = home;
     }
     if (note !== "") this.#notes.add(note);
-    for (const file of files) {
-      this.#names.push(file.name);
-      // People who were asked for files send them to another address.
-      this.#waiting.push({ ...file, isAlone: this.#urlOf(file.name) !== fileUrl(file.name) });
+    const { status } = this.#ring;
+    /** @type {Choice} */
+    const choice = { ifTaken: "ask" };
+    for (const { name: chosen, file } of files) {
+      const name = isAdder(status) ? lastPart(chosen) : chosen;
+      this.#names.set(name, (this.#names.get(name) ?? 0) + 1);
+      this.#waiting.push({ name, file, choice, isAlone: file.size > smallBytesMax });
     }
+    for (const job of this.#waiting) job.isAlone ||= this.#ifTaken(job) === "keep";
     this.#total.add(files.map(({ file }) => file.size), Date.now());
+    this.#keepScreenOn();
     this.#next();
   }
 
@@ -101,121 +146,115 @@ export class Uploads {
    * @param {string} name
    */
   handleStored(id, name) {
-    for (const row of this.#underWay.values()) {
+    for (const row of this.#underWay.keys()) {
       if (row.name === name) row.addHolder(id);
     }
   }
 
+  /**
+   * Files that are sent together never replace each other.
+   *
+   * @param {Job} job
+   */
+  #ifTaken({ name, choice }) {
+    const isKept = this.#names.get(name) !== 1 || !mayChange(this.#ring.status, name);
+    return isKept ? "keep" : choice.ifTaken;
+  }
+
   #next() {
     while (this.#underWay.size < parallelMax) {
-      const pack = takePack(this.#waiting);
-      if (pack.length > 0) {
-        this.#sendPack(pack);
-        continue;
-      }
-      const file = this.#waiting.shift();
-      if (file === undefined) break;
-      this.#send(file);
+      const jobs = this.#takeJobs();
+      if (jobs.length === 0) break;
+      this.#send(jobs);
     }
     this.#show();
     if (this.#total.left > 0) return;
-    const text = [this.#total.outcome, ...this.#notes].join(" ");
-    this.#onDone({ text, command: this.#command.id, names: this.#names });
-  }
-
-  /** @param {NamedFile} named */
-  #send({ name, file }) {
-    const row = this.#addRow(name, file.size);
-    const request = this.#open(row, { method: "PUT", url: this.#urlOf(name) });
-    if (file.type !== "") request.setRequestHeader("Content-Type", file.type);
-    request.setRequestHeader("X-OC-MTime", `${Math.floor(file.lastModified / 1000)}`);
-    /** @param {string} [reason] why it has failed */
-    const end = (reason) => {
-      if (reason === undefined) {
-        this.#succeed(row, Number(request.getResponseHeader("Ring-Copies") ?? 1));
-      } else row.fail(reason);
-      this.#total.handleEnd(reason === undefined);
-      this.#end(row, request);
-    };
-    request.onload = () => {
-      const { status, responseText } = request;
-      end(status === 201 || status === 204 ? undefined : reasonIn(status, responseText));
-    };
-    request.onerror = () => end("the server did not answer");
-    request.onabort = () => end("stopped");
-    request.send(file);
+    this.#keepScreenOn();
+    const [numbered = "", ...others] = this.#numbered;
+    const note = others.length > 0
+      ? `${others.length + 1} got a number, as their names were taken.`
+      : numbered && `The name was taken, so the new file is ${lastPart(numbered)}.`;
+    this.#onDone({
+      text: [this.#total.outcome, note, ...this.#notes].filter(Boolean).join(" "),
+      command: this.#total.hasStored ? this.#command.id : undefined,
+      names: [...this.#names.keys()],
+    });
   }
 
   /**
-   * Sends small files in one request. Those that fail are sent again one by one, so that each gets a row with its reason.
-   *
-   * @param {readonly NamedFile[]} pack
+   * Takes the next file, or a pack. Files of one name are sent one after the other: two uploads of an equal file would cut
+   * each other off.
    */
-  #sendPack(pack) {
-    const size = pack.reduce((sum, { file }) => sum + file.size, 0);
-    const row = this.#addRow(`${pack[0]?.name} and ${pack.length - 1} more`, size);
-    const request = this.#open(row, { method: "POST", url: ringUrl(home, "put") });
-    request.responseType = "json";
-    request.onload = request.onerror = () => {
-      /** @type {{ copies?: number }[]} */
-      const results = request.response?.files ?? [];
-      const copies = results.flatMap(({ copies }) => copies ?? []);
-      const failed = pack.filter((_, index) => results[index]?.copies === undefined);
-      if (failed.length === 0) this.#succeed(row, Math.min(...copies));
-      else row.root.remove();
-      for (const _ of copies) this.#total.handleEnd(true);
-      for (const { file } of failed) this.#total.handleProgress(-file.size);
-      this.#waiting.unshift(...failed.map((file) => ({ ...file, isAlone: true })));
-      this.#end(row, request);
-    };
-    request.onabort = () => {
-      row.fail("stopped");
-      for (const _ of pack) this.#total.handleEnd(false);
-      this.#end(row, request);
-    };
-    request.send(encodePack(pack));
+  #takeJobs() {
+    const pack = this.#route.web === home ? takePack(this.#waiting) : [];
+    if (pack.length > 0) return pack;
+    const busy = [...this.#underWay.keys()].map(({ name }) => name);
+    const index = this.#waiting.findIndex(({ name }) => !busy.includes(name));
+    return index < 0 ? [] : this.#waiting.splice(index, 1);
   }
 
-  /**
-   * @param {string} name
-   * @param {number} size in bytes
-   */
-  #addRow(name, size) {
-    const row = new UploadRow(name, size, this.#countServers());
+  /** @param {Job[]} jobs one file, or a pack */
+  async #send(jobs) {
+    const [job] = jobs;
+    if (job === undefined) return;
+    const size = jobs.reduce((sum, { file }) => sum + file.size, 0);
+    const row = new UploadRow(describe(jobs), size, this.#ring.members.filter(isLive).length);
     this.#list.prepend(row.root);
-    this.#bound();
-    return row;
-  }
-
-  /**
-   * Opens a request of the command, whose progress the row shows.
-   *
-   * @param {UploadRow} row
-   * @param {{ method: string, url: string }} target
-   */
-  #open(row, { method, url }) {
-    const request = new XMLHttpRequest();
-    this.#underWay.set(request, row);
-    request.open(method, url);
-    for (const [field, value] of Object.entries(this.#command.headers)) {
-      request.setRequestHeader(field, value);
-    }
-    request.upload.onprogress = ({ loaded }) => {
-      // The list at the beginning of a pack does not count.
-      const sent = Math.min(loaded, row.size);
-      this.#total.handleProgress(sent - row.loaded);
-      row.progress(sent, row.size);
-      this.#show();
+    this.#underWay.set(row, "");
+    // A pack replaces files only if the user wants that for all of them.
+    const [ifTaken = "ask", another] = new Set(jobs.map((job) => this.#ifTaken(job)));
+    const isSmall = jobs.length > 1 || (!job.isAlone && this.#route.web === home);
+    const fields = takenFields[isSmall && (ifTaken === "keep" || another) ? "ask" : ifTaken];
+    const options = {
+      ...{ headers: { ...this.#command.headers, ...fields }, signal: this.#stopper.signal },
+      /** @param {number} bytes */
+      onProgress: (bytes) => {
+        // The list at the beginning of a pack does not count.
+        this.#total.handleProgress(Math.min(bytes, size) - row.loaded);
+        row.progress(Math.min(bytes, size));
+        this.#underWay.set(row, "");
+        this.#show();
+      },
+      /** @param {string} reason */
+      onWait: (reason) => {
+        this.#underWay.set(row, reason);
+        this.#show();
+      },
     };
-    return request;
+    const outcomes = isSmall
+      ? await sendSmall(jobs, options)
+      : [await uploadResumably(job, { ...options, route: this.#route })];
+    this.#underWay.delete(row);
+    this.#total.handleProgress(-row.loaded);
+    for (const [index, job] of jobs.entries()) this.#handleOutcome(job, outcomes[index]);
+    this.#showOutcome(row, outcomes.includes(undefined) ? undefined : outcomes[0]);
+    this.#next();
+  }
+
+  /**
+   * @param {Job} job
+   * @param {Outcome | undefined} outcome `undefined` if the file has to be sent again, as a resumable upload
+   */
+  #handleOutcome(job, outcome) {
+    if (outcome === undefined) return void this.#waiting.unshift({ ...job, isAlone: true });
+    if (outcome.type === "taken") return void this.#askAbout(job);
+    if (outcome.type === "failed") this.#failed.push(job);
+    const name = outcome.type === "stored" && !isAdder(this.#ring.status) && outcome.name;
+    if (name && name !== job.name.normalize()) this.#numbered.push(name);
+    // The rest of a failed file will not be sent: it counts as done.
+    this.#total.handleProgress(job.file.size);
+    this.#total.handleEnd(outcome.type);
   }
 
   /**
    * @param {UploadRow} row
-   * @param {number} copies
+   * @param {Outcome | undefined} outcome
    */
-  #succeed(row, copies) {
-    row.succeed(copies);
+  #showOutcome(row, outcome) {
+    if (outcome === undefined || outcome.type === "taken") return row.root.remove();
+    if (outcome.type === "failed") return row.fail(outcome.reason);
+    row.succeed(outcome.type === "stored" ? outcome.copies : undefined);
+    this.#list.querySelectorAll(".stored")[shownMax]?.remove();
     setTimeout(() => {
       row.root.remove();
       this.#show();
@@ -223,108 +262,113 @@ export class Uploads {
   }
 
   /**
-   * @param {UploadRow} row
-   * @param {XMLHttpRequest} request
+   * Asks what to do with a file whose name is taken, once for each choice. The other uploads go on meanwhile.
+   *
+   * @param {Job} job
    */
-  #end(row, request) {
-    this.#underWay.delete(request);
-    // The rest of a failed file will not be sent: count it as done.
-    this.#total.handleProgress(row.size - row.loaded);
+  async #askAbout(job) {
+    const { choice, name } = job;
+    choice.answer ??= whenFree().then(async () => {
+      const answer = await choose({
+        title: `Another ${lastPart(name)} is here already`,
+        text: "If you keep both, yours gets a number. This counts for all files that you chose.",
+        ...{ confirm: "Keep both", other: "Replace" },
+      });
+      if (answer !== undefined) choice.ifTaken = answer.isOther ? "replace" : "keep";
+      return answer !== undefined;
+    });
+    if (await choice.answer) this.#waiting.unshift(job);
+    else this.#drop([job], "not added, as another file has this name");
     this.#next();
   }
 
-  /** Stops all uploads. If none is running, hides the failed ones. */
+  /**
+   * Lets files fail that are not being sent. They have one row.
+   *
+   * @param {readonly Job[]} jobs
+   * @param {string} reason
+   */
+  #drop(jobs, reason) {
+    const row = new UploadRow(describe(jobs), 0, 0);
+    row.fail(reason);
+    this.#list.prepend(row.root);
+    for (const job of jobs) this.#handleOutcome(job, { type: "failed", reason });
+  }
+
+  /** Stops all uploads. If none is running, forgets the failed ones. */
   #stop() {
-    const isRunning = this.#total.left > 0;
-    for (const { file } of this.#waiting.splice(0)) {
-      this.#total.handleProgress(file.size);
-      this.#total.handleEnd(false);
+    if (this.#total.left === 0) {
+      this.#failed = [];
+      this.#list.replaceChildren();
     }
-    for (const request of [...this.#underWay.keys()]) request.abort();
-    if (!isRunning) this.#list.replaceChildren();
+    if (this.#waiting.length > 0) this.#drop(this.#waiting.splice(0), "stopped");
+    this.#stopper.abort();
+    this.#stopper = new AbortController();
     this.#show();
+  }
+
+  /** Keeps the screen on while there are uploads: a phone that sleeps sends nothing. Browsers allow that only with HTTPS. */
+  #keepScreenOn() {
+    this.#wakeLock?.then((lock) => lock?.release());
+    // The browser refuses if the battery is low. The note then still asks to keep the page open.
+    this.#wakeLock = this.left > 0 && !document.hidden
+      ? navigator.wakeLock?.request().catch(() => undefined)
+      : undefined;
   }
 
   #show() {
     const { left, fraction } = this.#total;
+    const reason = [...this.#underWay.values()].find(Boolean);
     setText(this.#summary, this.#total.describe(Date.now()));
+    setText(
+      this.#note,
+      reason
+        ? `${reason}. The uploads wait, and go on by themselves.`
+        : `Keep this page open${this.#wakeLock ? "" : ", and the screen on"}.`,
+    );
     setText(this.#close, left > 0 ? "Stop" : "Close");
     this.#bar.value = fraction;
-    this.#bar.hidden = left === 0;
+    this.#bar.hidden = this.#note.hidden = left === 0;
+    this.#again.hidden = left > 0 || this.#failed.length === 0;
     this.#panel.hidden = left === 0 && this.#list.children.length === 0;
-  }
-
-  #bound() {
-    while (this.#list.children.length > shownMax) {
-      const rows = [...this.#list.children].reverse();
-      const done = rows.find(({ className }) => className === "stored") ??
-        rows.find(({ className }) => className === "failed");
-      (done ?? this.#list.lastElementChild)?.remove();
-    }
   }
 }
 
-/** One upload in the list. */
-class UploadRow {
-  #copies = element("span", { class: "copies", "aria-hidden": "true" });
-  #result = element("small", {}, "waits");
-  /** @type {Set<string>} ids of the servers that have stored it */
-  #holders = new Set();
-  #servers;
-  root;
-  name;
-  /** The size of the file, and how much of it was sent, in bytes. */
-  size;
-  loaded = 0;
+/** @param {readonly Job[]} jobs */
+function describe([first, ...others]) {
+  return `${first?.name}${others.length > 0 ? ` and ${others.length} more` : ""}`;
+}
 
-  /**
-   * @param {string} name
-   * @param {number} size
-   * @param {number} servers how many servers will store it
-   */
-  constructor(name, size, servers) {
-    this.name = name;
-    this.size = size;
-    this.#servers = servers;
-    const dots = servers > dotsMax ? [] : Array.from({ length: servers }, () => element("i"));
-    this.#copies.append(...dots);
-    this.root = element("li", { class: "underway" }, words(name), this.#copies, this.#result);
-    this.root.title = name;
+/**
+ * Sends a small file, or a pack, with one request. A file without an outcome has to be sent as a resumable upload, which
+ * waits for the line, compares it with the file that has its name, and gets a row with its own reason.
+ *
+ * @param {readonly Job[]} jobs
+ * @param {Omit<import("./upload_request.js").UploadRequest, "method">} options
+ * @returns {Promise<(Outcome | undefined)[]>}
+ */
+async function sendSmall(jobs, options) {
+  const [job] = jobs;
+  const answer = job !== undefined && jobs.length === 1
+    ? await sendRequest(fileUrl(job.name), {
+      ...{ ...options, method: "PUT", body: job.file },
+      headers: { ...options.headers, ...dateField(job.file) },
+    })
+    : await sendRequest(ringUrl(home, "put"), {
+      ...options,
+      method: "POST",
+      body: encodePack(jobs),
+    });
+  const { status, responseText } = answer;
+  if (options.signal?.aborted) return jobs.map(() => ({ type: "failed", reason: "stopped" }));
+  if (jobs.length > 1) {
+    /** @type {{ copies?: number }[]} */
+    const results = status === 200 ? JSON.parse(responseText).files : jobs.map(() => ({}));
+    return results.map(({ copies }) => copies === undefined ? copies : { type: "stored", copies });
   }
-
-  /**
-   * @param {number} loaded
-   * @param {number} total
-   */
-  progress(loaded, total) {
-    this.loaded = loaded;
-    setText(this.#result, loaded < total ? `${Math.floor(100 * loaded / total)} %` : "storing");
+  if (status === 201 || status === 204) {
+    return [{ type: "stored", copies: Number(answer.getResponseHeader("Ring-Copies") ?? 1) }];
   }
-
-  /** @param {string} id */
-  addHolder(id) {
-    this.#holders.add(id);
-    this.#showCopies(this.#holders.size);
-  }
-
-  /** @param {number} copies */
-  succeed(copies) {
-    this.root.className = "stored";
-    this.#showCopies(copies);
-  }
-
-  /** @param {string} reason */
-  fail(reason) {
-    this.root.className = "failed";
-    this.#copies.remove();
-    setText(this.#result, reason);
-  }
-
-  /** @param {number} count */
-  #showCopies(count) {
-    const all = Math.max(count, this.#servers);
-    [...this.#copies.children].forEach((dot, index) => dot.classList.toggle("on", index < count));
-    this.#copies.classList.toggle("all", count >= this.#servers);
-    setText(this.#result, `on ${count} of ${formatCount(all, "server")}`);
-  }
+  if (status === 412 || mayRetry(answer)) return [undefined];
+  return [{ type: "failed", reason: reasonIn(status, responseText) }];
 }

@@ -139,6 +139,15 @@ export class FakeServer {
     }
     if (url.pathname === "/_ring/files.json") return this.#list(url, response);
     if (url.pathname === "/_ring/folder.json") return this.#listFolder(url, response);
+    if (request.method === "POST" && url.pathname === "/_ring/tus/") {
+      // A resumable upload that has to come in one request.
+      const fields = { "Location": "1", "Ring-Whole": "?1" };
+      return void response.writeHead(201, { ...fields, "Upload-Offset": 0 }).end();
+    }
+    if (request.method === "PATCH") {
+      response.setHeader("Upload-Offset", request.headers["content-length"] ?? 0);
+      return void answerPut(request, response, this.#ring);
+    }
     if (request.method === "PUT") return void answerPut(request, response, this.#ring);
     if (isPagePath(url.pathname)) return void servePage(request, response, url.pathname);
     const name = decodeURIComponent(url.pathname.slice(1));

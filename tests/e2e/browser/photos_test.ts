@@ -102,7 +102,7 @@ Deno.test({
       return link ?? "";
     };
     await owner.waitForText("#access", "public");
-    const look = await share("Oma", "read");
+    const look = await share("Oma Käthe", "read");
     await owner.waitForText("#access", "private");
     await owner.page.click("#share");
     const closing = owner.page.getByRole("switch", { name: "Keep this folder private" });
@@ -147,6 +147,17 @@ Deno.test({
     // The open page leaves by itself.
     await reader.waitForText("h1", "This link has ended");
     await reader.page.goto(link);
+    await reader.waitForText("h1", "This link has ended");
+    // The first link of this browser still works.
+    await reader.page.goto(`${origin}/_ring/#/files/trip/`);
+    await reader.waitForText("#files-body", "1.png");
+
+    await owner.page.getByLabel("Extend the link for Oma Käthe").click();
+    await owner.waitForText("dialog[open] [role=status]", "now works until");
+    await owner.page.getByLabel("Show the link for Oma Käthe").click();
+    await owner.waitForText("dialog[open] .line code", look);
+    await owner.assertAccessible();
+    await owner.page.getByLabel("End the share with Oma Käthe").click();
     await reader.waitForText("h1", "This link has ended");
     await reader.page.goto(`${origin}/_ring/#/files/trip/`);
     await reader.waitForText("h1", "This link has ended");

@@ -31,7 +31,7 @@ Deno.test({
       await watched.waitForText("#uploads-summary", "301 files added, 1 failed.");
       assertEquals(await page.getAttribute("#uploads-list .failed", "title"), "taken");
       const uploads = sent.filter((path) => path === "/_ring/put" || !path.startsWith("/_ring/"));
-      assertEquals(uploads.sort(), [...Array(3).fill("/_ring/put"), "/large.txt", "/taken"]);
+      assertEquals(uploads.sort(), [...Array(3).fill("/_ring/put"), "/large.txt"]);
       for (const origin of origins) {
         for (const name of ["0.txt", "128.txt", "299.txt"]) {
           await waitForFile(`${origin}/${name}`, files.get(name));

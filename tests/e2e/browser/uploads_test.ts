@@ -74,15 +74,15 @@ Deno.test("UploadTotal describes all uploads: files, bytes, the time left and fa
   const total = new UploadTotal();
   total.add([1_000_000, 1_000_000, 1_000_000, 1_000_000], 0);
   total.handleProgress(1_000_000);
-  total.handleEnd(true);
+  total.handleEnd("stored");
   assertEquals(total.describe(1000), "1 of 4 files, 1.0 MB of 4.0 MB");
   assertEquals(total.describe(30_000), "1 of 4 files, 1.0 MB of 4.0 MB, 2 min left");
   total.handleProgress(1_000_000);
-  total.handleEnd(false);
+  total.handleEnd("failed");
   assertEquals(total.describe(30_000), "2 of 4 files, 2.0 MB of 4.0 MB, 30 s left, 1 failed");
   for (let file = 0; file < 2; file++) {
     total.handleProgress(1_000_000);
-    total.handleEnd(true);
+    total.handleEnd("stored");
   }
   assertEquals([total.fraction, total.left], [1, 0]);
   assertEquals(total.describe(60_000), "3 files added, 1 failed.");

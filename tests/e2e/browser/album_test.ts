@@ -1,0 +1,79 @@
+/** Every photo arrives: uploads from a phone, at a real server. `train_walk.ts` does the same with many large files. */
+import { assert, assertEquals } from "@std/assert";
+import { hash, randomBytes } from "node:crypto";
+import { chosenFile, startAlbum } from "./album.ts";
+import { needsBrowser, openBrowser } from "./browser.ts";
+import { waitForFile, withRealScene } from "./real_scene.ts";
+
+Deno.test({
+  name: "a guest's uploads wait for the line, replace nothing, and name each failure",
+  ...needsBrowser(),
+  fn: async () => {
+    await using album = await startAlbum(["--max-file", "4000000"]);
+    const { line, ask } = album;
+    await ask("PUT trip/image.txt", "the owner's");
+    const link = await album.linkOf("share?folder=trip/&kind=album");
+    await using watched = await album.open(await openBrowser(), link);
+    const { page } = watched;
+    const choose = (files: ReturnType<typeof chosenFile>[]) =>
+      page.setInputFiles("#choose-files-input", files);
+    assert(await page.isVisible("#choose-files"));
+
+    const film = randomBytes(3_000_000);
+    const images = ["one", "two", "six"].map((text) => chosenFile("image.txt", text));
+    const files = [
+      chosenFile("film.bin", film),
+      ...images,
+      chosenFile("long.bin", new Uint8Array(4_000_001)),
+    ];
+    Object.assign(line, { sentBytes: 0, breaksAt: 2_000_000 });
+    await choose(files);
+    await watched.waitForText("#uploads-note", "No connection");
+    line.isBroken = false;
+    await watched.waitForText("#toast-text", "4 files added, 1 failed. 3 got a number");
+    await watched.waitForText("#uploads-list .failed", "larger than 4.0 MB");
+    assert(line.sentBytes < 4_000_000, `${line.sentBytes} bytes`);
+    assertEquals((await album.filesIn("trip/film"))[0]?.sha256, hash("sha256", film, "hex"));
+    assertEquals(await ask("GET trip/image.txt"), "the owner's");
+    await watched.assertAccessible();
+
+    line.sentBytes = 0;
+    await choose(files.slice(0, -1));
+    await watched.waitForText("#toast-text", "0 files added, 4 already there.");
+    assert(line.sentBytes < 1_000_000, `${line.sentBytes} bytes`);
+    await page.click("#uploads-again");
+    await watched.waitForText("#toast-text", "0 files added, 1 failed.");
+
+    // A second link in the same browser, whose page gets no events.
+    const other = await page.context().newPage();
+    await other.route("**/events*", (route) => route.fulfill({ status: 503 }));
+    await ask("PUT docs/a.txt", "first");
+    await other.goto(await album.linkOf("share?folder=docs/&kind=write&name=Ben"));
+    await other.waitForSelector("body.guest tr[data-name]");
+    for (const [text, button] of [["second", "confirm"], ["third", "other"]] as const) {
+      await other.setInputFiles("#choose-files-input", [chosenFile("a.txt", text)]);
+      await other.click(`#question-${button}`);
+      await other.click("#toast:has-text('1 file added') #toast-close");
+    }
+    assertEquals([await ask("GET docs/a.txt"), await ask("GET docs/a%20(2).txt")], [
+      "third",
+      "second",
+    ]);
+    await page.reload();
+    await watched.waitForText("#files-body", "film.bin");
+  },
+});
+
+Deno.test({
+  name: "an upload goes on at another server if the server of the page does not answer",
+  ...needsBrowser(),
+  fn: () =>
+    withRealScene(async ({ origins, watched }) => {
+      const { page } = watched;
+      await page.route(`${origins[0]}/_ring/tus/**`, (route) => route.abort());
+      const text = "x".repeat(300_000);
+      await page.setInputFiles("#choose-files-input", [chosenFile("a.txt", text)]);
+      await watched.waitForText("#toast-text", "1 file added.");
+      await waitForFile(`${origins[0]}/a.txt`, text);
+    }),
+});
