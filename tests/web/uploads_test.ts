@@ -1,8 +1,13 @@
-/** The end of unfinished uploads. `../server/uploads_test.ts` has all that needs a ring. */
+/** Unfinished uploads: their end, and who lists them. `../server/uploads_test.ts` has all that needs a ring. */
 import { assertEquals } from "@std/assert";
+import { Key } from "../../lib/files/access/key.ts";
+import { keyFiles } from "../../lib/files/access/key_files.ts";
+import { visibleFiles } from "../../lib/files/access/visible_files.ts";
 import { sweepUploads } from "../../lib/files/uploads/resumable.ts";
+import { makeUploadId } from "../../lib/files/uploads/parts.ts";
 import { createKey, keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
 import { partFolder } from "../../lib/protocol/records/name.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { FakeBackend } from "./fake_backend.ts";
 
 Deno.test("a sweep deletes the uploads that are a day old or have lost their link, and no others", async () => {
@@ -27,12 +32,34 @@ Deno.test("a sweep deletes the uploads that are a day old or have lost their lin
   backend.put(`${partFolder}bytes/slow/1/4`, "part");
   backend.put(`${partFolder}bytes/cancelled/1/0`, "part");
   backend.put(`${partFolder}done/slow/2`, "{}");
+  const multipart = `${makeUploadId()}/00001`;
+  for (const name of [multipart, `${"0".repeat(29)}/00001`]) backend.put(partFolder + name, "part");
   begin("expired", 1);
   begin("ended");
   backend.delete(keyFileOf("ended"));
   await sweepUploads(backend);
   const left = await backend.list({ prefix: partFolder, limit: 100 }) ?? [];
   assertEquals(left.map(({ name }) => name.slice(partFolder.length)), [
+    multipart,
     ...["bytes/slow/1/0", "bytes/slow/1/4", "done/slow/2", "open/slow/1"],
   ]);
+});
+
+Deno.test("only a client that knows the ID of an upload of S3 lists its parts", async () => {
+  const backend = new FakeBackend();
+  const folder = `${partFolder}${makeUploadId()}/`;
+  backend.put(`${folder}00001`, "private");
+  const { key, body } = createKey({ name: "ada", read: [], write: ["a/"] });
+  const [record, secret] = [backend.put(keyFileOf("ada"), body), new Secret(Secret.generate())];
+  const views = [
+    visibleFiles(backend, () => true),
+    keyFiles(backend, new Key({ key, record, secret }, backend)),
+  ];
+  for (const files of views) {
+    const count = async (prefix: string) =>
+      (await files.list({ prefix, limit: 9 }))?.filter(({ name }) => name.startsWith(folder))
+        .length;
+    const prefixes = ["_ring/", partFolder, folder.slice(0, -2), folder];
+    assertEquals(await Promise.all(prefixes.map(count)), [0, 0, 0, 1]);
+  }
 });

@@ -5,7 +5,12 @@
  * The ring's own files, such as locks and the markers of folders, have the permissions of the file or the folder that
  * they belong to. Clients with the key always see its folders, even if these are empty.
  */
-import { placeOf, type Subject, subjectOf } from "../../protocol/own_files/own_files.ts";
+import {
+  isListedUnder,
+  placeOf,
+  type Subject,
+  subjectOf,
+} from "../../protocol/own_files/own_files.ts";
 import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
 import { changeName, emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
@@ -190,7 +195,9 @@ async function listFiles(
     const page = await listRange(
       backend,
       { after, prefix: name, limit: rest, areKeys, tombstones },
-      (record) => mayRead(key, record.name) && (!isFile || record.name === name),
+      (record) =>
+        mayRead(key, record.name) && isListedUnder(record.name, prefix) &&
+        (!isFile || record.name === name),
     );
     if (page === undefined) return undefined;
     found.push(...page);

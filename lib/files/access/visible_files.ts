@@ -2,7 +2,7 @@
  * Visible files: the backend for clients that may not read every file. It hides all other files, also in lists. So they
  * are missing wherever lists are shown: in HTML pages, JSON, WebDAV, and the page of the ring.
  */
-import { type Subject, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { isListedUnder, type Subject, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { foldersAbove, foldersOf, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { SearchOptions, SearchPage } from "../../storage/store.ts";
@@ -139,7 +139,7 @@ async function listVisible(
       if (!await mayUse(folder)) return own + folder;
       folders.add(folder);
     }
-    return await mayUse(name) ? undefined : name;
+    return isListedUnder(name, prefix) && await mayUse(name) ? undefined : name;
   };
   const visible: ClientFile[] = [];
   const turns = new Turns();

@@ -5,6 +5,8 @@
  * can go on at any server. The server that gets the last request joins the parts to one file, and deletes them.
  */
 import { Buffer } from "node:buffer";
+import { randomBytes } from "node:crypto";
+import { partFolder, uploadFolder } from "../../protocol/records/name.ts";
 import { nextTurn } from "../../turn.ts";
 import { askRing, type ClientFile, StatusError } from "../backend.ts";
 import { forEachAtOnce } from "../change.ts";
@@ -13,6 +15,34 @@ import type { Backend } from "../server_backend.ts";
 
 /** How many records are read at once. */
 const pageRecords = 1000;
+
+/** How long an unfinished upload of S3 is kept, in milliseconds. */
+const multipartMsMax = 7 * 24 * 3600 * 1000;
+
+/** The ID of an upload of S3: the time at which it began, and random bytes. */
+export const uploadIdPattern = /^[0-9a-z]{29}$/;
+const idTimeDigits = 9;
+const idRandomBytes = 10;
+
+/** Makes the ID of an upload of S3. */
+export function makeUploadId(): string {
+  return Date.now().toString(36).padStart(idTimeDigits, "0") +
+    randomBytes(idRandomBytes).toString("hex");
+}
+
+/** Deletes some of the old uploads of S3, with their parts and results. */
+export async function sweepMultipart(backend: Backend): Promise<void> {
+  for (const prefix of [uploadFolder, partFolder]) {
+    const files = await backend.list({ prefix, limit: pageRecords }) ?? [];
+    await remove(
+      backend,
+      files.filter(({ name }) => {
+        const id = name.split("/").findLast((segment) => uploadIdPattern.test(segment)) ?? "";
+        return Date.now() - parseInt(id.slice(0, idTimeDigits), 36) > multipartMsMax;
+      }),
+    );
+  }
+}
 
 /**
  * Lists all files whose names begin with `prefix`.

@@ -29,7 +29,16 @@ import {
   receive,
   type Sender,
 } from "./additions.ts";
-import { join, listAll, readJson, remove, sizeOf, store, storeJson } from "./parts.ts";
+import {
+  join,
+  listAll,
+  readJson,
+  remove,
+  sizeOf,
+  store,
+  storeJson,
+  sweepMultipart,
+} from "./parts.ts";
 import { type Claim, claimFolder, hasEnded, ownerOf, type Room } from "./room.ts";
 
 const bytesFolder = `${partFolder}bytes/`;
@@ -348,6 +357,7 @@ export async function sweepUploads(backend: Backend): Promise<void> {
   }
   const results = (await listAll(backend, doneFolder)).filter(isOld);
   await remove(backend, [...ended, ...[...parts.values()].flat(), ...results]);
+  await sweepMultipart(backend);
 }
 
 /** Returns the state of an upload if a patch begins where the upload is. */

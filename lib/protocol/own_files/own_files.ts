@@ -87,6 +87,11 @@ export function placeOf(name: string): string | undefined {
   return folder === markerFolder ? `${name.slice(folder.length)}/` : undefined;
 }
 
+/** Whether a list of the names with `prefix` may have a file. Only a client that names an upload gets its parts. */
+export function isListedUnder(name: string, prefix: string): boolean {
+  return !name.startsWith(partFolder) || subjectOf(prefix).type === "upload";
+}
+
 const uploadId = /^[0-9a-z]{29}\//;
 
 /** Finds out what a file is about. */
