@@ -10,7 +10,8 @@ import {
   passwordOf,
 } from "../../protocol/own_files/access_key.ts";
 import { decodeLinkNote, linkNoteOf } from "../../protocol/own_files/link_note.ts";
-import { accessFolder } from "../../protocol/records/name.ts";
+import { decodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
+import { accessFolder, quoteText } from "../../protocol/records/name.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { isHidden } from "../../ring/address.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
@@ -208,13 +209,18 @@ async function listKeys(client: RingClient, context: ClientContext): Promise<Rin
 async function describeRights(client: RingClient, record: FileRecord): Promise<readonly string[]> {
   const name = record.name.slice(accessFolder.length);
   const key = decodeKey(name, await readText(client, record.name));
+  const { until: first = Infinity } = key ?? {};
+  const until = first < Infinity && await findRecord(client, linkTimeOf(name)) !== undefined
+    ? decodeLinkTime(await readText(client, linkTimeOf(name)), record.stamp) ?? first
+    : first;
   const rights = key === undefined ? ["unknown to this version"] : [
     ...key.write.map((folder) => `write /${folder}`),
     ...key.read.map((folder) => `read /${folder}`),
     ...(key.files ?? []).map((name) => `read /${name}`),
     ...(key.add ?? []).map((folder) => `add /${folder}`),
     ...(key.bytes === undefined ? [] : [`up to ${sizeText(key.bytes)}`]),
-    ...(key.until === undefined ? [] : [`until ${dateText(new Date(key.until))}`]),
+    ...(until === Infinity ? [] : [`until ${dateText(new Date(until))}`]),
+    ...(key.label === undefined ? [] : [`for ${quoteText(key.label)}`]),
   ];
   const hasEnded = key?.isLink && await hasLostPlace(client, { name, stamp: record.stamp });
   if (hasEnded) rights.push("ended: renamed or deleted");
