@@ -83,6 +83,8 @@ class ResumableUpload {
   #id = "";
   #offset = -1;
   #hasSent = false;
+  /** Whether the last request had bytes of the file. */
+  #isSending = false;
 
   /**
    * @param {import("./dropped.js").NamedFile} named
@@ -96,17 +98,17 @@ class ResumableUpload {
 
   /** @returns {Promise<Outcome>} */
   async run() {
-    const { route, signal, onWait } = this.#options;
+    const { route, headers, signal, onWait } = this.#options;
     const digest = await digestOf(this.#file, signal);
     for (let waitMs = pauseMs.first; !signal.aborted; waitMs = Math.min(2 * waitMs, pauseMs.max)) {
       const [{ web }, before] = [route, this.#offset];
       const answer = await this.#attempt(web, digest);
       const { status, responseText } = answer;
       if (status >= 200 && status < 300) return this.#outcomeOf(answer);
-      if (status === 412) return { type: "taken" };
+      if (status === 412 && "If-None-Match" in headers) return { type: "taken" };
       if (signal.aborted) break;
       // The server has lost the upload, or has other bytes of it than this page has assumed.
-      const isOutOfStep = this.#id !== "" && (status === 404 || status === 409);
+      const isOutOfStep = this.#isSending && (status === 404 || status === 409);
       const isProxyLimit = status === 413 && answer.getResponseHeader("Tus-Resumable") === null &&
         this.#patchBytes > patchBytes.min;
       const isShutOut = web !== home && (status === 401 || status === 403);
@@ -114,7 +116,7 @@ class ResumableUpload {
         return this.#giveUp(reasonOf(answer));
       }
       if (this.#offset > before) waitMs = pauseMs.first;
-      else if (this.#id !== "") this.#patchBytes = Math.max(patchBytes.min, this.#patchBytes / 2);
+      else if (this.#isSending) this.#patchBytes = Math.max(patchBytes.min, this.#patchBytes / 2);
       if (status === 0 || status >= 502 || isShutOut) route.leave(web);
       // A file that has changed fails like a broken line. This throws then.
       await this.#file.slice(0, 1).arrayBuffer();
@@ -142,13 +144,14 @@ class ResumableUpload {
         ...{ "Upload-Length": `${file.size}`, "Upload-Metadata": metadata.join() },
       },
     });
-    this.#id = answer.getResponseHeader("Location") ?? "";
+    this.#id = answer.getResponseHeader("Location") ?? this.#id;
+    this.#isSending = false;
     const isWhole = answer.getResponseHeader("Ring-Whole") !== null;
     while (answer.status >= 200 && answer.status < 300) {
       const offset = this.#offset = Number(answer.getResponseHeader("Upload-Offset"));
       onProgress(offset);
       if (offset >= file.size) break;
-      this.#hasSent = true;
+      this.#hasSent = this.#isSending = true;
       answer = await sendRequest(ringUrl(web, `tus/${this.#id}`), {
         ...{ method: "PATCH", signal, onProgress: (bytes) => onProgress(offset + bytes) },
         body: file.slice(offset, isWhole ? file.size : offset + this.#patchBytes),
