@@ -134,7 +134,9 @@ function dueKind(dice: Dice): string | undefined {
   const last = model.steps.get(dice.id - 1)?.do;
   if (last === "key" && dice.chance(0.3)) return "guess";
   if (dice.setup.hasLargeFiles && dice.chance(0.1)) return dice.pick(["putLarge", "getLarge"]);
-  if (last === "link" && dice.chance(0.3)) return "upload";
+  const { kind, bytes } = model.guests.get(dice.id - 1)?.grant ?? {};
+  const isForUploads = kind === "add" || kind === "album" || bytes !== undefined;
+  if (isForUploads && dice.chance(0.9)) return "upload";
   if (last === "link" && dice.chance(0.7)) return "guestPut";
   if (last === "guestPut" && dice.chance(0.5)) return dice.pick(["guestPut", "promote"]);
   const { isPrivate, published } = model.privacy;

@@ -129,13 +129,14 @@ export const key: StepKind<Grant> = {
  * second link is made for a day, extended to its `days`, and shown again.
  */
 export const link: StepKind<Grant & { readonly days?: number; readonly closes?: true }> = {
-  weight: 8,
+  weight: 14,
   choose(dice) {
     const place = dice.chance(0.8) ? dice.folder() : dice.file();
     const kind = isFolder(place)
-      ? dice.pick(["read", "write", "write", "add", "album"] as const)
+      ? dice.pick(["read", "write", "write", "add", "add", "album"] as const)
       : "read";
-    const limit = kind !== "read" && dice.chance(0.3) && { bytes: dice.pick([25, 45, 100_000]) };
+    const limit = kind !== "read" && dice.chance(0.4) &&
+      { bytes: dice.pick([15, 30, 45, 100_000]) };
     const [days, closes] = [
       dice.chance(0.5) && { days: 7 },
       dice.chance(0.5) && { closes: true as const },

@@ -53,15 +53,22 @@ interface Upload extends ByGuest {
 export const upload: StepKind<Upload> = {
   weight: 16,
   choose(dice) {
-    const by = dice.model.guests.size > 0 && dice.chance(0.7)
-      ? dice.pick([...dice.model.guests.keys()].slice(-2))
+    const { guests, files } = dice.model;
+    const by = guests.has(dice.id - 1)
+      ? dice.id - 1
+      : guests.size > 0 && dice.chance(0.7)
+      ? dice.pick(guests.keys())
       : undefined;
-    const { place = "" } = dice.model.guests.get(by ?? -1)?.grant ?? {};
+    const { place = "" } = guests.get(by ?? -1)?.grant ?? {};
     const folder = place !== "" && isFolder(place) && dice.chance(0.9) ? place : dice.anyFolder();
-    const name = folder + dice.pick(["x.txt", "x.txt", "y.txt"]);
-    const equal = dice.chance(0.3) ? dice.model.files.get(name)?.content : undefined;
+    const names = [`${folder}x.txt`, `${folder}y.txt`];
+    const name = dice.pick([
+      ...names,
+      ...names.flatMap((name) => files.has(name) ? [name, name] : []),
+    ]);
+    const equal = dice.chance(0.5) ? files.get(name)?.content : undefined;
     const content = equal?.match(/^(text|large)/) ? equal : dice.content();
-    return { by, name, content, hasHash: dice.chance(0.7), pauses: dice.chance(0.3) };
+    return { by, name, content, hasHash: dice.chance(0.7), pauses: dice.chance(0.25) };
   },
   plan(step, scene) {
     const { id, name, content, hasHash, pauses } = step;
