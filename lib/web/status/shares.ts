@@ -91,7 +91,7 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
   }
   const { isPrivate, privateInside = [] } = await describePlace(backend, place) ?? {};
   return jsonReply({
-    ...{ name, label: key.label, link: linkOf(secret, key), isPrivate },
+    ...{ name, label: key.label, link: linkOf(key, { secret, backend }), isPrivate },
     // People who only add files see none.
     ...(privateInside.length > 0 && query.get("kind") !== "add" && { privateInside }),
   });
@@ -100,7 +100,8 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
 /** Returns the address of the link `name` again. */
 export function showLink({ backend, secret, query }: ActionContext): Reply {
   const key = findLink(backend, query.get("name") ?? "");
-  return key && secret ? jsonReply({ name: key.name, link: linkOf(secret, key) }) : noSuchLink;
+  if (key === undefined || secret === undefined) return noSuchLink;
+  return jsonReply({ name: key.name, link: linkOf(key, { secret, backend }) });
 }
 
 /** Lets the link `name` work for at least `days` from now; without that parameter, until it is ended. */
@@ -110,10 +111,12 @@ export async function extend({ backend, query }: ActionContext): Promise<Reply> 
   return jsonReply({ name: key.name, until: await extendLink(backend, key, untilIn(query)) });
 }
 
-function linkOf(secret: Secret, key: AccessKey): string {
+/** A link, relative to the page. At a hidden server it names another one, which guests can reach. */
+function linkOf(key: AccessKey, { secret, backend }: { secret: Secret; backend: Backend }): string {
+  const { outerPage = "" } = backend.status();
   const [place = ""] = [...key.read, ...key.write, ...key.add ?? [], ...key.files ?? []];
   const login = new Secret(passwordOf(secret, key), [], key.name);
-  return `${makeLinkReference(login)}&folder=${encodeURIComponent(place)}`;
+  return `${outerPage}${makeLinkReference(login)}&folder=${encodeURIComponent(place)}`;
 }
 
 /** The time that is `days` from now, in milliseconds since 1970. */

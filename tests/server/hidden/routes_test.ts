@@ -39,7 +39,7 @@ testWithNet(
   async ({ step }) => {
     await using homes = new Homes();
     const rented = await homes.startRented({ web: { port: 0 } });
-    const [one, two] = [await homes.startHome(), await homes.startHome()];
+    const [one, two] = [await homes.startHome({ web: { port: 0 } }), await homes.startHome()];
     const all = [rented, one, two];
     await untilWhole(all);
 
@@ -62,6 +62,17 @@ testWithNet(
       await eventually(async () => await wayOf(one, two) === homes.rented);
       const status = await ask(one.door, (client) => client.status());
       assertEquals([entranceOf(status), status.outerPage], [homes.rented, rented.server.web]);
+    });
+
+    await step("a link that is made at home leads to the rented server", async () => {
+      const link = await eventually(async () => {
+        const reply = await fetch(`${one.server.web}_ring/share?file=0.txt&kind=read`, {
+          ...{ method: "POST", headers: { authorization: `Bearer ${secret.reveal()}` } },
+        });
+        const { link }: { link?: string } = await reply.json().catch(() => ({}));
+        return link;
+      });
+      assert(link.startsWith(`${rented.server.web}_ring/login?`), link);
     });
 
     await step("a client with the secret reaches a home through the relay", async () => {
