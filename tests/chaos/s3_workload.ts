@@ -225,7 +225,7 @@ class S3Client {
       const url = new URL(`${server.web}${bucket}${target}`);
       const response = await fetch(url, {
         ...{ method, body: body ?? null },
-        headers: signatureOf({ method, url }, server.access.secret),
+        headers: signatureOf({ method, url, body }, server.access.secret),
         signal: AbortSignal.timeout(answerMsMax),
       });
       const bytes = await response.bytes();
@@ -282,11 +282,14 @@ function hashOf(bytes: Uint8Array): string {
 
 /** The header fields that sign a request. A ring without a secret accepts any signature. */
 function signatureOf(
-  { method, url }: { method: string; url: URL },
+  { method, url, body = "" }: { method: string; url: URL; body: Ask["body"] },
   secret: Secret | undefined,
 ): Record<string, string> {
   if (secret === undefined) return { "authorization": "AWS4-HMAC-SHA256 any" };
-  const [date, payload] = [signatureDate(Date.now()), "UNSIGNED-PAYLOAD"];
+  const [date, payload] = [
+    signatureDate(Date.now()),
+    createHash("sha256").update(body).digest("hex"),
+  ];
   const headers = { "host": url.host, "x-amz-content-sha256": payload, "x-amz-date": date };
   const scope = [date.slice(0, 8), "us-east-1", "s3", "aws4_request"];
   const signature = signContent(secret.reveal(), {
