@@ -3,7 +3,7 @@
  *
  * The worker starts for the first picture, and ends when it is idle, which frees all its memory. It gets only a part of the
  * memory that the server has left. A photo that needs more, or takes too long, gets no picture, and the next photo gets a
- * new worker.
+ * new worker. The worker also ends if the server itself needs the memory.
  */
 import process from "node:process";
 import { StatusError } from "../files/backend.ts";
@@ -23,10 +23,13 @@ const idleMs = 15_000;
 /** How long it takes until the memory of a worker is free after its end, in milliseconds. */
 const endingMs = 500;
 
+/** How often the memory of the server is checked while a worker runs, in milliseconds. */
+const watchMs = 200;
+
 const mebibyte = 1024 * 1024;
 
 /** The memory that a worker needs besides that for a photo, and the least and the most for a photo, in bytes. */
-const workerBytes = 80 * mebibyte;
+const workerBytes = 48 * mebibyte;
 const photoBytes = { min: 32 * mebibyte, max: 512 * mebibyte };
 
 /** The memory of a server that is not allowed to ask for it, in bytes. */
@@ -38,15 +41,21 @@ const log = logger("web");
 /** Calls its argument with the open photo. */
 type WithPhoto = (read: (photo: BodyReader) => Promise<Uint8Array>) => Promise<Uint8Array>;
 
+/** A worker, the memory that it may use for a photo, and the timer that watches the memory of the server. */
+interface Running {
+  readonly worker: Worker;
+  readonly bytesMax: number;
+  readonly watch: ReturnType<typeof setInterval>;
+}
+
 /** Makes the small pictures of one server. */
 export class PictureMaker {
   /** Starts each picture that waits. */
   readonly #waiting: (() => Promise<void>)[] = [];
   #working: Promise<void> | undefined;
-  /** The running worker, and the memory that it may use for a photo. */
-  #running: { readonly worker: Worker; readonly bytesMax: number } | undefined;
-  /** Ends the picture that the worker is drawing. */
-  #fail: ((error: Error) => void) | undefined;
+  #running: Running | undefined;
+  /** Settles the picture that the worker is drawing. */
+  #drawn: PromiseWithResolvers<Uint8Array> | undefined;
   #idle: ReturnType<typeof setTimeout> | undefined;
   #endedAt = -Infinity;
   #isClosed = false;
@@ -73,7 +82,7 @@ export class PictureMaker {
   /** Refuses all pictures that wait. Resolves when no photo is open any more. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#fail?.(busy());
+    this.#drawn?.reject(busy());
     await this.#working;
     this.#endWorker();
   }
@@ -95,37 +104,40 @@ export class PictureMaker {
     if (bytesMax < photoBytes.min || photo.size > bytesMax / 3) return none;
     const bytes = await readRange(photo, { start: 0, end: photo.size });
     if (this.#isClosed) throw busy();
-    const url = builtFiles?.worker ?? new URL("picture_worker.ts", import.meta.url);
-    this.#running ??= { worker: new Worker(url, { type: "module" }), bytesMax };
-    const drawing = { bytes, format, size, bytesMax: bytesMax - photo.size };
-    let picture: Uint8Array = none;
-    try {
-      return picture = await this.#send(this.#running.worker, drawing);
-    } finally {
-      // After a failure, the library may be in any state.
-      if (picture.length === 0) this.#endWorker();
-    }
+    const { worker } = this.#running ??= this.#startWorker(bytesMax);
+    const drawing: Drawing = { bytes, format, size, bytesMax: bytesMax - photo.size };
+    const timer = setTimeout(() => this.#endWorker(), drawMsMax);
+    this.#drawn = Promise.withResolvers();
+    worker.postMessage(drawing, [bytes.buffer]);
+    const picture = await this.#drawn.promise.finally(() => clearTimeout(timer));
+    // After a failure, the library may be in any state.
+    if (picture.length === 0) this.#endWorker();
+    return picture;
   }
 
-  #send(worker: Worker, drawing: Drawing): Promise<Uint8Array> {
-    const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
-    const timer = setTimeout(() => resolve(none), drawMsMax);
-    this.#fail = reject;
-    worker.onmessage = ({ data }: MessageEvent<Uint8Array>) => resolve(data);
+  #startWorker(bytesMax: number): Running {
+    const url = builtFiles?.worker ?? new URL("picture_worker.ts", import.meta.url);
+    const worker = new Worker(url, { type: "module" });
+    worker.onmessage = ({ data }: MessageEvent<Uint8Array>) => {
+      // A worker that has ended may have sent the picture of another photo.
+      if (this.#running?.worker === worker) this.#drawn?.resolve(data);
+    };
     worker.onerror = (event) => {
       // Otherwise the error would end the server.
       event.preventDefault();
       log.warn(`Cannot make a small picture: ${event.message}`);
-      resolve(none);
+      if (this.#running?.worker === worker) this.#endWorker();
     };
-    worker.postMessage(drawing, [drawing.bytes.buffer]);
-    return promise.finally(() => clearTimeout(timer));
+    const watch = setInterval(() => findBytesLeft() < 0 && this.#endWorker(), watchMs);
+    return { worker, bytesMax, watch };
   }
 
   #endWorker(): void {
     clearTimeout(this.#idle);
     if (this.#running === undefined) return;
+    clearInterval(this.#running.watch);
     this.#running.worker.terminate();
+    this.#drawn?.resolve(none);
     this.#endedAt = performance.now();
     this.#running = undefined;
   }
@@ -135,12 +147,16 @@ function busy(): StatusError {
   return new StatusError(503, "This server cannot make a small picture just now; try again");
 }
 
-/** The memory that a new worker may use for a photo, in bytes: most of what the server has left. */
-function findRoom(): number {
+/** How much more memory the server may use, in bytes. */
+function findBytesLeft(): number {
   const mayAsk = Deno.permissions.querySync({ name: "sys", kind: "systemMemoryInfo" });
   const total = mayAsk.state === "granted"
     ? Math.min(process.constrainedMemory() || Infinity, Deno.systemMemoryInfo().total)
     : assumedBytes;
-  const left = total - Deno.memoryUsage().rss - workerBytes;
-  return Math.min(0.6 * left, photoBytes.max);
+  return total - Deno.memoryUsage().rss;
+}
+
+/** The memory that a new worker may use for a photo, in bytes: most of what the server has left. */
+function findRoom(): number {
+  return Math.min(0.85 * (findBytesLeft() - workerBytes), photoBytes.max);
 }

@@ -132,6 +132,11 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
       usesS3(person) && name.includes("/") && server.sendS3(person, { method: "GET", name }),
   },
   {
+    name: "an archive without places",
+    ask: ({ server, person }, name) =>
+      person.grant?.hidesPlaces && server.get(person, `_ring/zip?name=${encodePath(name)}`),
+  },
+  {
     name: "S3 with the cookie of a link",
     ask: ({ server, person }, name) =>
       person.grant?.hidesPlaces && server.get(person, encodePath(name), { "x-amz-date": "0" }),

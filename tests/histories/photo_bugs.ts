@@ -37,7 +37,7 @@ export const photoBugs: readonly PlantedBug[] = [
   },
   {
     name: "a small picture is stored as a file of the ring",
-    rule: "effect",
+    rule: "agreement",
     file: "lib/photos/pictures.ts",
     find: "    const isStored =",
     replace: `const { receiveFile, sourceOf } = await import("../files/file_request.ts");
@@ -47,7 +47,7 @@ export const photoBugs: readonly PlantedBug[] = [
   },
   {
     name: "an archive has the files of all folders",
-    rule: "keys",
+    rule: "privacy",
     file: "lib/web/photos.ts",
     find: "mayRead: (name) => passwords.mayUse(request, name),",
     replace: "mayRead: () => true, files: this.#parts.handlers.of(undefined).files,",
