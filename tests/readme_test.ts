@@ -40,8 +40,7 @@ Deno.test({
   ...needs("read"),
   async fn() {
     const text = await Deno.readTextFile(new URL("docs/operating.md", root));
-    const messages = [...text.matchAll(/^\| `([^`]+)` +\| /gm)].map(([, message = ""]) => message)
-      .filter((message) => !message.startsWith("--"));
+    const messages = [...text.matchAll(/^- `([^`]+)`:/gm)].map(([, message = ""]) => message);
     assert(messages.length > 5);
     const sources = await Promise.all(sourcesIn("lib").map((path) => Deno.readTextFile(path)));
     const source = sources.join("\n").replaceAll(/["`] \+\s+["`]/g, "");
@@ -119,7 +118,18 @@ Deno.test({
   },
 });
 
-for (const page of [...pages, "lib/ring/DESIGN.md"]) {
+/** The pages for contributors, which stand beside the code. */
+const notes = [
+  "lib/README.md",
+  "lib/files/access/DESIGN.md",
+
+  "lib/ring/DESIGN.md",
+  "lib/sync/mirror/DESIGN.md",
+  "tests/README.md",
+  "tests/histories/README.md",
+];
+
+for (const page of [...pages, ...notes]) {
   Deno.test({
     name: `every file and heading to which ${page} links exists`,
     ...needs("read"),
