@@ -31,8 +31,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a link fills its folder beyond its limit",
     rule: "additions",
     file: "lib/files/uploads/room.ts",
-    find: "return fits;",
-    replace: "return true;",
+    find: "fits = claimed + await bytesIn(backend, limit.folder) <= limit.bytes;",
+    replace: "fits = true;",
     also: [{ find: "if (size > left) throw noRoom();", replace: "" }],
   },
   {
