@@ -179,6 +179,19 @@ Deno.test("PUT of a large file has a longer timeout", () => {
   assertEquals(server.answerTo(request)?.status, 504);
 });
 
+Deno.test("PUT of a patched file waits for as long as another server reports progress", () => {
+  const server = inRing("B");
+  const large = { size: 100_000_000, sha256: "1".repeat(64), contentType: "" };
+  server.disk.bodies.add(large.sha256);
+  const request = server.ask({ type: "PUT", item: "a", ...large });
+  for (let second = 0; second < 60; second++) {
+    server.advance(1000);
+    report(server, "B", { deed: "passed" });
+  }
+  report(server, "B");
+  assertEquals(server.answerTo(request)?.copies, 2);
+});
+
 Deno.test("the stamps of a server rise even if its wall clock jumps back", () => {
   const server = inRing();
   const stamps = ["a", "b", "c"].map((name) => {
