@@ -77,7 +77,8 @@ export class Archives {
   selectionOf(id: string): readonly string[] {
     const names = this.#selections.get(id);
     if (names === undefined) throw new StatusError(410, "Start this download again on the page");
-    return names.split("\n");
+    // An empty name stands for all files, which an empty line must not.
+    return names === "" ? [""] : names.split(/[\r\n]+/).filter((name) => name !== "");
   }
 
   /**

@@ -14,7 +14,7 @@ import { builtFiles } from "./picture_program.ts";
 import type { Drawing } from "./picture_worker.ts";
 
 /** How many pictures may wait. */
-const waitingMax = 256;
+export const waitingMax = 256;
 
 /** How long one picture may take, and how long an idle worker stays, in milliseconds. */
 const drawMsMax = 60_000;

@@ -1,16 +1,19 @@
 /** Small pictures, dates, archives, and links that leave out places, as a browser asks for them. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { RingClient } from "../../lib/client/client.ts";
+import { Archives, selectionBytesMax } from "../../lib/photos/archives.ts";
 import { formatOf } from "../../lib/photos/format.ts";
+import { PictureMaker, waitingMax } from "../../lib/photos/picture_maker.ts";
 import { decodeKey, encodeKey } from "../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { eventually } from "../eventually.ts";
 import { needs, testWithNet } from "../permission.ts";
 import { ip, Ring } from "../server/ring.ts";
 import { ask, type HttpRequest } from "../web/exchange.ts";
+import { FakeBackend } from "../web/fake_backend.ts";
 import { openSite } from "../web/open_site.ts";
 import { film, join, jpeg, png, pngWith, taken } from "./samples.ts";
 
@@ -81,12 +84,40 @@ testWithNet("a server that has not sent the start of an archive sends the same r
 
 testWithNet("a selection is described, and gives nobody more than their own access", async () => {
   await using album = await openAlbum();
-  const body = "trip/b.jpg\ntrip/gone.jpg\nother/d.jpg";
+  const body = "trip/b.jpg\r\ntrip/gone.jpg\n\nother/d.jpg\n";
   const made = await album.ask({ method: "POST", target: "/_ring/zip", headers: owner, body });
   const { selection, files } = JSON.parse(made.text);
   assertEquals(files, 2);
   const { bytes } = await album.guest(`/_ring/zip?selection=${selection}`);
   assertEquals([bytes.includes("trip/b.jpg"), bytes.includes("other/")], [true, false]);
+});
+
+testWithNet("a selection that is too long is refused", async () => {
+  await using album = await openAlbum();
+  const body = "a".repeat(selectionBytesMax + 1);
+  assertEquals((await album.guest("/_ring/zip", { method: "POST", body })).status, 413);
+});
+
+Deno.test("an archive of too many files is refused, and then counts no more", async () => {
+  const files = new FakeBackend();
+  const file = files.put("a", "a");
+  const [archives, list] = [new Archives(), files.list];
+  const client = { files, mayRead: () => true, hidesPlaces: false, zone: "UTC" };
+  files.list = ({ limit }) => Promise.resolve(Array(limit).fill(file));
+  await assertRejects(() => archives.open([""], client), Error, "up to 100,000 files");
+  files.list = list;
+  (await archives.open([""], client)).close();
+});
+
+Deno.test("only so many pictures wait, and a server that stops refuses them", async () => {
+  const maker = new PictureMaker();
+  const { promise: drawn, resolve } = Promise.withResolvers<Uint8Array>();
+  const made = Array.from({ length: 1 + waitingMax }, () => maker.make("tile", () => drawn));
+  await assertRejects(() => maker.make("tile", () => drawn), Error, "try again");
+  const [closed, settled] = [maker.close(), Promise.allSettled(made)];
+  resolve(new Uint8Array());
+  await closed;
+  assertEquals((await settled).filter(({ status }) => status === "rejected").length, waitingMax);
 });
 
 testWithNet("a guest gets the dates of the photos in a folder of the link", async () => {
