@@ -1,0 +1,105 @@
+/** Types the commands of the manual: all of them into the parser, and those of two pages into a ring. */
+import { assert, assertEquals } from "@std/assert";
+import { moveFiles } from "../lib/cli/client/move_command.ts";
+import { parseClientCommand, shortCommandFlags } from "../lib/cli/flags/client_flags.ts";
+import { parseFlags } from "../lib/cli/flags/parse_flags.ts";
+import { parseServerCommand } from "../lib/cli/flags/server_flags.ts";
+import { manualOf } from "../lib/cli/ring_command.ts";
+import { formatInvitation } from "../lib/protocol/wire/invitation.ts";
+import { Secret } from "../lib/protocol/wire/secret.ts";
+import { type Owner, testAsOwner } from "./cli/owner.ts";
+import { needs } from "./permission.ts";
+
+const root = new URL("../", import.meta.url);
+const invitation = formatInvitation(new Secret(Secret.generate()), {
+  address: "10.0.0.1:4043",
+  end: 1_800_000_000,
+});
+
+/** The words after `ring` in a line for the shell, up to a comment, a pipe or a redirection. */
+const commandLine =
+  /(?:^ *(?:[$-] )?|(?:sudo|root|run:|script:) )(?:[./a-z]*\/)?(?:ring|npx -y \S+\.tgz) ([a-z].*?)'?(?: +[#|>].*)?$/gm;
+
+Deno.test("the parser accepts every command in the manual's examples", needs("read"), async () => {
+  const pages = [...Deno.readDirSync(new URL("docs/", root))].map(({ name }) => `docs/${name}`);
+  const commands = ["README.md", ...pages].flatMap(commandsIn);
+  assert(commands.length > 80, `${commands.length} commands`);
+  for (const words of commands) {
+    await parse(words).catch((cause) => {
+      throw new Error(`ring ${words.join(" ")}`, { cause });
+    });
+  }
+});
+
+testAsOwner("the commands of the page about files do what it says", async (owner) => {
+  owner.save({ "site/index.html": "", "site/css/a.css": "a", "photos/a.jpg": "", "notes.txt": "" });
+  const lists: string[] = [];
+  for (const words of commandsIn("docs/files.md")) {
+    await type(owner, words);
+    if (words[0] === "list" || words[0] === "undo") lists.push((await owner.names()).join(" "));
+  }
+  assertEquals(lists, [
+    "css/a.css index.html notes.txt",
+    "css/a.css index.html notes.txt photos/a.jpg",
+  ]);
+  assertEquals(await owner.names(), ["css/a.css", "index.html", "photos/a.jpg"]);
+  for (const path of ["copy/a.css", "backup/css/a.css"]) {
+    assertEquals(Deno.readTextFileSync(owner.path(path)), "a");
+  }
+});
+
+testAsOwner("the commands of the page about undo work after a sync", async (owner) => {
+  owner.save({ "site/index.html": "", "site/css/a.css": "first", ".env": "" });
+  await owner.run("sync ~/site/");
+  await owner.run("put ~/.env --all");
+  owner.save({ "site/css/a.css": "second" });
+  const { output } = await owner.run("sync ~/site/");
+  const [, id = ""] = /ring undo (\w+)/.exec(output) ?? [];
+  await owner.run("delete index.html");
+  for (const words of commandsIn("docs/undo.md")) {
+    await type(owner, words.map((word) => word === "2al7ix8z2s" ? id : word));
+  }
+  assertEquals(await owner.names(), ["css/a.css", "index.html"]);
+  assertEquals(Deno.readTextFileSync(owner.path("old/a.css")), "first");
+});
+
+/** The commands in the code blocks of a page, each as its words after `ring`. */
+function commandsIn(page: string): string[][] {
+  const text = Deno.readTextFileSync(new URL(page, root)).replaceAll("\\\n", "");
+  return [...text.matchAll(/^ *```(\w*)\n(.*?)^ *```$/gms)]
+    .filter(([, language = ""]) => ["", "sh", "console", "yaml"].includes(language))
+    .flatMap(([, , block = ""]) => [...block.matchAll(commandLine)])
+    .map(([, line = ""]) =>
+      [...line.replace(/INVITATION|10\.0\.0\.1\/\w{36}/, invitation).matchAll(/"([^"]*)"|\S+/g)]
+        .map(([word, quoted]) => quoted ?? word)
+    );
+}
+
+/** Throws if the command or one of its arguments is not valid. */
+async function parse([name = "", ...args]: readonly string[]): Promise<void> {
+  if (name === "service") return await parse(args[0] === "mirror" ? args : ["server", ...args]);
+  const table = await manualOf(name);
+  assert(typeof table === "object", "There is no such command");
+  if (name === "server") parseServerCommand(args);
+  else if (name === "client" || shortCommandFlags(name)) parseClientCommand(args, undefined, table);
+  else {parseFlags(args.slice(table.subcommands?.includes(args[0] ?? "") ? 1 : 0), table, () =>
+      undefined);}
+}
+
+/** Runs a command in the owner's folder. A new ring has no yesterday, so each time becomes the present. */
+async function type(owner: Owner, [name = "", ...args]: readonly string[]): Promise<void> {
+  const [from = "", to = ""] = args;
+  if (name === "move") {
+    assertEquals((await moveFiles(owner.context(), { from, to })).exitCode, 0);
+    return;
+  }
+  const words = args.map((word, index) => {
+    const before = args[index - 1] ?? name;
+    if (before === "--at") return "now";
+    return ["put", "sync", "backup", "-o"].includes(before) ? `~/${word}` : word;
+  });
+  // The content of a file would go to the output of the tests.
+  if (name === "get" && !words.includes("-o")) words.push("-o", "~/printed");
+  const { exitCode, output } = await owner.run([name, ...words].join(" "));
+  assertEquals(exitCode, 0, `ring ${name}: ${output}`);
+}
