@@ -8,8 +8,6 @@ export interface ListedMember extends Member {
   readonly full?: true;
   /** The name by which people know it (`--name`), if the server that answers knows it and the client may see it. */
   readonly name?: string;
-  /** Present, and true, if it is hidden and has a line to the server that answers, which asks it to connect back. */
-  readonly callsBack?: true;
   /** The server that has passed on the last connection to it, if there was one. */
   readonly relay?: string;
 }

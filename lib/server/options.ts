@@ -28,7 +28,8 @@ export interface ServerOptions {
    */
   readonly isHidden?: boolean;
   /**
-   * Lets a hidden server move when its machine loses the address `ip`: to the one from which the machine reaches `via`.
+   * A server of the ring that this one was invited to. A server without data joins it. A hidden server whose machine
+   * loses the address `ip` moves to the one from which the machine reaches `via`.
    */
   readonly follow?: { readonly via: Address; readonly onMove?: (ip: string) => void };
   /** A server of the ring to join: the new server comes after it on the circle. */

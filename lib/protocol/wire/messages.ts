@@ -97,7 +97,6 @@ const readListedMembers = listOf(
   objectOf(memberFields, {
     web: readWeb,
     full: readTrue,
-    callsBack: readTrue,
     relay: readAddress,
     name: textThat(isServerName, serverNameRule),
   }),

@@ -1,9 +1,8 @@
 /** Keeps hidden servers and servers of older versions out of one ring: the older ones cannot connect to them. */
 import { logger } from "../../log.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
+import type { Member, MemberId } from "../../ring/membership/member.ts";
 import type { Insert, Refuse } from "../../ring/message.ts";
-import type { Store } from "../../storage/store.ts";
-import type { Driver } from "../driver.ts";
 import type { Dialler } from "../peers/dialler.ts";
 
 /** How long to wait for a status, in milliseconds. */
@@ -30,14 +29,17 @@ export async function isOlder(address: Address, dialler: Pick<Dialler, "ask">): 
 /** The answer to a newcomer of an older version, if the ring has hidden servers; otherwise `undefined`. */
 export async function refuseOlderNewcomer(
   { from, address }: Insert,
-  { driver, store, dialler }: { driver: Driver; store: Store; dialler: Dialler },
+  { self, members, dialler }: {
+    self: MemberId;
+    members: readonly Member[];
+    dialler: Pick<Dialler, "ask">;
+  },
 ): Promise<Refuse | undefined> {
-  const { members } = driver.node;
   const hasHidden = members.some((member) =>
     isHidden(member.address) && member.status !== "forgotten"
   );
   const isInDoubt = hasHidden && !isHidden(address) && !members.some(({ id }) => id === from);
   if (!isInDoubt || !await isOlder(address, dialler)) return undefined;
   const error = `Cannot join, as ${olderServerText(address)}`;
-  return { type: "REFUSE", from: store.id, to: from, intended: "", status: 403, error };
+  return { type: "REFUSE", from: self, to: from, intended: "", status: 403, error };
 }

@@ -79,11 +79,9 @@ export class Routes {
     }
   }
 
-  /** Adds to a member how this server reaches it, unless that is directly. */
+  /** Adds to a member the relay through which this server reaches it, if there is one. */
   withWay(member: ListedMember): ListedMember {
-    const { address } = member;
-    if (this.switchboard.hasLine(address)) return { ...member, callsBack: true };
-    const relay = this.#relays.get(address);
+    const relay = this.#relays.get(member.address);
     return relay === undefined ? member : { ...member, relay };
   }
 

@@ -366,7 +366,9 @@ export class Session {
         return this.#passToCore(verified(withBody(message, body)));
       }
       case "INSERT": {
-        const refusal = await refuseOlderNewcomer(message, this.#options);
+        const { store: { id: self }, dialler } = this.#options;
+        const { members } = driver.node;
+        const refusal = await refuseOlderNewcomer(message, { self, members, dialler });
         return refusal === undefined ? this.#passToCore(message) : post(connection, refusal);
       }
       case "COMPARE":

@@ -1,11 +1,12 @@
 /** Rings with servers that only connect out. */
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { connectToFirst } from "../../../lib/client/first_answer.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { entranceOf } from "../../../lib/protocol/wire/entrances.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { hideAddress, isHidden } from "../../../lib/ring/address.ts";
+import { refuseOlderNewcomer } from "../../../lib/server/hidden/older_servers.ts";
 import { probe } from "../../../lib/server/hidden/probe.ts";
 import { ServerError } from "../../../lib/server/options.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
@@ -55,10 +56,9 @@ testWithNet(
     await step("the status says how each server is reached, and where others enter", async () => {
       const wayOf = async (from: Started, to: Started) => {
         const { members } = await ask(from.door, (client) => client.status());
-        const { callsBack, relay } = members.find((m) => m.address === to.server.address) ?? {};
-        return callsBack ?? relay;
+        return members.find(({ address }) => address === to.server.address)?.relay;
       };
-      await eventually(async () => await wayOf(rented, one) === true);
+      await eventually(async () => await wayOf(rented, one) === undefined);
       await eventually(async () => await wayOf(one, two) === homes.rented);
       const status = await ask(one.door, (client) => client.status());
       assertEquals([entranceOf(status), status.outerPage], [homes.rented, rented.server.web]);
@@ -148,6 +148,51 @@ Deno.test({
     assertEquals([await isHiddenWith({ advertise: ip }), await isHiddenWith({})], [false, false]);
   },
 });
+
+Deno.test("a newcomer of an older version is refused only by a ring with hidden servers", async () => {
+  const [id, address] = ["a".repeat(32), "10.0.0.2:4043"];
+  const insert = {
+    type: "INSERT",
+    from: "b".repeat(32),
+    incarnation: 1,
+    address,
+    position: "",
+  } as const;
+  const refusalOf = async (member: string, status: { lines?: true }) => {
+    const members = [
+      { id, incarnation: 1, status: "alive", address: member, position: "00" } as const,
+    ];
+    const answer = {
+      type: "STATUS",
+      status: 200,
+      version: "0",
+      id,
+      address,
+      members,
+      files: 0,
+      bytes: 0,
+      digest: "",
+    } as const;
+    const dialler = { ask: () => Promise.resolve({ ...answer, ...status }) };
+    return (await refuseOlderNewcomer(insert, { self: id, members, dialler }))?.error;
+  };
+  const hidden = hideAddress("192.168.1.10:4043", id);
+  assertMatch(
+    await refusalOf(hidden, {}) ?? "",
+    /10\.0\.0\.2:4043 runs an older version .* update it/,
+  );
+  assertEquals(await refusalOf(hidden, { lines: true }), undefined);
+  assertEquals(await refusalOf("10.0.0.1:4043", {}), undefined);
+});
+
+testWithNet(
+  "a server whose first join has failed tries again, and starts no ring of its own",
+  async () => {
+    await using homes = new Homes();
+    const rented = await homes.startRented();
+    await untilWhole([rented, await homes.start({ follow: { via: homes.rented } })]);
+  },
+);
 
 testWithNet("a newcomer finds out whether the ring can connect to it", async () => {
   await using homes = new Homes();

@@ -1,0 +1,54 @@
+/** Opens the store of a server, and logs what was wrong with it. */
+import { logger } from "../log.ts";
+import { openDiskStore } from "../storage/disk_store.ts";
+import { MemoryStore } from "../storage/memory_store.ts";
+import type { Salvage } from "../storage/salvage.ts";
+import { randomId, type Store, StoreOpenError } from "../storage/store.ts";
+import { ServerError, type ServerOptions } from "./options.ts";
+
+const log = logger("server");
+
+/**
+ * Opens the store of the server on `port`: in its data directory, or in memory.
+ * @throws {ServerError} of kind `store` when that cannot be done.
+ */
+export function openStore(
+  { dataDirectory, bytesMax, filesMax, keepVersionsMs }: ServerOptions,
+  { port, isDamaged }: { port: number; isDamaged: boolean },
+): Store {
+  const quota = { bytesMax, filesMax };
+  const versions = { keepMs: keepVersionsMs };
+  if (dataDirectory === undefined) return new MemoryStore(randomId(), { quota, versions });
+  try {
+    return openDiskStore(dataDirectory(port), {
+      quota,
+      versions,
+      isDamaged,
+      onSalvage: reportSalvage,
+      onLogMissing: reportMissingLog,
+    });
+  } catch (error) {
+    if (!(error instanceof StoreOpenError)) throw error;
+    throw new ServerError("store", error.message, { cause: error });
+  }
+}
+
+/** Whether no server has run with this store before. */
+export function isUnused(store: Store): boolean {
+  return store.load().members.length === 0 && store.summary().files === 0;
+}
+
+function reportMissingLog(): void {
+  log.warn(
+    "ring.db-wal is missing, and with it the last changes of this server. If this folder was restored " +
+      "from a backup, the backup must include ring.db-wal, or be made while the server is stopped",
+  );
+}
+
+function reportSalvage({ keptAs, files, nameless }: Salvage): void {
+  const rest = nameless === 0 ? "" : `, and ${nameless} without their names in ${keptAs}-bodies`;
+  log.warn(
+    `ring.db was damaged, and is kept as ${keptAs}: ${files} files were saved from it${rest}; ` +
+      "what is missing comes from the other servers, if there are any",
+  );
+}
