@@ -45,13 +45,12 @@ export const heapFlags: readonly string[] = [
  */
 export const commonFlags: readonly string[] = commonFlagsOn(system);
 
-function commonFlagsOn({ fileRoot, variables }: System): readonly string[] {
-  const files = fileRoot === undefined ? "" : `=${fileRoot}`;
+function commonFlagsOn({ fileRoots, variables }: System): readonly string[] {
   return [
     `--deny-net=${deniedHosts.join(",")}`,
     `--allow-env=${[...envNames, ...variables].join(",")}`,
-    `--allow-read${files}`,
-    `--allow-write${files}`,
+    `--allow-read=${fileRoots.join(",")}`,
+    `--allow-write=${fileRoots.join(",")}`,
     "--allow-sys=statfs,hostname,systemMemoryInfo",
     "--no-remote",
     "--no-prompt",

@@ -8,5 +8,7 @@ if not exist "%deno%" set "deno=%~dp0..\..\@deno\win32-x64\deno.exe"
 set "RING_PROGRAM=%~f0"
 set "DENO_DIR=%~dp0deno_dir"
 set DENO_NO_UPDATE_CHECK=1
-"%deno%" run @WINDOWS_FLAGS@ "%~dp0start.js" %*
+set "flags=@CLIENT_FLAGS@"
+if "%~1"=="server" set "flags=@SERVER_FLAGS@"
+"%deno%" run %flags% "%~dp0start.js" %*
 exit /b %errorlevel%

@@ -33,7 +33,11 @@ export const windowsFields: Readonly<Record<string, unknown>> = {
 /** Adds `ring.cmd` to the files of the program. */
 export async function withWindowsCommand(files: ProgramFiles): Promise<ProgramFiles> {
   const flags = [...compiledFlags(builtReach(), windows), ...isolationFlags, "--quiet"];
-  const script = await fillScript("ring.cmd", { WINDOWS_FLAGS: flags.join(" ") });
+  const script = await fillScript("ring.cmd", {
+    SERVER_FLAGS: flags.join(" "),
+    // Other commands may also use paths without a drive, such as `\\nas\photos`.
+    CLIENT_FLAGS: flags.map((flag) => flag.replace(/^(--allow-(read|write))=.*/, "$1")).join(" "),
+  });
   return new Map([...files, ["ring.cmd", Buffer.from(script.replaceAll(/\r?\n/g, "\r\n"))]]);
 }
 

@@ -44,10 +44,10 @@ export interface System {
   /** The numbers of the errors of a disk that cannot sync, and of a full disk or quota. */
   readonly errors: Readonly<Record<"noSync" | "full", readonly number[]>>;
   /**
-   * The folder that has all files, if there is one. The program gets its permissions for this folder, as Deno cannot revoke
-   * a part of an unlimited permission. Without it, a server gives up all files.
+   * The folders that together have all local files. A server gets its permissions for these, as Deno cannot revoke a part
+   * of an unlimited permission.
    */
-  readonly fileRoot?: "/";
+  readonly fileRoots: readonly string[];
   /** Why a server cannot store its files on a disk; absent if it can. */
   readonly whyNoStore?: string;
 

@@ -22,7 +22,7 @@ export const linux: System = {
   syncNeedsWrite: false,
   // EINVAL, ENOSYS, EOPNOTSUPP; ENOSPC, EDQUOT.
   errors: { noSync: [22, 38, 95], full: [28, 122] },
-  fileRoot: "/",
+  fileRoots: ["/"],
   watcher: { coversTrees: false, reportsClose: true, mayStop: false },
   eventPath: (_root, path) => path,
   portsCommand: "ss -ltnp",

@@ -13,6 +13,7 @@ import metadata from "../../package.json" with { type: "json" };
 import { type Machine, waitForRing } from "../e2e/ring_process.ts";
 import { testOnMachine } from "../e2e/test_on_machine.ts";
 import { eventually } from "../eventually.ts";
+import { png } from "../photos/samples.ts";
 import { home, Laptop } from "./laptop.ts";
 
 /** How long anything may take, in milliseconds: Wine is slow. */
@@ -214,6 +215,14 @@ async function serve({ laptop, machine, linux }: Scene): Promise<void> {
   await linux("put", "served.txt");
   const [, web] = /^web (\S+)/m.exec(server.output) ?? [];
   assertEquals(await (await fetch(`${web}served.txt`)).text(), "served");
+  // For this, the server reads a file of its program after it has given up all others.
+  await Deno.writeFile(
+    machine.path("a.png"),
+    png([900, 600], (x, y) => [x % 256, y % 256, 0, 255]),
+  );
+  await linux("put", "a.png");
+  const tile = await fetch(`${web}_ring/picture?size=tile&name=a.png`);
+  assertEquals(tile.status, 200, await tile.text());
   await laptop.switchOff();
 }
 

@@ -8,7 +8,6 @@
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { builtFiles } from "../../photos/picture_program.ts";
-import { optional } from "../../protocol/field.ts";
 import type { ServerOptions } from "../../server/options.ts";
 import { system } from "../../system/system.ts";
 
@@ -22,7 +21,7 @@ export interface AccessibleFiles {
 export function restrictFiles(files: AccessibleFiles): void {
   for (const name of ["read", "write"] as const) {
     for (const path of files[name]) keepAccess(name, path);
-    Deno.permissions.revokeSync({ name, ...optional("path", system.fileRoot) });
+    for (const path of system.fileRoots) Deno.permissions.revokeSync({ name, path });
   }
 }
 
