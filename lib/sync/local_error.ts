@@ -34,8 +34,8 @@ function systemReason(cause: unknown): string | undefined {
   if (cause instanceof Deno.errors.PermissionDenied) return "permission denied";
   if (cause instanceof Deno.errors.IsADirectory) return "it is a folder";
   if (cause instanceof Deno.errors.NotADirectory) return "a part of the path is not a folder";
-  // `No space left on device (os error 28)`.
-  const text = /^(.+?) \(os error \d+\)/.exec(cause.message)?.[1];
+  // `No space left on device (os error 28)`. Windows ends the text with a full stop.
+  const text = /^(.+?)\.? \(os error \d+\)/.exec(cause.message)?.[1];
   return text === undefined ? undefined : `${text.charAt(0).toLowerCase()}${text.slice(1)}`;
 }
 
