@@ -18,6 +18,7 @@ import { findLink } from "../access/guest_marks.ts";
 import { type Key, type Limit, untilOf } from "../access/key.ts";
 import { withMembers } from "../access/visible_files.ts";
 import { type ClientFile, StatusError } from "../backend.ts";
+import type { FileChange } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
 import { listAll, readJson, remove, sizeOf, storeJson } from "./parts.ts";
@@ -53,7 +54,7 @@ interface StoredClaim {
 /** The limits of all links, as one server enforces them. */
 export class Room {
   readonly #backend: Backend;
-  /** The end of the last task for each folder. */
+  /** The end of the last task in each queue. */
   readonly #turns = new Map<string, Promise<unknown>>();
   /** The claims that the last count has read, by the hashes of their files. */
   #known: ReadonlyMap<string | undefined, Claim> = new Map();
@@ -62,13 +63,13 @@ export class Room {
     this.#backend = backend;
   }
 
-  /** Runs the tasks for one folder one after the other, so that none sees a file together with its claim. */
-  async inTurn<Result>(folder: string, task: () => Promise<Result>): Promise<Result> {
-    const result = (this.#turns.get(folder) ?? Promise.resolve()).then(task);
+  /** Runs the tasks of one queue one after the other. In that of a folder, none sees a file together with its claim. */
+  async inTurn<Result>(queue: string, task: () => Promise<Result>): Promise<Result> {
+    const result = (this.#turns.get(queue) ?? Promise.resolve()).then(task);
     const end = Promise.allSettled([result]);
-    this.#turns.set(folder, end);
+    this.#turns.set(queue, end);
     await end;
-    if (this.#turns.get(folder) === end) this.#turns.delete(folder);
+    if (this.#turns.get(queue) === end) this.#turns.delete(queue);
     return result;
   }
 
@@ -143,22 +144,28 @@ export class Room {
 
   /** The `files` of a key, whose writes keep to its limit at every door. */
   limited(files: Backend, key: Key): Backend {
-    if (key.limit === undefined) return files;
-    const growthBy = ({ name, size }: { readonly name: string; readonly size: number }) =>
-      isOwnFile(name) || !key.mayWrite(name) ? 0 : size - (files.look(name)?.size ?? 0);
+    const { limit } = key;
+    if (limit === undefined) return files;
+    const growthBy = ({ name, size, source }: FileChange) =>
+      isOwnFile(name) || !key.mayWrite(name)
+        ? 0
+        : (size ?? source?.size ?? 0) - (files.look(name)?.size ?? 0);
+    // One at a time: a file could be moved away between the count and the write that replaces it.
+    const change = <Result>(lines: readonly FileChange[], write: () => Promise<Result>) =>
+      this.inTurn(`/${limit.folder}`, () => {
+        const size = lines.reduce((sum, line) => sum + growthBy(line), 0);
+        return this.spend({ key, size }, write);
+      });
     return withMembers(files, {
-      request: (ask, options) => {
-        const size = ask.type === "PUT" ? growthBy({ name: ask.item, size: ask.size }) : 0;
-        return this.spend({ key, size }, () => files.request(ask, options));
-      },
-      changeFiles: (lines, options) => {
-        const size = lines.reduce(
-          (sum, { name, size, source }) =>
-            sum + growthBy({ name, size: size ?? source?.size ?? 0 }),
-          0,
-        );
-        return this.spend({ key, size }, () => files.changeFiles(lines, options));
-      },
+      request: (ask, options) =>
+        ask.type === "PUT" && !isOwnFile(ask.item)
+          ? change([{ name: ask.item, size: ask.size }], () => files.request(ask, options))
+          : files.request(ask, options),
+      // Deletions must not wait: a change in several steps makes them within its turn.
+      changeFiles: (lines, options) =>
+        lines.every(({ size, source }) => (size ?? source) === undefined)
+          ? files.changeFiles(lines, options)
+          : change(lines, () => files.changeFiles(lines, options)),
     });
   }
 
