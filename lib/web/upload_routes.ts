@@ -4,11 +4,11 @@ import { andThen, type Problem } from "../files/problem.ts";
 import type { Backend } from "../files/server_backend.ts";
 import type { Sender } from "../files/uploads/additions.ts";
 import { handleFor } from "../load/client_changes.ts";
-import { decodeToken } from "./auth/token.ts";
-import { additionsPath, Tus, tusFields, tusOptions, tusPath } from "./tus.ts";
+import { decodeToken } from "../protocol/wire/token.ts";
 import { callHandler, refuseMethod, type Reply, stopping, withFields } from "./http/reply.ts";
 import type { WebRequest } from "./http/request.ts";
 import type { RouteParts } from "./ring_routes.ts";
+import { additionsPath, Tus, tusFields, tusOptions, tusPath } from "./tus.ts";
 import { challengeFolder, fileBytesDefault, type Side } from "./web_options.ts";
 
 /** Whether a path under `/_ring/` is for uploads. */

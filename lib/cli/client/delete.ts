@@ -1,6 +1,6 @@
 /** `ring delete`: deletes files, or all files in a folder of the ring. */
 import { RingError } from "../../client/ring_error.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
@@ -14,7 +14,6 @@ import { type Deletion, deletionOf } from "../../sync/send/step.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
-import { isFolderName } from "../flags/ring_names.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { findExisting, printPlanned } from "./dry_run.ts";
 import { isFolder } from "./get.ts";

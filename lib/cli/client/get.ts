@@ -3,17 +3,18 @@ import { basename, dirname, join } from "node:path";
 import type { Download, GetOptions, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
-import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
 import {
   keptPathIn,
   partPathBeside,
   removeAtInterrupt,
   saveFile,
 } from "../../sync/folder/part_files.ts";
+import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
 import { findOutput, findTarget, outputOf } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
+import { formatTime } from "../../sync/past_time.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { currentVersion, receive } from "../../sync/receive.ts";
 import { type Bases, contentOf, prepareBases } from "../../sync/receive_pieces.ts";
@@ -22,8 +23,6 @@ import { countHidden } from "../../sync/ring_files.ts";
 import { countText, sizeText } from "../../sync/words.ts";
 import { exitCode, UsageError } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
-import { formatTime } from "../flags/past_time.ts";
-import { isFolderName } from "../flags/ring_names.ts";
 import { writeOutput } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { findExisting, printPlanned } from "./dry_run.ts";

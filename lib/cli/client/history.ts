@@ -7,10 +7,10 @@ import { originOf } from "../../protocol/records/origin.ts";
 import { logRecordsMax } from "../../protocol/wire/history_messages.ts";
 import type { LoggedCommand } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { formatAgo } from "../../sync/past_time.ts";
 import { dateText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction, PastTime } from "../flags/client_actions.ts";
-import { formatAgo } from "../flags/past_time.ts";
 import { widthOf } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 

@@ -3,14 +3,13 @@ import type { RingClient } from "../../client/client.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts";
-import { lockFolder, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, lockFolder, quoteText } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText, numberText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
-import { isFolderName } from "../flags/ring_names.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 
 /** The width of a size, such as `1.23 kB`. */

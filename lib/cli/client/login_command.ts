@@ -11,10 +11,10 @@ import {
 } from "../../protocol/own_files/login_files.ts";
 import { accessFolder, quoteText } from "../../protocol/records/name.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
+import { makeLoginUrl } from "../../protocol/wire/token.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
-import { makeLoginUrl } from "../../web/auth/token.ts";
 import { assertNoKey } from "../credential_files.ts";
 import { type ExitCode, UsageError } from "../errors.ts";
 import type { Flag, FlagTable, GivenFlags } from "../flags/parse_flags.ts";

@@ -1,34 +1,20 @@
 /** `ring private` and `ring public`: say and change who may read a folder or a file. */
 import type { RingClient } from "../../client/client.ts";
-import { ChangedError, RingError } from "../../client/ring_error.ts";
-import { listedFilesMax } from "../../protocol/change_list.ts";
-import { markerLine } from "../../protocol/own_files/marker.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
-import { foldersOf, isWithin, quoteText } from "../../protocol/records/name.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import { LocalError } from "../../sync/local_error.ts";
-import { findPrivateAbove, listPrivateFolders } from "../../sync/public_places.ts";
-import { findRecord } from "../../sync/ring_files.ts";
+import { foldersOf, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { assertClosed, planAccess } from "../../sync/access/access_plan.ts";
+import { type Opening, reportOpening } from "../../sync/access/opened_files.ts";
+import { describePrivacy, describePrivacyChange } from "../../sync/access/private_ring.ts";
+import { listPrivateFolders } from "../../sync/public_places.ts";
 import { compareAndChange } from "../../sync/send/compare_again.ts";
-import { assertHasSecret, assertKeepsPrivate } from "../../sync/send/private_places.ts";
 import { sendAll } from "../../sync/send/send.ts";
-import { factsChangeOf, type Step, stepOfLine } from "../../sync/send/step.ts";
-import { namesText, numberText } from "../../sync/words.ts";
+import { namesText } from "../../sync/words.ts";
 import type { ExitCode } from "../errors.ts";
 import { dryRunFlag, type FlagTable } from "../flags/parse_flags.ts";
-import { isFolderName, readNames } from "../flags/ring_names.ts";
+import { readNames } from "../flags/ring_names.ts";
 import type { ClientContext } from "./client_context.ts";
 import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
-import { type Opening, planOpening, reportOpening } from "./opened_files.ts";
-import {
-  type AccessChange,
-  canPublish,
-  describePrivacy,
-  describePrivacyChange,
-  planPrivacy,
-} from "./private_ring.ts";
 
 const flags = [{ title: "Flags, with defaults in brackets", flags: [dryRunFlag, ...ringFlags] }];
 
@@ -179,71 +165,6 @@ async function printAccess(
   return { names, dryRun: true, opened };
 }
 
-/** Plans the steps that set who may read folders and files. */
-async function planAccess(
-  client: RingClient,
-  names: readonly string[],
-  acl: Acl,
-): Promise<{ change: AccessChange; openings: readonly Opening[]; steps: readonly Step[] }> {
-  const status = await client.status();
-  // `ring public` needs no secret: a ring without one also makes copies of files with a password private.
-  if (acl === "private") assertHasSecret(client);
-  assertKeepsPrivate(status);
-  const named: Step[] = [];
-  for (const name of names) if (name !== "/") named.push(await stepOf(client, name, acl));
-  const places = named.map(({ name }) => placeOf(name) ?? name);
-  const change = { places: names.includes("/") ? ["", ...places] : places, acl, status };
-  const ofRing = planPrivacy(client, change).map(stepOfLine);
-  const openings = acl === "private" ? [] : await planOpenings(client, change);
-  // The openings of a folder and of the whole ring can have the same secrets.
-  const all = [...openings.flatMap(({ steps }) => steps), ...named, ...ofRing];
-  const steps = [...new Map(all.map((step) => [step.name, step])).values()];
-  // With several lists, a folder could be open before its secrets are closed.
-  if (steps.length <= listedFilesMax) return { change, openings, steps };
-  throw new LocalError(`Cannot change more than ${numberText(listedFilesMax)} files at once`);
-}
-
-/** Plans to open those folders of a change that are private now: by themselves, or with the whole ring. */
-async function planOpenings(
-  client: RingClient,
-  { places: named, status }: AccessChange,
-): Promise<Opening[]> {
-  const openings: Opening[] = [];
-  for (const place of named.filter((place) => place === "" || isFolderName(place))) {
-    const isClosed = await findPrivateAbove(client, place) !== undefined;
-    const isPublishing = !isPublished(status, place) && canPublish(client, status);
-    if (!isClosed && !isPublishing) continue;
-    const inner = [...await listPrivateFolders(client, place)].filter((folder) =>
-      !named.includes(folder)
-    );
-    const isOpened = (file: FileRecord) => {
-      const acl = factOf(file, "acl");
-      const wasHidden = !isPublished(status, file.name);
-      if (acl !== undefined) {
-        return acl === "public-read" && wasHidden && !isPublishedAlone(status, file.name);
-      }
-      return isClosed || (wasHidden && !inner.some((folder) => isWithin(file.name, folder)));
-    };
-    const opening = await planOpening(client, place, { named, isOpened });
-    // The secrets stay private if the ring is opened later.
-    openings.push(isPublished(status, place) || isPublishing ? opening : { ...opening, files: [] });
-  }
-  return openings;
-}
-
-/**
- * Checks that files are private after they were closed. An upload at the same moment may have missed the change.
- *
- * @throws {ChangedError} If such an upload has replaced one of them.
- */
-async function assertClosed(client: RingClient, places: readonly string[]): Promise<void> {
-  for (const name of places) {
-    const file = name === "" || isFolderName(name) ? undefined : await findRecord(client, name);
-    if (file === undefined || factOf(file, "acl") === "private") continue;
-    throw new ChangedError([name]);
-  }
-}
-
 /** Prints the files that `ring public` has opened, and the files and folders that are still protected. */
 async function reportClosed(
   context: ClientContext,
@@ -268,29 +189,4 @@ async function reportClosed(
     `Not everything in ${quoteText(place || "/")} is public${namesText(inside)}. ` +
       "Open each with `ring public NAME`, or remove its password from _headers",
   );
-}
-
-/** The step that sets the permission of a file; or of a folder, by its marker. */
-async function stepOf(client: RingClient, name: string, acl: Acl): Promise<Step> {
-  const file = isFolderName(name) ? undefined : await findRecord(client, name);
-  if (file !== undefined) {
-    if (factOf(file, "mounted")) {
-      throw new LocalError(`${quoteText(name)} is in a bucket: make its folder private`);
-    }
-    return factsChangeOf(file, { acl, aclFrom: undefined });
-  }
-  const folder = name.replace(/\/$/, "");
-  if (!isFolderName(name) && (await client.list(`${folder}/`).next()).done) {
-    throw new RingError(
-      "notFound",
-      `There is no file ${quoteText(name)}; for a new folder, write ${quoteText(`${folder}/`)}`,
-    );
-  }
-  const above = await findPrivateAbove(client, folder);
-  if (acl === "public-read" && above !== undefined) {
-    throw new LocalError(
-      `${quoteText(`${folder}/`)} stays private, as it is in ${quoteText(above)}, which is private`,
-    );
-  }
-  return stepOfLine(markerLine(`${folder}/`, acl));
 }

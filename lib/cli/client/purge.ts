@@ -1,10 +1,10 @@
 /** `ring purge`: deletes a file, or the files of a folder, with all versions (`lib/sync/purge.ts`). */
+import { isFolderName } from "../../protocol/records/name.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { countVersions, listPurged, purgeFolder } from "../../sync/purge.ts";
 import { countText, namesText, sizeText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
-import { isFolderName } from "../flags/ring_names.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { confirmDeletion } from "./delete.ts";
 

@@ -11,6 +11,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
 import { listRecords } from "../../sync/backup/backup_records.ts";
+import { openBackup } from "../../sync/backup/restore_plan.ts";
 import { hashFile, openFile } from "../../sync/folder/read_file.ts";
 import { localFailure } from "../../sync/local_error.ts";
 import { numberText, sizeText } from "../../sync/words.ts";
@@ -18,7 +19,6 @@ import { exitCode } from "../errors.ts";
 import { failureJson } from "../failure.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
-import { openBackup } from "./restore_backup.ts";
 
 /** Brings back the lost content of a file, of the files in a folder, or of all files (`/`). */
 export async function restoreLost(

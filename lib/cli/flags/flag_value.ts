@@ -6,11 +6,11 @@ import {
   parseInvitation,
 } from "../../protocol/wire/invitation.ts";
 import { formatAddress, parseAddress } from "../../ring/address.ts";
+import { formatTime, parsePastTime, timeExamples } from "../../sync/past_time.ts";
 import { readableNames } from "../../system/files.ts";
 import { expandPattern } from "../../system/patterns.ts";
 import { system } from "../../system/system.ts";
 import { UsageError } from "../errors.ts";
-import { formatTime, parsePastTime, timeExamples } from "./past_time.ts";
 import { readVariable } from "./variables.ts";
 
 export { isLoopback } from "../../ring/address.ts";

@@ -3,10 +3,10 @@ import { filmOf } from "../../grade/film.ts";
 import type { Result } from "../../grade/grade.ts";
 import { SetupError } from "../../grade/languages.ts";
 import { tellStory } from "../../grade/story.ts";
+import { gradeSubmission, type Settings, type Submission } from "../../grade/submission.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { printLine, widthOf } from "../output.ts";
 import type { LabLinks } from "./lab_links.ts";
-import { gradeSubmission, type Settings, type Submission } from "./submission.ts";
 
 const marks: Readonly<Record<Result["verdict"], string>> = {
   holds: "+",

@@ -1,6 +1,7 @@
 /** `ring grade`: reads the command line, and grades one program for its student, or many for a teacher. */
 import { measureMemory } from "../../grade/child.ts";
 import { type Language, languages, SetupError } from "../../grade/languages.ts";
+import { gradeSubmission, type Settings, type Submission } from "../../grade/submission.ts";
 import { type Task, tasks } from "../../grade/tasks.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { type ExitCode, exitCode, UsageError } from "../errors.ts";
@@ -12,7 +13,6 @@ import { runCommand } from "../run_command.ts";
 import { gradeClass } from "./class_report.ts";
 import { LabLinks } from "./lab_links.ts";
 import { printResult, printSetupError, printSummary, printTasks } from "./student_report.ts";
-import { gradeSubmission, type Settings, type Submission } from "./submission.ts";
 
 /** How long a server may take for one line, in real milliseconds. */
 const answerMs = 5_000;

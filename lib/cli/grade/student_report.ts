@@ -3,13 +3,13 @@ import { filmOf } from "../../grade/film.ts";
 import type { Result } from "../../grade/grade.ts";
 import type { SetupError } from "../../grade/languages.ts";
 import { tellStory } from "../../grade/story.ts";
+import type { Submission } from "../../grade/submission.ts";
 import { type Task, tasks } from "../../grade/tasks.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { countText } from "../../sync/words.ts";
 import { wrap } from "../flags/help.ts";
 import { painterFor, printLine, widthOf } from "../output.ts";
 import type { LabLinks } from "./lab_links.ts";
-import type { Submission } from "./submission.ts";
 
 const indent = "    ";
 const columns = 86;

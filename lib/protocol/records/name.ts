@@ -71,6 +71,11 @@ export function folderAbove(place: string): string {
   return place.slice(0, place.lastIndexOf("/", place.length - 2) + 1);
 }
 
+/** Whether the name of a file in the ring stands for a folder, with all files in it. */
+export function isFolderName(name: string): boolean {
+  return name.endsWith("/");
+}
+
 /** Whether a name is that of a place, or is in it. A place is a file, a folder with a slash at its end, or empty for all files. */
 export function isWithin(name: string, place: string): boolean {
   return name === place || ((place === "" || place.endsWith("/")) && name.startsWith(place));

@@ -30,6 +30,20 @@ import {
 } from "../../protocol/own_files/login_files.ts";
 import { noticeFolder } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
+import {
+  decodeToken,
+  isSession,
+  isUploadTicket,
+  loginIdOf,
+  makeNonce,
+  makeStoredNonce,
+  type Session,
+  type SessionOptions,
+  sessionSeconds,
+  sessionsIn,
+  type Token,
+  withOnlySession,
+} from "../../protocol/wire/token.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { releaseReply, type Reply } from "../http/reply.ts";
 import {
@@ -44,20 +58,6 @@ import {
 import type { Side } from "../web_options.ts";
 import { isCrossSite } from "./authorization.ts";
 import type { Keys } from "./keys.ts";
-import {
-  decodeToken,
-  isSession,
-  isUploadTicket,
-  loginIdOf,
-  makeNonce,
-  makeStoredNonce,
-  type Session,
-  type SessionOptions,
-  sessionSeconds,
-  sessionsIn,
-  type Token,
-  withOnlySession,
-} from "./token.ts";
 
 /** The most logins with the ring's secret, or with one key; and with all of them. A further one ends the oldest. */
 export const loginsPerUserMax = 50;

@@ -1,6 +1,6 @@
 /**
  * Kept secrets: when the page opens a private folder, files such as `.env` and `*.kdbx` stay private. Only their names
- * count here. `ring public` also searches the contents (`lib/cli/client/opened_files.ts`).
+ * count here. `ring public` also searches the contents (`lib/sync/access/opened_files.ts`).
  */
 import { aclOf, PrivateFolders } from "../../files/access/private_folders.ts";
 import { isInRing } from "../../files/backend.ts";

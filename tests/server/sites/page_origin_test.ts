@@ -4,10 +4,10 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { loginFolder, separatePageFile } from "../../../lib/protocol/own_files/login_files.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { makeLoginReference, startSession } from "../../../lib/protocol/wire/token.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { loginsPerUserMax } from "../../../lib/web/auth/logins.ts";
-import { makeLoginReference, startSession } from "../../../lib/web/auth/token.ts";
 import { testWithNet } from "../../permission.ts";
 import { ask, type HttpAnswer, type HttpRequest } from "../../web/exchange.ts";
 

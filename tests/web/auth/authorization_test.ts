@@ -1,13 +1,13 @@
 /** Tests which clients may read and write over HTTP. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { makeLoginUrl } from "../../../lib/protocol/wire/token.ts";
 import {
   allAttemptsMax,
   Attempts,
   attemptsMax,
   attemptsMs,
 } from "../../../lib/web/auth/authorization.ts";
-import { makeLoginUrl } from "../../../lib/web/auth/token.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
 import { testWithNet } from "../../permission.ts";
 import { type OpenSite, openSite } from "../open_site.ts";

@@ -2,9 +2,9 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { startSession } from "../../../lib/protocol/wire/token.ts";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { attemptsMax } from "../../../lib/web/auth/authorization.ts";
-import { startSession } from "../../../lib/web/auth/token.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
 import { eventually } from "../../eventually.ts";
 import { testWithNet } from "../../permission.ts";

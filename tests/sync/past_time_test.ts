@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
-import { needs } from "../../permission.ts";
-import { formatAgo, formatTime, parsePastTime } from "../../../lib/cli/flags/past_time.ts";
-import fc from "../../property.ts";
+import { formatAgo, formatTime, parsePastTime } from "../../lib/sync/past_time.ts";
+import { needs } from "../permission.ts";
+import fc from "../property.ts";
 
 /** A Sunday. */
 const now = new Date(2026, 11, 20, 16, 5, 30).getTime();
@@ -92,7 +92,7 @@ Deno.test({
     // In Berlin, 29 March 2026 had 23 hours: there was no 02:30.
     const script = `
     import { formatTime, parsePastTime } from ${
-      JSON.stringify(import.meta.resolve("../../../lib/cli/flags/past_time.ts"))
+      JSON.stringify(import.meta.resolve("../../lib/sync/past_time.ts"))
     };
     const now = Date.parse("2026-03-29T12:00:00+02:00");
     for (const text of ["1 day ago", "24h", "yesterday", "today", "today 02:30"]) {

@@ -2,20 +2,20 @@
  * Tokens: texts by which a server recognizes a browser that has sent the ring's secret before.
  *
  * Each has a time of expiry, a nonce, and an HMAC with the ring's secret, so every server can verify it. Whether its
- * login was ended is decided in `logins.ts`. There are four kinds:
+ * login was ended is decided in `lib/web/auth/logins.ts`. There are four kinds:
  *
  * - A session is in a cookie (RFC 6265). A browser gets it when its user logs in.
  * - A ticket is in a URL. A page gets it with the status of its server, and uses it to listen to the events of the
  *   other servers, for which the browser has no session. It permits nothing else, and has the nonce of the session.
- * - An upload ticket is in a header field. With it, the page goes on with its uploads at another server (`../tus.ts`).
+ * - An upload ticket is in a header field. With it, the page goes on with its uploads at another server (`lib/web/tus.ts`).
  * - A pass is in a URL, and starts a session: the code that `ring login` prints, or a link that shares a folder.
  *
- * A browser can also log in with the password of a key (`keys.ts`). Its tokens begin with the name of the key and a
+ * A browser can also log in with the password of a key (`lib/web/auth/keys.ts`). Its tokens begin with the name of the key and a
  * colon.
  */
 import { randomBytes } from "node:crypto";
-import { loginIdDigits } from "../../protocol/own_files/login_files.ts";
-import type { Secret } from "../../protocol/wire/secret.ts";
+import { loginIdDigits } from "../own_files/login_files.ts";
+import type { Secret } from "./secret.ts";
 
 /** How long a session lasts, in seconds: a week. */
 export const sessionSeconds = 7 * 24 * 3600;

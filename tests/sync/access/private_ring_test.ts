@@ -1,11 +1,11 @@
 /** `ring private /` and `ring public` in a ring that is private as a whole, and its backups. */
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { setAcl } from "../../../lib/cli/client/private_command.ts";
-import { describePrivacy } from "../../../lib/cli/client/private_ring.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
+import { describePrivacy } from "../../../lib/sync/access/private_ring.ts";
+import { Owner, testAsOwner } from "../../cli/owner.ts";
 import { ip, Ring } from "../../server/ring.ts";
-import { Owner, testAsOwner } from "../owner.ts";
 
 /** Runs `ring private` or `ring public`, and returns its output. */
 async function set(owner: Owner, line: string): Promise<string> {

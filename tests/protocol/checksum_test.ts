@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
-import { type Algorithm, createChecksum } from "../../../lib/web/s3/checksum.ts";
+import { type Algorithm, createChecksum } from "../../lib/protocol/s3/checksum.ts";
 
 const digits = new TextEncoder().encode("123456789");
 

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { setAcl } from "../../../lib/cli/client/private_command.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { testAsOwner } from "../owner.ts";
+import { testAsOwner } from "../../cli/owner.ts";
 
 testAsOwner("ring public lists what it opens, and keeps secrets private", async (owner) => {
   const names = [".env", ".ssh/config", "a.kdbx", "a.txt", "inner/a.txt", "sub/b.txt"];

@@ -9,14 +9,14 @@ import { factOf } from "../../protocol/records/facts.ts";
 import { isWithin, quoteText } from "../../protocol/records/name.ts";
 import { findSecretPlace } from "../../protocol/records/secret_places.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { confidentialIn } from "../../sync/folder/excluded_files.ts";
-import { textBytesMax } from "../../sync/folder/read_file.ts";
-import { LocalError } from "../../sync/local_error.ts";
-import { currentVersion, pipelined } from "../../sync/receive.ts";
-import { bytesOf } from "../../sync/ring_files.ts";
-import { factsChangeOf, type Step, stepOfLine } from "../../sync/send/step.ts";
-import { countText, numberText } from "../../sync/words.ts";
-import type { ClientContext } from "./client_context.ts";
+import { confidentialIn } from "../folder/excluded_files.ts";
+import { textBytesMax } from "../folder/read_file.ts";
+import { LocalError } from "../local_error.ts";
+import { currentVersion, pipelined } from "../receive.ts";
+import type { Report } from "../report.ts";
+import { bytesOf } from "../ring_files.ts";
+import { factsChangeOf, type Step, stepOfLine } from "../send/step.ts";
+import { countText, numberText } from "../words.ts";
 
 /** How many names of a list are printed. */
 const printedMax = 50;
@@ -87,7 +87,7 @@ function closing(client: RingClient, record: FileRecord): Step {
 
 /** Lists the files that were opened, and the secrets. `closed` are the places that are still protected. */
 export function reportOpening(
-  context: ClientContext,
+  context: Pick<Report, "note">,
   { folder, files, secrets }: Opening,
   closed: readonly string[],
 ): void {

@@ -4,10 +4,10 @@
  * Node has all but CRC32C and CRC64NVME. These read eight bytes at a time, with eight tables ("slicing-by-8": Kounavis
  * and Berry, "A systematic approach to building high performance software-based CRC generators", 2005).
  */
-import { createHash } from "node:crypto";
 import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { type Algorithm, algorithms } from "../../protocol/records/facts.ts";
+import { type Algorithm, algorithms } from "../records/facts.ts";
 
 export type { Algorithm };
 

@@ -1,7 +1,7 @@
 /** Grades the program of one student from its file to its results, and leaves no process or file behind. */
-import { grade, type GradeOptions, type Result } from "../../grade/grade.ts";
-import { prepareCommand, prepareProgram } from "../../grade/languages.ts";
-import { type Limits, Processes } from "../../grade/processes.ts";
+import { grade, type GradeOptions, type Result } from "./grade.ts";
+import { prepareCommand, prepareProgram } from "./languages.ts";
+import { type Limits, Processes } from "./processes.ts";
 
 /** A program to grade. */
 export interface Submission {

@@ -1,0 +1,156 @@
+/** Chooses the files of a backup that a restore has to upload, and checks them. */
+import { join } from "node:path";
+import type { RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { privacyFolder } from "../../protocol/own_files/privacy.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { Replaceable } from "../../ring/request.ts";
+import type { LocalFailure } from "../folder/local_files.ts";
+import { hashFile } from "../folder/read_file.ts";
+import { LocalError, localFailure } from "../local_error.ts";
+import { areInBucket } from "../places.ts";
+import type { Report } from "../report.ts";
+import { findRecord } from "../ring_files.ts";
+import { type BackedFile, readBackupList } from "./backup_list.ts";
+import { backedFile, listRecords } from "./backup_records.ts";
+import { listBackups } from "./kept_backups.ts";
+
+/** A part of a backup to bring back. */
+interface Chosen {
+  /** Its files that are not in the ring, or differ there. */
+  readonly files: readonly BackedFile[];
+  readonly own: readonly BackedFile[];
+  /** All its files. */
+  readonly all: readonly BackedFile[];
+  /** The private folders of the backup that the part is in. */
+  readonly places: readonly string[];
+  /** The stamp of the file that one of these replaces; empty if there is none. */
+  readonly replacedBy: (name: string) => Replaceable;
+}
+
+/** Reads the list of a backup; of several backups in a folder, that of the newest. */
+export async function openBackup(
+  given: string,
+): Promise<{ readonly folder: string; readonly backed: readonly BackedFile[] }> {
+  const folder = listBackups(given).at(-1) ?? given;
+  const backed = await readBackupList(folder);
+  if (backed !== undefined) return { folder, backed };
+  throw new LocalError(
+    `Cannot find a backup in ${quoteText(folder)}: \`ring backup\` makes one. To upload the ` +
+      `files of another folder, use \`ring put\``,
+  );
+}
+
+/** Chooses the part of a backup with this name, and compares it with the ring. */
+export async function chooseRestored(
+  client: RingClient,
+  { backed, name, folder }: {
+    readonly backed: readonly BackedFile[];
+    readonly name: string;
+    readonly folder: string;
+  },
+): Promise<Chosen> {
+  const wanted = backed.filter((file) => belongsTo(name, file));
+  if (wanted.length === 0) {
+    const isFolder = backed.some((file) => belongsTo(`${name}/`, file));
+    const reason = isFolder ? `it is a folder; use ${name}/` : `${folder} has no such file`;
+    throw new RingError("notFound", `Cannot restore ${quoteText(name)}: ${reason}`);
+  }
+  for (const file of backed) {
+    // Otherwise everybody could read a file that had a password.
+    const protects = isHeadersFile(file.name) && isAbove(file.name.replace(/[^/]*$/, ""), name);
+    if (protects && await findRecord(client, file.name) === undefined) wanted.push(file);
+  }
+  const prefix = name === "/" ? "" : name.replace(/\/$/, "");
+  const lost = new Set<string>();
+  const records = new Map(
+    (await listRecords(client, prefix, { lost })).map((record) => [record.name, record]),
+  );
+  const { own = [], site = [] } = Object.groupBy(
+    wanted,
+    ({ text }) => text === undefined ? "site" : "own",
+  );
+  const differs = (file: BackedFile) =>
+    lost.has(file.sha256) || !isSame(file, records.get(file.name));
+  return {
+    all: site,
+    files: site.filter(differs),
+    own: own.filter(differs),
+    replacedBy: (name) => records.get(name)?.stamp ?? "",
+    places: backed.flatMap((file) => {
+      const place = placeOf(file.name) ?? "";
+      const isPrivate = place.endsWith("/") && factOf(file, "acl") === "private";
+      return isPrivate && isAbove(place, name) ? [place] : [];
+    }),
+  };
+}
+
+/** Whether a folder contains a file or another folder; `name` is `/` for everything. */
+function isAbove(folder: string, name: string): boolean {
+  return name !== "/" && name !== folder && name.startsWith(folder);
+}
+
+/** Whether a file of a backup is the one with this name, is in that folder, or belongs to one of these. */
+function belongsTo(name: string, file: BackedFile): boolean {
+  if (file.name.startsWith(privacyFolder)) return false;
+  if (name === "/") return true;
+  const place = placeOf(file.name) ?? subjectOf(file.name).name;
+  const isOfFolder = file.text !== undefined && `${place}/` === name;
+  return place === name || isOfFolder || (name.endsWith("/") && place.startsWith(name));
+}
+
+function isSame(file: BackedFile, record: FileRecord | undefined): boolean {
+  if (record === undefined) return false;
+  const { sha256, contentType, modified, more } = backedFile(record);
+  // A backup does not open what has been closed since.
+  const isOpened = factOf(file, "acl") === "private" && factOf(record, "acl") !== "private";
+  const none = { acl: undefined, aclFrom: undefined };
+  return file.sha256 === sha256 && file.contentType === contentType && !isOpened &&
+    file.modified === modified && withFacts(file.more, none) === withFacts(more, none);
+}
+
+/** Reads files of a backup. Returns those that cannot be restored. */
+export async function checkRestored(
+  context: Report,
+  { folder, files, mounts }: {
+    readonly folder: string;
+    readonly files: readonly BackedFile[];
+    readonly mounts: readonly string[] | undefined;
+  },
+): Promise<readonly LocalFailure[]> {
+  const totalBytes = files.reduce((sum, { size }) => sum + size, 0);
+  const progress = context.progress("check", { totalBytes, totalFiles: files.length });
+  const failures: LocalFailure[] = [];
+  for (const file of files) {
+    const path = join(folder, file.path);
+    const error = areInBucket([file], mounts)
+      ? new LocalError(
+        `Cannot restore ${quoteText(file.name)}: its folder is in a bucket now; use \`ring put\``,
+      )
+      : await damageOf(path, file);
+    if (error !== undefined) failures.push({ path, error });
+    progress.addFile();
+    progress.add(file.size);
+  }
+  progress.clear();
+  return failures;
+}
+
+/** Why a file of a backup cannot be restored; `undefined` if it can. */
+async function damageOf(path: string, { name, sha256, isPending }: BackedFile): Promise<unknown> {
+  try {
+    if (await hashFile(path, Deno.statSync(path).size) === sha256) return undefined;
+    const reason = isPending
+      ? "the backup was interrupted before it had arrived"
+      : "it was damaged or changed since the backup";
+    return new LocalError(
+      `Cannot restore ${quoteText(name)}: ${reason}; to upload it as it is: ` +
+        `ring put ${path} --as ${name}`,
+    );
+  } catch (error) {
+    return localFailure(error, `read ${quoteText(path)}`);
+  }
+}
