@@ -55,11 +55,13 @@ const guestsMax = 2;
 const choicesMax = 1000;
 
 /** Plays the history of a seed. */
-export async function playSeed({ seed, steps, isQuick, hasMirrors }: Seeded): Promise<Played> {
+export async function playSeed(
+  { seed, steps, isQuick, hasMirrors, isLarge }: Seeded,
+): Promise<Played> {
   const random = new Random(`${hasMirrors ? "mirrors" : "history"} ${seed}`);
   const setup = {
     ...hasMirrors ? chooseMirrorSetup(random) : chooseSetup(random),
-    ...chooseLargeFiles(random.fork("large files")),
+    ...chooseLargeFiles(random.fork("large files"), isLarge ? 1 : 0.25),
   };
   await using history = await History.start(setup);
   const { model, machines } = history;
@@ -98,8 +100,11 @@ function chooseSetup(random: Random): Setup {
   };
 }
 
-function chooseLargeFiles(random: Random): Pick<Setup, "hasLargeFiles" | "hasBreaks"> {
-  if (!random.chance(0.25)) return {};
+function chooseLargeFiles(
+  random: Random,
+  share: number,
+): Pick<Setup, "hasLargeFiles" | "hasBreaks"> {
+  if (!random.chance(share)) return {};
   return { hasLargeFiles: true, ...(random.chance(0.5) && { hasBreaks: true }) };
 }
 

@@ -15,6 +15,7 @@ deno task histories [FLAGS]
   --seed FIRST     the seed of the first one (1)
   --steps N        the steps of each (30)
   --mirrors        let three machines run mirrors; with --planted, plant only their bugs
+  --large          give every history large files, not only a quarter
   --jobs N         how many are played at a time (one more than there are cores)
   --quick          try the doors only after the last step; until then, only a GET of each file
   --shrink N       shrink the first history of at most so many kinds of findings (5)
@@ -33,6 +34,7 @@ interface Options {
   readonly isQuick: boolean;
   readonly isVerbose: boolean;
   readonly hasMirrors: boolean;
+  readonly isLarge: boolean;
 }
 
 /** How often a long run says how far it is, in milliseconds. */
@@ -43,7 +45,7 @@ if (import.meta.main) Deno.exit(await main(Deno.args));
 async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "steps", "jobs", "shrink", "replay", "planted"],
-    boolean: ["quick", "mirrors", "verbose", "help"],
+    boolean: ["quick", "mirrors", "large", "verbose", "help"],
   });
   const seedsDefault = flags.planted !== undefined ? 500 : flags.seed === undefined ? 100 : 1;
   const numbers = {
@@ -63,6 +65,7 @@ async function main(args: readonly string[]): Promise<number> {
     isQuick: !!flags.quick,
     isVerbose: !!flags.verbose,
     hasMirrors: !!flags.mirrors,
+    isLarge: !!flags.large,
   };
   const holds = flags.replay !== undefined
     ? await replayFile(String(flags.replay))
@@ -125,7 +128,7 @@ async function hunt(
 
 /** Plays random histories, and shrinks some that fail. Returns whether all hold. */
 async function playSeeds(
-  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose, hasMirrors }: Options,
+  { seeds, first, steps, jobs, shrinks, isQuick, isVerbose, hasMirrors, isLarge }: Options,
 ): Promise<boolean> {
   const began = performance.now();
   const waiting = Array.from({ length: seeds }, (_, index) => first + index).values();
@@ -143,6 +146,7 @@ async function playSeeds(
         steps,
         isQuick,
         hasMirrors,
+        isLarge,
       });
       spentMs = cpuMs;
       all.push(played);

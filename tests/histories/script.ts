@@ -48,6 +48,8 @@ export interface Seeded {
   readonly isQuick?: boolean;
   /** Whether machines run mirrors. Then the seed has another history. */
   readonly hasMirrors?: boolean;
+  /** Whether it has large files in any case. Otherwise a quarter of the seeds have them. */
+  readonly isLarge?: boolean;
 }
 
 /** A rule that does not hold. */
