@@ -1,7 +1,8 @@
-/** Runs comparisons in rounds, and prints the results as a Markdown table. */
+/** Runs comparisons in rounds, and prints the results as Markdown, with a table for each. */
 import type { Comparison, Finding, Pair, Row } from "./comparison.ts";
 import { describeMachine, loadAverage } from "./machine.ts";
 import { installMissing, reasonMissing, versionOf } from "./peers/programs.ts";
+import { useRealRings } from "./real_ring.ts";
 import { formatTable } from "./table.ts";
 
 /** A comparison, and its results so far. */
@@ -17,7 +18,7 @@ interface Course {
 
 /**
  * Runs all `comparisons` in each round, so that background load affects them equally. Prints progress to
- * stderr and the table to stdout. If a comparison fails, the error is reported and the others continue.
+ * stderr and the tables to stdout. If a comparison fails, the error is reported and the others continue.
  *
  * @returns whether no comparison has failed. Comparisons whose programs are not installed are skipped.
  */
@@ -27,6 +28,7 @@ export async function compare(
 ): Promise<boolean> {
   const programs = new Set([...comparisons.values()].flatMap(({ programs }) => programs));
   await installMissing(programs);
+  using _ = useRealRings();
   const loadBefore = loadAverage();
   const courses = [...comparisons].map(([name, comparison]) => prepare(name, comparison, rounds));
   const played = Math.max(...courses.map((course) => course.rounds));
@@ -41,7 +43,7 @@ export async function compare(
   print(courses, [
     `${
       played > 1 ? `Each figure is the median of ${played} rounds. ` : ""
-    }The ratio is ring to peer.`,
+    }The ratio is ring to peer. Every ring has a secret.`,
     `${describeMachine()}; ${load}.`,
     `Peers: ${await describeVersions(programs)}.`,
   ]);
@@ -72,19 +74,20 @@ async function measureOnce(course: Course, round: number): Promise<void> {
 }
 
 function print(courses: readonly Course[], sentences: readonly string[]): void {
-  const findings = courses.flatMap((course) =>
-    course.comparison.rows.map((row) => findingOf(row, course))
-  );
-  console.log(formatTable(findings));
-  console.log(`\n${sentences.join(" ")}\n\nWhat exactly was compared:\n`);
-  for (const { name, comparison, rounds } of courses) {
+  const findingsOf = (course: Course) =>
+    course.comparison.rows.map((row) => findingOf(row, course));
+  for (const course of courses) {
+    const { name, comparison, rounds } = course;
     const fewer = comparison.roundsMax === undefined
       ? ""
       : ` ${rounds > 1 ? `${rounds} rounds` : "One round"}, as it takes long.`;
-    console.log(`- \`${name}\`: ${comparison.fairness}${fewer}`);
+    console.log(
+      `## ${name}\n\n${formatTable(findingsOf(course))}\n\n${comparison.fairness}${fewer}\n`,
+    );
   }
+  console.log(sentences.join(" "));
   console.error("\nEach round, ours and the peer's:");
-  for (const { row, ours, theirs } of findings) {
+  for (const { row, ours, theirs } of courses.flatMap(findingsOf)) {
     const peer = row.peer === undefined ? "" : ` against ${row.peer}`;
     console.error(`${row.work}${peer}, ${row.unit}: ${list(ours)}; ${list(theirs)}`);
   }

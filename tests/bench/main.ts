@@ -2,8 +2,8 @@
  * Measures real servers on this machine, with processes, sockets and disks.
  *
  * `deno task bench [--rounds N] [--only NAME]`: prints the figures of ring first, as medians of three rounds. Then it
- * prints the table of the README, which compares ring with other programs, as medians of five rounds; `--only peers`
- * prints only this table. `--only` may be repeated. `huge-file` writes 10 GiB, `huge-upload` 30 GiB, `links` waits
+ * prints the tables that compare ring with other programs, as medians of five rounds; `--only peers` prints only these.
+ * `--only` may be repeated. `huge-file` writes 10 GiB, `huge-upload` 30 GiB, `idle` waits for eleven minutes, `links`
  * for slow links, `s3` fills a bucket, `mount` reads from one, `many-files` stores 200,000 files, and `grade` needs four
  * languages. These run only if `--only` names them.
  */
@@ -53,7 +53,7 @@ const measurements: ReadonlyMap<string, () => Promise<Figures>> = new Map([
 
 /** Measurements that take minutes, and run only if `--only` names them. */
 const onDemand: ReadonlySet<string> = new Set([
-  ...["huge-file", "huge-upload", "links", "s3", "mount", "many-files", "grade"],
+  ...["huge-file", "huge-upload", "idle", "links", "s3", "mount", "many-files", "grade"],
 ]);
 
 /** All comparisons. */

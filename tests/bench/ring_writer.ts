@@ -1,7 +1,15 @@
 /** Sends pipelined PUTs over the ring protocol: a minimal client, which only writes and reads frames. */
-import { encodeFrame, FrameDecoder } from "../../lib/protocol/wire/frame.ts";
-import { type Address, parseAddress } from "../../lib/ring/address.ts";
-import { type BatchWriter, exchange } from "./pipeline.ts";
+import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
+import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
+import { connectToServer } from "../../lib/protocol/wire/ways.ts";
+import type { Address } from "../../lib/ring/address.ts";
+import type { BatchWriter } from "./pipeline.ts";
+import { secretText } from "./real_ring.ts";
+
+const connectMsMax = 30_000;
+
+const encoder = new TextEncoder();
 
 export interface RingWriterOptions {
   readonly bodyBytes: number;
@@ -12,66 +20,44 @@ export interface RingWriterOptions {
 /** Writes batches of PUTs. */
 export class RingWriter implements BatchWriter {
   static #next = 0;
-  readonly #conn: Deno.TcpConn;
-  readonly #decoder = new FrameDecoder();
+  readonly #connection: FrameConnection;
   readonly #options: RingWriterOptions;
   readonly #rest: string;
 
-  private constructor(conn: Deno.TcpConn, options: RingWriterOptions) {
-    this.#conn = conn;
+  private constructor(connection: FrameConnection, options: RingWriterOptions) {
+    this.#connection = connection;
     this.#options = options;
     this.#rest = "x".repeat(options.bodyBytes - 12);
   }
 
   /** Connects to the server at `address`. */
   static async connect(address: Address, options: RingWriterOptions): Promise<RingWriter> {
-    const { host: hostname = "", port = 0 } = parseAddress(address) ?? {};
-    const conn = await Deno.connect({ hostname, port });
-    conn.setNoDelay(true);
-    return new RingWriter(conn, options);
+    const { connection } = await connectToServer(address, {
+      party: { secret: new Secret(secretText), id: "" },
+      signal: AbortSignal.timeout(connectMsMax),
+      relays: [],
+      frame: (stream) => new FrameConnection(stream),
+    });
+    return new RingWriter(connection, options);
   }
 
   async write(count: number): Promise<void> {
-    const { bodyBytes } = this.#options;
+    const { bodyBytes, copies } = this.#options;
     const frames = Array.from({ length: count }, () => {
       const number = RingWriter.#next++;
       const head = encodeFrame({ type: "PUT", item: `put-${number % 1000}`, size: bodyBytes });
       const body = encoder.encode(`${number}`.padStart(12, "0") + this.#rest);
       return [head, body];
     });
-    let left = count;
-    await exchange(this.#conn, concatenate(frames.flat()), (chunk) => {
-      left -= this.#countAnswers(chunk);
-      return left === 0;
-    });
+    await this.#connection.send(...frames.flat());
+    for (let left = count; left > 0; left--) {
+      const answer = await this.#connection.receive();
+      if (answer?.value.copies === copies) continue;
+      throw new Error(`A server has answered ${JSON.stringify(answer)}`);
+    }
   }
 
   close(): void {
-    this.#conn.close();
+    this.#connection.close();
   }
-
-  #countAnswers(chunk: Uint8Array): number {
-    // The decoder keeps a reference to the chunk, so its memory must not be reused.
-    this.#decoder.push(chunk);
-    let answers = 0;
-    for (let event = this.#decoder.next(); event !== undefined; event = this.#decoder.next()) {
-      if (event.type !== "frame" || event.value.copies !== this.#options.copies) {
-        throw new Error(`A server has answered ${JSON.stringify(event)}`);
-      }
-      answers++;
-    }
-    return answers;
-  }
-}
-
-const encoder = new TextEncoder();
-
-function concatenate(pieces: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
-  let offset = 0;
-  for (const piece of pieces) {
-    whole.set(piece, offset);
-    offset += piece.length;
-  }
-  return whole;
 }

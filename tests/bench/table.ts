@@ -4,13 +4,22 @@ import { median, round } from "./statistics.ts";
 
 const head = ["work", "ring", "peer", "ratio"];
 
-/** Returns a table with a row for each finding: the medians, and their ratio. */
+/** Returns a table of the medians and their ratios. Successive peers of the same figure of ring share a line. */
 export function formatTable(findings: readonly Finding[]): string {
-  const lines = [head, head.map(() => "---"), ...findings.map(formatRow)];
-  return lines.map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+  const lines: Cells[] = [];
+  for (const [work, own, peer, ratio] of findings.map(formatRow)) {
+    const last = lines.at(-1);
+    if (last?.[0] !== work || last[1] !== own) lines.push([work, own, peer, ratio]);
+    else [last[2], last[3]] = [`${last[2]}; ${peer}`, `${last[3]}; ${ratio}`];
+  }
+  return [head, head.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join(
+    "\n",
+  );
 }
 
-function formatRow({ row, ours, theirs, missing }: Finding): readonly string[] {
+type Cells = [work: string, own: string, peer: string, ratio: string];
+
+function formatRow({ row, ours, theirs, missing }: Finding): Cells {
   const { work, peer, unit } = row;
   if (missing !== undefined) return [work, "", peer ?? "", missing];
   const own = `${round(median(ours))} ${unit}`;

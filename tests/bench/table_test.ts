@@ -40,6 +40,16 @@ for (const { name, finding, line } of lines) {
   });
 }
 
+Deno.test("formatTable() shows several peers of one figure in one line", () => {
+  const findings = [
+    { row: rate, ours: [500], theirs: [250] },
+    { row: { ...rate, peer: "redis" }, ours: [500], theirs: [1000] },
+  ];
+  assertEquals(formatTable(findings).split("\n").slice(2), [
+    "| PUT | 500 /s | etcd: 250 /s; redis: 1,000 /s | 2.00×; 0.50× |",
+  ]);
+});
+
 Deno.test("inTurn() starts with the peer in every second round", async () => {
   const order: string[] = [];
   const note = (name: string) => () => Promise.resolve(order.push(name));

@@ -12,8 +12,11 @@ export async function cpuSeconds(pid: number): Promise<number> {
   return (Number(fields[14 - 3]) + Number(fields[15 - 3])) / ticksPerSecond;
 }
 
-/** The resident memory of a process in MiB: now (`VmRSS`), or at its peak (`VmHWM`). */
-export async function residentMiB(pid: number, field: "VmRSS" | "VmHWM"): Promise<number> {
+/** The resident memory of a process in MiB: now (`VmRSS`), at its peak (`VmHWM`), or now without files (`RssAnon`). */
+export async function residentMiB(
+  pid: number,
+  field: "VmRSS" | "VmHWM" | "RssAnon",
+): Promise<number> {
   const status = await readProc(`${pid}/status`);
   const kibibytes = new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)?.[1];
   return Number(kibibytes) / 1024;

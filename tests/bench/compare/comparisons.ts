@@ -1,5 +1,6 @@
 /** All comparisons by their names for `--only`, in the order of the table. */
 import type { Comparison } from "../comparison.ts";
+import { changes } from "./changes.ts";
 import { deploy } from "./deploy.ts";
 import { form } from "./form.ts";
 import { getBrowser } from "./get_browser.ts";
@@ -13,9 +14,12 @@ import { putLarge } from "./put_large.ts";
 import { putPipelined } from "./put_pipelined.ts";
 import { ringSize } from "./ring_size.ts";
 import { smallMeanwhile } from "./small_meanwhile.ts";
+import { stores } from "./stores.ts";
 import { syncFolder } from "./sync_folder.ts";
 
 export const comparisons: ReadonlyMap<string, Comparison> = new Map([
+  ["stores", stores],
+  ["changes", changes],
   ["put-http", putHttp],
   ["put-pipelined", putPipelined],
   ["get-http", getHttp],

@@ -3,10 +3,10 @@
  */
 import { eventually } from "../../eventually.ts";
 import { Machine } from "../../e2e/ring_process.ts";
-import { webUrl } from "../../e2e/web_front.ts";
 import { type Comparison, inTurn, type Row } from "../comparison.ts";
 import { formRing } from "../forming.ts";
 import { EtcdCluster } from "../peers/etcd.ts";
+import { putAsOwner } from "../real_ring.ts";
 
 const servers = 3;
 /** How long etcd may take to elect a leader, in milliseconds. */
@@ -37,9 +37,7 @@ async function putAtRing(): Promise<number> {
   await using machine = await Machine.create();
   const start = performance.now();
   const first = await formRing(machine);
-  const response = await fetch(webUrl(first, "first"), { method: "PUT", body: "put" });
-  await response.body?.cancel();
-  const copies = response.headers.get("ring-copies");
+  const copies = (await putAsOwner(first, { name: "first", body: "put" })).get("ring-copies");
   if (copies !== `${servers}`) throw new Error(`The first PUT has ${copies} copies`);
   return performance.now() - start;
 }

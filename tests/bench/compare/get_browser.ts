@@ -9,6 +9,7 @@ import { Authority } from "../../tls/authority.ts";
 import { type Comparison, type Pair, type Row } from "../comparison.ts";
 import { addLoad, type Load, runLoad, type Target } from "../http_load.ts";
 import { startNginx } from "../peers/nginx.ts";
+import { putAsOwner } from "../real_ring.ts";
 
 const warmUpSeconds = 1;
 const turnSeconds = 1;
@@ -70,9 +71,7 @@ export const getBrowser: Comparison = {
       stack.use(nginx.process);
       const ours = { url: webUrl(server, name), pids: [server.pid] };
       const theirs = { url: nginx.url + name, pids: [nginx.process.pid] };
-      const put = await fetch(ours.url, { method: "PUT", body, client });
-      if (!put.ok) throw new Error(`Cannot put the file: ${await put.text()}`);
-      await put.body?.cancel();
+      await putAsOwner(server, { name, body, client });
       for (const { row, header } of ways.filter((way) => way.isEncrypted === isEncrypted)) {
         const targets = await Promise.all([ours, theirs].map(async (target) => {
           const answer = await fetch(target.url, { method: "HEAD", client });

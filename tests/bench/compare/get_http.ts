@@ -1,11 +1,12 @@
 /** Compares GETs of small and larger files over HTTP: one ring server, Caddy and nginx, in turn. */
 import { join } from "node:path";
 import { Machine } from "../../e2e/ring_process.ts";
-import { putOverWeb, webUrl } from "../../e2e/web_front.ts";
+import { webUrl } from "../../e2e/web_front.ts";
 import { type Comparison, type Pair, type Row } from "../comparison.ts";
 import { addLoad, type Load, runLoad, type Target } from "../http_load.ts";
 import { startCaddy } from "../peers/caddy.ts";
 import { startNginx } from "../peers/nginx.ts";
+import { putAsOwner } from "../real_ring.ts";
 
 const warmUpSeconds = 1;
 const turnSeconds = 1;
@@ -96,7 +97,7 @@ export const getHttp: Comparison = {
     for (const { kib } of files) {
       const body = new TextEncoder().encode("x".repeat(1024 * kib));
       await Deno.writeFile(join(root, nameOf(kib)), body);
-      await putOverWeb(server, nameOf(kib), body);
+      await putAsOwner(server, { name: nameOf(kib), body });
     }
     const single = await startCaddy(machine, { root, processors: 1 });
     stack.use(single.process);

@@ -1,8 +1,9 @@
 /** Compares GETs of 1 KiB at one server, and at three servers of a ring at the same time. */
 import { Machine, type ServerProcess } from "../../e2e/ring_process.ts";
-import { putOverWeb, webUrl } from "../../e2e/web_front.ts";
+import { webUrl } from "../../e2e/web_front.ts";
 import { type Comparison, inTurn, type Row } from "../comparison.ts";
 import { cpuOf } from "../http_load.ts";
+import { putAsOwner } from "../real_ring.ts";
 import { runWrk } from "../wrk.ts";
 
 const servers = 3;
@@ -41,7 +42,7 @@ export const getThree: Comparison = {
     const ring = await machine.startRing(servers);
     const [first] = ring;
     if (first === undefined) throw new Error("There is no ring");
-    await putOverWeb(first, name, new TextEncoder().encode("x".repeat(1024)));
+    await putAsOwner(first, { name, body: "x".repeat(1024) });
     await ask(ring, warmUpSeconds);
     const { ours: three, theirs: one } = await inTurn(
       round,

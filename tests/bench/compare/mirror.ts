@@ -2,11 +2,11 @@
 import { randomBytes } from "node:crypto";
 import { pause } from "../../chaos/pause.ts";
 import { MirroredFolder } from "../../e2e/mirror/mirrored_folder.ts";
-import { residentMiB } from "../../e2e/process_cost.ts";
-import { Machine, ringCommand, waitForRing } from "../../e2e/ring_process.ts";
+import { Machine, waitForRing } from "../../e2e/ring_process.ts";
 import { eventually } from "../../eventually.ts";
 import { type Comparison, inTurn, type Pair, type Row } from "../comparison.ts";
-import { SyncthingDevice } from "../peers/syncthing.ts";
+import { leastDelaySeconds, SyncthingDevice } from "../peers/syncthing.ts";
+import { measureRest } from "../rest.ts";
 import { median } from "../statistics.ts";
 
 const filesCount = 10_000;
@@ -20,11 +20,8 @@ const restMs = { before: 60_000, measured: 30_000 };
 /** The longest wait for a program, in milliseconds. */
 const withinMs = 300_000;
 
-/** The variables that the start script of `ring` sets (`lib/build/run.sh`). */
-const wrapper = ["env", "MALLOC_ARENA_MAX=1", "MALLOC_TRIM_THRESHOLD_=131072"];
-
 /** How long Syncthing waits for more changes, in seconds: by default, and at least. */
-const delays = { usual: 10, least: 1 };
+const delays = { usual: 10, least: leastDelaySeconds };
 
 const peer = "Syncthing";
 const tuned = `Syncthing, delay of ${delays.least} s`;
@@ -35,9 +32,9 @@ const rows = {
   large: { work: "a save of 100 MB is in the other folder", peer: tuned, unit: "ms" },
   first: { work: "first comparison of 10,000 equal files", peer, unit: "ms" },
   memory: { work: "memory of a mirror at rest", peer, unit: "MiB" },
-  cpu: { work: "CPU time of a mirror at rest", peer, unit: "ms a minute" },
+  cpu: { work: "CPU time of a mirror at rest", peer, unit: "% of a core" },
   allMemory: { work: "memory of a mirror and a server at rest", peer, unit: "MiB" },
-  allCpu: { work: "CPU time of a mirror and a server at rest", peer, unit: "ms a minute" },
+  allCpu: { work: "CPU time of a mirror and a server at rest", peer, unit: "% of a core" },
 } as const satisfies Record<string, Row>;
 
 /** The times of one program, in milliseconds, and its processes on the second machine, which go on running. */
@@ -68,10 +65,9 @@ export const mirror: Comparison = {
       () => runSyncthing(machine, { running, delaySeconds: delays.least }),
     );
     const [usual] = await Promise.all([runUsualSyncthing(), pause(restMs.before)]);
-    const [[client, server], [device]] = await Promise.all([
-      Promise.all(ours.pids.map(measureRest)),
-      Promise.all(theirs.pids.map(measureRest)),
-    ]);
+    const [client, server, device] = await Promise.all(
+      [...ours.pids, ...theirs.pids].map((pid) => measureRest([pid], restMs.measured)),
+    );
     if (!client || !server || !device) throw new Error("A process is missing");
     return new Map<Row, Pair>([
       [rows.small, { ours: ours.small, theirs: theirs.small }],
@@ -79,26 +75,22 @@ export const mirror: Comparison = {
       [rows.usualSmall, { ours: ours.small, theirs: usual.small }],
       [rows.usualLarge, { ours: ours.large, theirs: usual.large }],
       [rows.first, { ours: ours.first, theirs: theirs.first }],
-      [rows.memory, { ours: client.memory, theirs: device.memory }],
-      [rows.cpu, { ours: client.cpu, theirs: device.cpu }],
-      [rows.allMemory, { ours: client.memory + server.memory, theirs: device.memory }],
-      [rows.allCpu, { ours: client.cpu + server.cpu, theirs: device.cpu }],
+      [rows.memory, { ours: client.memoryMiB, theirs: device.memoryMiB }],
+      [rows.cpu, { ours: client.cpuPercent, theirs: device.cpuPercent }],
+      [rows.allMemory, { ours: client.memoryMiB + server.memoryMiB, theirs: device.memoryMiB }],
+      [rows.allCpu, { ours: client.cpuPercent + server.cpuPercent, theirs: device.cpuPercent }],
     ]);
   },
 };
 
 async function runRing(machine: Machine, running: AsyncDisposableStack): Promise<Run> {
-  const secret = machine.path("ring.secret");
-  await Deno.writeTextFile(secret, (await machine.run(["secret"])).stdout, { mode: 0o600 });
-  const flags = ["--secret-file", secret];
-  const program = [...wrapper, ...ringCommand()];
   // Each mirror knows only the data of its own server, as on two machines.
-  const [near, far] = [["--data", "one", ...flags], ["--data", "two", ...flags]];
-  const one = await machine.startServer(near, { program });
-  const two = await machine.startServer(["--prev-port", `${one.port}`, ...far], { program });
+  const [near, far] = [["--data", "one"], ["--data", "two"]];
+  const one = await machine.startServer(near);
+  const two = await machine.startServer(["--prev-port", `${one.port}`, ...far]);
   await waitForRing([one, two]);
-  const a = running.use(new MirroredFolder(machine, "ring-a", { flags: near, wrapper }));
-  const b = running.use(new MirroredFolder(machine, "ring-b", { flags: far, wrapper }));
+  const a = running.use(new MirroredFolder(machine, "ring-a", { flags: near }));
+  const b = running.use(new MirroredFolder(machine, "ring-b", { flags: far }));
   writeFiles(a.path(""));
   await a.start(one);
   await a.isEqual();
@@ -161,20 +153,4 @@ async function measureSaves(from: string, to: string): Promise<Pick<Run, "small"
     return median(times);
   };
   return { small: await measure(saves.small), large: await measure(saves.large) };
-}
-
-/** Returns the resident memory of a process in MiB, and its CPU time in milliseconds a minute. */
-async function measureRest(pid: number): Promise<{ memory: number; cpu: number }> {
-  const before = await cpuMs(pid);
-  await pause(restMs.measured);
-  const cpu = (await cpuMs(pid) - before) * 60_000 / restMs.measured;
-  return { cpu, memory: await residentMiB(pid, "VmRSS") };
-}
-
-/** The CPU time of the threads of a process, in milliseconds. The ticks in `/proc/PID/stat` are too coarse for rest. */
-async function cpuMs(pid: number): Promise<number> {
-  const args = ["-c", `cat /proc/${pid}/task/*/schedstat`];
-  const { stdout } = await new Deno.Command("sh", { args }).output();
-  const lines = new TextDecoder().decode(stdout).trim().split("\n");
-  return lines.reduce((sum, line) => sum + Number.parseInt(line), 0) / 1e6;
 }

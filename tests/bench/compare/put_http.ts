@@ -4,6 +4,7 @@ import { webUrl } from "../../e2e/web_front.ts";
 import { type Comparison, inTurn, type Pair, type Row } from "../comparison.ts";
 import { EtcdCluster } from "../peers/etcd.ts";
 import { putScript } from "../put_script.ts";
+import { ownerFields } from "../real_ring.ts";
 import { runWrk, type WrkReport } from "../wrk.ts";
 
 const servers = 3;
@@ -75,7 +76,8 @@ async function measureRing(): Promise<Reports> {
   await using machine = await Machine.create();
   const [first] = await machine.startRing(servers);
   if (first === undefined) throw new Error("There is no ring");
-  return await measurePuts(webUrl(first, ""), putScript);
+  const script = `wrk.headers["Authorization"] = "${ownerFields.Authorization}"${putScript}`;
+  return await measurePuts(webUrl(first, ""), script);
 }
 
 async function measureEtcd(): Promise<Reports> {

@@ -1,10 +1,10 @@
 /** Compares PUTs of 1 KiB at rings of different sizes. Each further server should add a hop, but no disk sync. */
-import { RingClient } from "../../../lib/client/client.ts";
 import { Machine, type ServerProcess, waitForRing } from "../../e2e/ring_process.ts";
 import { type Comparison, type Pair, type Row } from "../comparison.ts";
 import { measureSync, measureSyncs } from "../disk_sync.ts";
 import { measureHop } from "../hop.ts";
 import { cpuOf } from "../http_load.ts";
+import { connectAsOwner } from "../real_ring.ts";
 import { median } from "../statistics.ts";
 import { VirtualRing, type VirtualTimes } from "../virtual_ring.ts";
 
@@ -135,7 +135,7 @@ async function grow(
 async function measurePuts(servers: readonly ServerProcess[]): Promise<PutTimes> {
   const [first] = servers;
   if (first === undefined) throw new Error("There is no ring");
-  const client = await RingClient.connect(first.address, { timeoutMs });
+  const client = await connectAsOwner(first, timeoutMs);
   const pids = servers.map(({ pid }) => pid);
   const times: number[] = [];
   const cpuBefore = await cpuOf(pids);

@@ -1,11 +1,11 @@
 /** Measures small PUTs and CHECKs during a PUT of 1 GiB. */
-import { RingClient } from "../../../lib/client/client.ts";
 import { Machine, type ServerProcess } from "../../e2e/ring_process.ts";
 import { webUrl } from "../../e2e/web_front.ts";
 import { type Comparison, type Pair, type Row } from "../comparison.ts";
 import { timed, writeLargeFile } from "../large_file.ts";
 import { quantile } from "../statistics.ts";
 import { parseBuckets, quantileOfBuckets } from "../prometheus.ts";
+import { connectAsOwner, ownerFields } from "../real_ring.ts";
 
 const servers = 3;
 const bodyBytes = 1024;
@@ -60,7 +60,7 @@ async function putUntil(
   signal: AbortSignal,
   { server, latencies }: { readonly server: ServerProcess; readonly latencies: number[] },
 ): Promise<void> {
-  const client = await RingClient.connect(server.address, { timeoutMs });
+  const client = await connectAsOwner(server, timeoutMs);
   for (let count = 0; !signal.aborted; count++) {
     const body = crypto.getRandomValues(new Uint8Array(bodyBytes));
     const start = performance.now();
@@ -73,7 +73,7 @@ async function putUntil(
 /** Returns the histogram of the duration of all CHECKs so far, added up over all servers. */
 async function checkBuckets(ring: readonly ServerProcess[]) {
   const texts = await Promise.all(ring.map(async (server) => {
-    const response = await fetch(webUrl(server, "_ring/metrics"));
+    const response = await fetch(webUrl(server, "_ring/metrics"), { headers: ownerFields });
     return await response.text();
   }));
   const [first = [], ...others] = texts.map((text) => parseBuckets(text, checkMetric));

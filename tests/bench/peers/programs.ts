@@ -1,10 +1,13 @@
 /** The programs with which ring is compared: their packages and installed versions. */
+import { fileURLToPath } from "node:url";
 import { isInstalled } from "../../e2e/web_front.ts";
 
 /** A program, and the package that contains it. */
 interface Program {
-  /** The Debian package. */
+  /** The package of Debian, or of conda-forge. */
   readonly package: string;
+  /** Whether it comes from conda-forge, as Debian 12 lacks it or has an old version. */
+  readonly isConda?: boolean;
   /** The arguments with which the program prints its version. */
   readonly versionArgs: readonly string[];
 }
@@ -17,28 +20,48 @@ const programs: ReadonlyMap<string, Program> = new Map([
   ["serf", { package: "serf", versionArgs: ["--version"] }],
   ["rsync", { package: "rsync", versionArgs: ["--version"] }],
   ["rclone", { package: "rclone", versionArgs: ["version"] }],
-  ["syncthing", { package: "syncthing", versionArgs: ["--version"] }],
+  ["tc", { package: "iproute2", versionArgs: ["-V"] }],
+  ["unshare", { package: "util-linux", versionArgs: ["--version"] }],
+  ["garage", { package: "garage", isConda: true, versionArgs: ["--version"] }],
+  ["weed", { package: "seaweedfs", isConda: true, versionArgs: ["version"] }],
+  ["syncthing", { package: "syncthing", isConda: true, versionArgs: ["--version"] }],
   ["wrk", { package: "wrk", versionArgs: ["--version"] }],
 ]);
 
+/** Where the programs from conda-forge are installed. */
+const condaFolder = fileURLToPath(new URL("../../../.cache/peers", import.meta.url));
+
 /**
- * Installs the missing programs of `names` with apt-get, if this is possible. Otherwise prints the error, and
+ * Installs the missing programs of `names` with apt-get or micromamba, if this is possible. Otherwise prints the error, and
  * continues without them. If a package starts a service, the service keeps running.
  */
 export async function installMissing(names: Iterable<string>): Promise<void> {
-  const missing = [...names].filter((name) => !isInstalled(name)).map(packageOf);
+  Deno.env.set("PATH", `${condaFolder}/bin:${Deno.env.get("PATH")}`);
+  const missing = [...names].filter((name) => !isInstalled(name));
+  if (missing.some(isConda) && isInstalled("micromamba")) {
+    const packages = [...programs.keys()].filter(isConda).map(packageOf);
+    console.error(`Installing ${packages.join(", ")} with micromamba, in ${condaFolder}.`);
+    await run("micromamba", ["create", "-y", "-p", condaFolder, "-c", "conda-forge", ...packages]);
+  }
+  await installWithApt(missing.filter((name) => !isConda(name)).map(packageOf));
+}
+
+async function installWithApt(missing: readonly string[]): Promise<void> {
   if (missing.length === 0 || Deno.uid() !== 0 || !isInstalled("apt-get")) return;
   console.error(`Installing ${missing.join(", ")} with apt-get.`);
-  await runApt(["update", "-qq"]);
+  await run("apt-get", ["update", "-qq"]);
   for (const name of missing) {
-    await runApt(["install", "-qq", "-y", "--no-install-recommends", name]);
+    await run("apt-get", ["install", "-qq", "-y", "--no-install-recommends", name]);
   }
 }
 
 /** Returns the reason why a measurement with these programs is not possible, or `undefined` if it is possible. */
 export function reasonMissing(names: readonly string[]): string | undefined {
-  const missing = names.filter((name) => !isInstalled(name)).map(packageOf);
-  return missing.length === 0 ? undefined : `not installed (apt install ${missing.join(" ")})`;
+  const commands = names.filter((name) => !isInstalled(name))
+    .map((name) =>
+      `${isConda(name) ? "micromamba install -c conda-forge" : "apt install"} ${packageOf(name)}`
+    );
+  return commands.length === 0 ? undefined : `not installed (${commands.join("; ")})`;
 }
 
 /** Reads a program's version from its output: the first number with dots. */
@@ -53,8 +76,12 @@ function packageOf(name: string): string {
   return programs.get(name)?.package ?? name;
 }
 
-async function runApt(args: readonly string[]): Promise<void> {
-  const command = new Deno.Command("apt-get", {
+function isConda(name: string): boolean {
+  return programs.get(name)?.isConda === true;
+}
+
+async function run(installer: string, args: readonly string[]): Promise<void> {
+  const command = new Deno.Command(installer, {
     args: [...args],
     env: { DEBIAN_FRONTEND: "noninteractive" },
     stdin: "null",
@@ -63,5 +90,7 @@ async function runApt(args: readonly string[]): Promise<void> {
   });
   const { code, stderr } = await command.output();
   if (code === 0) return;
-  console.error(`apt-get ${args.join(" ")} has failed: ${new TextDecoder().decode(stderr).trim()}`);
+  console.error(
+    `${installer} ${args.join(" ")} has failed: ${new TextDecoder().decode(stderr).trim()}`,
+  );
 }

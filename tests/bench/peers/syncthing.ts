@@ -1,8 +1,11 @@
-/** Two devices of Syncthing that share a folder. They connect only to each other, over loopback. */
+/** Two devices of Syncthing 2 that share a folder. They connect only to each other, over loopback. */
 import type { Machine } from "../../e2e/ring_process.ts";
 import { freePorts, PeerProcess } from "./peer_process.ts";
 
 const apiKey = "bench";
+
+/** The least time that Syncthing can wait for more changes, in seconds. */
+export const leastDelaySeconds = 0.01;
 
 /** One device, which may not have been started yet. */
 export class SyncthingDevice {
@@ -23,10 +26,10 @@ export class SyncthingDevice {
     const ports = [...freePorts(machine.ip, 4)];
     const make = async (folder: string) => {
       const home = machine.path(`${folder}.home`);
-      const args = ["generate", "--home", home, "--no-default-folder", "--skip-port-probing"];
+      const args = ["generate", "--home", home, "--no-port-probing"];
       const { stdout, stderr } = await new Deno.Command("syncthing", { args }).output();
       const output = new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
-      const [, id] = /Device ID: (\S+)/.exec(output) ?? [];
+      const [id] = /[A-Z2-7]{7}(?:-[A-Z2-7]{7}){7}/.exec(output) ?? [];
       if (id === undefined) throw new Error(`Cannot make a device of Syncthing: ${output}`);
       const [sync = 0, api = 0] = ports.splice(0, 2);
       return new SyncthingDevice(machine, folder, id, { sync, api });
@@ -72,7 +75,7 @@ export class SyncthingDevice {
     const known = devices.map(({ id, ports }) =>
       `<device id="${id}"><address>tcp://${ip}:${ports.sync}</address></device>`
     );
-    return `<configuration version="36">
+    return `<configuration version="51">
   <folder id="shared" path="${this.machine.path(this.folder)}" type="sendreceive"
     rescanIntervalS="3600" fsWatcherEnabled="true" fsWatcherDelayS="${delaySeconds}">
     ${devices.map(({ id }) => `<device id="${id}"></device>`).join("")}

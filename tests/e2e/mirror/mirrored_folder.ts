@@ -19,6 +19,8 @@ export interface MirrorOptions {
   readonly flags?: readonly string[];
   /** A command that runs the program, such as `env`. */
   readonly wrapper?: readonly string[];
+  /** The program to run instead of `ringCommand`, for example an older version. */
+  readonly program?: readonly string[];
   /** Starts it in another folder, so that it does not find the data of the servers, as on another machine. */
   readonly isFar?: boolean;
 }
@@ -53,7 +55,8 @@ export class MirroredFolder implements AsyncDisposable {
     const { flags = [], wrapper = [], isFar = false } = this.options;
     const cwd = this.machine.path(isFar ? "far" : "");
     await Deno.mkdir(cwd, { recursive: true });
-    const [program = "", ...words] = [...wrapper, ...withCodeCache(ringCommand("mirror"))];
+    const command = this.options.program ?? withCodeCache(ringCommand("mirror"));
+    const [program = "", ...words] = [...wrapper, ...command];
     this.#output = "";
     this.#child = new Deno.Command(program, {
       args: [...words, "mirror", relative(cwd, this.path("")), ...server.clientFlags, ...flags],
