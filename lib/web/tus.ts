@@ -15,7 +15,7 @@ import { preflightFields } from "./http/cors.ts";
 import { refuseMethod, type Reply } from "./http/reply.ts";
 import { readBody, readWhole, type WebRequest } from "./http/request.ts";
 import { appendOnlyRefusal } from "./status/actions.ts";
-import { headerProblem, modifiedOf } from "./files/writes.ts";
+import { headerProblem, modifiedOf, storedFields } from "./files/writes.ts";
 
 /** The path at which uploads begin. Each is then at this path with its ID. */
 export const tusPath = "_ring/tus/";
@@ -94,7 +94,18 @@ export class Tus {
     const file = { name, size: lengthOf(request), modified: modifiedOf(request) };
     const open = (bytesMax: number) => sourceOf(request, bytesMax);
     const added = await addFile(this.#backend, { sender, file, open, room: this.#room });
-    return { status: 201, headers: addedFields(added, sender) };
+    // The fields use the name that was sent: the guest may not learn that it was taken.
+    const stored = {
+      ...added.put,
+      ...added,
+      item: name,
+      isNew: true,
+      modified: file.modified ?? Date.now(),
+    };
+    return {
+      status: 201,
+      headers: { ...storedFields(request, stored), ...addedFields(added, sender) },
+    };
   }
 
   async #begin(request: WebRequest, sender: Sender): Promise<Reply> {

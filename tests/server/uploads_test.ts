@@ -205,7 +205,8 @@ testWithNet("a guest who only adds learns nothing about the files of others", as
   for (const name of ["owner.txt", "guest.txt", "folder.txt"]) assertEquals(await seen(name), free);
   assertEquals(home.names("in/").length, 7);
   assertEquals((await second.begin("owner.txt", "secret")).headers.get("ring-equal"), "?1");
-  await second.send("PUT _ring/add/owner.txt", {}, "secret");
+  const { headers } = await second.send("PUT _ring/add/owner.txt", {}, "secret");
+  assertEquals(["etag", "last-modified", "location"].filter((name) => !headers.has(name)), []);
   assertEquals(home.names("in/").length, 7, "the files of this browser are not stored twice");
   assertEquals((await second.upload("owner.txt", "mine", { overwrite: "T" })).status, 403);
   for (const name of ["../x", ".envrc", "sub/a.txt", "in/sub/a.txt"]) {

@@ -149,11 +149,12 @@ export async function addFile(
     readonly open: (bytesMax: number) => BodySource;
     readonly room: Room;
   },
-): Promise<Added> {
+): Promise<Added & { readonly put: PutRequest }> {
   const source = open(await checkLimits(backend, { ...options, room }));
   const put = await receive(backend, { ...options, source });
   const { key } = options.sender;
-  return await room.spend({ key, size: put.size }, () => commit(backend, { ...options, put }));
+  const store = () => commit(backend, { ...options, put });
+  return { ...await room.spend({ key, size: put.size }, store), put };
 }
 
 /**
