@@ -9,6 +9,11 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
+// In a process with tests, the timer below would fail each of them as a leak.
+if (!Deno.mainModule.endsWith("/player.ts")) {
+  throw new Error("Only the player may import the clock");
+}
+
 /** The most real time that counts between two readings of the clock, in milliseconds. */
 const gapMsMax = 10;
 

@@ -282,6 +282,7 @@ class History implements AsyncDisposable {
       ) => content)
       .filter((content) => !keepsBodies || !content.startsWith("large"));
     for (const server of this.#ring.live) {
+      if (purged.length > 0) await server.finishCompaction();
       views.set(server.name, await look(server, { store: this.#store, purged }));
     }
     const [after = before] = views.values();

@@ -11,6 +11,7 @@ import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { standInsOf } from "../../lib/protocol/wire/stand_ins.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
+import { DiskStore } from "../../lib/storage/disk_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { hurry, skip, waitUntil } from "./clock.ts";
 import { noteRequest } from "./coverage.ts";
@@ -109,6 +110,12 @@ export class Server {
     this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
     const url = new URL(server.web ?? "");
     this.#running = { server, store: await store, url, web: new WebService(url) };
+  }
+
+  /** Waits for the compaction: a purged body stays until the differences of other files do without it. */
+  async finishCompaction(): Promise<void> {
+    const { store } = this;
+    if (store instanceof DiskStore) await hurry("the compaction ends", store.compaction.finish());
   }
 
   /** Stops the server as Ctrl-C does, unless it has stopped. */

@@ -76,7 +76,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "purge", name: "aaa/index.html" },
   { do: "gc" },
   ...["list", "get", "client", "versions", "log", "status", "verify", "settings", "logins"]
-    .concat("join", "http", "page", "s3", "abort")
+    .concat("join", "http", "page", "s3", "abort", "dryRuns", "completion")
     .map((via) => ({ do: "read", via, name: "aaa/x.txt" })),
   { do: "listen", name: "aaa/x.txt", content: "text15" },
   { do: "remount" },

@@ -5,9 +5,7 @@ import { placeOf } from "../../lib/protocol/own_files/own_files.ts";
 import { isFromGuest } from "../../lib/protocol/records/guest_files.ts";
 import { isOwnFile } from "../../lib/protocol/records/name.ts";
 import { originOf } from "../../lib/protocol/records/origin.ts";
-import { DiskStore } from "../../lib/storage/disk_store.ts";
 import { BodyDamagedError } from "../../lib/storage/store.ts";
-import { hurry } from "./clock.ts";
 import {
   type Content,
   contentOf,
@@ -71,10 +69,6 @@ export async function look(
   server: Server,
   { store, purged = [] }: { store?: Server | undefined; purged?: readonly Content[] } = {},
 ): Promise<View> {
-  // A purged body stays until the differences of other files do without it.
-  if (purged.length > 0 && server.store instanceof DiskStore) {
-    await hurry("the compaction ends", server.store.compaction.finish());
-  }
   const listed = server.store.scan({ limit: recordsMax, tombstones: true });
   const all = [...listed, ...server.store.versions({ limit: recordsMax })];
   const leftovers = purged.filter((content) =>
