@@ -332,7 +332,7 @@ async function openMirror(
   const traits = dryRun ? guessDisk(root) : prepareDisk(root);
   const tree = new LocalTree(root, traits);
   const alarm = new Alarm(clock);
-  const notes = new Notes(context, { ...place, clock });
+  const notes = opened.use(new Notes(context, { ...place, clock }));
   const ring = new MirroredRing(context, {
     path,
     prefix: place.prefix,

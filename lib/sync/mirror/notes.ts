@@ -36,6 +36,7 @@ export class Notes {
   /** The reason for all files that are left out. */
   readonly #reason: string;
   #events: NotedEvent[] = [];
+  #isClosed = false;
 
   constructor(
     report: Report,
@@ -46,8 +47,14 @@ export class Notes {
     this.#report = report;
   }
 
+  /** Ends the notes. Transfers that are still under way fail on the closed state, and the next start finishes them. */
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+  }
+
   /** Prints a note, unless it was printed a short time ago. */
   note(text: string): void {
+    if (this.#isClosed) return;
     const now = this.#clock.now();
     if (now - (this.#noted.get(text) ?? -Infinity) < againMs) return;
     if (this.#noted.size === notedMax) this.#noted.clear();
