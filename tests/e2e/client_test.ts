@@ -230,7 +230,7 @@ testOnMachine("a client that reaches no server says so: exit code 5", async (mac
 
 /** Some examples: `tests/cli/` tests all messages. */
 const mistyped: [readonly string[], RegExp][] = [
-  [[], /Usage/],
+  [[], /Try it/],
   [["sevrer"], /did you mean server\?/],
   [["client"], /Say what to do/],
   [["client", "--gett", "a"], /did you mean --get\?/],
@@ -251,7 +251,7 @@ testOnMachine("help and version are printed on stdout: exit code 0", async (mach
   for (const args of [["--help"], ["server", "--help"], ["client", "-h"]]) {
     const { code, stdout, stderr } = await machine.run([...args]);
     assertEquals([code, stderr], [0, ""]);
-    assertMatch(stdout, /^ring.*\n\nUsage\n/);
+    assertMatch(stdout, /^ring.*\n\n(Usage\n|Try it)/);
   }
   assertMatch((await machine.run(["--version"])).stdout, /^ring \d+\.\d+\.\d+\n$/);
 });

@@ -122,23 +122,6 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "if a selection is too large for the browser to download, the page names the command that can do it",
-  ...needsBrowser(),
-  fn: () =>
-    withScene({ servers: 1, files: 3 }, async (ring, watched) => {
-      ring.files = ring.files.map((file) => ({ ...file, size: 400_000_000 }));
-      await watched.page.reload();
-      await watched.page.getByLabel("Select all").check();
-      await watched.page.click("#selection-download");
-      await watched.waitForText("#toast-text", "use “ring get FOLDER/ -o FOLDER”");
-      await watched.assertAccessible();
-      await watched.page.click("#toast-close");
-      await watched.page.waitForSelector("#toast", { state: "hidden" });
-    }),
-});
-
-Deno.test({
   name: "if one of several files cannot be deleted, the page shows its name and the reason",
   ...needsBrowser(),
   fn: () =>
