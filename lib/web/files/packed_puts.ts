@@ -2,7 +2,7 @@
  * Many small files in one request, as the page uploads them: a browser sends only a few requests at the same time.
  *
  * The first line of the body lists the files as JSON, and their contents follow, one after the other. Each file becomes a
- * PUT with the header of the request, so the same permissions, locks and limits apply. All these PUTs run at the same
+ * PUT with the header of the request, so the same permissions, locks and limits apply. These PUTs run at the same
  * time: they share their messages in the ring, and the syncs of the disks.
  */
 import { Buffer } from "node:buffer";
@@ -12,12 +12,16 @@ import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
 import { callHandler, type Handler, type Reply } from "../http/reply.ts";
 import { encodeName, readBody, type WebRequest } from "../http/request.ts";
+import { isConditional } from "./conditional.ts";
 
 /** The path to which such a request is sent. */
 export const packedPutsPath = "_ring/put";
 
 /** The most bytes in the body: the contents, and as many for the list. */
 const bodyBytesMax = 2 * packedBytesMax;
+
+/** How many conditional PUTs run at the same time. They share no messages, so more would time out on a slow machine. */
+const conditionalAtOnceMax = 32;
 
 const readText = textThat((text) => text.isWellFormed(), "text");
 const readFiles = listOf(
@@ -30,7 +34,12 @@ export async function putPacked(request: WebRequest, put: Handler): Promise<Repl
   const chunks = readBody(request, { size: undefined, bytesMax: bodyBytesMax });
   const puts = decodePuts(request, Buffer.concat(await Array.fromAsync(chunks)));
   if ("detail" in puts) return puts;
-  const replies = await Promise.all(puts.map((request) => callHandler(put, request)));
+  const atOnce = isConditional(request.headers) ? conditionalAtOnceMax : packedFilesMax;
+  const replies: Reply[] = [];
+  for (let start = 0; start < puts.length; start += atOnce) {
+    const some = puts.slice(start, start + atOnce);
+    replies.push(...await Promise.all(some.map((request) => callHandler(put, request))));
+  }
   const files = replies.map((reply) =>
     "detail" in reply
       ? { status: reply.status, detail: reply.detail }
