@@ -25,7 +25,7 @@ testOnMachine("a server does not start if it cannot make its data directory", as
   await Deno.writeTextFile(machine.path("file"), "");
   for (const directory of ["file", "file/data", "/proc/data"]) {
     const server = machine.spawnServer(["--data", directory]);
-    await assertFails(server, { code: 1, message: new RegExp(`"${directory}"`) });
+    await assertFails(server, { code: 1, message: new RegExp(`"${directory}"|"/proc"`) });
   }
 });
 

@@ -12,7 +12,11 @@ export function helpText({ introduction, groups, notes }: FlagTable): string {
 }
 
 function flagList(flags: readonly Flag[]): string {
-  return twoColumns(flags.map((flag) => [flagText(flag), flag.help]));
+  return twoColumns(flags.map((flag) => [flagText(flag), describe(flag)]));
+}
+
+function describe({ help, formerly }: Flag): string {
+  return formerly === undefined ? help : `${help}; formerly --${formerly}`;
 }
 
 /** A list of flags or commands, each with its description. */

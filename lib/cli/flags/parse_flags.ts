@@ -23,7 +23,7 @@ export interface Flag<Options extends object = object> {
   readonly short?: string;
   /** Names of this flag in other programs: `host` for `ip`. The error message for such a word suggests this flag. */
   readonly synonyms?: readonly string[];
-  /** An older name, which still works, and is not in the help. */
+  /** An older name, which still works. */
   readonly formerly?: string;
   /** The placeholder for its value in the help: `PORT`. A flag without a value is a switch. */
   readonly value?: string;

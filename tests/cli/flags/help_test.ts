@@ -28,7 +28,9 @@ for (const table of [serverFlags, clientFlags, inviteFlags, labFlags, ...shortTa
 
   Deno.test(`the help of ${table.command} mentions only flags that exist`, () => {
     // The help on invitations shows how other commands use them.
-    const names = new Set([...flagsOf(table).map((flag) => flag.name), "join"]);
+    const names = new Set(flagsOf(table).flatMap(({ name, formerly }) => [name, formerly])).add(
+      "join",
+    );
     const mentioned = [...helpText(table).matchAll(/--([a-z-]+)/g)].map(([, name]) => name ?? "");
     assertEquals(mentioned.filter((name) => !names.has(name)), []);
   });

@@ -137,6 +137,7 @@ export class FakeServer {
     if (fixed !== undefined) {
       return void response.writeHead(200, { "Content-Type": "application/json" }).end(fixed);
     }
+    if (url.pathname === "/_ring/picture") return void response.writeHead(204).end();
     if (url.pathname === "/_ring/files.json") return this.#list(url, response);
     if (url.pathname === "/_ring/folder.json") return this.#listFolder(url, response);
     if (request.method === "POST" && url.pathname === "/_ring/tus/") {

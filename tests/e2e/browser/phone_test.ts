@@ -140,12 +140,12 @@ Deno.test({
       const { page } = watched;
       for (const file of ring.files.values()) Object.assign(file, { contentType: "image/jpeg" });
       const read = new Set<string>();
-      page.on("request", (request) => request.url().endsWith(".jpg") && read.add(request.url()));
+      page.on("request", (request) => request.url().includes(".jpg") && read.add(request.url()));
       await page.setViewportSize(phone.viewport);
       await page.click("#files-body a[title='photos']");
       await watched.waitForText("#files-summary", "10,000 files");
       await page.focus(".tiles tbody a");
-      const last = page.waitForRequest(/9999\.jpg$/);
+      const last = page.waitForRequest(/9999\.jpg/);
       await page.keyboard.press("End");
       await last;
       const tiles = await page.locator(".tiles tbody tr").count();

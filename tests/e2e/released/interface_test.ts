@@ -96,7 +96,7 @@ async function fetchRoute(server: ServerProcess, route: string) {
   return { status, type, content: new Set(text.match(/^# TYPE .*$/gm)) };
 }
 
-/** The flags in a help text: each with its short form, whether it takes a value, and its default. */
+/** The flags in a help text: each with its other names, whether it takes a value, and its default. */
 function flagsIn(help: string): ReadonlySet<string> {
   const rows = help.matchAll(/^ {2}(?:-(\w), | {4})--([a-z-]+)(?: (\S+))? {2,}(.*)$/gm);
   return new Set(
@@ -106,8 +106,9 @@ function flagsIn(help: string): ReadonlySet<string> {
         1,
       )
         .join("");
+      const names = [name, ...text.match(/(?<=formerly --)[a-z-]+/) ?? []];
       return [
-        `--${name} ${value === undefined ? "" : "VALUE"}`,
+        ...names.map((name) => `--${name} ${value === undefined ? "" : "VALUE"}`),
         ...(short === undefined ? [] : [`--${name} is -${short}`]),
         ...(byDefault === undefined ? [] : [`--${name} ${byDefault}`]),
       ];
