@@ -162,7 +162,7 @@ function obstacleTo({ item, changed, lost, moved }: PlannedStep): RingError | un
   if (!lost) return undefined;
   return new RingError(
     "notFound",
-    `${name} cannot come back: this server no longer has its older version`,
+    `${name} cannot come back: this server has no version of it from that time`,
   );
 }
 

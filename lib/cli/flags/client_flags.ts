@@ -12,7 +12,8 @@ import {
 } from "../credential_files.ts";
 import { UsageError } from "../errors.ts";
 import { ipDefaults } from "../server/server_folder.ts";
-import { actionFlags, type ClientAction, detailFlags } from "./client_actions.ts";
+import { actionFlags, type ClientAction } from "./client_actions.ts";
+import { detailFlags } from "./detail_flags.ts";
 import { remotePorts } from "./flag_value.ts";
 import {
   type Flag,
