@@ -231,6 +231,10 @@ export class Membership {
       if (known === undefined && !this.#makeRoomFor(record)) continue;
       const merged = known === undefined ? record : mergeMember(known, record);
       if (merged === known) continue;
+      const mayHaveRestarted = known !== undefined && isLive(known) && merged.status === "joining";
+      if (mayHaveRestarted && record.id !== this.#parts.self) {
+        this.#parts.peers.of(record.id).noteRestart();
+      }
       this.#records.set(record.id, merged);
       changed = true;
     }

@@ -87,6 +87,18 @@ Deno.test("an answer resets the count of missed answers", () => {
   assertEquals(server.member("B")?.status, "suspect");
 });
 
+Deno.test("a restart begins the count of missed answers again, but only once", () => {
+  const server = inRing("B", "C");
+  server.answering.delete("B");
+  const statuses = [2, 3].map((incarnation) => {
+    server.advance((deadAfter - 1) * interval);
+    server.learn("C", memberOf("B", { incarnation, status: "joining" }));
+    if (incarnation === 3) server.advance(interval);
+    return server.member("B")?.status;
+  });
+  assertEquals(statuses, ["joining", "dead"]);
+});
+
 Deno.test("every other member is checked from the first missed answer on", () => {
   const server = inRing("B", "C", "D");
   server.answering.delete("B");
