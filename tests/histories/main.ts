@@ -104,13 +104,13 @@ async function huntBugs(text: string, options: Options): Promise<boolean> {
 /** Says which seed finds a bug, and with how few steps; `undefined` if none does. */
 async function hunt(
   bug: PlantedBug,
-  { first, seeds, steps, shrinks, isQuick, isVerbose }: Options,
+  { first, seeds, steps, shrinks, isQuick, isVerbose, isLarge }: Options,
 ): Promise<string | undefined> {
   const { name, rule } = bug;
   const hasMirrors = mirrorBugs.includes(bug);
   await using player = new Player({ bug: name });
   for (let seed = first; seed < first + seeds; seed++) {
-    let { played } = await player.run({ type: "seed", seed, steps, isQuick, hasMirrors });
+    let { played } = await player.run({ type: "seed", seed, steps, isQuick, hasMirrors, isLarge });
     const findings = played.findings.filter((finding) => finding.rule === rule);
     if (findings.length === 0) continue;
     if (shrinks > 0) {
