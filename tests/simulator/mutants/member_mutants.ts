@@ -144,8 +144,8 @@ export const memberMutants: readonly Mutant[] = [
   {
     name: "an answer does not reset the count of missed answers",
     file: "lib/ring/membership/peer.ts",
-    find: "    this.missedAnswers = 0;\n",
-    replace: "",
+    find: "    this.isCheckOpen = false;\n    this.missedAnswers = 0;\n",
+    replace: "    this.isCheckOpen = false;\n",
   },
   {
     name: "only the successor is checked when it is silent",
