@@ -50,7 +50,7 @@ testReleases(
     await ring("delete", "site/unsaved");
     assertEquals((await ring("restore", "/", "--lost", "--from", "backup")).code, 0);
     assertEquals((await ring("verify")).code, 0);
-    assertMatch((await ring("undo")).stderr, /site\/unsaved.*no longer/);
+    assertMatch((await ring("undo")).stderr, /site\/unsaved.*no version/);
   },
   withBug,
 );
