@@ -145,14 +145,18 @@ function hasSystemd(): boolean {
   }
 }
 
-Deno.test("no unit has the URL of a webhook: the service reads it from a private file", () => {
-  const url = "https://:token@ntfy.example/it's";
-  for (const os of ["linux", "darwin"] as const) {
-    const saved: string[] = [];
-    const keepSecret = (line: string) => (saved.push(line), "/home/ada/hook.env");
-    const text = serviceUnit(["--notify", url, "--verbose"], { ...place, os, keepSecret });
-    assertEquals(saved, ["RING_NOTIFY='https://:token@ntfy.example/it%27s'"]);
-    assertEquals([/token|notify/.test(text), text.includes("--verbose")], [false, true]);
-    assertStringIncludes(text, "/home/ada/hook.env");
-  }
-});
+Deno.test(
+  "no unit has the URL of a webhook: the service reads it from a private file",
+  needs("env"),
+  () => {
+    const url = "https://:token@ntfy.example/it's";
+    for (const os of ["linux", "darwin"] as const) {
+      const saved: string[] = [];
+      const keepSecret = (line: string) => (saved.push(line), "/home/ada/hook.env");
+      const text = serviceUnit(["--notify", url, "--verbose"], { ...place, os, keepSecret });
+      assertEquals(saved, ["RING_NOTIFY='https://:token@ntfy.example/it%27s'"]);
+      assertEquals([/token|notify/.test(text), text.includes("--verbose")], [false, true]);
+      assertStringIncludes(text, "/home/ada/hook.env");
+    }
+  },
+);
