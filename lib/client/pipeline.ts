@@ -178,10 +178,15 @@ export class Pipeline {
     { unsent = false, ...options }: ErrorOptions & { unsent?: boolean } = {},
   ): RingError {
     const reason = this.#reason ?? "the connection is closed";
-    const writes = request.type === "PUT" || request.type === "DELETE";
-    const outcome = writes && !unsent ? "unknown" : "unavailable";
+    const outcome = changesFiles(request) && !unsent ? "unknown" : "unavailable";
     const text = `Cannot ${describe(request)} at ${this.#address}: ${reason}`;
     const hint = outcome === "unknown" ? "; it may have been done or not" : "";
     return new RingError(outcome, `${text}${hint}`, options);
   }
+}
+
+/** Whether a request changes files when the server carries it out, which it may do after the client has given up. */
+function changesFiles(request: ClientRequest): boolean {
+  if (request.type === "CHANGE") return request.preview !== true;
+  return ["PUT", "DELETE", "PUBLISH", "RESTORE", "PURGE"].includes(request.type);
 }

@@ -4,6 +4,7 @@ import { Pipeline } from "../../lib/client/pipeline.ts";
 import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { FileAnswer } from "../../lib/ring/request.ts";
+import { stampZero } from "../../lib/ring/stamp.ts";
 import { memoryPair } from "../protocol/wire/memory_stream.ts";
 import {
   bytes,
@@ -64,6 +65,21 @@ Deno.test("Pipeline rejects all pending requests when the connection breaks", as
   assertEquals(errors.map(({ kind }) => kind), ["unavailable", "unknown", "unavailable"]);
   const late = await failure(pipeline.ask({ type: "DELETE", item: "c" }));
   assertEquals(late.kind, "unavailable", "this request was not sent");
+});
+
+Deno.test("Pipeline calls the outcome of every change unknown if the answer is lost", async () => {
+  const { pipeline, server } = open();
+  const list = new Uint8Array(1);
+  const asked = [
+    pipeline.ask({ type: "CHANGE", size: 1 }, list),
+    pipeline.ask({ type: "PUBLISH", list: "0".repeat(64) }),
+    pipeline.ask({ type: "RESTORE", item: "a", stamp: stampZero, replaces: "" }),
+    pipeline.ask({ type: "PURGE", item: "a" }),
+    pipeline.ask({ type: "CHANGE", size: 1, preview: true }, list),
+  ];
+  server.close();
+  const errors = await Promise.all(asked.map(failure));
+  assertEquals(errors.map(({ kind }) => kind), [...Array(4).fill("unknown"), "unavailable"]);
 });
 
 Deno.test("Pipeline reports the first reason for which it was closed", async () => {
