@@ -330,9 +330,13 @@ const restoreFolder: MachineKind<Restore> = {
       machines.change(machine, { act, events, isKept, isRestore: true });
       for (const [path, file] of whole) {
         if (copy.get(path) === file) continue;
+        const [name, content] = [path.normalize(), contentIn(file.bytes)];
         // The name in its other encoding takes the place of the file, as a new file would.
-        if (!copy.has(path) && copy.has(twinOf(path))) machines.release(contentIn(file.bytes));
-        else machine.lacking.set(path.normalize(), contentIn(file.bytes));
+        if (!copy.has(path) && copy.has(twinOf(path))) machines.release(content);
+        // If an earlier copy has cut the file off, the folder still lacks the whole one.
+        else if (isKept(name, content) || !machine.lacking.has(name)) {
+          machine.lacking.set(name, content);
+        }
       }
     });
   },
