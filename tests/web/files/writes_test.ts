@@ -251,6 +251,17 @@ Deno.test({
 });
 
 Deno.test({
+  name: "a PUT of a new file with If-None-Match: * asks the ring only once",
+  ...needs("net"),
+  fn: async () => {
+    await using site = await openSite();
+    const headers = { "If-None-Match": "*" };
+    const put = await site.ask({ method: "PUT", target: "/new.txt", headers, body: "a" });
+    assertEquals([put.status, site.backend.asked.map(({ type }) => type)], [201, ["PUT"]]);
+  },
+});
+
+Deno.test({
   name: "conditions are checked against the ring's file while this server may lack files",
   ...needs("net"),
   fn: async () => {
