@@ -47,7 +47,7 @@ export class Notes {
     this.#report = report;
   }
 
-  /** Ends the notes. Transfers that are still under way fail on the closed state, and the next start finishes them. */
+  /** Stops printing failures. Running transfers fail when the database is closed, and the next start repeats them. */
   [Symbol.dispose](): void {
     this.#isClosed = true;
   }
