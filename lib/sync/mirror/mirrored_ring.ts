@@ -261,12 +261,18 @@ export class MirroredRing {
     const lost = new Map(
       state.folders().map((name) => [name, state.findFolder(name)?.stamp ?? ""]),
     );
+    const outdated = new Map(this.markers);
     const records = await Array.fromAsync(
       client.list(markerFolder + this.#prefix, { tombstones: true }),
     );
     for (const record of records) {
       const name = this.#folderOf(record);
+      outdated.delete(name);
       if (record.stamp >= (lost.get(name) ?? "")) lost.delete(name);
+    }
+    // A marker may be deleted, and its tombstone dropped, before the mirror has made its folder.
+    for (const [name, marker] of outdated) {
+      if (!marker.deleted && this.markers.get(name) === marker) this.markers.delete(name);
     }
     const markers = lost.entries().filter(([, stamp]) => stamp !== "")
       .map(([name]) => markerNameOf(this.nameInRing(`${name}/`)));
