@@ -16,6 +16,9 @@ const memoryMiB = 224;
 const filesCount = listedFilesMax / 2;
 const uploadBytes = 1024 ** 3;
 
+/** The move takes 20 s of the server's CPU time, and the server shares two slow cores with other tests. */
+const withinMs = 360_000;
+
 testOnMachine(
   `a server with ${memoryMiB} MB lives through a sync of ${filesCount} files, their move, and an upload of 1 GB`,
   async (machine) => {
@@ -29,7 +32,7 @@ testOnMachine(
     const program = group.within(await startedLikeRing(first));
     const server = await machine.startServer([], { program });
     for (const command of [["sync", "site/", "--to", "a/", "--yes"], ["move", "a/", "b/"]]) {
-      const { code, stderr } = await machine.run([...command, "--ip", machine.ip]);
+      const { code, stderr } = await machine.run([...command, "--ip", machine.ip], { withinMs });
       assertEquals([code, stderr], [0, ""]);
     }
     const web = `http://${machine.ip}:8043`;

@@ -18,8 +18,8 @@ import { eventually } from "../eventually.ts";
 /** How many characters are kept of a server's stdout, and of its stderr: the last ones. */
 const outputLengthMax = 4 * 1024 * 1024;
 
-/** The timeout of a command that ends by itself, in milliseconds. */
-const runMsMax = 90_000;
+/** The default timeout of a command that ends by itself, in milliseconds. It only ends a command that hangs. */
+const runMsMax = 180_000;
 
 /** The timeout for the start of a server, and for the forming of a ring, in milliseconds. */
 const startMsMax = 60_000;
@@ -45,6 +45,8 @@ export interface RunOptions {
   readonly isUnread?: boolean;
   /** The program to run instead of {@linkcode ringCommand}, for example an older version. */
   readonly program?: readonly string[];
+  /** The timeout in milliseconds, for a command that has unusually much to do. */
+  readonly withinMs?: number;
 }
 
 /** How to start a server. */
@@ -128,17 +130,25 @@ export class Machine implements AsyncDisposable {
     return servers;
   }
 
-  /** Runs `ring` with `args`, and waits until it ends. */
+  /**
+   * Runs `ring` with `args`, and waits until it ends.
+   *
+   * @throws {Error} if it times out.
+   */
   async run(
     args: readonly string[],
-    { stdin, env, until, isUnread, program }: RunOptions = {},
+    { stdin, env, until, isUnread, program, withinMs = runMsMax }: RunOptions = {},
   ): Promise<CommandResult> {
     const child = this.#spawn(args, {
       stdin: stdin === undefined ? "null" : "piped",
       env,
       program,
     });
-    const timer = setTimeout(() => sendSignal(child, "SIGKILL"), runMsMax);
+    let isLate = false;
+    const timer = setTimeout(() => {
+      isLate = true;
+      sendSignal(child, "SIGKILL");
+    }, withinMs);
     if (until instanceof Promise) until.then(() => sendSignal(child, "SIGINT"));
     try {
       const fed = stdin === undefined ? undefined : feed(child, stdin);
@@ -146,6 +156,10 @@ export class Machine implements AsyncDisposable {
         ? await interruptAt(child, until)
         : await (isUnread ? unread(child) : child.output());
       await fed;
+      if (isLate) {
+        const output = `${decode(stdout).slice(-2000)}${decode(stderr).slice(-2000)}`;
+        throw new Error(`ring ${args.join(" ")} timed out after ${withinMs} ms:\n${output}`);
+      }
       return { code, stdout: decode(stdout), stderr: decode(stderr), bytes: stdout };
     } finally {
       clearTimeout(timer);
