@@ -89,6 +89,11 @@ testOnMachine(
     assertMatch(after.stdout, /2 copies/, after.stderr);
     assertEquals(await third.stop("SIGTERM"), 0);
     await eventually(() => first.circle().length === 1, { withinMs: closeMsMax });
+
+    // Without flags, a server uses the address, the secret and the certificates that it had.
+    const until = eventually(() => first.circle().length === 2).then(() => {});
+    const again = await machine.run(["server", "--port", `${second.port}`], { until });
+    assertMatch(again.stdout, /^web https:/m, again.stderr);
   },
   needsOpenssl,
 );

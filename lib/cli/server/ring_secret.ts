@@ -8,7 +8,6 @@
  *
  * The server keeps all this in its folder, so that it is the same server when it is started without flags.
  */
-import { resolve } from "node:path";
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
@@ -80,9 +79,12 @@ export async function findRingSecret(
     saved: isGuarded ? saved : {},
     joinedFrom: accepted?.localHost,
   });
+  const named = optional("name", options.name);
   const flags: SavedFlags = {
     ...addresses,
-    ...optional("secretFile", secretFile && resolve(secretFile)),
+    ...named,
+    ...optional("secretFile", secretFile),
+    ...optional("tls", command.tls),
     ...((command.isPublic || saved.isPublic) && { isPublic: true }),
   };
   const { via, ...where } = addresses;
@@ -94,7 +96,7 @@ export async function findRingSecret(
       const known = inFile ?? (folder === undefined ? undefined : readSettings(folder).secret);
       const secret = known ?? accepted?.secret ?? makeSecret(command, { folder, others });
       // A server whose database was damaged calls this again.
-      if (home === undefined) keepFlags(folder, secret || command.isInsecure ? flags : {});
+      if (home === undefined) keepFlags(folder, secret || command.isInsecure ? flags : named);
       home = folder;
       if (secret === undefined || known !== undefined || folder === undefined) return secret;
       saveSettings(folder, { secret, ...flags });

@@ -35,7 +35,7 @@ import { hostNameAt } from "./host_name.ts";
 import { findRingSecret } from "./ring_secret.ts";
 import { sandboxed } from "./sandbox.ts";
 import { ipDefaults, savePort, secretPathIn } from "./server_folder.ts";
-import { startAtHome } from "./server_home.ts";
+import { startAtHome, withSavedFlags } from "./server_home.ts";
 
 const log = logger("server");
 
@@ -53,7 +53,7 @@ export async function runServer(args: readonly string[]): Promise<ExitCode> {
       return exitCode.done;
     }
     configureLog({ verbose: command.verbose, format: command.logFormat });
-    return await serve(command);
+    return await serve(withSavedFlags(command));
   } catch (error) {
     return reportFailure(error, { verbose });
   }

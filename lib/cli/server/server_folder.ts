@@ -9,17 +9,21 @@
  * via           if no flag has chosen that address: a server of the ring, to find the next address of this machine
  * advertise     the address for other servers, if it is another one (`--advertise`)
  * public        present if the server may connect to all hosts (`--public`, `--join`)
+ * name          the name of `--name`
+ * tls-cert      the path of the certificate (`--tls-cert`); `tls-key` and `tls-ca` have those of the other two files
  * port          the port that the server listens on, unless the folder is named after it
  * ```
  */
+import { resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
+import { isServerName } from "../../protocol/wire/server_name.ts";
 import { type Address, parseAddress, portDefault } from "../../ring/address.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
-import { parseSecret } from "../credential_files.ts";
+import { parseSecret, type TlsFiles } from "../credential_files.ts";
 import { parseHost } from "../flags/flag_value.ts";
 
 /**
@@ -42,6 +46,8 @@ export interface SavedFlags {
   readonly secretFile?: string;
   readonly via?: Address;
   readonly isPublic?: true;
+  readonly name?: string;
+  readonly tls?: TlsFiles;
 }
 
 /** The settings that a server keeps in its folder. */
@@ -120,12 +126,16 @@ export function secretPathIn(folder: string): string {
 export function readSettings(folder: string): SavedSettings {
   const read = (name: string) => readPrivateFile(`${folder}/${name}`);
   const [secret, ip, advertise, port] = ["secret", "ip", "advertise", "port"].map(read);
-  const via = read("via")?.trim() ?? "";
+  const [via = "", name = ""] = ["via", "name"].map((name) => read(name)?.trim());
+  const [secretFile, certificate, key, authority] = ["secret-file", "tls-cert", "tls-key", "tls-ca"]
+    .map((name) => read(name)?.replace(/\n$/, ""));
   return {
     ...(secret === undefined ? {} : { secret: parseSecret(secret, secretPathIn(folder)) }),
     ...optional("ip", ip === undefined ? undefined : parseHost(ip.trim())),
     ...optional("advertise", advertise?.trim()),
-    ...optional("secretFile", read("secret-file")?.replace(/\n$/, "")),
+    ...optional("secretFile", secretFile),
+    ...(isServerName(name) && { name }),
+    ...(certificate && key && { tls: { certificate, key, ...optional("authority", authority) } }),
     ...(parseAddress(via) && { via }),
     ...(read("public") !== undefined && { isPublic: true }),
     ...(port === undefined || !/^\d{1,5}\n$/.test(port) ? {} : { port: Number(port) }),
@@ -160,11 +170,20 @@ export function saveSettings(
  * @throws {LocalError} if they cannot be written.
  */
 export function saveFlags(folder: string, flags: SavedFlags): void {
-  const { ip, advertise, secretFile, via, isPublic } = flags;
+  const { ip, advertise, secretFile, via, isPublic, name, tls } = flags;
+  // The next start may be in another working directory.
+  const pathOf = (file?: string) => file && resolve(file);
   // The start reads `ip`, `advertise` and `public`, and chooses the permissions by them (`lib/start/reach.ts`).
   const texts = {
-    ...{ advertise, ip: ip?.includes(":") ? `[${ip}]` : ip, via },
-    ...{ "secret-file": secretFile, public: isPublic && "" },
+    advertise,
+    ip: ip?.includes(":") ? `[${ip}]` : ip,
+    via,
+    name,
+    public: isPublic && "",
+    "secret-file": pathOf(secretFile),
+    "tls-ca": pathOf(tls?.authority),
+    "tls-key": pathOf(tls?.key),
+    "tls-cert": pathOf(tls?.certificate),
   };
   for (const [name, text] of Object.entries(texts)) {
     const [path, line] = [`${folder}/${name}`, text === undefined ? undefined : `${text}\n`];

@@ -66,6 +66,23 @@ export async function startAtHome(
   }
 }
 
+/**
+ * Adds the name and the certificate with which a server ran last time, unless the command has others. A certificate belongs
+ * to an address: a command with `--ip` has only the certificate that it names.
+ */
+export function withSavedFlags(command: ServeCommand): ServeCommand {
+  const { folder } = findHome(command) ?? {};
+  const { name, ip, tls } = folder === undefined ? {} : readSettings(folder);
+  const named = { ...command, options: { ...optional("name", name), ...command.options } };
+  if (tls === undefined || ip === undefined || command.tls !== undefined) return named;
+  if (command.options.ip === undefined) return { ...named, tls };
+  log.warn(
+    `This server had the certificate ${tls.certificate}, and runs without one now. If the other ` +
+      "servers still have theirs, stop it, and add --tls-cert, --tls-key and --tls-ca as before",
+  );
+  return named;
+}
+
 /** Warns if a new ring begins in a folder whose parent is missing, too. */
 function warnIfDiskMayLack(command: ServeCommand): void {
   const { directory = "" } = command.data === "memory" ? {} : command.data ?? {};

@@ -1,7 +1,8 @@
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { startAtHome } from "../../../lib/cli/server/server_home.ts";
-import { parseServerCommand } from "../../../lib/cli/flags/server_flags.ts";
-import { savePort } from "../../../lib/cli/server/server_folder.ts";
+import { resolve } from "node:path";
+import { startAtHome, withSavedFlags } from "../../../lib/cli/server/server_home.ts";
+import { parseServerCommand, type ServeCommand } from "../../../lib/cli/flags/server_flags.ts";
+import { saveFlags, savePort } from "../../../lib/cli/server/server_folder.ts";
 import { type RunningServer, ServerError } from "../../../lib/server/options.ts";
 import { openDiskStore } from "../../../lib/storage/disk_store.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
@@ -18,10 +19,8 @@ async function portsTried(
   words: readonly string[],
   { takenTimes, waitMs }: { takenTimes: number; waitMs: number },
 ): Promise<readonly (number | undefined)[]> {
-  const command = parseServerCommand(words);
-  if (command.type === "help") throw new Error("The command is to start a server");
   const ports: (number | undefined)[] = [];
-  await startAtHome(command, ({ options: { port } }) => {
+  await startAtHome(parse(words), ({ options: { port } }) => {
     ports.push(port);
     if (ports.length > takenTimes) return Promise.resolve(running);
     const cause = new Deno.errors.AddrInUse("taken");
@@ -54,3 +53,29 @@ testInDirectory("a new server does not wait for a port that is taken", async (di
   const { message } = await assertRejects(() => portsTried(words, options), ServerError);
   assertEquals(message, "The port is taken");
 });
+
+testInDirectory(
+  "a server keeps its name and its certificate, unless the command has others",
+  (directory) => {
+    const data = `${directory}/data`;
+    openDiskStore(data).close();
+    const tls = { certificate: resolve("a.pem"), key: resolve("a.key") };
+    saveFlags(data, { ip: "10.0.0.1", name: "attic", tls: { certificate: "a.pem", key: "a.key" } });
+    const start = (...words: string[]) => {
+      const { options, tls } = withSavedFlags(parse([...words, "--data", data]));
+      return [options.name, tls];
+    };
+    assertEquals([start(), start("--insecure")], [["attic", tls], ["attic", tls]]);
+    assertEquals(start("--name", "cellar", "--tls-cert", "b.pem", "--tls-key", "b.key"), [
+      "cellar",
+      { certificate: "b.pem", key: "b.key" },
+    ]);
+    assertEquals(start("--ip", "10.0.0.1"), ["attic", undefined]);
+  },
+);
+
+function parse(args: readonly string[]): ServeCommand {
+  const command = parseServerCommand(args);
+  if (command.type === "help") throw new Error("The command is to start a server");
+  return command;
+}
