@@ -134,6 +134,14 @@ testOnMachine("ring upgrade replaces the program only if the new one works", asy
   assertEquals(await Deno.readTextFile(machine.path("bin/ring.old")), old);
   const left = [...Deno.readDirSync(machine.path("bin"))].map(({ name }) => name).sort();
   assertEquals(left, ["ring", "ring.old", "systemctl"]);
+
+  const program = Deno.realPathSync(machine.path("bin/ring"));
+  assertEquals(JSON.parse((await service.upgrade(old, "--json")).stdout), {
+    ...{ ok: true, command: "upgrade", program, oldProgram: `${program}.old` },
+    ...{ files: 0, converts: false, restarted: true },
+  });
+  const check = async (flag: string) => (await machine.run(["upgrade", "--check", flag])).stdout;
+  assertEquals([JSON.parse(await check("--json")).files, await check("--quiet")], [0, ""]);
 });
 
 testOnMachine("ring upgrade refuses a folder in place of the new program", async (machine) => {

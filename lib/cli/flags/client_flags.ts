@@ -23,6 +23,7 @@ import {
   jsonFlag,
   parseFlags,
   publicFlag,
+  quietFlag,
 } from "./parse_flags.ts";
 import { type Variables, withVariables } from "./variables.ts";
 
@@ -107,7 +108,7 @@ export const connectionFlags: readonly Flag<ClientOptions>[] = withVariables([
 /** The flags that choose what a command prints. */
 export const outputFlags: readonly Flag<ClientOptions>[] = [
   { ...jsonFlag, sets: () => ({ json: true }) },
-  { name: "quiet", short: "q", help: "print errors only", sets: () => ({ quiet: true }) },
+  { ...quietFlag, sets: () => ({ quiet: true }) },
   {
     name: "verbose",
     short: "v",

@@ -86,6 +86,9 @@ export const jsonFlag: Flag = {
   help: "print the result, or the error, as one JSON object on stdout",
 };
 
+/** The switch for jobs that only report failures. */
+export const quietFlag: Flag = { name: "quiet", short: "q", help: "print errors only" };
+
 /** The start of the program also reads this flag, and sets the permissions by it (`lib/start/reach.ts`). */
 export const publicFlag: Flag = {
   name: "public",

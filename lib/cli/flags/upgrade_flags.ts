@@ -1,5 +1,5 @@
 /** The flags of `ring upgrade`. */
-import { type FlagTable, helpFlag } from "./parse_flags.ts";
+import { type FlagTable, helpFlag, jsonFlag, quietFlag } from "./parse_flags.ts";
 
 /** The flags of `ring upgrade`, and its help. */
 export const upgradeFlags: FlagTable = {
@@ -35,6 +35,8 @@ data are restored.
         help: "store older versions whole, for an older program; stop the server first",
         excludes: ["check"],
       },
+      jsonFlag,
+      quietFlag,
       helpFlag,
     ],
   }],

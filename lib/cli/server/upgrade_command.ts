@@ -44,11 +44,22 @@ const askIntervalMs = 500;
 /** How long one answer may take, in milliseconds. */
 const answerMsMax = 5000;
 
+/** Prints a line for people. */
+type Say = (line: string) => void;
+
+/** The properties of the object for `--json`. */
+type Outcome = Readonly<Record<string, unknown>>;
+
 /** Runs `ring upgrade` with the arguments that follow these words; returns the exit code. */
 export function runUpgrade(args: readonly string[]): Promise<ExitCode> {
   return runCommand(args, upgradeFlags, async (given) => {
+    const say: Say = given.has("json") || given.has("quiet") ? () => {} : printLine;
     try {
-      return await upgradeOrCheck(given);
+      const outcome = await upgradeOrCheck(given, say);
+      if (given.has("json")) {
+        printLine(JSON.stringify({ ok: true, command: "upgrade", ...outcome }));
+      }
+      return exitCode.done;
     } catch (error) {
       const isDenied = error instanceof LocalError &&
         error.cause instanceof Deno.errors.PermissionDenied;
@@ -58,7 +69,7 @@ export function runUpgrade(args: readonly string[]): Promise<ExitCode> {
   });
 }
 
-async function upgradeOrCheck(given: GivenFlags): Promise<ExitCode> {
+async function upgradeOrCheck(given: GivenFlags, say: Say): Promise<Outcome> {
   if (system.whyNoStore !== undefined) {
     throw new LocalError(
       `A server on ${system.name} has no data to upgrade: install the new version like the old one`,
@@ -67,7 +78,7 @@ async function upgradeOrCheck(given: GivenFlags): Promise<ExitCode> {
   const file = given.value("upgrade")?.texts[0];
   const data = given.value("data")?.text;
   if (given.has("check")) {
-    if (file === undefined) return check(findData(data ?? "."));
+    if (file === undefined) return check(findData(data ?? "."), say);
     const text =
       "--check tests the program that you run, and takes no FILE: type FILE upgrade --check";
     throw new UsageError(text, upgradeFlags.command);
@@ -79,7 +90,7 @@ async function upgradeOrCheck(given: GivenFlags): Promise<ExitCode> {
   if (file !== undefined && existsSync(file) && Deno.statSync(file).isDirectory) {
     throw new LocalError(`${quoteText(file)} is a folder: name the new program in it`);
   }
-  if (file === undefined && data !== undefined) return await expand(findData(data));
+  if (file === undefined && data !== undefined) return await expand(findData(data), say);
   const name = given.value("service")?.text;
   const service = findService(name ?? "ring");
   if (service === undefined && name !== undefined) {
@@ -88,26 +99,27 @@ async function upgradeOrCheck(given: GivenFlags): Promise<ExitCode> {
     );
   }
   const folder = findData(data ?? service?.folder ?? ".");
-  return await (file === undefined ? expand(folder) : upgrade(file, { service, folder }));
+  return await (file === undefined ? expand(folder, say) : upgrade(file, { service, folder, say }));
 }
 
-async function expand(folder: string): Promise<ExitCode> {
+async function expand(folder: string, say: Say): Promise<Outcome> {
   if (isInUse(folder)) throw new LocalError(`Stop the server first: it uses ${quoteText(folder)}`);
   const format = await expandData(folder).catch((error) => {
     throw localFailure(error, "store the versions whole");
   });
-  printLine(`all versions are whole, in format ${format}: start the older program next`);
-  return exitCode.done;
+  say(`all versions are whole, in format ${format}: start the older program next`);
+  return { format };
 }
 
 /** Prints what this program finds in the data. Other versions of `ring upgrade` read these lines. */
-function check(folder: string): ExitCode {
+function check(folder: string, say: Say): Outcome {
   const { format, ownFormat, files, web } = attempt("check the data", () => tryData(folder));
-  printLine(`data ${Deno.realPathSync(folder)}`);
-  printLine(`format ${format}${format === ownFormat ? "" : ` -> ${ownFormat}`}`);
-  printLine(`files ${files}`);
-  if (web !== undefined) printLine(`web ${web}`);
-  return exitCode.done;
+  const data = Deno.realPathSync(folder);
+  say(`data ${data}`);
+  say(`format ${format}${format === ownFormat ? "" : ` -> ${ownFormat}`}`);
+  say(`files ${files}`);
+  if (web !== undefined) say(`web ${web}`);
+  return { data, format, converts: format !== ownFormat, files, web };
 }
 
 /** A service of systemd that runs a server. */
@@ -121,6 +133,9 @@ interface Service {
 
 /** The answer of the new program about the data. */
 interface Findings {
+  /** Its name and version, and how many files it has found. */
+  readonly version: string;
+  readonly files: number;
   /** Whether its first start converts the data to another format. */
   readonly converts: boolean;
   readonly web: string | undefined;
@@ -128,8 +143,8 @@ interface Findings {
 
 async function upgrade(
   file: string,
-  { service, folder }: { readonly service: Service | undefined; readonly folder: string },
-): Promise<ExitCode> {
+  { service, folder, say }: { service: Service | undefined; folder: string; say: Say },
+): Promise<Outcome> {
   const program = attempt(
     "find the program",
     () => Deno.realPathSync(service?.program ?? programPath()),
@@ -157,18 +172,20 @@ async function upgrade(
       Deno.chmodSync(staged, 0o755);
     });
     const findings = examine(staged, { file, folder });
+    const { version, files, converts } = findings;
+    say(`${version} opens the data: ${countText(files, ["file", "files"])}`);
     keepOld(program);
+    const outcome = { program, oldProgram: `${program}.old`, files, converts };
     if (service === undefined || !service.isActive) {
       Deno.renameSync(staged, program);
-      printLine(
-        `${program} is the new program, and ${program}.old the old one: restart the server`,
-      );
-      if (findings.converts) {
-        printLine(`before that, copy ${folder}: the old program cannot read it afterwards`);
-      }
-      return exitCode.done;
+      say(`${program} is the new program, and ${program}.old the old one: restart the server`);
+      if (converts) say(`before that, copy ${folder}: the old program cannot read it afterwards`);
+      return { ...outcome, restarted: false };
     }
-    return await switchOver(service, { program, staged, folder, findings });
+    const url = await switchOver(service, { program, staged, folder, findings });
+    say(`${program} is the new program, and ${program}.old the old one`);
+    await waitUntilReady(url, say);
+    return { ...outcome, restarted: true };
   } finally {
     if (existsSync(staged)) Deno.removeSync(staged);
   }
@@ -210,17 +227,19 @@ function examine(
     throw new LocalError(`${name} did not confirm that it can read the data of this server`);
   }
   const files = Number(/^files (\d+)$/m.exec(found)?.[1]);
-  printLine(`${version} opens the data: ${countText(files, ["file", "files"])}`);
-  return { converts: next !== undefined, web: /^web (\S+)$/m.exec(found)?.[1] };
+  return { version, files, converts: next !== undefined, web: /^web (\S+)$/m.exec(found)?.[1] };
 }
 
-/** Restarts the service with the new program, and goes back to the old one if the new one does not answer. */
+/**
+ * Restarts the service with the new program, and goes back to the old one if the new one does not answer. Returns the web
+ * address at which it has answered, if one was asked.
+ */
 async function switchOver(service: Service, { program, staged, folder, findings }: {
   readonly program: string;
   readonly staged: string;
   readonly folder: string;
   readonly findings: Findings;
-}): Promise<ExitCode> {
+}): Promise<string | undefined> {
   const { converts, web } = findings;
   // Checks the new server at its web address only if the old one answers there: otherwise a missing answer would prove
   // nothing. With HTTPS the address is a host name, which several servers may have.
@@ -232,8 +251,7 @@ async function switchOver(service: Service, { program, staged, folder, findings 
     await hasStarted(service, { url, folder, before });
   if (isRunning) {
     saved?.[Symbol.dispose]();
-    printLine(`${program} is the new program, and ${program}.old the old one`);
-    return await waitUntilReady(url);
+    return url;
   }
   systemctl("stop", service);
   Deno.renameSync(`${program}.old`, program);
@@ -294,14 +312,13 @@ async function hasStarted(
   return false;
 }
 
-async function waitUntilReady(url: string | undefined): Promise<ExitCode> {
+async function waitUntilReady(url: string | undefined, say: Say): Promise<void> {
   if (url === undefined) {
-    printLine("the new server has opened its data; ring status shows when it has every file");
-    return exitCode.done;
+    return say("the new server has opened its data; ring status shows when it has every file");
   }
   const giveUpAt = performance.now() + readyMsMax;
   for (let isNoted = false; await ask(url) !== 200; isNoted = true) {
-    if (!isNoted) printLine("waiting until it has every file");
+    if (!isNoted) say("waiting until it has every file");
     if (performance.now() >= giveUpAt) {
       throw new LocalError(
         `The new server runs, but does not have every file yet: see ${url}_ring/ready`,
@@ -309,8 +326,7 @@ async function waitUntilReady(url: string | undefined): Promise<ExitCode> {
     }
     await pause();
   }
-  printLine("ready");
-  return exitCode.done;
+  say("ready");
 }
 
 /** Asks a server whether it has every file; returns the status of its answer, or `undefined` if there is none. */
