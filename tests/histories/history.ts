@@ -59,8 +59,10 @@ export async function playSeed(
   { seed, steps, isQuick, hasMirrors, isLarge }: Seeded,
 ): Promise<Played> {
   const random = new Random(`${hasMirrors ? "mirrors" : "history"} ${seed}`);
-  const setup = {
-    ...hasMirrors ? chooseMirrorSetup(random) : chooseSetup(random),
+  const ring = hasMirrors ? chooseMirrorSetup(random) : chooseSetup(random);
+  const setup: Setup = {
+    ...ring,
+    ...(ring.servers > 1 && random.fork("hidden").chance(0.5) && { hasHidden: true }),
     ...chooseLargeFiles(random.fork("large files"), isLarge ? 1 : 0.25),
   };
   await using history = await History.start(setup);
@@ -298,6 +300,7 @@ class History implements AsyncDisposable {
     const wrongLinks = await followLinks({
       ...{ step, person, intent: plan, isOk: result.isOk, before, after, model },
       server: this.#ring.at(step.id),
+      ring: this.#ring,
     });
     const changed = changedNames(before, after);
     const commands = new Set(after.commands.values()).difference(new Set(before.commands.values()));
@@ -387,6 +390,7 @@ function describe(setup: Setup): string {
     isPrivate && " --private",
     hasDomain && " --domain site.test=aaa/",
     hasLittleRoom && ` --max-bytes ${littleRoomBytes}`,
+    setup.hasHidden && ", all but the first with --hidden",
     !hasSeparatePage && "; ring login shared",
     setup.hasBreaks && "; large transfers break again and again",
   ];

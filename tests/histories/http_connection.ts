@@ -50,7 +50,7 @@ export function cookiesIn(answer: HttpAnswer): string {
 
 /** A connection to one server. It is opened when it is needed, and again after the server has closed it. */
 export class HttpConnection {
-  readonly #url: URL;
+  readonly url: URL;
   readonly #waiting: Exchange[] = [];
   readonly #buffer = Buffer.allocUnsafe(128 * 1024);
   #stream: ByteStream | undefined;
@@ -58,7 +58,7 @@ export class HttpConnection {
   #received = "";
 
   constructor(url: URL) {
-    this.#url = url;
+    this.url = url;
   }
 
   /** Sends a request. Rejects if the server closes a new connection without an answer. */
@@ -111,7 +111,7 @@ export class HttpConnection {
   }
 
   async #connect(): Promise<ByteStream> {
-    const { hostname, port, protocol } = this.#url;
+    const { hostname, port, protocol } = this.url;
     const conn = await Deno.connect({ hostname, port: Number(port) });
     conn.setNoDelay(true);
     if (protocol === "http:") return conn;
@@ -122,7 +122,7 @@ export class HttpConnection {
 
   #format({ method, path, fields, body }: HttpRequest): string {
     let head = `${method} /${path} HTTP/1.1\r\n`;
-    for (const [name, value] of Object.entries({ host: this.#url.host, ...fields })) {
+    for (const [name, value] of Object.entries({ host: this.url.host, ...fields })) {
       head += `${name}: ${value}\r\n`;
     }
     if (body !== undefined) head += `content-length: ${Buffer.byteLength(body)}\r\n`;

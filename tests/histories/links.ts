@@ -8,7 +8,7 @@ import type { Intent, Model } from "./model.ts";
 import { encodePath, isFolder, isWithin, mountedFolder } from "./names.ts";
 import { type Grant, isBeforeLink, type Person } from "./people.ts";
 import type { Step } from "./script.ts";
-import type { Server } from "./servers.ts";
+import type { Ring, Server } from "./servers.ts";
 import { followLink } from "./steps/access.ts";
 import type { View } from "./view.ts";
 
@@ -27,6 +27,7 @@ interface Played {
   readonly after: View;
   readonly model: Model;
   readonly server: Server;
+  readonly ring: Ring;
 }
 
 /** The kinds of steps that know no folders: a folder goes with its last file. */
@@ -57,7 +58,8 @@ export async function followLinks(played: Played): Promise<string[]> {
     guest.grant = works ? shared : undefined;
     const isConcerned = guest === person || guest === model.guests.get(intent.guest ?? -1);
     if (works && isConcerned) wrong.push(...await findAddresses(played, guest));
-    if (step.do === "link" && isConcerned) wrong.push(...await findUnnamed(played, shared));
+    if (step.do !== "link" || !isConcerned) continue;
+    wrong.push(...await findUnnamed(played, shared), ...findUnreachable(played, guest));
   }
   return wrong;
 }
@@ -116,6 +118,15 @@ async function findUnnamed({ server, after }: Played, { place }: Grant): Promise
     .filter((folder) => folder !== place && isWithin(folder, place) && !named.includes(folder))
     .filter((folder) => namesAt(after, folder).length > 0)
     .map((folder) => `the dialog for ${place} does not name ${folder}`);
+}
+
+/** A new link that leads to a hidden server, although another one runs. Guests in other networks could not open it. */
+function* findUnreachable({ step, ring }: Played, { name, link = "" }: Person): Generator<string> {
+  const reachable = ring.live.find(({ isHidden }) => !isHidden);
+  if (reachable === undefined || !ring.at(step.at ?? 0).isHidden) return;
+  if (URL.parse(link)?.port !== reachable.pageUrl.port) {
+    yield `${name} does not lead to ${reachable.name}, which guests can reach`;
+  }
 }
 
 /** The answers in which a guest sees the address of a server or of the owner. */

@@ -319,6 +319,13 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: " && !this.#hasEnded(session);",
     replace: ";",
   },
+  {
+    name: "a link that is made at a hidden server leads to that server",
+    rule: "links",
+    file: "lib/web/status/shares.ts",
+    find: "`${outerPage}${makeLinkReference(login)}",
+    replace: "`${makeLinkReference(login)}",
+  },
   ...photoBugs,
   ...mirrorBugs,
 ];

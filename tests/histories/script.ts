@@ -3,6 +3,8 @@
 /** The ring with which a history begins. */
 export interface Setup {
   readonly servers: number;
+  /** One server can be reached. The others have `--hidden`, and only connect out. */
+  readonly hasHidden?: true;
   /** `--private`, at the first server */
   readonly isPrivate?: true;
   /** `--domain`, for one folder */

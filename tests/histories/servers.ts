@@ -77,9 +77,19 @@ export class Server {
     return `${ip}:${this.#options.port}`;
   }
 
+  /** Whether it only connects out. */
+  get isHidden(): boolean {
+    return this.#options.isHidden === true;
+  }
+
   /** The address of its web front. */
   get url(): URL {
     return this.#require().url;
+  }
+
+  /** The address of its page. */
+  get pageUrl(): URL {
+    return this.#page?.url ?? this.url;
   }
 
   /** Whether its page has an origin of its own, and that is open. */
@@ -291,8 +301,9 @@ export class Ring implements AsyncDisposable {
     options: Partial<Pick<ServerOptions, "bytesMax">> = {},
     flags = { hasFlag: false },
   ): Promise<Server> {
-    const { hasDomain, hasLittleRoom } = this.#setup;
-    const [previous] = this.live;
+    const { hasDomain, hasLittleRoom, hasHidden } = this.#setup;
+    const reachable = this.live.find(({ isHidden }) => !isHidden);
+    const previous = reachable ?? this.live[0];
     const number = ++this.#startedCount;
     const server = new Server(`server ${number}`, {
       ...{ ip, port: 0, secret: this.#secret },
@@ -301,6 +312,7 @@ export class Ring implements AsyncDisposable {
       ...(this.#setup.hasSeparatePage && { separatesPage: (isNewRing) => isNewRing }),
       ...(hasLittleRoom && { bytesMax: littleRoomBytes }),
       ...(previous !== undefined && { previous: previous.address }),
+      ...(hasHidden && reachable !== undefined && { isHidden: true }),
       ...options,
     });
     await server.start(flags);

@@ -177,7 +177,9 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
 /** Opens the link of a guest. The browser keeps its old cookie if it gets no new one. */
 export async function followLink(server: Server, guest: Person): Promise<void> {
   if (guest.link === undefined) return;
-  const cookie = cookiesIn(await server.get(visitors.stranger, guest.link));
+  // A link of a hidden server begins with the address of another one. It works at every server.
+  const path = guest.link.replace(/^http:\/\/[^/]+\//, "");
+  const cookie = cookiesIn(await server.get(visitors.stranger, path));
   if (cookie !== "") guest.fields = { cookie };
 }
 
