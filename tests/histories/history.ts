@@ -74,6 +74,7 @@ export async function playSeed(
     dice.id = history.length + 1;
     const step = dice instanceof MirrorDice ? dice.chooseStep() : chooseStep(dice);
     if (step !== undefined) {
+      dice.noteStep(step);
       await history.play(step, dice.id === steps ? "all" : isQuick ? "none" : "touched");
     }
   }
@@ -137,8 +138,13 @@ function dueKind(dice: Dice): string | undefined {
   // These steps forget something. That shows only when the past is brought back.
   const hasForgotten = ["gc", "purge", "wait"].includes(model.steps.get(dice.id - 1)?.do ?? "");
   if (hasForgotten && dice.chance(0.4)) return dice.pick(["undo", "restore", "revert"]);
+  const last = model.steps.get(dice.id - 1)?.do ?? "";
+  // These steps leave something on the disk that a purge has to remove: a picture, a version, or the base of a difference.
+  if (["lookAt", "delete", "putLarge"].includes(last) && dice.chance(0.2)) return "purge";
+  if (dice.setup.hasLargeFiles && ["move", "copy"].includes(last) && dice.chance(0.3)) {
+    return "putLarge";
+  }
   // Few histories have a link that writes, and fewer a file from it.
-  const last = model.steps.get(dice.id - 1)?.do;
   if (last === "key" && dice.chance(0.3)) return "guess";
   if (dice.setup.hasLargeFiles && dice.chance(0.1)) return dice.pick(["putLarge", "getLarge"]);
   const { kind, bytes } = model.guests.get(dice.id - 1)?.grant ?? {};

@@ -151,7 +151,8 @@ export const revert: StepKind<Revert> = {
 export const purge: StepKind<{ readonly name: string }> = {
   weight: 4,
   choose(dice) {
-    const { name } = dice.pick([...dice.model.ended, ...dice.model.files.values()]);
+    const { ended, files } = dice.model;
+    const name = dice.pickRecent([...ended, ...files.values()].map(({ name }) => name));
     const takesFolder = dice.setup.mirrors === undefined && dice.chance(0.3);
     return { name: takesFolder ? dice.pick(foldersOf([name])) : name };
   },

@@ -19,7 +19,7 @@ interface Transfer {
 
 function chooseTransfer(dice: Dice, others: readonly string[] = []): Transfer {
   const large = dice.model.files.values().filter(({ content }) => isLarge(content));
-  const name = dice.pick([...large.map(({ name }) => name), ...others]);
+  const name = dice.pickRecent([...large.map(({ name }) => name), ...others]);
   return { name, content: dice.largeContent(), ...(dice.chance(0.5) && { breaks: true }) };
 }
 

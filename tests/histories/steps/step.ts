@@ -80,10 +80,24 @@ export class Dice {
   readonly #hasThreeContents: boolean;
   readonly #lacking = new Map<string, boolean>();
   #contentCount = 0;
+  /** The file or folder on which the last step has acted. */
+  #lastPlace: string | undefined;
 
   constructor(random: Random, readonly model: Model, readonly setup: Setup) {
     this.#random = random;
     this.#hasThreeContents = random.chance(0.5);
+  }
+
+  /** Notes the step that is played next. */
+  noteStep({ to, name, place }: Step & { to?: string; name?: string; place?: string }): void {
+    this.#lastPlace = to ?? name ?? place;
+  }
+
+  /** One of the names. Often it is one on which the last step has acted. */
+  pickRecent(names: readonly string[]): string {
+    const place = this.#lastPlace;
+    const recent = names.filter((name) => place !== undefined && isWithin(name, place));
+    return this.pick(recent.length > 0 && this.chance(0.7) ? recent : names);
   }
 
   chance(probability: number): boolean {
