@@ -22,6 +22,7 @@
 import { existsSync } from "node:fs";
 import { Random } from "../../lib/simulator/random.ts";
 import { Actor } from "./actor.ts";
+import { findWrongReports } from "./backup_reports.ts";
 import { tryBrowsers } from "./browsers.ts";
 import { resetClock, skip, withDeadline } from "./clock.ts";
 import { type Sightings, tryDoors } from "./doors.ts";
@@ -351,6 +352,10 @@ class History implements AsyncDisposable {
       },
       ...{ sent: [...sent, ...read], listed: [...listed, ...heard] },
       wrongLinks,
+      // A full ring cannot store a report.
+      wrongReports: this.#setup.hasLittleRoom
+        ? []
+        : await findWrongReports(this.#ring.at(step.id), model),
       mirrors: this.machines?.follow({ before, after, views: views.values(), isByMirror }),
       visits: await tryBrowsers(this.#ring.live, model),
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),

@@ -326,6 +326,13 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: "`${outerPage}${makeLinkReference(login)}",
     replace: "`${makeLinkReference(login)}",
   },
+  {
+    name: "a backup that does not run any more is never late",
+    rule: "reports",
+    file: "lib/protocol/own_files/backup_states.ts",
+    find: "const lateMsMin = 2.5 * dayMs;",
+    replace: "const lateMsMin = Infinity;",
+  },
   ...photoBugs,
   ...mirrorBugs,
 ];

@@ -41,6 +41,8 @@ export interface Evidence extends Sightings {
   readonly views: ReadonlyMap<string, View>;
   /** The findings of the model of links. */
   readonly wrongLinks: readonly string[];
+  /** The findings about the reports of backups. */
+  readonly wrongReports: readonly string[];
   /** The findings of the model of mirrors, if the history has machines. */
   readonly mirrors: MirrorFindings | undefined;
   readonly visits: readonly BrowserVisit[];
@@ -183,6 +185,9 @@ export const rules = {
     const files = new Map([...after.files].filter(([name]) => !name.startsWith(mountedFolder)));
     for (const text of differences({ ...after, files }, restored)) yield `in the new ring, ${text}`;
   },
+
+  /** The page warns exactly when the last backup is days old, and only the owner sees its folder. */
+  reports: ({ wrongReports }: Evidence) => wrongReports,
 
   /** A purged file is nowhere, and no other version is gone before its time. */
   *purge(evidence: Evidence) {

@@ -178,7 +178,7 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
 export async function followLink(server: Server, guest: Person): Promise<void> {
   if (guest.link === undefined) return;
   // A link of a hidden server begins with the address of another one. It works at every server.
-  const path = guest.link.replace(/^http:\/\/[^/]+\//, "");
+  const path = guest.link.replace(/^https?:\/\/[^/]+\//, "");
   const cookie = cookiesIn(await server.get(visitors.stranger, path));
   if (cookie !== "") guest.fields = { cookie };
 }

@@ -1,0 +1,36 @@
+/** The model of the reports of backups: the page warns exactly when the newest backup is days old. */
+import type { Model } from "./model.ts";
+import { visitors } from "./people.ts";
+import type { Server } from "./servers.ts";
+
+const dayMs = 86_400_000;
+
+/** A backup is late after two and a half days, and is forgotten after a hundred. */
+const ageMs = { late: 2.5 * dayMs, forgotten: 100 * dayMs };
+
+const path = "_ring/mirrors.json";
+
+/** Returns what a server says wrongly about the backups, and who else than the owner learns their folders. */
+export async function findWrongReports(server: Server, model: Model): Promise<string[]> {
+  const tries = [...model.steps].filter(([, step]) => ["backup", "rebuild"].includes(step.do));
+  const [id, { time = 0 } = {}] = tries.at(-1) ?? [];
+  // A backup that has failed is a warning of its own.
+  const hasFailed = tries.some(([id, step]) => step.do === "backup" && !model.backups.has(id));
+  if (id === undefined || hasFailed) return [];
+  const age = Date.now() - time;
+  if (age > ageMs.forgotten - dayMs) return [];
+  const folder = `/backup${id}"`;
+  const { text } = await server.get(server.owner, path);
+  const { alerts = [] }: { alerts?: readonly unknown[] } = JSON.parse(text);
+  const wrong = text.includes(folder) ? [] : [`the page does not list backup${id}/`];
+  if ((alerts.length > 0) !== (age > ageMs.late)) {
+    const days = Math.floor(age / dayMs);
+    wrong.push(`the page has ${alerts.length} warnings, and the last backup is ${days} days old`);
+  }
+  for (const person of [visitors.stranger, ...[...model.guests.values()].slice(-1)]) {
+    const seesAll = person.grant?.place === "" && person.grant.kind === "write";
+    if (seesAll || !(await server.get(person, path)).text.includes(folder)) continue;
+    wrong.push(`${person.name} sees the folder of a backup`);
+  }
+  return wrong;
+}
