@@ -219,7 +219,7 @@ export class Ring {
    * ring without a secret, servers accept only pages from the ring's own addresses (CORS). Otherwise empty.
    */
   get properHref() {
-    return this.hasSecret ? "" : this.#properHref;
+    return this.hasSecret === false ? this.#properHref : "";
   }
 
   /** The live members in the order of the circle. The first one is the server that the page came from. */

@@ -56,6 +56,13 @@ Deno.test({
     await Deno.writeTextFile(machine.path("evil.html"), attack(`${page}`));
     const browser = await launchBrowser({ "ring.test": machine.ip });
     try {
+      // While the status is loading, the page shows no link to another address: that would lead back here.
+      await using visitor = await WatchedPage.open(browser, `${site}/_ring/`);
+      await visitor.page.route("**/status.json", () => {});
+      await visitor.page.reload();
+      await visitor.waitForText("#server-count", "1 server");
+      assertEquals(await visitor.page.locator("#elsewhere[hidden]").count(), 1);
+
       const logIn = async () =>
         WatchedPage.open(browser, `${page}/${JSON.parse(await send("POST", "_ring/pass")).link}`);
       await using phone = await logIn();
