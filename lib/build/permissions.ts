@@ -49,6 +49,8 @@ function commonFlagsOn({ fileRoots, variables }: System): readonly string[] {
   return [
     `--deny-net=${deniedHosts.join(",")}`,
     `--allow-env=${[...envNames, ...variables].join(",")}`,
+    // All other variables count as not set. Only then can a server list its variables, to find misspelt ones.
+    "--ignore-env",
     `--allow-read=${fileRoots.join(",")}`,
     `--allow-write=${fileRoots.join(",")}`,
     "--allow-sys=statfs,hostname,systemMemoryInfo",

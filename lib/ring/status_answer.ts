@@ -28,6 +28,14 @@ export interface Privacy {
   readonly published?: readonly string[];
 }
 
+/** The older versions that a server has dropped before their time, to make room, since it was started. */
+export interface DroppedEarly {
+  readonly versions: number;
+  readonly bytes: number;
+  /** When it dropped the last one, in milliseconds since 1970. */
+  readonly lastAt: number;
+}
+
 /** The ring as one server sees it. */
 export interface StatusAnswer extends Privacy {
   readonly type: "STATUS";
@@ -98,6 +106,8 @@ export interface StatusAnswer extends Privacy {
   readonly bytes: number;
   /** The bytes of older versions, and of the log, on this server. Absent for clients that may not read them. */
   readonly pastBytes?: { readonly versions: number; readonly log: number };
+  /** Absent if this server has dropped none, and for clients that may not read them. */
+  readonly dropped?: DroppedEarly;
   /** Equal on two servers when, and only when, they have the same records, those of deletions included. */
   readonly digest: string;
   /** The digest without the list of mirrors, which changes at each start of a mirror. Absent if there is no such list. */

@@ -38,6 +38,8 @@ export type FileRequest =
     readonly bodyLost?: true;
     /** Present, and true, to find a newer write that another server has stored, and not acknowledged yet. */
     readonly asksAll?: true;
+    /** Present, and true, to get only the newest record or tombstone of all servers. Nothing is fetched or stored. */
+    readonly isLookUp?: true;
   }
   | {
     readonly type: "DELETE";

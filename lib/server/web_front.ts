@@ -204,8 +204,11 @@ export class WebFront {
     return {
       files: this.#urlOf(files.port),
       ring: this.#urlOf(ring.port),
-      // `href` leaves out the default port.
-      sites: sites.map(({ url, folder }) => ({ url: new URL(url).href, folder })),
+      sites: sites.map(({ url, folder }) => {
+        // `origin` leaves out the default port.
+        const { origin, pathname } = new URL(url);
+        return { url: `${origin}/`, ...(pathname !== "/" && { path: pathname.slice(1) }), folder };
+      }),
     };
   }
 

@@ -44,6 +44,11 @@ export function ifFound<Result>(body: () => Result): Result | undefined {
   }
 }
 
+/** The names in a directory; none if it does not exist. */
+export function namesIn(directory: string): string[] {
+  return ifFound(() => [...Deno.readDirSync(directory)].map(({ name }) => name)) ?? [];
+}
+
 /**
  * Returns a number that is another one after a program has changed the file at `path`; 0 if there is none. Sums of
  * millions of such numbers are exact.

@@ -21,7 +21,7 @@ import { statfsSync } from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { ifFound, syncDirectory } from "./data_directory.ts";
 import { ifRoom } from "./disk_error.ts";
-import { logBytesMax } from "./schema.ts";
+import { logBytesMax, pageBytes } from "./schema.ts";
 import type { WriteAheadLog } from "./write_ahead_log.ts";
 
 /** The size of the reserve, in bytes: `growthBytesMax` and dozens of commits. */
@@ -71,7 +71,7 @@ export interface DiskSpaceOptions {
 
 /** The space on the disk of one store. */
 export class DiskSpace {
-  readonly #directory: string;
+  readonly directory: string;
   readonly #now: () => number;
   readonly #database: DatabaseSync;
   readonly #vacuum: StatementSync;
@@ -79,11 +79,12 @@ export class DiskSpace {
   readonly #log: WriteAheadLog;
   /** Whether the file `reserve` has its full size. */
   #hasReserve: boolean;
+  #missingBytes = 0;
   #checkedAt: number;
 
   /** Writes the reserve if it is missing and there is room for it. */
   constructor(directory: string, { database, log, now }: DiskSpaceOptions) {
-    this.#directory = directory;
+    this.directory = directory;
     this.#now = now;
     this.#database = database;
     this.#vacuum = database.prepare(`PRAGMA incremental_vacuum(${vacuumPages})`);
@@ -102,9 +103,14 @@ export class DiskSpace {
     return !this.#hasReserve;
   }
 
+  /** How many more bytes the reserve has needed at the last check; 0 while the disk is not full. */
+  get missingBytes(): number {
+    return this.#missingBytes;
+  }
+
   /** The free bytes that the file system reports; `undefined` without the permission to ask. */
   get bytesLeft(): number | undefined {
-    return freeBytes(this.#directory);
+    return freeBytes(this.directory);
   }
 
   /** Gives all unused pages of the database back to the disk, and checks it again. */
@@ -124,9 +130,9 @@ export class DiskSpace {
     return left > 0 && left < unused;
   }
 
-  /** Whether the database has unused pages, which still have the bytes that were deleted. */
-  get hasUnusedPages(): boolean {
-    return this.#read("freelist_count") > 0;
+  /** The bytes in the unused pages of the database. These pages still have the bytes that were deleted. */
+  get unusedBytes(): number {
+    return this.#read("freelist_count") * pageBytes;
   }
 
   /** Notes that something was removed, so that `isFull` checks the disk again at once. */
@@ -168,9 +174,12 @@ export class DiskSpace {
   #writeReserve(): boolean {
     const pagesLeft = this.#read("max_page_count") - this.#read("page_count") +
       this.#read("freelist_count");
-    if (pagesLeft < databasePagesMin) return false;
-    const isWritten = ifRoom("keep space in reserve", () => writeReserve(this.#directory));
-    return isWritten !== undefined;
+    this.#missingBytes = Math.max(0, databasePagesMin - pagesLeft) * pageBytes;
+    if (this.#missingBytes > 0) return false;
+    if (ifRoom("keep space in reserve", () => writeReserve(this.directory))) return true;
+    const { size = 0 } = ifFound(() => Deno.statSync(reserveIn(this.directory))) ?? {};
+    this.#missingBytes = reserveBytes - size;
+    return false;
   }
 
   /** Gives unused pages of the database back to the disk, and tries to write the reserve again. */
@@ -190,7 +199,7 @@ export class DiskSpace {
   }
 
   #removeReserve(): void {
-    ifRoom("release the reserve", () => removeReserve(this.#directory));
+    ifRoom("release the reserve", () => removeReserve(this.directory));
   }
 
   #read(pragma: string): number {
@@ -203,8 +212,9 @@ export function freeBytes(directory: string): number | undefined {
   // Without the permission Deno would ask at the terminal, and block the server.
   const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
   if (state !== "granted") return undefined;
-  const { bavail, bsize } = statfsSync(directory);
-  return bavail * bsize;
+  const { blocks, bavail, bsize } = statfsSync(directory);
+  // Some file systems in user space report no size at all.
+  return blocks === 0 ? undefined : bavail * bsize;
 }
 
 /**

@@ -7,6 +7,7 @@
  * bodies/2c/2cf24d…     large bodies, named by their SHA-256
  * bodies/differences/   older versions, without the bytes that newer ones have (`differences/body_files.ts`)
  * bodies/tmp/           large bodies that are being written
+ * checksums/2c/2cf24d…  the CRCs of the blocks of large bodies (`block_checksums.ts`)
  * reserve               space for writes that must not fail on a full disk (`disk_space.ts`)
  * ring.db.damaged-…     damaged databases (`salvage.ts`)
  * ```

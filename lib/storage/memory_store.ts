@@ -8,6 +8,7 @@ import type { RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../ring/s
 import { BodyCleaner, BytesReader, chunkBytesMax, sha256Of } from "./body.ts";
 import { MemoryRecords } from "./memory_records.ts";
 import { MemoryVersions } from "./memory_versions.ts";
+import type { Removals } from "./removals.ts";
 import {
   type BodyReader,
   type BodyWriter,
@@ -15,7 +16,9 @@ import {
   type EndedVersion,
   type HistoryOptions,
   type LogPage,
+  type LostBody,
   type LostPage,
+  type NewBody,
   randomId,
   type ScanOptions,
   type ScrubResult,
@@ -60,6 +63,7 @@ export interface MemoryStoreOptions {
 /** Keeps everything in memory. `close` does nothing. */
 export class MemoryStore implements Store {
   readonly failed = new Promise<never>(() => {});
+  onDamage: Store["onDamage"] = () => {};
   readonly #versions: MemoryVersions;
   readonly #records: MemoryRecords;
   readonly #bodies: Map<string, Uint8Array>;
@@ -86,6 +90,10 @@ export class MemoryStore implements Store {
 
   get isFull(): boolean {
     return this.#isMemoryFull() || this.#quota.isReached(this.#records.totals);
+  }
+
+  get removals(): Removals {
+    return this.#versions.removals;
   }
 
   lacksRoomFor(name: string, size: number): "disk" | "quota" | undefined {
@@ -215,6 +223,7 @@ export class MemoryStore implements Store {
       if (body !== undefined) this.#keepBodyOfVersion(sha256, body);
     }
     if (from !== undefined) this.#versions.noteComplete(from);
+    this.#cleaner.noteVersions(versions.map(({ record }) => record));
     this.#trimVersions(this.versionBytesMax);
   }
 
@@ -231,9 +240,36 @@ export class MemoryStore implements Store {
     return body === undefined ? undefined : new BytesReader(body);
   }
 
-  createBody(): BodyWriter {
+  checkBody(sha256: string): Promise<readonly LostBody[]> {
+    if (this.#checkBody(sha256)) return Promise.resolve([]);
+    const files = this.scan({ limit: this.#records.totals.files + 1, tombstones: false });
+    const names = files.filter((file) => file.sha256 === sha256).map(({ name }) => name);
+    const versions = this.#versions.withBody(sha256);
+    return Promise.resolve(
+      names.length + versions.length === 0 ? [] : [{ sha256, names, versions }],
+    );
+  }
+
+  /** No body is a difference here. */
+  mayRecover(): boolean {
+    return false;
+  }
+
+  dropLost(sha256: string): readonly EndedVersion[] {
+    return this.hasBody(sha256) ? [] : this.#versions.dropLost(sha256);
+  }
+
+  compact(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  canHold({ size = 0 }: NewBody): boolean {
+    return size <= this.#memoryLeft() + this.#versions.bytes;
+  }
+
+  createBody(body: NewBody = {}): BodyWriter {
     this.#cleaner.expire();
-    if (this.#isMemoryFull()) throw fullError();
+    if (this.#isMemoryFull() || !this.canHold(body)) throw fullError();
     return new MemoryBodyWriter({
       keep: (sha256, body) => {
         if (sha256 === emptySha256) return;
@@ -258,7 +294,7 @@ export class MemoryStore implements Store {
 
   /** Finds nothing: the store is empty at every start. */
   findLost(): LostPage {
-    return { names: [], versions: [] };
+    return { bodies: [] };
   }
 
   async scrub(after: string, limit: number): Promise<ScrubResult> {
@@ -313,7 +349,7 @@ export class MemoryStore implements Store {
     for (;;) {
       const missing = bytes - this.#memoryLeft();
       if (missing <= 0) return true;
-      if (this.#versions.bytes === 0) return false;
+      if (missing > this.#versions.bytes) return false;
       this.#trimVersions(this.#versions.bytes - missing);
     }
   }
@@ -370,10 +406,15 @@ export class MemoryStore implements Store {
   #isBodyDamaged(record: FileRecord): boolean {
     const sha256 = keptBody(record);
     if (sha256 === undefined || this.look(record.name) !== record) return false;
+    return !this.#checkBody(sha256);
+  }
+
+  /** Returns whether a body is here and sound. Removes a damaged one. */
+  #checkBody(sha256: string): boolean {
     const body = this.#bodies.get(sha256);
-    if (body !== undefined && sha256Of(body) === sha256) return false;
+    if (body !== undefined && sha256Of(body) === sha256) return true;
     this.#bodies.delete(sha256);
-    return true;
+    return false;
   }
 }
 
@@ -387,6 +428,8 @@ interface MemoryBodyWriterOptions {
 }
 
 class MemoryBodyWriter implements BodyWriter {
+  isInterrupted = false;
+  isClosed = false;
   readonly #options: MemoryBodyWriterOptions;
   readonly #hash = createHash("sha256");
   #chunks: Uint8Array[] = [];
@@ -410,6 +453,7 @@ class MemoryBodyWriter implements BodyWriter {
   }
 
   commit(): Promise<{ sha256: string; size: number }> {
+    this.isClosed = true;
     const body = new Uint8Array(this.#size);
     let offset = 0;
     for (const chunk of this.#chunks) {
@@ -422,6 +466,7 @@ class MemoryBodyWriter implements BodyWriter {
   }
 
   abort(): Promise<void> {
+    this.isClosed = true;
     this.#chunks = [];
     return Promise.resolve();
   }

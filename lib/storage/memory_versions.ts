@@ -2,6 +2,7 @@
 import { besideFolder, type FileRecord } from "../ring/file_record.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import { BodyReferences } from "./body.ts";
+import { type RemovalReason, Removals } from "./removals.ts";
 import { SortedList, SortedNames } from "./sorted_list.ts";
 import type { EndedVersion, VersionsOptions } from "./store.ts";
 import { compareName, keptBody } from "./store_rules.ts";
@@ -30,6 +31,7 @@ interface NumberedVersion extends EndedVersion {
 
 /** All versions of a store. */
 export class MemoryVersions {
+  readonly removals = new Removals(() => this.#date());
   readonly #keepMs: number;
   readonly #date: () => number;
   readonly #expiry: ExpiryClock;
@@ -119,7 +121,7 @@ export class MemoryVersions {
     others.splice(older === -1 ? others.length : older, 0, version);
     this.#refer(record, +1);
     if (next !== undefined) this.#shares.note(version, next);
-    for (const surplus of surplusOf(others)) this.#drop(surplus);
+    for (const surplus of surplusOf(others)) this.#drop(surplus, "number");
     return true;
   }
 
@@ -150,11 +152,11 @@ export class MemoryVersions {
     const tooLarge = this.#bytes <= bytesMax
       ? []
       : [...this.#versions.from(first).filter(({ record }) => bytesOfVersion(record) > bytesMax)];
-    for (const version of tooLarge) this.#lose(version, { isOldest: false });
+    for (const version of tooLarge) this.#lose(version, { reason: "room", isOldest: false });
     for (;;) {
       const [version] = this.#versions.from(first);
       if (version === undefined || version.ended > this.oldest) break;
-      this.#lose(version, { isOldest: true });
+      this.#lose(version, { reason: "time", isOldest: true });
     }
     const keptBytes = this.#bytes > bytesMax ? trimmedTo * bytesMax : bytesMax;
     while (this.#bytes > keptBytes) {
@@ -162,7 +164,7 @@ export class MemoryVersions {
       const { from = 0, until = Infinity } = largest ?? {};
       const [version] = this.#versions.from({ ended: from, id: 0 });
       if (version !== undefined && version.ended <= until) {
-        this.#lose(version, { isOldest: largest === undefined });
+        this.#lose(version, { reason: "room", isOldest: largest === undefined });
         if (largest !== undefined) largest.bytes -= bytesOfVersion(version.record);
       } else if (largest !== undefined) this.#shares.forget(largest);
       else break;
@@ -170,16 +172,28 @@ export class MemoryVersions {
   }
 
   /** Drops a version, and notes that it is missing. */
-  #lose(version: NumberedVersion, how: { isOldest: boolean }): void {
+  #lose(version: NumberedVersion, how: { reason: RemovalReason; isOldest: boolean }): void {
     this.#missing.noteLoss(version, how);
-    this.#drop(version);
+    this.#drop(version, how.reason);
+  }
+
+  /** The versions that have a body. Reads all versions. */
+  withBody(sha256: string): readonly NumberedVersion[] {
+    return [...this.#versions.from(first).filter(({ record }) => record.sha256 === sha256)];
+  }
+
+  /** See {@linkcode Store.dropLost}. */
+  dropLost(sha256: string): readonly EndedVersion[] {
+    const lost = this.withBody(sha256);
+    for (const version of lost) this.#lose(version, { reason: "lost", isOldest: false });
+    return lost;
   }
 
   /** Drops the versions of a name that are older than `before`. */
   purge(name: string, before: Stamp): void {
     for (const version of [...this.of(name)]) {
       if (version.record.stamp >= before) continue;
-      this.#drop(version);
+      this.#drop(version, "purge");
       this.dropContent(version.record);
     }
   }
@@ -228,8 +242,9 @@ export class MemoryVersions {
     };
   }
 
-  #drop(version: NumberedVersion): void {
+  #drop(version: NumberedVersion, reason: RemovalReason): void {
     const { record } = version;
+    this.removals.note({ record, reason });
     const others = this.#byName.get(record.name) ?? [];
     this.#versions.remove(version);
     this.log.remove(formatLogCursor(record));

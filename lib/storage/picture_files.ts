@@ -6,7 +6,7 @@
  */
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { ifFound, makeDirectory } from "./data_directory.ts";
+import { ifFound, makeDirectory, namesIn } from "./data_directory.ts";
 import { ifRoom } from "./disk_error.ts";
 import { type PictureSize, pictureSizes, type PictureStore } from "./store.ts";
 
@@ -25,12 +25,20 @@ export class PictureFiles implements PictureStore {
   readonly #directory: string;
   readonly #store: PictureFilesOptions;
   #mayHaveAny = false;
+  /** The bytes of all pictures, as a cache. */
+  #bytes: number | undefined;
 
   /** Removes the pictures whose photos are gone: after a crash, or because an older release has removed them. */
   constructor(directory: string, store: PictureFilesOptions) {
     this.#directory = directory;
     this.#store = store;
     this.#sweep(store.hasBody);
+  }
+
+  /** How many bytes all pictures take. */
+  get bytes(): number {
+    return this.#bytes ??= namesIn(this.#directory)
+      .reduce((sum, name) => sum + sizeAt(`${this.#directory}/${name}`), 0);
   }
 
   get(sha256: string, size: PictureSize): Uint8Array | undefined {
@@ -46,7 +54,8 @@ export class PictureFiles implements PictureStore {
     this.#mayHaveAny = true;
     return ifRoom("store a small picture", () => {
       makeDirectory(this.#directory);
-      Deno.writeFileSync(this.#pathOf(sha256, size), Buffer.concat([picture, checkOf(picture)]));
+      const bytes = Buffer.concat([picture, checkOf(picture)]);
+      this.#changing(this.#pathOf(sha256, size), (path) => Deno.writeFileSync(path, bytes));
       return true;
     }) ?? false;
   }
@@ -54,20 +63,27 @@ export class PictureFiles implements PictureStore {
   /** Removes the pictures of a photo. */
   remove(sha256: string): void {
     for (const size of this.#mayHaveAny ? pictureSizes : []) {
-      ifFound(() => Deno.removeSync(this.#pathOf(sha256, size)));
+      this.#changing(this.#pathOf(sha256, size), (path) => ifFound(() => Deno.removeSync(path)));
     }
   }
 
-  /** Removes all pictures, to make room for files. Returns whether there may have been any. */
-  clear(): boolean {
-    if (!this.#mayHaveAny) return false;
-    this.#sweep(() => false);
-    return true;
+  /** Removes all pictures, to make room for files. */
+  clear(): void {
+    if (this.#mayHaveAny) this.#sweep(() => false);
+  }
+
+  /** Changes the file of a picture, and keeps the count of bytes right. */
+  #changing(path: string, change: (path: string) => void): void {
+    const bytes = this.#bytes === undefined ? undefined : this.#bytes - sizeAt(path);
+    this.#bytes = undefined;
+    change(path);
+    if (bytes !== undefined) this.#bytes = bytes + sizeAt(path);
   }
 
   #sweep(isNeeded: (sha256: string) => boolean): void {
     this.#mayHaveAny = false;
-    for (const { name } of ifFound(() => [...Deno.readDirSync(this.#directory)]) ?? []) {
+    this.#bytes = undefined;
+    for (const name of namesIn(this.#directory)) {
       const [sha256 = ""] = name.split(".");
       if (isNeeded(sha256)) this.#mayHaveAny = true;
       else Deno.removeSync(`${this.#directory}/${name}`, { recursive: true });
@@ -77,6 +93,10 @@ export class PictureFiles implements PictureStore {
   #pathOf(sha256: string, size: PictureSize): string {
     return `${this.#directory}/${sha256}.${size}`;
   }
+}
+
+function sizeAt(path: string): number {
+  return ifFound(() => Deno.statSync(path))?.size ?? 0;
 }
 
 function checkOf(picture: Uint8Array): Buffer {

@@ -7,6 +7,7 @@
  * If several records have the same small body, only one row stores it. When that record is replaced, the body moves to
  * the row of another one.
  */
+import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
 import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
 import { assert } from "../ring/assert.ts";
@@ -211,6 +212,8 @@ export class RecordTable {
   readonly #indexedTombstone: StatementSync;
   readonly #findByBody: StatementSync;
   readonly #withBody: RecordQuery;
+  readonly #countWithBody: StatementSync;
+  readonly #sizeByRecord: RecordQuery;
   readonly #unheld: StatementSync;
   readonly #hasBody: StatementSync;
   readonly #bodySize: StatementSync;
@@ -222,6 +225,7 @@ export class RecordTable {
   readonly #heir: StatementSync;
   readonly #moveBody: StatementSync;
   readonly #restoreBody: StatementSync;
+  readonly #mendBody: StatementSync;
   readonly #removeBody: StatementSync;
   readonly #totals: StatementSync;
   readonly #saveTotals: StatementSync;
@@ -255,6 +259,13 @@ export class RecordTable {
       database,
       `SELECT ${columns} FROM records WHERE ${withBody} ORDER BY place < 0 LIMIT ${pageRecordsMax}`,
     );
+    this.#countWithBody = database.prepare(
+      `SELECT count(*) AS count FROM records WHERE ${withBody}`,
+    );
+    this.#sizeByRecord = new RecordQuery(
+      database,
+      `SELECT ${columns} FROM records WHERE ${withBody} LIMIT 1`,
+    );
     this.#unheld = database.prepare(unheldQuery);
     this.#hasBody = database.prepare(`SELECT 1 ${holder}`);
     this.#bodySize = database.prepare(`SELECT length(body) AS size ${holder}`);
@@ -271,6 +282,9 @@ export class RecordTable {
       UPDATE records SET body = ?2 WHERE body IS NULL AND id = (
         SELECT id FROM records WHERE ${withBody} ORDER BY (body IS NULL), id LIMIT 1
       )`);
+    this.#mendBody = database.prepare(
+      `UPDATE records SET body = ?2 WHERE id IN (SELECT id ${holder})`,
+    );
     this.#removeBody = database.prepare(
       `UPDATE records SET body = NULL WHERE id IN (SELECT id ${holder})`,
     );
@@ -376,7 +390,7 @@ export class RecordTable {
     const place = previous?.place ?? placeOf(name);
     const isSameBody = previous?.record.sha256 === sha256;
     if (previous !== undefined && !isSameBody && kept !== "row") this.passBodyOn(previous);
-    const isNewBody = body !== undefined && keptBody(record) !== undefined && !this.hasBody(sha256);
+    const isNewBody = body !== undefined && this.offerBody(record, body);
     const stored = isNewBody ? body : null;
     if (previous === undefined) {
       this.#insert.run(name, place, ...valuesOf(record, place), stored);
@@ -438,6 +452,16 @@ export class RecordTable {
     return this.#withBody.all(Uint8Array.fromHex(sha256)).flatMap((row) => storedOf(row) ?? []);
   }
 
+  /** Counts the rows that refer to a body. */
+  countWithBody(sha256: string): number {
+    return integerOf(this.#countWithBody.get(Uint8Array.fromHex(sha256)), "count");
+  }
+
+  /** The size that the records with a body state; `undefined` if there is none, or it is damaged. */
+  statedSizeOf(sha256: string): number | undefined {
+    return storedOf(this.#sizeByRecord.get(Uint8Array.fromHex(sha256)))?.record.size;
+  }
+
   /** One step of a search for the hashes of small bodies that rows refer to, and that no row holds. */
   findUnheld(after: string): { readonly hashes: readonly string[]; readonly next?: string } {
     const { last, unheld } = this.#unheld.get(Uint8Array.fromHex(after)) ?? {};
@@ -451,6 +475,21 @@ export class RecordTable {
   /** Whether the table has a small body. */
   hasBody(sha256: string): boolean {
     return isSha256(sha256) && this.#hasBody.get(Uint8Array.fromHex(sha256)) !== undefined;
+  }
+
+  /**
+   * Returns whether the small body that comes with a record is new, so that its row has to hold it. If another row holds
+   * it, and that copy is damaged, replaces the copy: the record is about to be acknowledged.
+   */
+  offerBody(record: FileRecord, body: Uint8Array): boolean {
+    const { sha256 } = record;
+    if (keptBody(record) === undefined) return false;
+    if (!this.hasBody(sha256)) return true;
+    const stored = this.readBody(sha256);
+    if (stored !== undefined && Buffer.compare(stored, body) !== 0 && sha256Of(body) === sha256) {
+      this.#mendBody.run(Uint8Array.fromHex(sha256), body);
+    }
+    return false;
   }
 
   /** Returns the size of a small body in bytes. */

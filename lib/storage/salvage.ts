@@ -124,6 +124,7 @@ class Salvager {
   readonly #changes: Changes = {
     totals: this.#totals,
     add: (change) => this.#totals.add(change),
+    removals: [],
     released: new Set(),
   };
 
@@ -184,7 +185,7 @@ class Salvager {
       Deno.writeFileSync(`${nameless}/${sha256}`, bytes);
       count++;
     });
-    return count + new BodyFiles(`${directory}/bodies`).moveOut(isNeeded, nameless);
+    return count + new BodyFiles(directory).moveOut(isNeeded, nameless);
   }
 
   /** Keeps the newest record of each name, as damaged pages may still have older ones, and all versions. */

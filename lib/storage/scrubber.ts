@@ -2,7 +2,8 @@
  * The scrub of a store on disk: finds damaged records and bodies, and removes them.
  *
  * Damaged records and bodies are removed, not marked: the store and the ring can already handle missing ones. A mark
- * would be a third state, which every part would have to handle and keep across restarts.
+ * would be a third state, which every part would have to handle and keep across restarts. Files and versions whose body
+ * is removed stay, until the server has fetched it again (`lib/server/bodies/lost_bodies.ts`).
  *
  * Records and versions are checked page by page. Bodies are checked one after the other, large ones in the background.
  * A body that several records share is read once in each pass.
@@ -12,10 +13,10 @@ import { assert } from "../ring/assert.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { sha256Of } from "./body.ts";
 import type { BodyFiles } from "./differences/body_files.ts";
-import { attempt } from "./disk_error.ts";
+import { attempt, ifRoom } from "./disk_error.ts";
 import type { StoredRecord } from "./record_row.ts";
 import type { RecordPage, RecordTable } from "./record_table.ts";
-import type { ScrubResult } from "./store.ts";
+import type { LostBody, LostPage, ScrubResult } from "./store.ts";
 import {
   compareName,
   higherStamp,
@@ -24,6 +25,7 @@ import {
   RecordTotals,
 } from "./store_rules.ts";
 import { fileNameOf } from "./version_rules.ts";
+import { versionOf } from "./version_table.ts";
 import type { Transactions } from "./write_ahead_log.ts";
 
 /** How many bytes of small bodies are hashed before other work continues: some milliseconds. */
@@ -34,8 +36,6 @@ export interface ScrubberOptions {
   readonly transactions: Transactions;
   readonly records: RecordTable;
   readonly large: BodyFiles;
-  /** Drops a version whose body is lost. */
-  readonly dropVersion: (version: StoredRecord) => void;
 }
 
 /** One page of records that were checked. Their bodies have to be checked next. */
@@ -69,7 +69,7 @@ export class Scrubber {
     else if (after !== this.pass?.upTo) this.pass = undefined;
 
     const { records, damaged, isLast } = this.#nextRecords(after, limit);
-    // Versions are left out, because the caller fetches the damaged files from other servers, but not versions.
+    // Versions are left out, because no server can be asked for a version by its name.
     const names = damaged.map(({ name }) => name).filter((name) => fileNameOf(name) === undefined);
     const step = { records, damaged: names };
     const next = records.at(-1)?.record.name;
@@ -83,13 +83,14 @@ export class Scrubber {
   /** Checks the bodies of these records. */
   async scrubBodies({ records, damaged, repairedTotals, next }: ScrubStep): Promise<ScrubResult> {
     const names = [...damaged];
+    const bodies = new Set<string>();
     let bytes = 0;
     for (const stored of records) {
       if (this.#isClosed) break;
       const { record } = stored;
       if (await this.#isBodyDamaged(stored)) {
         if (fileNameOf(record.name) === undefined) names.push(record.name);
-        else if (!this.#awaitsBase(record)) this.#options.dropVersion(stored);
+        else bodies.add(record.sha256);
       }
       bytes += record.size;
       if (bytes < turnBytesMax) continue;
@@ -98,7 +99,54 @@ export class Scrubber {
     }
     if (this.#isClosed) return { damaged: [], totalsRepaired: false };
     const totalsRepaired = repairedTotals !== undefined;
-    return { damaged: names, totalsRepaired, ...(next === undefined ? {} : { next }) };
+    return {
+      damaged: names,
+      ...(bodies.size > 0 && { damagedBodies: [...bodies] }),
+      totalsRepaired,
+      ...(next !== undefined && { next }),
+    };
+  }
+
+  /** See {@linkcode Store.checkBody}. */
+  async checkBody(sha256: string): Promise<readonly LostBody[]> {
+    const { large } = this.#options;
+    await this.#check(sha256);
+    if (this.#isClosed) return [];
+    const lost = large.chainOf(sha256).slice(-1).filter((end) => this.#isMissing(end));
+    // Each difference is appended once, after its base.
+    const chains = new Set(lost);
+    for (const base of chains) {
+      for (const dependent of large.dependentsOf(base)) chains.add(dependent);
+    }
+    return [...chains].flatMap((one) => this.#usersOf(one) ?? []);
+  }
+
+  /** See {@linkcode Store.findLost}. */
+  findLost(after: string): LostPage {
+    const { hashes, ...rest } = this.#options.records.findUnheld(after);
+    // A small body may be in a file, too.
+    const missing = hashes.filter((sha256) => this.#isMissing(sha256));
+    return { bodies: missing.flatMap((sha256) => this.#usersOf(sha256) ?? []), ...rest };
+  }
+
+  /** See {@linkcode Store.mayRecover}. */
+  mayRecover(sha256: string): boolean {
+    const { records, large } = this.#options;
+    const chain = large.chainOf(sha256);
+    const base = chain.slice(1).at(-1);
+    return chain.some((link) => large.isSuspect(link)) ||
+      (base !== undefined && records.findByBody(base) !== undefined);
+  }
+
+  /** Reads a small body; `undefined` if it is missing. Removes a damaged one, and returns `"damaged"`. */
+  readSmallBody(sha256: string): Uint8Array | "damaged" | undefined {
+    const { transactions, records } = this.#options;
+    const bytes = records.readBody(sha256);
+    if (bytes !== undefined && sha256Of(bytes) === sha256) return bytes;
+    // Damage may have changed the type of the column.
+    if (!records.hasBody(sha256)) return undefined;
+    ifRoom("remove a damaged body", () => transactions.run(() => records.removeBody(sha256)));
+    return "damaged";
   }
 
   /** Stops the scrub before the store is closed. */
@@ -146,51 +194,36 @@ export class Scrubber {
   }
 
   async #isBodyDamaged(stored: StoredRecord): Promise<boolean> {
-    const { records, large } = this.#options;
+    const { records } = this.#options;
     const { record } = stored;
     const sha256 = keptBody(record);
     if (sha256 === undefined) return false;
     const isReplaced = () => !records.has(stored);
     if (isReplaced()) return false;
     // If several records have this body, it is checked only for one of them.
-    const isChecker = records.findByBody(sha256) === record.name;
-    if (isChecker && !this.#checkSmallBody(sha256)) {
-      await this.#whileOpen(() => large.scrub(sha256));
-    }
-    const isMissing = !this.#isClosed && !records.hasBody(sha256) && !large.has(sha256);
-    return isMissing && !isReplaced();
+    if (records.findByBody(sha256) === record.name) await this.#check(sha256);
+    return !this.#isClosed && this.#isMissing(sha256) && !isReplaced();
   }
 
-  /** Whether a version lacks only its base, which a current file has: that is fetched from another server. */
-  #awaitsBase({ sha256 }: FileRecord): boolean {
+  /** Reads a body, and removes it if it is damaged. */
+  async #check(sha256: string): Promise<void> {
+    const small = attempt("check a body", () => this.readSmallBody(sha256));
+    if (!(small instanceof Uint8Array)) await this.#options.large.check(sha256);
+  }
+
+  #isMissing(sha256: string): boolean {
     const { records, large } = this.#options;
-    const missing = large.chainOf(sha256).slice(1).at(-1);
-    const [first] = missing === undefined ? [] : records.withBody(missing);
-    return first !== undefined && fileNameOf(first.record.name) === undefined;
+    return !records.hasBody(sha256) && !large.has(sha256);
   }
 
-  /** Returns whether the database has this small body undamaged. Removes a damaged one. */
-  #checkSmallBody(sha256: string): boolean {
-    const { transactions, records } = this.#options;
-    return attempt("check a body", () => {
-      if (!records.hasBody(sha256)) return false;
-      const bytes = records.readBody(sha256);
-      if (bytes !== undefined && sha256Of(bytes) === sha256) return true;
-      transactions.run(() => records.removeBody(sha256));
-      return false;
-    });
-  }
-
-  /**
-   * Waits for `body`. Ignores its errors if the store was closed meanwhile, because that closes the files that `body`
-   * reads.
-   */
-  async #whileOpen(body: () => Promise<void>): Promise<void> {
-    try {
-      await body();
-    } catch (error) {
-      if (!this.#isClosed) throw error;
-    }
+  /** The files and versions that have a body; `undefined` if there are none. */
+  #usersOf(sha256: string): LostBody | undefined {
+    const rows = this.#options.records.withBody(sha256);
+    if (rows.length === 0) return undefined;
+    const names = rows.filter((row) => versionOf(row) === undefined).map(({ record }) =>
+      record.name
+    );
+    return { sha256, names, versions: rows.flatMap((row) => versionOf(row) ?? []) };
   }
 }
 

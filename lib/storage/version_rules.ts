@@ -5,15 +5,10 @@
  * local to each store: digests, quotas and the ring ignore them. The content of a file at some time is the record or
  * version with the greatest stamp up to that time.
  *
- * Versions are dropped
- *
- * - when they ended more than `keepMs` ago,
- * - when all together take more than `versionRoom`: those that ended first. But a command that takes more than a tenth
- *   of this room loses its own versions first (`CommandShares`): it cannot end the history of all other files,
- * - when a single one takes more than that,
- * - when a name has more than `versionsMax`,
- * - when files need the room, and
- * - when the file was purged: there is a newer mark for its name in `purgedFolder`.
+ * `removals.ts` lists the reasons for which a version is dropped. A write that leaves all versions together with more than
+ * `versionRoom` drops those that ended first. But a command that takes more than a tenth of this room loses its own
+ * versions first (`CommandShares`): it cannot end the history of all other files. A single version that takes more than
+ * the whole room is not kept.
  *
  * Staged files (`besideFolder`) are stored in the same way, for `besideMs`.
  *
@@ -174,6 +169,8 @@ export interface StoreRoom {
   readonly quota: number;
   /** The size of the disk without what other programs have stored there; infinite if that is unknown. */
   readonly disk: number;
+  /** The bytes of those files that are only parts of uploads. They may never be finished, so they displace no versions. */
+  readonly parts?: number;
 }
 
 /**
@@ -181,8 +178,9 @@ export interface StoreRoom {
  * leave free of the quota, or half of what they leave free of the disk. So a deleted file usually needs no room that it
  * did not have before.
  */
-export function versionRoom({ quota, disk }: StoreRoom, fileBytes: number): number {
-  const free = Math.min(quota - fileBytes, (disk - fileBytes) / 2);
+export function versionRoom({ quota, disk, parts = 0 }: StoreRoom, fileBytes: number): number {
+  const used = Math.max(0, fileBytes - parts);
+  const free = Math.min(quota - used, (disk - used) / 2);
   return roomShare * Math.min(quota, disk) + Math.max(0, free);
 }
 

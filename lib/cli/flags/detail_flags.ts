@@ -43,7 +43,7 @@ export const detailFlags: readonly DetailFlag[] = [
   { name: "no-delete", formerly: "keep", help: "delete nothing", needs: ["sync"] },
   {
     name: "delete-private",
-    help: "also delete private folders, and the files of mirrors and links",
+    help: "also delete private files, and those of mirrors, links and programs",
     needs: ["sync"],
     excludes: ["no-delete"],
   },

@@ -124,6 +124,13 @@ export class FlagValue {
     throw this.mustBe("an address without a path, such as https://example.org/");
   }
 
+  /** An address that may have a path, with a slash at its end. */
+  folderUrl(): string {
+    const href = URL.parse(this.text)?.href.replace(/\/?$/, "/") ?? "";
+    if (/^https?:\/\/[^/?#@]+\/[^?#]*$/.test(href) && href.length <= 270) return href;
+    throw this.mustBe("an address such as https://example.org/ or https://example.org/files/");
+  }
+
   /** An invitation, as `ring invite` prints it. */
   invitation(): Invitation {
     try {

@@ -122,7 +122,7 @@ const siteFlags: readonly Flag<WebOptions>[] = [
     name: "site-url",
     value: "URL",
     help: "address of the site behind a proxy",
-    sets: (value) => ({ siteUrl: value.rootUrl() }),
+    sets: (value) => ({ siteUrl: value.folderUrl() }),
   },
   {
     name: "page-url",
@@ -260,6 +260,11 @@ const networkFlags: readonly Flag<ServerOptions>[] = [
     help: "join the ring, right after the server at this IP (own IP)",
   },
   { name: "prev-port", value: "PORT", help: `the port of that server (${portDefault})` },
+  {
+    name: "merge",
+    help: "take this server's files along if it joins another ring",
+    needs: ["join", "prev-ip", "prev-port"],
+  },
   {
     name: "advertise",
     value: "HOST[:PORT]",
@@ -419,6 +424,10 @@ export interface ServeCommand {
   readonly data?: { readonly directory: string } | "memory";
   /** The file with the ring's secret. */
   readonly secretFile?: string;
+  /** The text of `RING_SECRET`. */
+  readonly secretText?: string;
+  /** Present with `--merge`. */
+  readonly merges?: true;
   /** An address at which other machines reach this server. Absent if there is a secret file, or `--insecure`. */
   readonly openHost?: string;
   /** Present with `--insecure`. */
@@ -460,7 +469,8 @@ export function parseServerCommand(
     );
   }
   // `--join` excludes the flag `--secret-file`, but not its variable.
-  const secret = secretFile(given, readEnvironment(variables));
+  const environment = readEnvironment(variables);
+  const secret = secretFile(given, environment);
   const isGuarded = secret !== undefined || given.has("insecure");
   const openHost = [ip, web?.ip, advertise].find((host) => host && !isLoopback(host)) ??
     web?.domains?.[0]?.name;
@@ -472,6 +482,8 @@ export function parseServerCommand(
     ...optional("previousPort", given.value("prev-port")?.wholeNumber(remotePorts)),
     ...optional("data", dataOf(given)),
     ...optional("secretFile", secret),
+    ...optional("secretText", environment.secret),
+    ...(given.has("merge") && { merges: true }),
     ...optional("openHost", isGuarded ? undefined : openHost),
     ...(given.has("insecure") && { isInsecure: true }),
     ...((given.has("public") || given.has("join")) && { isPublic: true }),

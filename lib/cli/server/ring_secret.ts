@@ -2,29 +2,41 @@
  * Finds the secret of the ring that a server belongs to, and the server's addresses. The secret is
  *
  * 1. in the file that the command names,
- * 2. in the server's folder, or in the file that was named last time, if the server has run there before,
- * 3. sent by the server that the invitation names, if there is an invitation,
- * 4. new, if the server starts a ring that other machines can reach.
+ * 2. sent by the server that the invitation names, if the invitation is a new one,
+ * 3. in the server's folder, or in the file that was named last time, if the server has run there before,
+ * 4. in the variable `RING_SECRET`,
+ * 5. new, if the server starts a ring that other machines can reach.
  *
  * The server keeps all this in its folder, so that it is the same server when it is started without flags.
  */
+import { RingError } from "../../client/ring_error.ts";
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
+import {
+  type Invitation,
+  invitationFault,
+  invitationKey,
+  type Redeemed,
+} from "../../protocol/wire/invitation.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, isWildcard } from "../../ring/address.ts";
 import { ServerError, type ServerOptions } from "../../server/options.ts";
 import { findOwnHost } from "../../server/own_address.ts";
+import { exists } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { assertNoKey, readSecret } from "../credential_files.ts";
+import { assertNoKey, parseSecret, readSecret, secretVariable } from "../credential_files.ts";
 import { isNewcomer, type ServeCommand, serverOptions } from "../flags/server_flags.ts";
 import { acceptInvitation } from "../invitation.ts";
+import type { Joining } from "./former_ring.ts";
 import {
   folderOf,
+  isServerFolder,
   readSettings,
   type SavedFlags,
   type SavedSettings,
   saveFlags,
   saveSettings,
+  secretPathIn,
 } from "./server_folder.ts";
 
 /** How long the server that an invitation names may take to answer, in milliseconds. */
@@ -35,14 +47,24 @@ const log = logger("server");
 /** The secret of a server, and the addresses that belong to it. Without an `ip`, the server uses the default one. */
 export type RingSecret =
   & Partial<Pick<ServerOptions, "ip" | "advertise" | "follow">>
-  & Required<Pick<ServerOptions, "secretIn">>;
+  & Required<Pick<ServerOptions, "secretIn">>
+  /** Present if the server has data, and is told to join a ring. */
+  & { readonly joining?: Joining };
 
 /** Options of {@linkcode findRingSecret}. */
 export interface FindOptions {
   /** The secret in the file that the command names. */
   readonly given?: Secret | undefined;
-  /** Called with a secret that was made, and the folder that it is in. */
-  readonly onNewSecret: (secret: Secret, folder: string) => void;
+  readonly onNewSecret: (made: NewSecret) => void;
+}
+
+/** A secret that a server has made. */
+export interface NewSecret {
+  readonly secret: Secret;
+  /** The folder that it is in. */
+  readonly folder: string;
+  /** The other servers of the ring; absent if the ring is new, too. */
+  readonly others?: readonly Address[];
 }
 
 /**
@@ -65,16 +87,20 @@ export async function findRingSecret(
     : readSettings(expected);
   const secretFile = isNew || isChosen ? command.secretFile : saved.secretFile;
   const inFile = given ?? (secretFile === undefined ? undefined : await readAgain(secretFile));
+  const hasData = expected !== undefined && !isNew && isServerFolder(expected);
+  const inFolder = isNew ? undefined : saved.secret;
+  const needsVariable = (inFile ?? inFolder ?? invitation ?? command.isInsecure) === undefined;
+  const inVariable = needsVariable ? readSecretVariable(command) : undefined;
   // Checks this here, so that no file is written if the check fails.
-  if ((inFile ?? saved.secret ?? invitation) === undefined) {
+  if ((inFile ?? saved.secret ?? invitation ?? inVariable) === undefined) {
     assertSecretNotNeeded(command, expected);
   }
-  // A service starts with the same invitation each time. Only the first start uses it: later it may have expired.
-  const accepted = invitation === undefined || (inFile ?? saved.secret) !== undefined
-    ? undefined
-    : await acceptInvitation(invitation, { timeoutMs: invitationMs });
+  const accepted = inFile === undefined && invitation !== undefined
+    ? await acceptIfNew(invitation, inFolder)
+    : undefined;
+  const chosen = inFile ?? accepted?.secret ?? inFolder ?? inVariable;
   // A saved address must not open a server to other machines that has no secret now.
-  const isGuarded = (inFile ?? saved.secret ?? accepted) !== undefined || command.isInsecure;
+  const isGuarded = (chosen ?? saved.secret) !== undefined || command.isInsecure;
   const addresses = await findAddresses(command, {
     saved: isGuarded ? saved : {},
     joinedFrom: accepted?.localHost,
@@ -92,18 +118,83 @@ export async function findRingSecret(
   return {
     ...where,
     ...(via && { follow: { via, onMove: (ip: string) => keepFlags(home, { ...flags, ip }) } }),
+    ...(hasData && isNewcomer(command) && {
+      joining: {
+        folder: expected,
+        secret: chosen,
+        formerSecret: inFolder ?? await readFormerFile(saved.secretFile),
+        isInvited: invitation !== undefined,
+        wasReachable: [saved.ip, saved.advertise].some((host) => host && !isLoopback(host)),
+      },
+    }),
     secretIn: (folder, others) => {
-      const known = inFile ?? (folder === undefined ? undefined : readSettings(folder).secret);
-      const secret = known ?? accepted?.secret ?? makeSecret(command, { folder, others });
+      const kept = folder === undefined ? undefined : readSettings(folder).secret;
+      const known = inFile ?? (accepted === undefined ? kept : undefined);
+      const secret = known ?? chosen ?? makeSecret(command, { folder, others });
       // A server whose database was damaged calls this again.
-      if (home === undefined) keepFlags(folder, secret || command.isInsecure ? flags : named);
+      if (home === undefined) {
+        keepFlags(folder, secret || command.isInsecure ? flags : named);
+        warnIfUnused(command, { secret, place: secretFile ?? (folder && secretPathIn(folder)) });
+      }
       home = folder;
       if (secret === undefined || known !== undefined || folder === undefined) return secret;
       saveSettings(folder, { secret, ...flags });
-      if (accepted === undefined) onNewSecret(secret, folder);
+      if (chosen === undefined) onNewSecret({ secret, folder, ...(hasData && { others }) });
       return secret;
     },
   };
+}
+
+/**
+ * Asks for the secret of an invitation, unless the server has it. A service starts with the same invitation each time, also
+ * when that has expired, or the secret has changed. So a server that has a secret goes on if the invitation fails.
+ */
+async function acceptIfNew(
+  invitation: Invitation,
+  own: Secret | undefined,
+): Promise<Redeemed | undefined> {
+  const accept = () => acceptInvitation(invitation, { timeoutMs: invitationMs });
+  if (own === undefined) return await accept();
+  if (isInvitationOf(invitation, own) || invitationFault(invitation.end, Date.now())) {
+    return undefined;
+  }
+  try {
+    return await accept();
+  } catch (error) {
+    if (!(error instanceof RingError)) throw error;
+    log.warn(`The invitation is not for this server's secret, which it keeps. ${error.message}`);
+    return undefined;
+  }
+}
+
+function isInvitationOf({ end, key }: Invitation, secret: Secret): boolean {
+  return invitationKey(secret, end).is(key.reveal());
+}
+
+/** @throws {LocalError} if `RING_SECRET` is set, and is not the secret of a ring. */
+function readSecretVariable({ secretText }: ServeCommand): Secret | undefined {
+  if (secretText === undefined) return undefined;
+  const secret = parseSecret(secretText, `$${secretVariable}`);
+  assertNoKey(secret, `start a server from $${secretVariable}`);
+  return secret;
+}
+
+/** Warns if `RING_SECRET` is set, and the server has another secret, or none. */
+function warnIfUnused(
+  { secretText }: ServeCommand,
+  { secret, place = "its invitation" }: { secret: Secret | undefined; place: string | undefined },
+): void {
+  const [first = ""] = secretText?.trim().split(/\s/) ?? [];
+  if (secretText === undefined || secret?.is(first)) return;
+  const reason = secret === undefined
+    ? "it runs with --insecure"
+    : `it has another secret, in ${place}`;
+  log.warn(`This server does not use ${secretVariable}, as ${reason}`);
+}
+
+/** The secret in the file that `--secret-file` has named at an earlier start, if the file is still there. */
+async function readFormerFile(path: string | undefined): Promise<Secret | undefined> {
+  return path !== undefined && exists(path) ? await readAgain(path) : undefined;
 }
 
 /** Reads the file that `--secret-file` has named at an earlier start. */

@@ -31,11 +31,13 @@ import {
 import { readVariable, variableOf } from "../flags/variables.ts";
 import { makeInvitation } from "../invitation.ts";
 import { OutputClosedError, type Painter, painterFor, printLine, printText } from "../output.ts";
+import { keepRingsApart } from "./former_ring.ts";
 import { hostNameAt } from "./host_name.ts";
-import { findRingSecret } from "./ring_secret.ts";
+import { findRingSecret, type NewSecret } from "./ring_secret.ts";
 import { sandboxed } from "./sandbox.ts";
 import { ipDefaults, savePort, secretPathIn } from "./server_folder.ts";
 import { startAtHome, withSavedFlags } from "./server_home.ts";
+import { listVariables, warningsAbout } from "./unknown_variables.ts";
 
 const log = logger("server");
 
@@ -47,6 +49,8 @@ export async function runServer(args: readonly string[]): Promise<ExitCode> {
     /(?:^| )--?log-format[= ](\w+)(?: |$)/.exec(args.join(" ")) ?? [];
   configureLog({ verbose, format: format === "json" ? "json" : "text" });
   try {
+    // Before the flags: a misspelt variable may be the reason for their error.
+    for (const warning of warningsAbout(listVariables())) log.warn(warning);
     const command = parseServerCommand(args, readVariable);
     if (command.type === "help") {
       await printText(helpText(serverFlags));
@@ -119,10 +123,10 @@ async function startWith(
   command: ServeCommand,
 ): Promise<RunningServer> {
   const output = new ServerOutput();
-  const made: { secret: Secret; folder: string }[] = [];
-  const { ip, ...found } = await findRingSecret(command, {
+  const made: NewSecret[] = [];
+  const { ip, joining, ...found } = await findRingSecret(command, {
     given: secret,
-    onNewSecret: (secret, folder) => made.push({ secret, folder }),
+    onNewSecret: (secret) => made.push(secret),
   });
   let folder: string | undefined;
   const options = (ip: string): ServerOptions =>
@@ -154,8 +158,12 @@ async function startWith(
       written: command.accessLog === undefined ? [] : [command.accessLog],
       onData: (directory) => output.print(`data ${folder = directory}`),
     });
+  const { previous, ...others } = options(ip ?? ipDefaults[0]);
+  if (joining !== undefined && previous !== undefined && !command.merges) {
+    await keepRingsApart(joining, { ...others, previous });
+  }
   const server = await startAt(ip, options);
-  for (const { secret, folder } of made) output.printSecret(secret, { folder, server });
+  for (const secret of made) output.printSecret(secret, server);
   return server;
 }
 
@@ -332,22 +340,28 @@ class ServerOutput {
   }
 
   /** Prints where a new secret is, and a command that adds another server to the ring. */
-  printSecret(
-    secret: Secret,
-    { folder, server: { address } }: { folder: string; server: RunningServer },
-  ): void {
+  printSecret({ secret, folder, others }: NewSecret, { address }: RunningServer): void {
     this.print(`secret ${Deno.realPathSync(secretPathIn(folder))}`);
     // People copy the whole line, so it is a command. Programs look for the word "join".
     const label = Deno.stdout.isTerminal() ? " " : "join";
     this.print(`${label} ring server --join ${makeInvitation(secret, { address })}`);
+    const news = others === undefined
+      ? "This is a new ring, encrypted with a new secret"
+      : "This ring keeps its files, which everybody can read who reaches this server, unless they are private. " +
+        "It is encrypted with a new secret now";
+    for (const other of others ?? []) {
+      log.warn(
+        `${other} lacks the new secret: start it with --join, or type \`ring forget ${other}\``,
+      );
+    }
     if (isLoopback(address)) {
       return log.warn(
-        `This is a new ring, encrypted with a new secret. Other machines cannot join it, as they cannot reach ${address}: ` +
+        `${news}. Other machines cannot join it, as they cannot reach ${address}: ` +
           "for that, start the server with --ip and an address of this machine",
       );
     }
     log.info(
-      "This is a new ring, encrypted with a new secret. To add another machine, type " +
+      `${news}. To add another machine, type ` +
         "`ring server --join …` there within an hour, as above; `ring invite` prints a new invitation",
     );
   }

@@ -26,3 +26,14 @@ export function isClosing(marker: Pick<FileRecord, "deleted" | "more"> | undefin
   return marker !== undefined && factOf(marker, "acl") === "private" &&
     (marker.deleted !== true || factOf(marker, "was") !== undefined);
 }
+
+/** Whether a marker claims its folder against deploys: it is private, or a mirror, a link or a program has made it. */
+export function isClaiming(marker: Pick<FileRecord, "deleted" | "more">): boolean {
+  return isClosing(marker) || isMade(marker);
+}
+
+/** Whether a mirror, a link or a program has made the folder of a marker. Only they write one without a permission. */
+export function isMade(marker: Pick<FileRecord, "deleted" | "more">): boolean {
+  return marker.deleted !== true &&
+    (factOf(marker, "claimed") ?? factOf(marker, "acl") === undefined);
+}

@@ -83,6 +83,8 @@ export interface Facts {
    * `undoes` the command that it takes back. A line of a backup has neither.
    */
   readonly restores?: { readonly stamp?: Stamp; readonly undoes?: string } | undefined;
+  /** The version that a client of S3 has made the newest one, by deleting those above it (`lib/web/s3/version_stack.ts`). */
+  readonly uncovers?: Stamp | undefined;
   /**
    * Whether a guest has written the content, with a link. It stays with the content, which is only data. `false` tells a
    * link's upload of the owner's content from a write at an older server, which marks nothing.
@@ -123,6 +125,10 @@ export interface Facts {
   readonly type?: string | undefined;
   /** The kind of writer that the file belongs to (`lib/files/access/put_by.ts`). A deploy deletes only its own files. */
   readonly putBy?: "sync" | "mirror" | "link" | undefined;
+  /** With `putBy: "sync"`: the depth of the folder that was deployed; 0 for the whole ring, 1 for a folder at the top. */
+  readonly deployDepth?: number | undefined;
+  /** Only in a marker: whether a mirror, a link or a program has made its folder (`isClaiming` in `marker.ts`). */
+  readonly claimed?: boolean | undefined;
   /** Whether the file has the executable bit in the folders of `ring mirror`. */
   readonly executable?: true | undefined;
   /** Only in a write or a deletion of a mirror (`lib/sync/mirror/plan.ts`). Older releases copy it into other writes. */
@@ -159,6 +165,7 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     staysPrivate: readTrue,
     was: objectOf({}, { private: readCount, password: readTrue }),
     restores: objectOf({}, { stamp: readStamp, undoes: readCommand }),
+    uncovers: readStamp,
     guest: readBoolean,
     sender: readText,
     removes: readCount,
@@ -171,6 +178,8 @@ const readers: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(
     since: readCount,
     type: readText,
     putBy: oneOf(["sync", "mirror", "link"] as const),
+    deployDepth: readCount,
+    claimed: readBoolean,
     executable: readTrue,
     series: readSeries,
     isContent: readTrue,

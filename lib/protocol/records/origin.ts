@@ -8,7 +8,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { commandKindOf } from "./command_kind.ts";
 import { factOf, type Facts, factsOf, withFacts } from "./facts.ts";
 import { isFromGuest } from "./guest_files.ts";
-import { isLongerThan } from "./name.ts";
+import { foldersOf, isLongerThan } from "./name.ts";
 
 // Older programs import these from here.
 export { commandId, commandTime, isCommandId, isCommandIdStart } from "./command_id.ts";
@@ -62,6 +62,19 @@ export function putByOf(record: Pick<FileRecord, "more" | "deleted"> | undefined
   return isMirrorCommand(originOf(record)) ? "mirror" : undefined;
 }
 
+/**
+ * The depth of the folder whose deploy has put a file; `undefined` if none has, or if that is not known. Older releases have
+ * left the folder only in the text of their command.
+ */
+export function deployDepthOf(record: Pick<FileRecord, "more" | "deleted">): number | undefined {
+  if (putByOf(record) !== "sync") return undefined;
+  const { deployDepth, what = "" } = factsOf(record);
+  if (deployDepth !== undefined) return deployDepth;
+  if (!what.startsWith("sync ") || what.endsWith("…")) return undefined;
+  const [, ...folder] = what.split(" --to ");
+  return foldersOf(folder.join("")).length;
+}
+
 /** Whether a mirror has made a command. `putBy` cannot tell: it stays when others edit the file, and deletions lack it. */
 export function isMirrorCommand(origin: Pick<Origin, "what">): boolean {
   return commandKindOf(origin).type === "mirror";
@@ -72,6 +85,7 @@ export function factsBesideOrigin(record: Pick<FileRecord, "more">): string | un
   const none = {
     ...{ by: undefined, command: undefined, what: undefined, from: undefined },
     ...{ since: undefined, staysPrivate: undefined, was: undefined, restores: undefined },
+    uncovers: undefined,
     ...{ passwordFrom: undefined, series: undefined },
   };
   // An older mirror has not written this fact, and its origin ends here.

@@ -106,7 +106,10 @@ const readListedMembers = listOf(
 /** The most sites in the STATUS of a server: more than a certificate can have names. */
 const sitesMax = 128;
 
-const readSites = listOf(objectOf({ url: readUrl, folder: textUpTo(nameBytesMax) }), sitesMax);
+const readSites = listOf(
+  objectOf({ url: readUrl, folder: textUpTo(nameBytesMax) }, { path: textUpTo(nameBytesMax) }),
+  sitesMax,
+);
 
 /** How many folders can be mounted. */
 export const mountsMax = 100;
@@ -294,7 +297,19 @@ const readListOptions = objectOf({}, {
   tombstones: readTrue,
   versions: readTrue,
   withHabits: readTrue,
+  withReaders: readTrue,
+  withExposed: readTrue,
 });
+
+const readPlaces = listOf(textUpTo(nameBytesMax + 1), 2 * pageRecordsMax);
+const readVisitors = oneOf(["everybody", "password", "nobody"] as const);
+const readReachingKey = objectOf({ name: textUpTo(nameBytesMax), places: readPlaces }, {
+  isLink: readTrue,
+});
+const readListedReaders = objectOf(
+  { place: readVisitors, files: listOf(readVisitors, pageRecordsMax) },
+  { keys: listOf(readReachingKey, pageRecordsMax), hasMoreKeys: readTrue },
+);
 
 /** Reads the size of the list of a change. */
 const readListSize: Reader<number> = (value, at) => {
@@ -360,6 +375,7 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
         modified: readDate,
         replaces: emptyOr(readStamp),
         beside: readTrue,
+        following: readCount,
         source: readName,
         readers: readReaders,
         mirrored: readTrue,
@@ -465,7 +481,7 @@ const readFetched = objectOf({
 }, { offset: readCount });
 const readNotFetched = objectOf(
   { type: oneOf(["FETCH"]), status: oneOf([404]), sha256: readDigest },
-  { error: readError },
+  { error: readError, later: readTrue },
 );
 const readFetchStatus = objectOf({ status: oneOf([200, 404]) });
 
@@ -512,9 +528,11 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
       { type: oneOf(["LIST"]), status: oneOf([200]), files: readRecords },
       {
         next: readName,
-        private: listOf(textUpTo(nameBytesMax + 1), 2 * pageRecordsMax),
+        private: readPlaces,
         lost: listOf(readDigest, pageRecordsMax),
         habits: readHabits,
+        readers: readListedReaders,
+        exposed: readPlaces,
       },
     ),
   ],
@@ -553,6 +571,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
       keepsPrivate: readTrue,
       hidesTotals: readTrue,
       pastBytes: objectOf({ versions: readCount, log: readCount }),
+      dropped: objectOf({ versions: readCount, bytes: readCount, lastAt: readCount }),
       namesObjects: readTrue,
       mirrors: readTrue,
       packs: readTrue,
@@ -582,6 +601,12 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
       lost: readDamagedNames,
       lostCount: readCount,
       missing: readTrue,
+      versions: objectOf({
+        repaired: readCount,
+        lost: readCount,
+        waiting: readCount,
+        names: readDamagedNames,
+      }),
       error: readError,
     }),
   ],

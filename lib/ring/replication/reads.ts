@@ -8,6 +8,8 @@
  *
  * A FIND that has not visited every live member proves nothing: it is sent again, and after `findTimeoutMs` the
  * answer is 503 and not 404.
+ *
+ * A server that answers with the files of others needs their permissions, too. So it can also look up a record alone.
  */
 import { type Answer, answerNotFound } from "../effects.ts";
 import { changeName, describeFile, type FileRecord } from "../file_record.ts";
@@ -53,8 +55,9 @@ export class Reads {
 
   /** Answers a GET. */
   get(ask: Extract<FileRequest, { type: "GET" }>, answer: Answer): void {
-    const { item, bodyLost, asksAll } = ask;
-    const { self, membership, fileRecovery, writes, effects } = this.#parts;
+    const { item, bodyLost, asksAll, isLookUp } = ask;
+    if (isLookUp) return this.#getRecord(item, answer);
+    const { self, membership, fileRecovery, repair, writes, effects } = this.#parts;
     const answerWith = (record: FileRecord | undefined) => {
       if (record === undefined || record.deleted === true) return answerNotFound(answer);
       answer(200, describeFile(record));
@@ -78,12 +81,28 @@ export class Reads {
         if (find === undefined || isHere || find.record.deleted === true) {
           return answerWith(find?.record);
         }
+        // The holder has just returned, and its MISSED is still on the way. It may also have the file's permission.
+        const isUnannounced = own === undefined && membership.self?.status === "alive" &&
+          membership.get(find.holder)?.status === "joining";
+        if (isUnannounced) repair.requireSyncFrom(find.holder);
         fileRecovery.fetch(find, (fetched) => {
           if (fetched.outcome === "stored") return answerWith(fetched.record);
           if (fetched.outcome === "failed") return answer(503, { error: fetched.error });
           const { elsewhere } = fetched;
           answer(200, describeFile(elsewhere.record), elsewhere);
         });
+      });
+    });
+  }
+
+  /** Answers with the newest record of all servers; with status 404 if that is a tombstone, or if there is none. */
+  #getRecord(item: string, answer: Answer): void {
+    this.#parts.effects.look(item, (own) => {
+      this.search(item, own, (search) => {
+        if (search.outcome === "unknown") return answer(503, { error: search.error });
+        if (search.find === undefined) return answerNotFound(answer);
+        const { record } = search.find;
+        answer(record.deleted ? 404 : 200, { stamp: record.stamp }, { record, sources: [] });
       });
     });
   }

@@ -35,6 +35,8 @@ export interface FetchTask {
   readonly sources: readonly Address[];
   /** The upload in which a large body went ahead of its record. */
   readonly upload?: string;
+  /** Whether it is the body of an older version. No other version is dropped to make room for it. */
+  readonly isVersion?: true;
 }
 
 /** How a fetch ended: the body is in the store, or there is no room for it, or no source has it. */
@@ -47,8 +49,7 @@ export type Outcome = "stored" | "full" | "missing";
 type Attempted = Outcome | "broken" | "mixed";
 
 /** A fetch that is under way. */
-interface Fetch {
-  readonly record: FileRecord;
+interface Fetch extends FetchTask {
   readonly onMoving: () => void;
   /** The part that this server has received. */
   body: GrowingBody;
@@ -84,7 +85,7 @@ export class BodyFetches {
     const { store } = this.#options;
     const { record, sources } = task;
     const usesPieces = record.size >= piecedBytesMin && mayHaveBase(store, record);
-    const fetch = { record, onMoving, body: this.#partOf(task), isMixed: false, usesPieces };
+    const fetch = { ...task, onMoving, body: this.#partOf(task), isMixed: false, usesPieces };
     do {
       for (const address of sources) {
         const fetched = await this.#fetchFrom(address, fetch);
@@ -103,13 +104,17 @@ export class BodyFetches {
   }
 
   /** The part of a body that this server has received earlier, or an empty body. */
-  #partOf({ record: { sha256, size }, upload }: FetchTask): GrowingBody {
-    const { store } = this.#options;
+  #partOf(task: FetchTask): GrowingBody {
+    const { record: { sha256, size }, upload } = task;
     const body = (upload && this.#options.partialBodies.take(upload)) ||
       this.#options.partialBodies.take(sha256);
     if (body !== undefined && body.size <= size) return body;
     if (body !== undefined) this.#options.partialBodies.discard(body);
-    return new GrowingBody(store);
+    return this.#newBody(task);
+  }
+
+  #newBody({ record: { size }, isVersion }: FetchTask): GrowingBody {
+    return new GrowingBody(this.#options.store, { size, following: isVersion ? Infinity : 0 });
   }
 
   /** Returns whether to ask the sources once more, after a pause. */
@@ -177,7 +182,7 @@ export class BodyFetches {
       if (!await add()) return "missing";
       const { sha256 } = await body.commit();
       if (sha256 === record.sha256) return "stored";
-      fetch.body = new GrowingBody(this.#options.store);
+      fetch.body = this.#newBody(fetch);
       if (start === 0) return "missing";
       fetch.isMixed = true;
       return "mixed";
@@ -185,7 +190,6 @@ export class BodyFetches {
       if (error instanceof StoreFailedError) throw error;
       const name = JSON.stringify(record.name);
       if (error instanceof StoreFullError) {
-        this.#options.partialBodies.clear();
         log.warn(() => `Cannot fetch ${name}: ${error.message}`);
         return "full";
       }

@@ -15,18 +15,20 @@
  * the record arrives (`fetch_pieces.ts`).
  */
 import type { ReceivedBody } from "../../files/backend.ts";
-import type { Transfer } from "../../files/file_request.ts";
+import type { NewFile, Transfer } from "../../files/file_request.ts";
 import type { Refusals } from "../../load/activity.ts";
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
 import { PatchError } from "../../protocol/pieces.ts";
+import { partFolder } from "../../protocol/records/name.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import { encodeRequest } from "../../protocol/wire/messages.ts";
 import { stallMs } from "../../protocol/wire/stall.ts";
 import type { Address } from "../../ring/address.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
-import { type BodyReader, type Store, StoreFullError } from "../../storage/store.ts";
+import { fullError } from "../../storage/disk_error.ts";
+import type { BodyReader, Store } from "../../storage/store.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { BodyConnections } from "./body_connections.ts";
 import { BodyFetches, type FetchTask, type Outcome } from "./body_fetches.ts";
@@ -61,6 +63,8 @@ export interface Upload {
   /** Identifies the upload in the whole ring. */
   readonly name: string;
   readonly size: number;
+  /** See `NewBody.following`. Only the first server knows it: the others have to store what that one has accepted. */
+  readonly following?: number | undefined;
   /** The servers that have the body or are receiving it; none, if it comes from a client. */
   readonly visited: readonly MemberId[];
   /** The connection on which another server sends it, or a client that can go on after a break. */
@@ -124,14 +128,19 @@ export class BodyTransfers {
    */
   async receiveFile(
     chunks: AsyncIterable<Uint8Array>,
-    size?: number,
-    transfer?: Transfer,
+    { name, size, transfer, ...file }: NewFile,
   ): Promise<ReceivedBody> {
     const { self, boot, store } = this.#options;
     const upload = `${self}-${boot}-${++this.#count}`;
+    // A part of an upload of S3 or tus does not say how many will follow.
+    const following = name.startsWith(partFolder) ? Infinity : file.following;
     if (size !== undefined) {
-      if (transfer) return await this.#receiveTransfer(chunks, { name: upload, size, transfer });
-      return { ...await this.receive(chunks, { name: upload, size, visited: [] }), upload };
+      // Refuses before a byte is read, or sent to the next server.
+      const rest = size - (transfer?.offset ?? 0);
+      if (!store.canHold({ size: rest, following })) throw fullError("write a body");
+      const fresh = { name: upload, size, following };
+      if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
+      return { ...await this.receive(chunks, { ...fresh, visited: [] }), upload };
     }
     const body = new GrowingBody(store);
     try {
@@ -162,22 +171,22 @@ export class BodyTransfers {
     return this.#partialBodies.find(label)?.body.size ?? 0;
   }
 
-  /** Deletes the parts that are kept for clients. Returns whether there were any. */
-  dropInterrupted(): boolean {
-    return this.#partialBodies.dropResumable();
+  /** Deletes the parts that are kept for clients. */
+  dropInterrupted(): void {
+    this.#partialBodies.dropResumable();
   }
 
   /** @throws {PatchError} If the kept part has another size than the client expects, or the body another hash. */
   async #receiveTransfer(
     chunks: AsyncIterable<Uint8Array>,
-    { transfer, ...fresh }: { name: string; size: number; transfer: Transfer },
+    { transfer, ...fresh }: Pick<Upload, "name" | "size" | "following"> & { transfer: Transfer },
   ): Promise<ReceivedBody> {
     const { label, offset, sha256, connection: source } = transfer;
     const part = offset === 0 ? undefined : this.#partialBodies.find(label);
     if ((part?.body.size ?? 0) !== offset) throw new PatchError("the first part is gone");
     // With the same name, the other servers find their parts when the record arrives.
     const { name, isPassedOn } = part ?? { ...fresh, ...transfer };
-    const upload = { name, size: fresh.size, visited: [], source, label, isPassedOn };
+    const upload = { ...fresh, name, visited: [], source, label, isPassedOn };
     const stored = await this.receive(chunks, upload, this.#partialBodies.take(name));
     if ((sha256 ?? stored.sha256) !== stored.sha256) throw new PatchError("its hash is wrong");
     return { ...stored, ...(isPassedOn && { upload: name }) };
@@ -192,7 +201,7 @@ export class BodyTransfers {
     upload: Upload,
     part?: GrowingBody,
   ): Promise<StoredBody> {
-    const { name, size } = upload;
+    const { name, size, following } = upload;
     if (size === 0) {
       this.#partialBodies.abandon(name);
       this.#sendNothing(upload);
@@ -200,7 +209,7 @@ export class BodyTransfers {
     }
     if (upload.label !== undefined) this.#partialBodies.dropFile(upload.label);
     const isRead = this.#receivers(upload).length > 0;
-    const body = part ?? new GrowingBody(this.#options.store, { isRead });
+    const body = part ?? new GrowingBody(this.#options.store, { isRead, size, following });
     const received = this.#receive(chunks, body, upload);
     const arrival = { upload, body, received, isAwaited: false };
     this.#arrivals.set(name, arrival);
@@ -284,7 +293,6 @@ export class BodyTransfers {
       }
       return stored;
     } catch (error) {
-      if (error instanceof StoreFullError) this.#partialBodies.clear();
       if (label !== undefined && !body.isOver && body.size > 0) {
         this.#partialBodies.keepResumable({ name, label, isPassedOn }, body);
       } else if (isFromClient) {

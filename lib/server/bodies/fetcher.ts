@@ -87,6 +87,25 @@ export class Fetcher {
     return undefined;
   }
 
+  /** Whether a server answers that it lacks the body of a record, and does not expect to get it back. */
+  async isMissingAt(address: Address, { sha256, size }: FileRecord): Promise<boolean> {
+    let connection: FrameConnection | undefined;
+    try {
+      connection = await this.#dialler.dial(address, { stallMs: answerMsMax });
+      connection.expectAnswer();
+      // Asks for the bytes after its end: none.
+      await connection.send(encodeRequest({ type: "FETCH", sha256, offset: size }));
+      const received = await connection.receive();
+      const answer = received && decodeReply(received.value, received.size);
+      return answer?.type === "FETCH" && answer.status === 404 && answer.later === undefined;
+    } catch (error) {
+      log.debug(() => `cannot ask ${address} for a body: ${String(error)}`);
+      return false;
+    } finally {
+      connection?.close();
+    }
+  }
+
   /** Deletes the parts of interrupted uploads, as they may have pieces of the purged file. */
   handlePurge(): void {
     this.#transfers.dropInterrupted();

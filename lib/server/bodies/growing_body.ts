@@ -8,6 +8,7 @@ import { assert } from "../../ring/assert.ts";
 import {
   BodyDamagedError,
   type BodyWriter,
+  type NewBody,
   type Store,
   type WrittenBody,
 } from "../../storage/store.ts";
@@ -31,6 +32,7 @@ export class GrowingBody {
   onMoving: () => void = () => {};
   readonly #store: Store;
   readonly #isRead: boolean;
+  readonly #body: NewBody;
   #writer: BodyWriter | undefined;
   #size = 0;
   /** The last chunk that has arrived. */
@@ -47,8 +49,12 @@ export class GrowingBody {
   #reportedAt = performance.now();
 
   /** `isRead` means that `chunks` will be read while the body arrives. */
-  constructor(store: Store, { isRead = false } = {}) {
+  constructor(
+    store: Store,
+    { isRead = false, ...body }: NewBody & { readonly isRead?: boolean } = {},
+  ) {
     this.#store = store;
+    this.#body = body;
     this.#isRead = isRead;
   }
 
@@ -72,7 +78,12 @@ export class GrowingBody {
 
   /** Whether nothing can be added any more: the body is complete or cancelled, or the store could not take it. */
   get isOver(): boolean {
-    return this.#state !== "growing";
+    return this.#state !== "growing" || this.#writer?.isClosed === true;
+  }
+
+  /** Set while nobody sends the rest. The store may then drop the body to make room, and it `isOver`. */
+  set isInterrupted(isInterrupted: boolean) {
+    if (this.#writer !== undefined) this.#writer.isInterrupted = isInterrupted;
   }
 
   /** Whether it will never be complete. */
@@ -90,7 +101,7 @@ export class GrowingBody {
       if (chunk.length === 0) continue;
       await this.#waitForReader();
       try {
-        this.#writer ??= this.#store.createBody();
+        this.#writer ??= this.#store.createBody(this.#body);
         await this.#writer.write(chunk);
       } catch (error) {
         await this.abort();
@@ -106,7 +117,7 @@ export class GrowingBody {
   async commit(): Promise<StoredBody> {
     this.#state = "ending";
     try {
-      this.#writer ??= this.#store.createBody();
+      this.#writer ??= this.#store.createBody(this.#body);
       const stored = await this.#writer.commit();
       this.#state = stored;
       return stored;
@@ -120,7 +131,7 @@ export class GrowingBody {
 
   /** Cancels the body, and removes what was stored of it. */
   async abort(): Promise<void> {
-    if (!this.isOver) this.#state = "lost";
+    if (this.#state === "growing") this.#state = "lost";
     this.#noteGrown();
     await this.#writer?.abort();
   }
@@ -135,7 +146,10 @@ export class GrowingBody {
       for (;;) {
         const state = this.#state;
         const hasMore = this.#taken < this.#size;
-        if (state === "lost") throw new BodyDamagedError("Cannot send a body: it is incomplete");
+        const isDropped = state === "growing" && this.isOver;
+        if (state === "lost" || isDropped) {
+          throw new BodyDamagedError("Cannot send a body: it is incomplete");
+        }
         if (typeof state === "object" && !hasMore) return;
         let chunk: Uint8Array;
         if (hasMore && this.#taken === this.#lastStart) chunk = this.#last;

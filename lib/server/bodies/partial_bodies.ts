@@ -2,6 +2,8 @@
  * Partial bodies: parts of large bodies whose transfer was interrupted. They are kept for a while, so that only the
  * rest has to be sent. They are found by the name of their upload, or by the expected hash of the whole body.
  * A client finds the part of its own upload by a label, at each server that the upload has reached.
+ *
+ * The store drops them earlier if a write needs their room (`lib/storage/room.ts`).
  */
 import { hash } from "node:crypto";
 import { logger } from "../../log.ts";
@@ -71,7 +73,7 @@ export class PartialBodies {
   /** Finds the part of an upload by its label. */
   find(label: string): (Resumable & { readonly body: GrowingBody }) | undefined {
     for (const { resumable, body } of this.#kept.values()) {
-      if (resumable?.label === label) return { ...resumable, body };
+      if (resumable?.label === label && !body.isOver) return { ...resumable, body };
     }
     return undefined;
   }
@@ -83,11 +85,9 @@ export class PartialBodies {
     }
   }
 
-  /** Deletes the parts that are kept for clients. Returns whether there were any. */
-  dropResumable(): boolean {
-    const count = this.#kept.size;
+  /** Deletes the parts that are kept for clients. */
+  dropResumable(): void {
     for (const [name, { resumable }] of this.#kept) if (resumable !== undefined) this.#drop(name);
-    return this.#kept.size < count;
   }
 
   #keep(name: string, kept: Kept): void {
@@ -96,6 +96,7 @@ export class PartialBodies {
     if (this.#isClosed || this.#abandoned.has(name) || body.isOver || body.size === 0) {
       return this.discard(body);
     }
+    body.isInterrupted = true;
     this.#kept.set(name, kept);
     const [oldest] = this.#kept.keys();
     if (oldest !== undefined && this.#kept.size > partialBodiesMax) this.#drop(oldest);
@@ -103,9 +104,13 @@ export class PartialBodies {
 
   /** Takes a partial body to add the rest; `undefined` if there is none. */
   take(name: string): GrowingBody | undefined {
-    const kept = this.#kept.get(name);
+    const body = this.#kept.get(name)?.body;
     this.#kept.delete(name);
-    return kept?.body;
+    if (body === undefined) return undefined;
+    body.isInterrupted = false;
+    if (!body.isOver) return body;
+    this.discard(body);
+    return undefined;
   }
 
   /** Deletes a body that is no longer needed. */
@@ -124,7 +129,9 @@ export class PartialBodies {
   /** Deletes the partial bodies that have been kept for too long. */
   sweep(): void {
     for (const [name, { body, resumable }] of this.#kept) {
-      if (body.stillForMs > (resumable ? resumableMs : this.#keptMs)) this.#drop(name);
+      if (body.isOver || body.stillForMs > (resumable ? resumableMs : this.#keptMs)) {
+        this.#drop(name);
+      }
     }
   }
 
@@ -135,15 +142,10 @@ export class PartialBodies {
     }
   }
 
-  /** Deletes all, as there is no room, or the server stops. */
-  clear(): void {
-    for (const name of [...this.#kept.keys()]) this.#drop(name);
-  }
-
   /** Deletes all, and keeps no more. */
   close(): void {
     this.#isClosed = true;
-    this.clear();
+    for (const name of [...this.#kept.keys()]) this.#drop(name);
   }
 
   #drop(name: string): void {

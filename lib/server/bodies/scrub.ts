@@ -9,6 +9,7 @@
  * other, and after a VERIFY the background pass starts from the beginning.
  */
 import { logger } from "../../log.ts";
+import { optional } from "../../protocol/field.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { verifyNamesMax } from "../../protocol/wire/messages.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -19,7 +20,7 @@ import { type Store, StoreFullError } from "../../storage/store.ts";
 import { fileNameOf } from "../../storage/version_rules.ts";
 import { nextTurn } from "../../turn.ts";
 import type { Driver } from "../driver.ts";
-import { LostBodies, type LostBodiesOptions } from "./lost_bodies.ts";
+import type { LostBodies } from "./lost_bodies.ts";
 
 /** The default for the shortest time from the start of one pass to the next, in milliseconds. */
 export const scrubIntervalDefaultMs = 30_000;
@@ -51,9 +52,10 @@ const joinedLookMs = 250;
 const log = logger("scrub");
 
 /** Dependencies and settings of {@linkcode Scrub}. */
-export interface ScrubOptions extends LostBodiesOptions {
-  readonly store: LostBodiesOptions["store"] & Pick<Store, "place" | "scan" | "scrub" | "versions">;
-  readonly driver: LostBodiesOptions["driver"] & Pick<Driver, "fail" | "isCurrent">;
+export interface ScrubOptions {
+  readonly store: Pick<Store, "place" | "scan" | "scrub" | "versions">;
+  readonly driver: Pick<Driver, "fail" | "isCurrent">;
+  readonly lost: LostBodies;
   /** The shortest time from the start of one pass to the next, in milliseconds. */
   readonly intervalMs?: number | undefined;
 }
@@ -81,6 +83,8 @@ export class Scrub {
   /** Where the background pass continues. */
   #after = "";
   #passBegan = -Infinity;
+  /** When the lost bodies were last tried again. */
+  #retriedAt = -Infinity;
   /** The end of the time in which a pass need not read files that no other program has touched. */
   #soundUntil = -Infinity;
   /** Whether the pass has found damage. */
@@ -92,7 +96,7 @@ export class Scrub {
   #closed = false;
 
   constructor(options: ScrubOptions) {
-    this.lost = new LostBodies(options);
+    this.lost = options.lost;
     this.#options = options;
     this.#intervalMs = options.intervalMs ?? scrubIntervalDefaultMs;
   }
@@ -120,12 +124,11 @@ export class Scrub {
   }
 
   /** Ends the background pass and all VERIFYs; resolves when the store is not used any more. */
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#closed = true;
-    this.lost.close();
     this.#stopWaiting();
     clearTimeout(this.#timer);
-    return this.#last;
+    await Promise.all([this.lost.close(), this.#last]);
   }
 
   /** Calls `work` after all earlier work has ended. `work` must not reject. */
@@ -156,6 +159,10 @@ export class Scrub {
     const isFirst = this.#after === "";
     const ifTouched = isFirst && began < this.#soundUntil;
     if (isFirst) [this.#passBegan, this.#hasDamage] = [began, false];
+    if (began - this.#retriedAt >= this.#intervalMs) {
+      this.#retriedAt = began;
+      this.lost.retry();
+    }
     let bytes = 0;
     try {
       const step = await this.#step(this.#after, { ifTouched });
@@ -183,6 +190,10 @@ export class Scrub {
   async #verify(): Promise<VerifyAnswer> {
     this.#after = "";
     const steps = new Findings();
+    // A repair that a read has begun belongs to the findings.
+    await this.lost.whenIdle();
+    this.lost.endPauses();
+    this.lost.damage.forgetWaiting();
     try {
       for (let after: string | undefined = ""; after !== undefined && !this.#closed;) {
         const step = await this.#step(after);
@@ -194,7 +205,8 @@ export class Scrub {
       const reason = this.#obstacle(error);
       if (reason !== undefined) return refusal(`Cannot check everything now: ${reason}`);
     }
-    return this.#closed ? refusal("This server is stopping") : steps.answer();
+    if (this.#closed) return refusal("This server is stopping");
+    return { ...steps.answer(), ...optional("versions", this.lost.damage.takeVersions()) };
   }
 
   async #step(
@@ -212,7 +224,7 @@ export class Scrub {
       ? []
       : store.versions({ after: versionsAfter, limit });
     const records = store.scan({ after, limit, tombstones: true });
-    const { damaged, totalsRepaired, next } = await store.scrub(
+    const { damaged, damagedBodies = [], totalsRepaired, next } = await store.scrub(
       after,
       limitOf([...versions, ...records]),
       options,
@@ -220,11 +232,15 @@ export class Scrub {
     if (totalsRepaired) log.warn("The totals of this store were wrong, and were corrected");
     const lastVersion = next === undefined ? undefined : fileNameOf(next);
     const checked = lastVersion === undefined ? upTo(next, records) : [];
+    const lost = damaged.length > 0 || totalsRepaired ? await this.lost.repairFiles(damaged) : [];
+    // The base of a version may be the body of a file. If that is lost, a later step finds it again.
+    const repaired: string[] = [];
+    for (const sha256 of damagedBodies) repaired.push(...await this.lost.repairBody(sha256));
     return {
       checked: new Set([...checked.map(({ name }) => name), ...damaged]).size,
       bytes: bytesOf([...upTo(lastVersion, versions), ...checked]),
-      damaged,
-      lost: damaged.length > 0 || totalsRepaired ? await this.lost.repair(damaged) : [],
+      damaged: [...new Set([...damaged, ...repaired])],
+      lost,
       // Damaged records explain why the totals were wrong.
       isShort: totalsRepaired && damaged.length === 0,
       ...(next === undefined ? {} : { next }),

@@ -260,13 +260,11 @@ export class RingFiles implements ServedFolder {
   }
 
   putRefusal(name: string, size = 0, options?: NameOptions): Refusal | undefined {
-    const { activity, driver, transfers } = this.#options;
+    const { activity, driver } = this.#options;
     // `request` refuses a small file early enough.
     const conflict = size > inlineBytesMax ? this.#conflict(name, options) : undefined;
     if (conflict !== undefined) return conflict;
-    const findLack = () => driver.read((store) => store.lacksRoomFor(name, size));
-    let lack = findLack();
-    if (lack === "disk" && transfers.dropInterrupted()) lack = findLack();
+    const lack = driver.read((store) => store.lacksRoomFor(name, size));
     if (lack !== undefined) {
       activity.refusals.note("room");
       return lack === "disk" ? diskFull : quotaReached;
@@ -277,10 +275,10 @@ export class RingFiles implements ServedFolder {
 
   async receive(
     chunks: AsyncIterable<Uint8Array>,
-    { size, transfer }: NewFile,
+    file: NewFile,
   ): Promise<ReceivedBody> {
     try {
-      return await this.#options.transfers.receiveFile(chunks, size, transfer);
+      return await this.#options.transfers.receiveFile(chunks, file);
     } catch (error) {
       if (error instanceof StoreFailedError) this.#options.driver.fail(error);
       throw error;

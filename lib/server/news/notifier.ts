@@ -7,6 +7,9 @@
  *
  * The events of mirrors, and the backups, are in the list of mirrors, which also notes that they were sent.
  *
+ * Dropped versions are known only to their server. Each server with the flag reports its own, and the first one also asks
+ * the servers without the flag.
+ *
  * Each server sends a test message to a new webhook when it starts. So a wrong URL is noticed at once, and not when
  * something breaks.
  */
@@ -37,6 +40,8 @@ import type { Stamp } from "../../ring/stamp.ts";
 import { every } from "../../shared_timer.ts";
 import { Resources } from "../../web/dav/resources.ts";
 import { MirrorFile } from "../../web/status/mirror_file.ts";
+import type { Dialler } from "../peers/dialler.ts";
+import { askForDropped, DroppedNews, type DroppingServer } from "./dropped_versions.ts";
 import { postMessage } from "./webhook.ts";
 
 /** The webhook, and when to send news to it. */
@@ -73,6 +78,9 @@ const certificateMs = 60_000;
  */
 const eventMs = { pause: 30_000, ageMax: 24 * 3_600_000, turn: 60_000 };
 
+/** How often servers without the flag are asked for their dropped versions, as a multiple of the pause between events. */
+const droppedPauses = 10;
+
 /** How many certificates are remembered. */
 const certificatesMax = 100;
 
@@ -100,6 +108,8 @@ export interface NotifierOptions {
   readonly page: string | undefined;
   readonly backend: Backend;
   readonly members: () => readonly ListedMember[];
+  readonly dialler: Pick<Dialler, "ask">;
+  readonly dropped: () => DroppingServer["dropped"];
   /** The certificate of HTTPS, if an authority has issued it. */
   readonly credentials: () => Credentials | undefined;
   /** Absent if this server sends nothing. */
@@ -128,6 +138,11 @@ export class Notifier {
   /** The IDs of the news from the list of mirrors that this server has sent, as the ring may be unable to store that; and when to send more. */
   #sentEvents: readonly string[] = [];
   #eventsAt = -Infinity;
+  readonly #dropped = new DroppedNews();
+  /** Whether a message about dropped versions was due at the last look. */
+  #hasDropped = false;
+  /** The last answers of the servers without the flag, and when they were asked. */
+  #asked: { readonly at: number; readonly servers: readonly DroppingServer[] } | undefined;
 
   constructor(options: NotifierOptions) {
     this.#options = options;
@@ -156,10 +171,7 @@ export class Notifier {
   #look(): void {
     const { members, backend } = this.#options;
     this.#watch.observe(
-      members().map(({ id, status, full, address, name }) => ({
-        ...{ id, status, name: name === undefined ? address : `${name} (${address})` },
-        ...(full === undefined ? {} : { full }),
-      })),
+      members().map((member) => ({ ...member, name: nameOf(member) })),
       this.#now(),
     );
     if (this.#working !== undefined || !backend.isCurrent || backend.isStopping) return;
@@ -197,8 +209,10 @@ export class Notifier {
       ...(news === undefined ? [] : describeNews(news, Date.now())),
       ...(ending === undefined ? [] : [ending.state]),
     ];
-    if (states.length === 0) await this.#sendEvents(notify, rank);
-    else if (await this.#send(notify, states) === "later") return;
+    if (states.length === 0) {
+      await this.#sendEvents(notify, rank);
+      await this.#sendDropped(notify, rank === 0 ? stored.senders : undefined);
+    } else if (await this.#send(notify, states) === "later") return;
     if (told === notices.told && ending === undefined) return;
     const certificates = [...notices.certificates, ...(ending === undefined ? [] : [ending.key])];
     await this.#save({
@@ -223,7 +237,7 @@ export class Notifier {
       }),
     ];
     const due = untold.filter(({ id }) => !this.#sentEvents.includes(id));
-    if (due.length === 0) this.#failures = 0;
+    if (due.length === 0 && !this.#hasDropped) this.#failures = 0;
     if (due.length === 0 || this.#now() < this.#eventsAt) return;
     if (await this.#send(notify, due.map(({ state }) => state)) === "later") return;
     this.#eventsAt = this.#now() + (notify.settleMs ?? eventMs.pause);
@@ -238,6 +252,32 @@ export class Notifier {
         return told && ids.includes(troubleIdOf(backup, date)) ? { ...backup, told } : backup;
       }),
     }));
+  }
+
+  /** Reports the versions that this server has dropped. With `senders`, also those of all servers that are not among them. */
+  async #sendDropped(
+    notify: NotifyOptions,
+    senders: readonly MemberId[] | undefined,
+  ): Promise<void> {
+    const { self, members, dialler, dropped } = this.#options;
+    const askMs = droppedPauses * (notify.settleMs ?? eventMs.pause);
+    if (senders !== undefined && this.#now() - (this.#asked?.at ?? this.#begunAt) >= askMs) {
+      const others = members().filter((one) =>
+        one.id !== self && isLive(one) && !senders.includes(one.id)
+      );
+      const servers = await Promise.all(others.map(async (member) => (
+        { id: member.id, name: nameOf(member), dropped: await askForDropped(member, dialler) }
+      )));
+      this.#asked = { at: this.#now(), servers };
+    }
+    const own = members().filter(({ id }) => id === self)
+      .map((member) => ({ id: self, name: nameOf(member), dropped: dropped() }));
+    const due = this.#dropped.find([...own, ...this.#asked?.servers ?? []]);
+    this.#hasDropped = due.length > 0;
+    if (due.length === 0 || await this.#send(notify, due.map(({ state }) => state)) === "later") {
+      return;
+    }
+    for (const { id } of due) this.#dropped.noteSent(id);
   }
 
   /** Sends a test message. If the webhook does not accept it, the next start of this server tries again. */
@@ -336,6 +376,10 @@ export class Notifier {
       this.#saveAt = this.#now() + saveAgainMs;
     }
   }
+}
+
+function nameOf({ name, address }: ListedMember): string {
+  return name === undefined ? address : `${name} (${address})`;
 }
 
 /** Reads the file. Ignores unknown entries from other versions of this program. */

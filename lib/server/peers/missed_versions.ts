@@ -7,7 +7,8 @@
  * 1. It asks every other server for the versions that have ended since it last had all of them: a new server for all.
  *    It also asks for all if the history of the other server begins earlier than its own.
  * 2. It fetches missing bodies by their hashes. If there is no room for all versions, it leaves out those that ended
- *    first.
+ *    first. Versions of large files come last, the newest first. Each becomes a difference from the one before, and only
+ *    then the next one is fetched: so this server needs no more room for them than the other.
  * 3. Until all servers have answered, the store reports that older versions may be missing (`Store.versionsFrom`), and
  *    this server does not plan what to restore. A server that has older versions does not leave the ring before another
  *    one has them, too, unless the user insists.
@@ -16,6 +17,7 @@
  * are still missing.
  */
 import { logger } from "../../log.ts";
+import { piecedBytesMin } from "../../protocol/pieces.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Address } from "../../ring/address.ts";
@@ -23,7 +25,7 @@ import { type FileRecord, hasLargeBody, pageOf, pageRecordsMax } from "../../rin
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import type { Node } from "../../ring/node.ts";
 import type { EndedAnswer, EndedVersion, ErrorAnswer } from "../../ring/request.ts";
-import { stampMillis } from "../../ring/stamp.ts";
+import { stampAt, stampMillis } from "../../ring/stamp.ts";
 import { utcText } from "../../ring/utc_text.ts";
 import { every } from "../../shared_timer.ts";
 import type { Store } from "../../storage/store.ts";
@@ -88,6 +90,14 @@ interface Progress {
   from: number;
   /** How many bytes of versions there is no room for here. */
   surplus: number;
+  /** The versions that may become differences, and are fetched after the last page. The newest is at the end. */
+  readonly large: EndedVersion[];
+}
+
+/** The server from which versions are being fetched. */
+interface Origin {
+  readonly address: Address;
+  readonly progress: Progress;
 }
 
 /** The time in which this server was away, or did not exist: it may have missed versions. */
@@ -107,6 +117,8 @@ export class MissedVersions {
   readonly #sources = new Map<MemberId, Source>();
   /** Whether this server has lacked files, and has not begun to fetch the versions of that time. */
   #isAway = true;
+  /** Whether it has been a ring by itself. Then it has its own history, even if that is empty. */
+  #hasRunAlone = false;
   #gap: Gap | undefined;
   /** Cancels the next check. */
   #cancel: (() => void) | undefined;
@@ -146,11 +158,14 @@ export class MissedVersions {
     return `This server is still getting the older versions of files from the others: ${instead}try again later`;
   }
 
-  /** Handles a change of the circle. A server that comes back may get all files between two regular checks. */
-  handleCircle(): void {
+  /** Handles a change of the list. A server that comes back or merges may get all files between two regular checks. */
+  handleList(): void {
     const [self, ...others] = this.#options.driver.node.circle;
     if (self?.status === "joining") this.#isAway = true;
-    else if (self?.status === "alive" && others.length === 0) this.#isAway = false;
+    else if (self?.status === "alive" && others.length === 0) {
+      this.#isAway = false;
+      this.#hasRunAlone = true;
+    }
   }
 
   /** Answers an ENDED. */
@@ -240,7 +255,7 @@ export class MissedVersions {
     this.#isAway = false;
     for (const source of this.#sources.values()) source.isDone = false;
     if (others.length === 0) return;
-    const isNew = this.#start === 0 && this.#sources.size === 0;
+    const isNew = this.#start === 0 && this.#sources.size === 0 && !this.#hasRunAlone;
     const from = isNew ? Infinity : this.#gap?.from ?? this.#use((store) => store.versionsFrom);
     this.#gap = { from, best: Infinity };
     this.#use((store) => store.keepVersions([], Date.now()));
@@ -276,16 +291,38 @@ export class MissedVersions {
     }
     const progress = source.progress ??= this.#begin(page, source);
     for (;;) {
-      await this.#keep(page.versions, { address, progress });
-      if (page.next === undefined) break;
+      const { small = [], large = [] } = Object.groupBy(
+        withoutSurplus(page.versions, progress),
+        ({ record }) => record.size >= piecedBytesMin ? "large" : "small",
+      );
+      await this.#keep(small, { address, progress });
+      if (page.next === undefined) {
+        await this.#keepLarge([...progress.large, ...large], { address, progress });
+        break;
+      }
+      progress.large.push(...large);
       progress.after = page.next;
       page = await askFor(connection, page.next);
     }
     delete source.progress;
     const gap = this.#gap;
-    if (gap === undefined || progress.from >= gap.best) return;
-    gap.best = progress.from;
+    if (gap === undefined) return;
+    const isUnchanged = this.#isUnchanged({ from: source.until + skewMs, until: progress.from });
+    const from = isUnchanged ? Math.min(gap.from, progress.from) : progress.from;
+    if (from >= gap.best) return;
+    gap.best = from;
     this.#use((store) => store.keepVersions([], gap.best));
+  }
+
+  /**
+   * Whether the log has no write between two times. Then no version has ended in between, as the write that ends one is
+   * in the log. So a server keeps its history when it joins a server that was set up after its last write.
+   */
+  #isUnchanged({ from, until }: { readonly from: number; readonly until: number }): boolean {
+    if (until <= from || until === Infinity) return false;
+    const before = stampAt(until + 1);
+    const [last] = this.#use((store) => store.history({ before, limit: 1 }).records);
+    return last !== undefined && stampMillis(last.stamp) <= from;
   }
 
   /** Versions are requested from this time on: older ones are here, or too old to be kept. */
@@ -303,21 +340,25 @@ export class MissedVersions {
     const isWhole = until === 0;
     const from = !isWhole && keptFrom <= until + skewMs ? this.#gap?.from ?? keptFrom : keptFrom;
     const room = this.#use((store) => store.versionBytesMax);
-    return { after: this.#firstAfter({ until }), from, surplus: isWhole ? bytes - room : 0 };
+    return {
+      after: this.#firstAfter({ until }),
+      from,
+      surplus: isWhole ? bytes - room : 0,
+      large: [],
+    };
+  }
+
+  /** Stores versions that may become differences, from the newest to the oldest. */
+  async #keepLarge(versions: readonly EndedVersion[], from: Origin): Promise<void> {
+    for (const version of versions.toReversed()) {
+      await this.#keep([version], from);
+      await this.#use((store) => store.compact());
+    }
   }
 
   /** Stores versions of another server, with their bodies. */
-  async #keep(
-    versions: readonly EndedVersion[],
-    { address, progress }: { readonly address: Address; readonly progress: Progress },
-  ): Promise<void> {
-    let wanted: readonly EndedVersion[] = versions.filter(({ record, ended }) => {
-      if (progress.surplus <= 0) return true;
-      progress.surplus -= bytesOfVersion(record);
-      progress.from = Math.max(progress.from, ended);
-      return false;
-    });
-    while (wanted.length > 0) {
+  async #keep(versions: readonly EndedVersion[], { address, progress }: Origin): Promise<void> {
+    for (let wanted = versions; wanted.length > 0;) {
       if (!this.#options.driver.isCurrent) throw new Error("This server lacks files again");
       const began = performance.now();
       const next = batchOf(wanted);
@@ -343,7 +384,7 @@ export class MissedVersions {
     const isHere = sha256 === undefined || this.#use((store) => store.hasBody(sha256));
     return isHere
       ? { ok: true }
-      : await this.#options.fetcher.fetch({ record, sources: [address] });
+      : await this.#options.fetcher.fetch({ record, sources: [address], isVersion: true });
   }
 
   /** Asks a server only since when it has every version. */
@@ -365,6 +406,19 @@ export class MissedVersions {
     if (this.#isClosed) throw new Error("This server is stopping");
     return this.#options.driver.read(use);
   }
+}
+
+/** Leaves out the first versions for which this server has no room, and notes that. */
+function withoutSurplus(
+  versions: readonly EndedVersion[],
+  progress: Progress,
+): readonly EndedVersion[] {
+  return versions.filter(({ record, ended }) => {
+    if (progress.surplus <= 0) return true;
+    progress.surplus -= bytesOfVersion(record);
+    progress.from = Math.max(progress.from, ended);
+    return false;
+  });
 }
 
 /** The versions whose bodies are fetched next. */

@@ -3,6 +3,7 @@
  * With the ring's secret, it may use everything. With a key, the rules for files are those of HTTP
  * (`lib/files/access/key_files.ts`).
  */
+import { chooseRecord } from "../../files/access/chosen_fields.ts";
 import type { Key } from "../../files/access/key.ts";
 import { keyFiles } from "../../files/access/key_files.ts";
 import type { Refused } from "../../files/change.ts";
@@ -10,7 +11,7 @@ import type { Backend } from "../../files/server_backend.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { Incoming } from "../../protocol/wire/messages.ts";
-import { purgedFolder } from "../../ring/file_record.ts";
+import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import type { ClientAnswer } from "../../ring/request.ts";
 import { isBeside } from "../../storage/version_rules.ts";
 
@@ -40,6 +41,21 @@ export function accessWith(key: Key, backend: Backend): ClientAccess {
     refusalToWrite: (name) =>
       key.mayWrite(name) ? undefined : { status: 403, error: refusalToWrite(key, name) },
   };
+}
+
+/** An answer as a client gets it: a key gets only chosen fields of records. */
+export function answerFor({ key }: ClientAccess, answer: ClientAnswer): ClientAnswer {
+  if (key === undefined) return answer;
+  const choose = (record: FileRecord) => chooseRecord(record, key);
+  switch (answer.type) {
+    case "LIST":
+    case "WATCH":
+      return { ...answer, files: answer.files.map(choose) };
+    case "VERSIONS":
+      return { ...answer, records: answer.records.map(choose) };
+    default:
+      return answer;
+  }
 }
 
 function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {

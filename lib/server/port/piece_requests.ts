@@ -106,7 +106,7 @@ export class PieceRequests {
    */
   async receive(put: Request<"PUT">): Promise<PutRequest> {
     const { connection, backend, transfers } = this.#options;
-    const { item: name, contentType, modified, patch } = put;
+    const { item: name, contentType, modified, patch, following } = put;
     const { size = put.size, offset = 0, sha256, copies = [], base: content } = patch ?? {};
     if (patch && !backend.folderOf(name).hasRecords) throw new PatchError("a bucket has no base");
     const base = content && this.#open(content);
@@ -114,7 +114,7 @@ export class PieceRequests {
       if (base?.size !== content?.size) throw new PatchError("the base is gone");
       const label = this.#labelOf(put, size);
       const transfer = { label, offset, sha256, isPassedOn: copies.length === 0, connection };
-      const file = { name, size, contentType, modified, transfer };
+      const file = { name, size, contentType, modified, transfer, following };
       const stored = await receiveFile(backend, file, this.#sourceOf(put, base));
       if (content !== undefined) transfers.lists.noteBase(stored.sha256, content.sha256);
       return stored;

@@ -70,7 +70,7 @@ import type { Switchboard } from "../hidden/switchboard.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { describeMessage, post } from "../peers/peers.ts";
 import { AnswerQueue, type QueuedAnswer } from "./answer_queue.ts";
-import { accessWith, type ClientAccess } from "./client_access.ts";
+import { accessWith, answerFor, type ClientAccess } from "./client_access.ts";
 import { PieceRequests } from "./piece_requests.ts";
 import type { RefusedHostLog } from "./ring_port.ts";
 import { stoppingAnswer } from "./stopping_answer.ts";
@@ -282,8 +282,12 @@ export class Session {
 
   /** Handles a message, and reads its body if it has one. Does not wait for the answer. */
   async #handleMessage(message: Incoming, received: Received): Promise<void> {
-    const { connection, backend, driver, scrub, leave, remote } = this.#options;
-    const { files, refusalOf, refusalToWrite } = this.#access;
+    const { connection, backend, driver, keys, scrub, leave, remote } = this.#options;
+    const { files, key, refusalOf, refusalToWrite } = this.#access;
+    const missed = key && message.type !== "STATUS" && await keys?.missedEnds.find(key);
+    if (missed) {
+      return await this.#answerUnread({ type: "ERROR", status: 503, error: missed.detail });
+    }
     const refusal = (backend.isStopping ? stoppingAnswer(message) : undefined) ??
       refusalOf?.(message);
     if (refusal !== undefined) return await this.#answerUnread(refusal);
@@ -304,7 +308,7 @@ export class Session {
         // Waits for the answer, so that one connection cuts one page at a time.
         return await this.#answers.add({ answer: await this.#pieces.pieces(message) });
       case "READ":
-        return await this.#answers.add(this.#pieces.read(message));
+        return await this.#answers.add(this.#afterRepair(() => this.#pieces.read(message)));
       case "PACK": {
         const bytes = await this.#receiving(() => connection.readBody(message.size));
         const keep = () => backend.siteChanges.keepPack(message, { bytes, refusalToWrite });
@@ -324,14 +328,14 @@ export class Session {
         );
       case "LIST":
         return await this.#answers.add(
-          answerOf(backend.listPage(message, files).then((page) => scrub.lost.addTo(page))),
+          this.#shown(backend.listPage(message, files).then((page) => scrub.lost.addTo(page))),
         );
       case "WATCH":
         this.#noteMirror(message);
-        if (message.backup !== undefined && this.#access.key === undefined) {
+        if (message.backup !== undefined && key === undefined) {
           await backend.mirrors.handleBackup(message.backup, this.#client);
         }
-        return await this.#answers.add(answerOf(backend.feed.watch(message, files)));
+        return await this.#answers.add(this.#shown(backend.feed.watch(message, files)));
       case "STATUS":
         return await this.#answers.add({ answer: files.status() });
       case "FORGET":
@@ -354,7 +358,7 @@ export class Session {
       case "PURGE":
       case "ENDED":
         return await this.#answers.add(
-          answerOf(this.#handle(message, () => backend.history(message, this.#client))),
+          this.#shown(this.#handle(message, () => backend.history(message, this.#client))),
         );
       case "BODY":
         return await this.#receiveBody(message);
@@ -379,6 +383,11 @@ export class Session {
     }
   }
 
+  /** An answer with records, as this client gets it. */
+  async #shown(answer: Promise<ClientAnswer>): Promise<QueuedAnswer> {
+    return { answer: answerFor(this.#access, await answer) };
+  }
+
   /** Passes on the report of a mirror. Guests with a link are not listed. */
   #noteMirror({ mirror, prefix: folder }: Extract<ClientRequest, { type: "WATCH" }>): void {
     const { key } = this.#access;
@@ -400,10 +409,21 @@ export class Session {
   async #get(get: Extract<ClientRequest, { type: "GET" }>): Promise<Answered> {
     const { backend } = this.#options;
     const { item, stamp } = get;
-    if (stamp !== undefined) return await openVersion(this.#access.files, { item, stamp });
+    if (stamp !== undefined) {
+      return await this.#afterRepair(() => openVersion(this.#access.files, { item, stamp }));
+    }
     return isBeside(item)
       ? await backend.siteChanges.openList(item, this.#access.refusalToWrite)
       : await this.#access.files.request(get);
+  }
+
+  /** Opens a body. If it is missing while damage is being repaired, waits for that, and tries again. */
+  async #afterRepair<Answer extends QueuedAnswer>(open: () => Answer): Promise<Answer> {
+    const { lost } = this.#options.scrub;
+    const answer = open();
+    if (answer.body !== undefined || !lost.isBusy) return answer;
+    await lost.whenIdle();
+    return this.#options.backend.isStopping ? answer : open();
   }
 
   /** Leaves out the content of a large file, if the client can READ it here. */
@@ -419,7 +439,7 @@ export class Session {
 
   async #put(put: Extract<ClientRequest, { type: "PUT" }>): Promise<void> {
     const { item, replaces, beside, before, source: copied, readers, mirrored, series } = put;
-    const { size, contentType, modified, transfer, patch } = put;
+    const { size, contentType, modified, transfer, patch, following } = put;
     const { connection, backend } = this.#options;
     const refuse = (refusal: Refusal) => this.#answerUnread({ type: "PUT", item, ...refusal });
     const inBucket = (beside || before) && bucketRefusal(backend, item);
@@ -437,7 +457,7 @@ export class Session {
     try {
       const receive = () =>
         (transfer ?? patch) === undefined
-          ? receiveFile(backend, { name: item, size, contentType, modified }, source)
+          ? receiveFile(backend, { name: item, size, contentType, modified, following }, source)
           : this.#pieces.receive(put);
       const ask = await this.#receiving(() => this.#handle(put, receive));
       const condition = {
@@ -523,14 +543,17 @@ export class Session {
   }
 
   #open({ sha256, offset }: FetchMessage): QueuedAnswer {
+    const { store } = this.#options;
+    const error = "This server has no body with this hash";
+    const missing = { type: "FETCH", status: 404, sha256, error } as const;
     try {
-      const body = this.#options.store.openBody(sha256);
+      const body = store.openBody(sha256);
       if (body !== undefined) return fetchedReply(body, { sha256, offset });
+      if (!store.mayRecover(sha256)) return { answer: missing };
     } catch (error) {
       if (!isTooManyOpenFiles(error)) throw error;
     }
-    const error = "This server has no body with this hash";
-    return { answer: { type: "FETCH", status: 404, sha256, error } };
+    return { answer: { ...missing, later: true } };
   }
 
   /** Counts and logs why the connection is closed. */

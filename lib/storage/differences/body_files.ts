@@ -10,16 +10,38 @@
  * 1. A new file of a body is read back, synced and renamed before its old file is removed.
  * 2. A base is not removed while a difference needs it, even if no record refers to it.
  * 3. If a body has both files, the whole one counts, and the difference is removed.
+ *
+ * A read that fails its check (`../checked_reader.ts`) only makes the body **suspect**: it counts as missing, so that
+ * requests go to other servers. A file is removed only by `check`, which has the SHA-256 as its proof.
  */
 import { Turns } from "../../turn.ts";
-import { isSha256 } from "../body.ts";
-import { changeMark, ifFound, makeDirectory, syncDirectory } from "../data_directory.ts";
+import { BlockSummer, ChecksumFiles } from "../block_checksums.ts";
+import { chunkBytesMax, isSha256 } from "../body.ts";
+import { CheckedReader, isDamaged, type UncheckedBody } from "../checked_reader.ts";
+import { changeMark, ifFound, makeDirectory, namesIn, syncDirectory } from "../data_directory.ts";
+import type { FileWriter } from "../file_writer.ts";
 import { type CreateOptions, LargeBodies } from "../large_bodies.ts";
 import { BodyDamagedError, type BodyReader, type BodyWriter, randomId } from "../store.ts";
-import { isSound, readTable } from "./difference_file.ts";
-import { chainMax, type Difference, JoinedReader } from "./joined_reader.ts";
+import { readTable } from "./difference_file.ts";
+import { chainMax, type Difference, JoinedBody } from "./joined_body.ts";
 
-/** A difference that has its final name. */
+/** The memory for the chunks of all readers, in bytes. So many slow clients get smaller chunks. */
+export const readBytesMax = 32 * 1024 * 1024;
+
+/** The store that the bodies belong to. */
+export interface BodyFilesOptions {
+  /** The size of a body by its records; `undefined` if no record refers to it. */
+  readonly sizeOf?: (sha256: string) => number | undefined;
+  /** Called when no difference needs a base any more. */
+  readonly onBaseFree?: (sha256: string) => void;
+  /** Called when a read finds that a body is damaged, or that the body of a record is missing. */
+  readonly onDamage?: (sha256: string) => void;
+}
+
+/** The result of reading a whole body. `unknown`: it is missing, or was removed meanwhile. */
+type Verdict = "sound" | "damaged" | "unknown";
+
+/** A difference in `bodies/differences/`, unlike a draft. */
 interface StoredDifference extends Difference {
   /** How many bytes its file has less than the body. */
   readonly savedBytes: number;
@@ -29,28 +51,39 @@ interface StoredDifference extends Difference {
   mark: number;
 }
 
-/** The files under `bodies/`. */
+/** The files under `bodies/` and `checksums/`. */
 export class BodyFiles {
   /** How many bytes all versions take less than their sizes. */
   savedBytes = 0;
+  /** The sizes of new versions that compaction has not looked at yet, by their hashes. They may become differences. */
+  readonly uncompacted = new Map<string, number>();
+  readonly #options: BodyFilesOptions;
   readonly #whole: LargeBodies;
+  readonly #checksums: ChecksumFiles;
   readonly #directory: string;
   readonly #folder: string;
   readonly #differences = new Map<string, StoredDifference>();
   /** The bodies that are differences from a base, by the hash of that base. */
   readonly #dependents = new Map<string, Set<string>>();
-  readonly #onBaseFree: (sha256: string) => void;
+  readonly #suspects = new Set<string>();
+  readonly #readers = new Set<BodyReader>();
+  /** The bodies that `check` is reading. One leaves the set if it gets another file, which the verdict is not about. */
+  readonly #checked = new Set<{ readonly sha256: string }>();
   #isClosed = false;
 
-  /** `onBaseFree` is called when no difference needs a base any more. */
-  constructor(directory: string, onBaseFree: (sha256: string) => void = () => {}) {
-    this.#whole = new LargeBodies(directory);
-    this.#directory = directory;
-    this.#folder = `${directory}/differences`;
-    this.#onBaseFree = onBaseFree;
-    for (const { name } of ifFound(() => [...Deno.readDirSync(this.#folder)]) ?? []) {
-      if (isSha256(name)) this.#load(name);
-    }
+  /** `directory` is the data directory of the store. */
+  constructor(directory: string, options: BodyFilesOptions = {}) {
+    this.#options = options;
+    this.#directory = `${directory}/bodies`;
+    this.#folder = `${this.#directory}/differences`;
+    this.#whole = new LargeBodies(this.#directory);
+    this.#checksums = new ChecksumFiles(`${directory}/checksums`);
+    for (const name of namesIn(this.#folder)) if (isSha256(name)) this.#load(name);
+  }
+
+  /** The bodies that are being written. */
+  get writers(): ReadonlySet<FileWriter> {
+    return this.#whole.writers;
   }
 
   /** The hashes of the bodies that are differences. */
@@ -101,37 +134,57 @@ export class BodyFiles {
     difference.versions = versions;
   }
 
+  /** Whether a body can be read, as far as that is known. */
   has(sha256: string): boolean {
-    return this.#whole.has(this.chainOf(sha256).at(-1) ?? "");
+    const chain = this.chainOf(sha256);
+    return !chain.some((link) => this.#suspects.has(link)) && this.#whole.has(chain.at(-1) ?? "");
+  }
+
+  isSuspect(sha256: string): boolean {
+    return this.#suspects.has(sha256);
   }
 
   /** Returns the size of a body in bytes. */
   sizeOf(sha256: string): number | undefined {
+    if (this.#suspects.has(sha256)) return undefined;
     const difference = this.#differences.get(sha256);
     if (difference === undefined) return this.#whole.sizeOf(sha256);
     return this.has(sha256) ? difference.size : undefined;
   }
 
-  open(sha256: string): BodyReader | undefined {
+  /** How many bytes the file of a body has; 0 if it has none. */
+  fileBytesOf(sha256: string): number {
     const difference = this.#differences.get(sha256);
-    if (difference === undefined) return this.#whole.open(sha256);
-    return this.has(sha256) ? this.openJoined({ sha256, size: difference.size }) : undefined;
+    return difference ? difference.size - difference.savedBytes : this.#whole.sizeOf(sha256) ?? 0;
   }
 
-  /** Opens a difference: the stored one, or a `draft` that is about to replace it. */
-  openJoined(body: { sha256: string; size: number }, draft?: Difference): BodyReader {
-    return new JoinedReader(body, {
-      differenceOf: (sha256) =>
-        (sha256 === body.sha256 ? draft : undefined) ?? this.#differences.get(sha256),
-      openWhole: (sha256) => this.#isClosed ? undefined : this.#whole.open(sha256),
-    });
+  /** Opens a body; `undefined` if it is missing or suspect. */
+  open(sha256: string): BodyReader | undefined {
+    if (!isSha256(sha256)) return undefined;
+    const size = this.#options.sizeOf?.(sha256);
+    const isSuspect = this.chainOf(sha256).some((link) => this.#suspects.has(link));
+    const body = isSuspect ? undefined : this.#openUnchecked(sha256);
+    const onDamage = () => {
+      this.#suspects.add(sha256);
+      this.#options.onDamage?.(sha256);
+    };
+    if (body === undefined) {
+      if (size !== undefined) this.#options.onDamage?.(sha256);
+      return undefined;
+    }
+    if (hasSize(body, size)) return this.#read(body, { sha256, usesChecksums: true, onDamage });
+    body.close();
+    onDamage();
+    return undefined;
   }
 
-  /** Starts a whole body. It replaces a difference of the same hash. */
+  /** Starts a whole body. It replaces a difference of the same hash, and a suspect file. */
   create(options: CreateOptions): BodyWriter {
-    const onArrival = (sha256: string) => {
-      options.onArrival(sha256);
+    const onArrival: CreateOptions["onArrival"] = (sha256, summer) => {
+      options.onArrival(sha256, summer);
+      this.#noteNewFile(sha256);
       this.#removeDifference(sha256);
+      this.#checksums.write(sha256, summer);
     };
     return this.#whole.create({ ...options, onArrival });
   }
@@ -142,6 +195,12 @@ export class BodyFiles {
     return `${this.#directory}/tmp/${randomId()}`;
   }
 
+  /** Whether a draft and its base give the body with this hash. */
+  async isSoundDraft(sha256: string, draft: Difference): Promise<boolean> {
+    const body = this.#join(sha256, draft);
+    return await this.#inspect(body, { sha256, usesChecksums: false }) === "sound";
+  }
+
   /** Lets a draft, which was synced and read back, replace the file of a body. */
   keepDraft(sha256: string, draft: Difference): void {
     const path = `${this.#folder}/${sha256}`;
@@ -150,6 +209,7 @@ export class BodyFiles {
     // Opened before the rename, because opening fails if too many files are open.
     using folder = Deno.openSync(this.#folder);
     Deno.renameSync(draft.path, path);
+    this.#noteNewFile(sha256);
     const previous = this.#forget(sha256);
     this.#remember(sha256, { ...draft, path, fileBytes });
     folder.syncSync();
@@ -160,8 +220,9 @@ export class BodyFiles {
   /** Removes a body, unless it is a base. Returns whether it has removed a file. */
   remove(sha256: string): boolean {
     if (this.#dependents.has(sha256)) return false;
-    const wasDifference = this.#removeDifference(sha256);
-    return this.#whole.remove(sha256) || wasDifference;
+    this.uncompacted.delete(sha256);
+    this.#checksums.remove(sha256);
+    return this.#removeFile(sha256);
   }
 
   /** Removes the bodies that are neither needed nor the base of a needed one. */
@@ -170,7 +231,11 @@ export class BodyFiles {
     for (const sha256 of this.differences) {
       if (!kept.has(sha256)) Deno.removeSync(this.#forget(sha256)?.path ?? "");
     }
-    this.#whole.sweep((sha256) => kept.has(sha256) || isNeeded(sha256));
+    for (const sha256 of this.#whole.all()) {
+      if (kept.has(sha256) || isNeeded(sha256)) kept.add(sha256);
+      else this.#whole.remove(sha256);
+    }
+    this.#checksums.sweep(kept);
   }
 
   /** Moves the whole bodies that are not needed to another directory, and returns how many. A base is only copied. */
@@ -191,19 +256,124 @@ export class BodyFiles {
     return isTouched;
   }
 
-  /** Reads the file of a body, and removes it if it is damaged. Damage in a base does not count: it may be repaired. */
-  async scrub(sha256: string): Promise<void> {
-    const difference = this.#differences.get(sha256);
-    if (difference === undefined) return await this.#whole.scrub(sha256);
-    if (await isSound(difference.path, sha256) || this.#isClosed) return;
-    // The file may have been replaced meanwhile.
-    if (this.#differences.get(sha256) === difference) this.#removeDifference(sha256);
+  /**
+   * Reads a body as a client would get it. If it is damaged, finds the file in its chain that is the cause, and removes
+   * that. Writes the checksums of a body that has none.
+   */
+  async check(sha256: string): Promise<void> {
+    // The checksums are quicker, but may be damaged themselves: they can only prove that the body is sound.
+    const isSound = !this.#suspects.has(sha256) &&
+      await this.#inspectStored(sha256, { usesChecksums: true }) !== "damaged";
+    if (isSound) return;
+    // A difference is only to blame if its base is sound.
+    for (const link of this.chainOf(sha256).toReversed()) {
+      const checked = { sha256: link };
+      this.#checked.add(checked);
+      try {
+        const verdict = await this.#inspectStored(link, { usesChecksums: false });
+        if (verdict === "damaged" && this.#checked.has(checked)) this.#removeFile(link);
+        if (verdict !== "sound") break;
+      } finally {
+        this.#checked.delete(checked);
+      }
+    }
+    this.#suspects.delete(sha256);
   }
 
   /** Closes all readers and writers. Unfinished bodies are lost. */
   close(): void {
     this.#isClosed = true;
+    for (const reader of [...this.#readers]) reader.close();
     this.#whole.close();
+  }
+
+  async #inspectStored(
+    sha256: string,
+    { usesChecksums }: { usesChecksums: boolean },
+  ): Promise<Verdict> {
+    const body = this.#isClosed ? undefined : this.#openUnchecked(sha256);
+    if (body === undefined) return "unknown";
+    if (hasSize(body, this.#options.sizeOf?.(sha256))) {
+      return await this.#inspect(body, { sha256, usesChecksums });
+    }
+    body.close();
+    return "damaged";
+  }
+
+  /** Reads a body to its end, and closes it. If it has checked the hash, it writes the checksums. */
+  async #inspect(
+    body: UncheckedBody,
+    { sha256, usesChecksums }: { sha256: string; usesChecksums: boolean },
+  ): Promise<Verdict> {
+    const reader = this.#read(body, { sha256, usesChecksums, onDamage() {} });
+    const summer = reader.hasChecksums ? undefined : new BlockSummer();
+    try {
+      for await (const chunk of reader.chunks(undefined, { isLent: true })) summer?.update(chunk);
+    } catch (error) {
+      // Closing the store closes the files.
+      if (this.#isClosed) return "unknown";
+      if (!(error instanceof BodyDamagedError)) throw error;
+      return isDamaged(error) ? "damaged" : "unknown";
+    } finally {
+      reader.close();
+    }
+    const isStored = this.#differences.has(sha256) || this.#whole.has(sha256);
+    if (summer !== undefined && isStored && !this.#isClosed) this.#checksums.write(sha256, summer);
+    return "sound";
+  }
+
+  #read(
+    body: UncheckedBody,
+    { sha256, usesChecksums, onDamage }: {
+      sha256: string;
+      usesChecksums: boolean;
+      onDamage: () => void;
+    },
+  ): CheckedReader {
+    using held = new DisposableStack();
+    held.defer(() => body.close());
+    const reader: CheckedReader = new CheckedReader(body, {
+      sha256,
+      checksums: usesChecksums ? this.#checksums.open(sha256) : undefined,
+      chunkBytes: () => Math.min(Math.ceil(readBytesMax / this.#readers.size), chunkBytesMax),
+      spareChunks: this.#whole.spareChunks,
+      onDamage,
+      onClose: () => this.#readers.delete(reader),
+    });
+    this.#readers.add(reader);
+    held.move();
+    return reader;
+  }
+
+  #openUnchecked(sha256: string): UncheckedBody | undefined {
+    const difference = this.#differences.get(sha256);
+    if (difference === undefined) return this.#whole.open(sha256);
+    return this.#whole.has(this.chainOf(sha256).at(-1) ?? "") ? this.#join(sha256) : undefined;
+  }
+
+  /** Opens a difference: the stored one, or a `draft` that is about to replace it. */
+  #join(sha256: string, draft?: Difference): UncheckedBody {
+    const differenceOf = (link: string) =>
+      (link === sha256 ? draft : undefined) ?? this.#differences.get(link);
+    return new JoinedBody({ sha256, size: differenceOf(sha256)?.size ?? 0 }, {
+      differenceOf,
+      openWhole: (link) => this.#whole.open(link),
+    });
+  }
+
+  /** Notes that a body has got a file that was just checked. */
+  #noteNewFile(sha256: string): void {
+    this.#suspects.delete(sha256);
+    for (const checked of this.#checked) {
+      if (checked.sha256 === sha256) this.#checked.delete(checked);
+    }
+  }
+
+  /** Removes the file of a body, even if it is a base. Returns whether there was one. */
+  #removeFile(sha256: string): boolean {
+    this.#suspects.delete(sha256);
+    const wasDifference = this.#removeDifference(sha256);
+    return this.#whole.remove(sha256) || wasDifference;
   }
 
   /** Reads the table of a difference. Removes the file if it is damaged, or the body is also stored whole. */
@@ -252,6 +422,11 @@ export class BodyFiles {
   }
 
   #noteUnused(base: string): void {
-    if (!this.#dependents.has(base)) this.#onBaseFree(base);
+    if (!this.#dependents.has(base)) this.#options.onBaseFree?.(base);
   }
+}
+
+/** Whether a body has the size that its records state, if there are any. No empty body is stored in a file. */
+function hasSize(body: UncheckedBody, size: number | undefined): boolean {
+  return body.size > 0 && body.size === (size ?? body.size);
 }

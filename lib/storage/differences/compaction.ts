@@ -19,7 +19,6 @@ import type { RecordTable, StoredRecord } from "../record_table.ts";
 import type { FormatMark } from "../schema.ts";
 import { BodyDamagedError, type BodyReader, StoreFailedError } from "../store.ts";
 import type { RecordChange } from "../store_rules.ts";
-import { isBeside } from "../version_rules.ts";
 import { versionOf, type VersionTable } from "../version_table.ts";
 import type { BodyFiles } from "./body_files.ts";
 import { writeDifference } from "./difference_file.ts";
@@ -45,6 +44,8 @@ export interface CompactionOptions {
   readonly release: (sha256: string) => void;
   /** Makes all commits durable. A body that was released is removed only then. */
   readonly sync: () => void;
+  /** Called when new versions have their final size. From then on they count for the room of all versions. */
+  readonly onSized: (bodies: readonly string[]) => void;
 }
 
 /** The compaction of one store. */
@@ -105,12 +106,20 @@ export class Compaction {
   }
 
   /**
+   * Does the work that is due now, without the wait.
+   * @throws {StoreFailedError} If the disk fails.
+   */
+  hurry(): Promise<void> {
+    return this.#inTurn(() => this.#run());
+  }
+
+  /**
    * Does all work now, as far as there is room.
    * @throws {StoreFailedError} If the disk fails.
    */
   async finish(): Promise<void> {
     this.#resume();
-    await this.#inTurn(() => this.#run());
+    await this.hurry();
   }
 
   /**
@@ -172,6 +181,9 @@ export class Compaction {
   async #run(): Promise<void> {
     clearTimeout(this.#soon);
     this.#soon = undefined;
+    const { bodies: { uncompacted }, onSized } = this.#options;
+    const sized = [...uncompacted.keys()];
+    for (const sha256 of sized) this.#due.add(sha256);
     const turns = new Turns();
     for (const sha256 of this.#due) {
       if (this.#isClosed) return;
@@ -180,13 +192,16 @@ export class Compaction {
         await this.#check(sha256);
       } catch (error) {
         if (isFull(error) || isTooManyOpenFiles(error)) this.#postpone(sha256);
-        // Closing the store closes the open bodies. The scrub handles damage, and notes the body again.
+        // Closing the store closes the open bodies. The read has reported damage, and the scrub notes the body again.
         else if (!this.#isClosed && !(error instanceof BodyDamagedError)) {
           throw diskError("compact a version", error);
         }
       }
       await turns.share();
     }
+    if (this.#isClosed || sized.length === 0) return;
+    for (const sha256 of sized) uncompacted.delete(sha256);
+    onSized(sized);
   }
 
   /** Makes the rules hold for one body. */
@@ -222,21 +237,17 @@ export class Compaction {
     return first !== undefined && versionOf(first) === undefined;
   }
 
-  /** The versions that have a body, without those in the staging area. */
-  #versionsWith(sha256: string) {
-    return this.#options.records.withBody(sha256).flatMap((row) => versionOf(row) ?? [])
-      .filter(({ record }) => !isBeside(record.name));
-  }
-
   #countVersions(sha256: string): void {
     const { bodies } = this.#options;
     if (bodies.baseOf(sha256) === undefined) return;
-    bodies.countVersions(sha256, this.#versionsWith(sha256).length);
+    bodies.countVersions(sha256, this.#options.versions.withBody(sha256).length);
   }
 
   /** The body of the next newer version, of any file that has had this body. */
   #findBase(sha256: string): string | undefined {
-    for (const { record: { name, stamp } } of this.#versionsWith(sha256).reverse()) {
+    for (
+      const { record: { name, stamp } } of this.#options.versions.withBody(sha256).toReversed()
+    ) {
       const base = this.#largeRecordsOf(name).findLast((newer) =>
         newer.stamp > stamp && this.#options.bodies.mayHaveBase(sha256, newer.sha256)
       );
@@ -273,9 +284,7 @@ export class Compaction {
     try {
       const read: BodyReader["chunks"] = (range) => body.chunks(range);
       await writeDifference(draft.path, { sha256, size, base, copies, read });
-      const joined = bodies.openJoined({ sha256, size }, draft);
-      for await (const _ of joined.chunks(undefined, { isLent: true }));
-      if (this.#isClosed) return;
+      if (!await bodies.isSoundDraft(sha256, draft) || this.#isClosed) return;
       // Both bodies may have been removed or restored meanwhile. From here on, nothing else runs.
       const isWanted = bodies.has(sha256) && !this.#isCurrent(sha256);
       if (!isWanted || !bodies.mayHaveBase(sha256, base)) return this.note(sha256);
@@ -284,7 +293,7 @@ export class Compaction {
       bodies.keepDraft(sha256, draft);
       this.#countVersions(sha256);
       const saved = bodies.savedBy(sha256) - savedBefore;
-      for (const { ended } of this.#versionsWith(sha256)) versions.noteSaved(ended, saved);
+      for (const { ended } of versions.withBody(sha256)) versions.noteSaved(ended, saved);
       space.noteRemoval();
       sync();
     } finally {
@@ -301,8 +310,9 @@ export class Compaction {
     this.#assertRoom(body.size);
     const writer = bodies.create({
       onArrival() {},
-      isFull: () => space.isFull,
-      makeRoom: () => false,
+      *attempts() {
+        if (!space.isFull) yield;
+      },
     });
     try {
       for await (const chunk of body.chunks(undefined, { isLent: true })) await writer.write(chunk);

@@ -11,8 +11,7 @@
 import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { gapsOf, type ReadRange, readRanges } from "../../protocol/pieces.ts";
-import type { ByteRange, Copy } from "../../ring/request.ts";
-import { chunkBytesMax } from "../body.ts";
+import type { Copy } from "../../ring/request.ts";
 import { isUnreadable } from "../disk_error.ts";
 import { BodyDamagedError } from "../store.ts";
 
@@ -29,7 +28,7 @@ export interface Table {
   /** The hash of the base. */
   readonly base: string;
   readonly copies: readonly Copy[];
-  /** The hash of the gaps. With it, a scrub tells damage in this file from damage in the base. */
+  /** The hash of the gaps. The scrub of older releases checks it. */
   readonly gaps: string;
 }
 
@@ -90,43 +89,6 @@ export function segmentsOf({ size, copies }: Table): readonly Segment[] {
   });
   return [...gaps, ...copies.map((copy) => ({ ...copy, isInBase: true }))]
     .sort((a, b) => a.at - b.at);
-}
-
-/**
- * Reads one chunk of the gaps, from the start of a range on. The file is opened before this returns, so it may be replaced
- * afterwards.
- *
- * @throws {BodyDamagedError} If the bytes are missing.
- */
-export async function readGaps(path: string, { start, end }: ByteRange): Promise<Uint8Array> {
-  try {
-    using file = Deno.openSync(path);
-    file.seekSync(start, Deno.SeekMode.Start);
-    const chunk = new Uint8Array(Math.min(end - start, chunkBytesMax));
-    const count = await file.read(chunk);
-    if (count === null) throw damaged();
-    return chunk.subarray(0, count);
-  } catch (error) {
-    throw asDamage(error);
-  }
-}
-
-/** Reads the whole file, and returns whether it is the undamaged difference of this body. */
-export async function isSound(path: string, sha256: string): Promise<boolean> {
-  try {
-    const table = readTable(path);
-    const end = table.copies.reduce((left, { length }) => left - length, table.size);
-    const gaps = createHash("sha256");
-    for (let start = 0; start < end;) {
-      const chunk = await readGaps(path, { start, end });
-      gaps.update(chunk);
-      start += chunk.length;
-    }
-    return table.sha256 === sha256 && gaps.digest("hex") === table.gaps;
-  } catch (error) {
-    if (error instanceof BodyDamagedError) return false;
-    throw error;
-  }
 }
 
 function damaged(cause?: unknown): BodyDamagedError {

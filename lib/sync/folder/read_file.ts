@@ -3,10 +3,10 @@ import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { partBytesOf } from "../../protocol/own_files/mount.ts";
 import type { ReadRange } from "../../protocol/pieces.ts";
-import { quoteText } from "../../protocol/records/name.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
 import type { ByteRange } from "../../ring/request.ts";
 import { LocalError, localFailure } from "../local_error.ts";
+import { type OpenedFile, SteadyFile } from "./steady_file.ts";
 
 /** How much of stdin is kept in memory, in bytes. More goes to a temporary file. */
 const stdinMemoryMax = 1024 * 1024;
@@ -38,7 +38,7 @@ export async function openFile(path: string): Promise<UploadSource> {
     const { size, mtime } = info;
     // The ring has no dates before 1970.
     const date = mtime === null ? {} : { modified: Math.max(0, mtime.getTime()) };
-    if (size > inlineBytesMax) return { ...fileSource(file, { path, info }), ...date };
+    if (size > inlineBytesMax) return { ...await fileSource(file, { path, info }), ...date };
     const body = await readUpTo(file, size);
     file.close();
     return { size: body.length, body, ...date, [Symbol.dispose]() {} };
@@ -97,7 +97,7 @@ export async function openStdin(): Promise<UploadSource> {
       if (count === null) break;
       await writeAll(file, buffer.subarray(0, count));
     }
-    return fileSource(file, { path, info: await file.stat() });
+    return await fileSource(file, { path, info: await file.stat() });
   } catch (error) {
     file.close();
     throw error;
@@ -235,47 +235,11 @@ function encodingOf([first, second]: Uint8Array): string {
   return "utf-8";
 }
 
-function fileSource(file: Deno.FsFile, opened: OpenedFile): UploadSource {
+async function fileSource(file: Deno.FsFile, opened: OpenedFile): Promise<UploadSource> {
   const { size } = opened.info;
-  const read = (range: ByteRange) => readChunks(file, { ...opened, ...range });
+  const steady = await SteadyFile.begin(file, opened);
+  const read = (range: ByteRange) => steady.read(range);
   return { size, body: read({ start: 0, end: size }), read, [Symbol.dispose]: () => file.close() };
-}
-
-/** A file when it was opened. */
-interface OpenedFile {
-  readonly path: string;
-  readonly info: Deno.FileInfo;
-}
-
-/**
- * Reads a range of the bytes that a file had when it was opened. Bytes that are appended later, as to a log, are left out.
- * All chunks use the same buffer.
- *
- * @throws {LocalError} instead of the last chunk if the file was overwritten in the meantime, so that the ring never
- * stores a mixture of two versions.
- */
-async function* readChunks(
-  file: Deno.FsFile,
-  { path, info, start, end }: OpenedFile & ByteRange,
-): AsyncGenerator<Uint8Array, void, void> {
-  const buffer = new Uint8Array(chunkBytes);
-  await file.seek(start, Deno.SeekMode.Start);
-  for (let left = end - start; left > 0;) {
-    const count = await file.read(buffer.subarray(0, Math.min(left, chunkBytes)));
-    left -= count ?? 0;
-    if (count === null || (left === 0 && await isOverwritten(file, info))) {
-      throw new LocalError(
-        `Cannot put ${quoteText(path)}: it has changed in the meantime; try again`,
-      );
-    }
-    yield buffer.subarray(0, count);
-  }
-}
-
-/** Whether a file has another date than before, and has not just grown. */
-async function isOverwritten(file: Deno.FsFile, before: Deno.FileInfo): Promise<boolean> {
-  const { size, mtime } = await file.stat();
-  return size <= before.size && mtime?.getTime() !== before.mtime?.getTime();
 }
 
 /** Reads a stream to its end, or until there are `bytesMax` bytes. */

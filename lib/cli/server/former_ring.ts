@@ -1,0 +1,158 @@
+/**
+ * A folder of data belongs to its ring. If its server joins another ring, the newer file of each name wins there: the
+ * `index.html` of a trial would replace that of a live site, and its other files would become public.
+ *
+ * So the data goes along only after a question, or with `--merge`. Otherwise it is moved into the folder `former-ring`,
+ * and the server joins as a new one.
+ *
+ * Two parts of one ring merge without a question. They have a server in common, or the same secret: a new server that
+ * replaces a lost one knows no other yet. A ring that only its own machine could reach is different, as it may have taken
+ * the secret from `RING_SECRET`.
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import { logger } from "../../log.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import type { Credentials } from "../../protocol/wire/credentials.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
+import { type Address, isLoopback } from "../../ring/address.ts";
+import type { Member } from "../../ring/membership/member.ts";
+import { insertRetryMs, insertTimeoutMs } from "../../ring/membership/join_and_leave.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+import { openStore } from "../../server/open_store.ts";
+import { ServerError, type ServerOptions } from "../../server/options.ts";
+import { Dialler } from "../../server/peers/dialler.ts";
+import { lockDirectory, makeDirectory, syncDirectory } from "../../storage/data_directory.ts";
+import { randomId } from "../../storage/store.ts";
+import { exists } from "../../sync/folder/write_file.ts";
+import { localFailure } from "../../sync/local_error.ts";
+
+/** The entries of a server's folder that belong to its ring. The database is last: after a crash, the move goes on. */
+const ringEntries = [/^(bodies|pictures|secret|secret-file)$/, /^ring\.db./, /^ring\.(db|lock)$/];
+
+const log = logger("server");
+
+/** A server with data that is about to join a ring. */
+export interface Joining {
+  readonly folder: string;
+  /** The secret of the ring that it joins, and the one that it has had, as far as the folder tells. */
+  readonly secret: Secret | undefined;
+  readonly formerSecret: Secret | undefined;
+  readonly isInvited: boolean;
+  /** Whether the folder has the address of a server that other machines could reach. */
+  readonly wasReachable: boolean;
+}
+
+/** The data of a server. */
+interface Data {
+  readonly members: readonly Member[];
+  /** Whether it has any record. A tombstone would delete a file of the other ring. */
+  readonly hasRecords: boolean;
+}
+
+/**
+ * Keeps the data in a folder from getting into the ring of `previous`, if that is another one, unless the user wants it.
+ *
+ * @throws {ServerError} if `previous` has to be asked, and does not answer.
+ */
+export async function keepRingsApart(
+  joining: Joining,
+  options: ServerOptions & { readonly previous: Address },
+): Promise<void> {
+  if (!await isOtherRing(joining, options)) return;
+  const { folder } = joining;
+  const question = `${quoteText(folder)} has the files of another ring than that of ` +
+    `${options.previous}. Merge them? They can replace or delete files there, and become public`;
+  if (Deno.stdin.isTerminal() && confirm(question)) return;
+  const kept = quoteText(setAside(folder));
+  log.warn(
+    `This server joins without the files of its former ring. They are kept in ${kept}: ` +
+      `\`ring server --data ${kept} --port 0\` shows them, and --merge beside --join would have added them`,
+  );
+}
+
+async function isOtherRing(
+  { folder, secret, formerSecret, isInvited, wasReachable }: Joining,
+  options: ServerOptions & { readonly previous: Address },
+): Promise<boolean> {
+  const { previous, credentials } = options;
+  const isSameSecret = formerSecret === undefined
+    ? secret === undefined
+    : secret?.all.some((one) => formerSecret.is(one.reveal())) === true;
+  const leavesMachine = isInvited || !isLoopback(previous);
+  if (isSameSecret && (wasReachable || !leavesMachine)) return false;
+
+  const { members, hasRecords } = readData(folder, options);
+  const remote = members.filter(({ address }) => !isLoopback(address));
+  if (!hasRecords || (isSameSecret && remote.length > 0)) return false;
+  // Older releases did not note in the folder that they had `--secret-file`.
+  if (formerSecret === undefined && !isInvited && remote.length > 1) return false;
+
+  const isRemembered = members.some(({ address }) => address === previous);
+  const status = await askStatus(previous, { secret, credentials, waits: !isRemembered });
+  if (status === undefined) {
+    if (isRemembered) return false;
+    throw new ServerError(
+      "noPrevious",
+      `No server answered at ${previous}, so this server cannot tell whether its files belong to that ring`,
+    );
+  }
+  if (status.members.some(({ id }) => members.some((own) => own.id === id))) return false;
+  return !isSameSecret || status.files > 0;
+}
+
+function readData(folder: string, options: ServerOptions): Data {
+  const store = openStore({ ...options, dataDirectory: () => folder }, {
+    port: 0,
+    isDamaged: false,
+  });
+  try {
+    const hasRecords = store.scan({ limit: 1, tombstones: true }).length > 0;
+    return { members: store.load().members, hasRecords };
+  } finally {
+    store.close();
+  }
+}
+
+/** Asks a server for its status. With `waits`, tries for as long as a newcomer would: the server may be starting. */
+async function askStatus(
+  address: Address,
+  { secret, credentials, waits }: {
+    readonly secret: Secret | undefined;
+    readonly credentials: Credentials | undefined;
+    readonly waits: boolean;
+  },
+): Promise<StatusAnswer | undefined> {
+  const party = secret && { party: { secret, id: randomId() } };
+  const dialler = new Dialler({ ...party, credentials: () => credentials });
+  for (const end = performance.now() + insertTimeoutMs;; await delay(insertRetryMs)) {
+    const isLast = !waits || performance.now() >= end;
+    try {
+      const answer = await dialler.ask(address, { type: "STATUS" }, { stallMs: insertTimeoutMs });
+      if (answer?.type === "STATUS" && answer.members.length > 0) return answer;
+    } catch (error) {
+      if (error instanceof Deno.errors.NotCapable) throw error;
+      if (isLast) log.warn(`Cannot ask ${address} for its ring: ${String(error)}`);
+    }
+    if (isLast) return undefined;
+  }
+}
+
+/** Moves the data into a new folder within `folder`, which may be a mount point. Returns the new folder. */
+function setAside(folder: string): string {
+  let kept = `${folder}/former-ring`;
+  for (let number = 2; exists(`${kept}/ring.db`); number++) {
+    kept = `${folder}/former-ring-${number}`;
+  }
+  try {
+    using _lock = lockDirectory(folder);
+    makeDirectory(kept);
+    const names = Array.from(Deno.readDirSync(folder), ({ name }) => name).sort();
+    for (const name of ringEntries.flatMap((entry) => names.filter((name) => entry.test(name)))) {
+      Deno.renameSync(`${folder}/${name}`, `${kept}/${name}`);
+    }
+    for (const changed of [kept, folder]) syncDirectory(changed);
+    return kept;
+  } catch (error) {
+    throw localFailure(error, `move the files of the former ring to ${quoteText(kept)}`);
+  }
+}

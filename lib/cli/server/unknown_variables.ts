@@ -1,0 +1,39 @@
+/** Finds misspelt variables: a server with `RING_PRIVAT=true` would start a public ring without a word. */
+import { printable } from "../../protocol/records/name.ts";
+import { connectionFlags } from "../flags/client_flags.ts";
+import { nearestFlag } from "../flags/parse_flags.ts";
+import { serverFlags } from "../flags/server_flags.ts";
+import { variableOf } from "../flags/variables.ts";
+
+/** The variables that stand for no flag, by the names that their flags would have. */
+const others = [{ name: "secret" }, { name: "net" }, { name: "program" }, { name: "bin" }];
+
+/** The variables that Kubernetes and Docker set beside a service whose name begins with `ring`. */
+const linked = /_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP|SCTP)/;
+
+/** Returns a warning for each variable `RING_…` that no command reads. It never has the value, which may be secret. */
+export function warningsAbout(environment: Readonly<Record<string, string>>): readonly string[] {
+  const flags = [...serverFlags.groups.flatMap(({ flags }) => flags), ...connectionFlags];
+  const known = [...others, ...flags.filter(({ isVariable }) => isVariable)];
+  const names = new Set(known.map(({ name }) => variableOf(name)));
+  return Object.entries(environment)
+    .filter(([name, value]) => name.startsWith("RING_") && !names.has(name) && value !== "")
+    .filter(([name, value]) => !linked.test(name) && !value.startsWith("tcp://"))
+    .map(([name]) => {
+      const meant = nearestFlag(name.slice("RING_".length).replaceAll("_", "-"), known);
+      const advice = meant === undefined
+        ? "`ring server --help` lists the flags that variables can set"
+        : `did you mean ${variableOf(meant)}?`;
+      return `The variable ${printable(name)} is unknown, and has no effect; ${advice}`;
+    });
+}
+
+/** The variables of this process; none if it may not list them, as with `deno run --allow-env=RING_*` alone. */
+export function listVariables(): Readonly<Record<string, string>> {
+  try {
+    return Deno.env.toObject();
+  } catch (error) {
+    if (error instanceof Deno.errors.NotCapable) return {};
+    throw error;
+  }
+}

@@ -1,0 +1,121 @@
+/** Reads a body that is stored as a difference, by joining its gaps with the ranges of its bases. */
+import { BodyUnavailableError, type UncheckedBody } from "../checked_reader.ts";
+import { ifFound } from "../data_directory.ts";
+import { isTooManyOpenFiles } from "../disk_error.ts";
+import { OpenFile } from "../large_bodies.ts";
+import { BodyDamagedError } from "../store.ts";
+import { readTable, type Segment, segmentsOf } from "./difference_file.ts";
+
+/** The most differences between a body and a whole one: more than one file has versions. */
+export const chainMax = 128;
+
+/** The file of a difference. If it is replaced, so is this object. */
+export interface Difference {
+  readonly path: string;
+  /** The size of the body. */
+  readonly size: number;
+  /** The hash of the base. */
+  readonly base: string;
+}
+
+/** How the bodies of a store are stored at the moment. */
+export interface StoredBodies {
+  readonly differenceOf: (sha256: string) => Difference | undefined;
+  readonly openWhole: (sha256: string) => OpenFile | undefined;
+}
+
+/** Bytes of a body that follow each other in one file: that of a difference, or the whole body with a hash. */
+interface Extent {
+  readonly source: Difference | string;
+  readonly position: number;
+  readonly length: number;
+}
+
+/**
+ * Has only one file open at a time, however long the chain is. It finds each range when it gets there, so the bodies may
+ * be stored in another way meanwhile. If the body is removed meanwhile, reading fails.
+ */
+export class JoinedBody implements UncheckedBody {
+  readonly size: number;
+  readonly #sha256: string;
+  readonly #bodies: StoredBodies;
+  readonly #segments = new WeakMap<Difference, readonly Segment[]>();
+  #last: { readonly source: Extent["source"]; readonly file: OpenFile } | undefined;
+  #isOpen = true;
+
+  constructor({ sha256, size }: { sha256: string; size: number }, bodies: StoredBodies) {
+    this.#sha256 = sha256;
+    this.size = size;
+    this.#bodies = bodies;
+  }
+
+  async read(buffer: Uint8Array, start: number): Promise<void> {
+    try {
+      for (let filled = 0; filled < buffer.length;) {
+        // Follows the chain and opens the file in one step.
+        const { source, position, length } = this.#find(start + filled, buffer.length - filled);
+        await this.#open(source).read(buffer.subarray(filled, filled + length), position);
+        filled += length;
+      }
+    } catch (error) {
+      // Callers expect this error only when they open a body.
+      if (!isTooManyOpenFiles(error)) throw error;
+      throw new BodyUnavailableError("Cannot read a body: too many files are open", {
+        cause: error,
+      });
+    }
+  }
+
+  close(): void {
+    this.#isOpen = false;
+    this.#last?.file.close();
+  }
+
+  /** Finds the bytes from a position of the body on, as far as they are in one file. */
+  #find(position: number, length: number): Extent {
+    let sha256 = this.#sha256;
+    for (let depth = 0; depth <= chainMax && this.#isOpen; depth++) {
+      const difference = this.#bodies.differenceOf(sha256);
+      if (difference === undefined) return { source: sha256, position, length };
+      const segment = this.#segmentAt(difference, position);
+      length = Math.min(length, segment.at + segment.length - position);
+      position += segment.from - segment.at;
+      if (!segment.isInBase) return { source: difference, position, length };
+      sha256 = difference.base;
+    }
+    throw removed();
+  }
+
+  #open(source: Extent["source"]): OpenFile {
+    if (this.#last?.source === source) return this.#last.file;
+    this.#last?.file.close();
+    this.#last = undefined;
+    const file = typeof source === "string"
+      ? this.#bodies.openWhole(source)
+      : ifFound(() => new OpenFile(source.path));
+    if (file === undefined) throw typeof source === "string" ? removed() : incomplete();
+    this.#last = { source, file };
+    return file;
+  }
+
+  #segmentAt(difference: Difference, position: number): Segment {
+    const segments = this.#segments.get(difference) ?? segmentsOf(readTable(difference.path));
+    this.#segments.set(difference, segments);
+    for (let [low, high] = [0, segments.length]; low < high;) {
+      const middle = (low + high) >> 1;
+      const segment = segments[middle];
+      if (segment === undefined || position < segment.at) high = middle;
+      else if (position >= segment.at + segment.length) low = middle + 1;
+      else return segment;
+    }
+    throw incomplete();
+  }
+}
+
+function removed(): BodyUnavailableError {
+  return new BodyUnavailableError("Cannot read a body: it was removed, or its base is missing");
+}
+
+function incomplete(): BodyDamagedError {
+  return new BodyDamagedError("Cannot read a body: a part of its difference is missing");
+}
