@@ -3,10 +3,13 @@ import { basename } from "node:path";
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
+import { ConnectionError } from "../../protocol/wire/byte_stream.ts";
+import { type Address, isHidden } from "../../ring/address.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
 import { type Clock, systemClock } from "../../sync/clock.ts";
 import type { WatchFs } from "../../sync/folder/folder_events.ts";
+import { watchInThread } from "../../sync/folder/watcher_thread.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { Alarm } from "../../sync/mirror/alarm.ts";
@@ -72,12 +75,14 @@ export interface MirrorOptions {
 export async function mirrorFolder(
   context: ClientContext,
   action: MirrorAction,
-  { signal, clock = systemClock, watchFs = Deno.watchFs }: MirrorOptions = {},
+  { signal, clock = systemClock, watchFs = watchInThread }: MirrorOptions = {},
 ): Promise<Outcome> {
   const { folder, dryRun, data } = action;
   // A first start creates nothing if the folder or the ring cannot be used.
   const isFirst = await isFirstStart(folder);
-  const status = isFirst ? await reachRing(context) : undefined;
+  const status = isFirst
+    ? await waitForRing(() => reachRing(context), { context, signal, clock, waitsIf: isCut })
+    : undefined;
   if (data !== undefined && !isServerFolder(data)) {
     throw new LocalError(
       `Cannot use --data ${quoteText(data)}: it is not the folder of a ring server`,
@@ -157,7 +162,7 @@ function abortAtSignal(): AbortSignal {
 async function prepareRing(
   context: ClientContext,
   action: MirrorAction,
-  { state, status, signal, clock }: {
+  { state, status: reached, signal, clock }: {
     state: MirrorState;
     status: StatusAnswer | undefined;
     signal: AbortSignal | undefined;
@@ -170,22 +175,34 @@ async function prepareRing(
     if (joined !== undefined) context.useJoined(joined);
   }
   const before = placeIn(state);
-  status ??= before === undefined || action.dryRun
-    ? await reachRing(context)
-    : await waitForRing(context, {
-      signal,
-      clock,
-      assertState: guardState(path, { state, place: before }),
-    });
-  const check = { path, prefix: before?.prefix ?? "", state, status, acceptsNewRing };
-  const isNew = await context.ask((client) => checkRing(client, check)) === "new";
+  const isKnown = before !== undefined && !action.dryRun;
+  const assertState = isKnown ? guardState(path, { state, place: before }) : () => {};
   const canAsk = !context.json && Deno.stdin.isTerminal() && Deno.stdout.isTerminal();
-  return await preparePlace(context, action, {
-    before,
-    status,
-    isNew,
-    ...(canAsk && { askPrivate }),
-  });
+  let answer: boolean | undefined;
+  const askOnce = (prefix: string) => answer ??= askPrivate(prefix);
+  let tryCount = 0;
+  const prepare = async () => {
+    // The server that the user has named may have left the ring.
+    if (tryCount++ === 1) context.addServers(serversIn(state)?.addresses.filter(mayReach) ?? []);
+    assertState();
+    const status = reached ?? await reachRing(context);
+    assertState();
+    const check = { path, prefix: before?.prefix ?? "", state, status, acceptsNewRing };
+    const isNew = await context.ask((client) => checkRing(client, check)) === "new";
+    return await preparePlace(context, action, {
+      before,
+      status,
+      isNew,
+      ...(canAsk && { askPrivate: askOnce }),
+    });
+  };
+  // A laptop starts its mirror before it has a network. At a first start, the address may be wrong.
+  return await waitForRing(prepare, { context, signal, clock, waitsIf: isKnown ? isAway : isCut });
+}
+
+/** Whether this process may connect to a server directly. */
+function mayReach(host: Address): boolean {
+  return !isHidden(host) && Deno.permissions.querySync({ name: "net", host }).state === "granted";
 }
 
 /**
@@ -201,25 +218,38 @@ function askPrivate(prefix: string): boolean {
   return !/^no?$/i.test(answer.trim());
 }
 
-/** Tries to reach the ring until it answers: a laptop starts its mirror before it has a network. */
-async function waitForRing(
-  context: ClientContext,
-  { signal, clock, assertState }: {
+/** Whether a request has failed because no server has answered it. */
+function isAway(error: unknown): error is RingError {
+  return error instanceof RingError && (error.kind === "unavailable" || error.kind === "unknown");
+}
+
+/** Whether a server is there, but has closed the connection, as a busy one does. */
+function isCut(error: unknown): error is RingError {
+  const causes: unknown[] = [error];
+  for (const one of causes) if (one instanceof Error && one.cause) causes.push(one.cause);
+  const isClosed = (one: unknown) =>
+    [ConnectionError, Deno.errors.ConnectionReset, Deno.errors.BrokenPipe]
+      .some((kind) => one instanceof kind);
+  return isAway(error) && (causes.length === 1 || causes.some(isClosed));
+}
+
+/** Repeats some requests while they fail in a way that may pass. */
+async function waitForRing<Result>(
+  ask: () => Promise<Result>,
+  { context, signal, clock, waitsIf }: {
+    context: ClientContext;
     signal: AbortSignal | undefined;
     clock: Clock;
-    assertState: () => void;
+    waitsIf: (error: unknown) => error is RingError;
   },
-): Promise<StatusAnswer> {
+): Promise<Result> {
   for (;;) {
     try {
-      const status = await reachRing(context);
-      assertState();
-      return status;
+      return await ask();
     } catch (error) {
-      if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
+      if (!waitsIf(error)) throw error;
       context.remarkOnce(`Waiting for the ring. ${error.message}`);
       await clock.sleep(reachMs, signal);
-      assertState();
       signal?.throwIfAborted();
     }
   }
@@ -339,6 +369,7 @@ async function openMirror(
     state,
     alarm,
     clock,
+    notes,
     acceptsNewRing,
   });
   const selection = new MirroredNames({

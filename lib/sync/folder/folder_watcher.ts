@@ -170,6 +170,7 @@ export class FolderWatcher implements Disposable {
   get #pace(): keyof typeof paces {
     if (this.#tree.isStale) return "soon";
     const isDoubted = this.#isShare || this.#tree.failure !== undefined ||
+      this.#tree.withPipe !== undefined ||
       this.#reported.count >= burstEvents || this.#scan.endedAt < this.#missedAt + distrustMs;
     return isDoubted ? "often" : "usual";
   }
@@ -192,16 +193,18 @@ export class FolderWatcher implements Disposable {
   }
 
   #tellDelay(): void {
-    const { failure } = this.#tree;
+    const { failure, withPipe } = this.#tree;
     const pauseMs = this.#pauseMs("often");
     const isSlowShare = this.#isShare && pauseMs > quietMsMax;
-    if (this.#isDelayTold || (failure === undefined && !isSlowShare)) return;
+    if (this.#isDelayTold || ((failure ?? withPipe) === undefined && !isSlowShare)) return;
     this.#isDelayTold = true;
     const delay = pauseMs > quietMsMax
       ? countText(Math.ceil(pauseMs / 60_000), ["minute", "minutes"])
       : countText(Math.ceil(pauseMs / 1000), ["second", "seconds"]);
     this.#options.note(
-      failure === undefined
+      failure === undefined && withPipe !== undefined
+        ? `${withPipe} has a named pipe, and cannot be watched: changes there are noticed after about ${delay}`
+        : failure === undefined
         ? `${this.#root} may be on a network share: changes by other machines are noticed after about ${delay}`
         : `The system cannot watch all folders in ${this.#root}, so changes are noticed after about ${delay}` +
           adviceFor(failure),

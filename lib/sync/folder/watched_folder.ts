@@ -9,6 +9,7 @@ import { LocalError } from "../local_error.ts";
 import { ignoreFileName } from "./excluded_files.ts";
 import type { FolderEvent, WatchFs } from "./folder_events.ts";
 import { infoOf } from "./folder_survey.ts";
+import { watchInThread } from "./watcher_thread.ts";
 import { FolderWatcher } from "./folder_watcher.ts";
 import { Selection, type SelectionOptions } from "./selection.ts";
 
@@ -48,7 +49,7 @@ export class WatchedFolder implements Disposable {
 
   private constructor(path: string, options: WatchedFolderOptions) {
     this.#path = path;
-    this.#options = { clock: systemClock, watchFs: Deno.watchFs, ...options };
+    this.#options = { clock: systemClock, watchFs: watchInThread, ...options };
     this.#changedAt = this.#options.clock.now();
     this.#current = this.#open();
   }

@@ -34,6 +34,8 @@ export interface WatchedTreeOptions {
 export class WatchedTree implements Disposable {
   /** Whether {@linkcode watchAll} has to be called. */
   isStale = true;
+  /** A folder that is not watched because it has a named pipe. */
+  withPipe: string | undefined;
   readonly #root: string;
   readonly #options: WatchedTreeOptions;
   /** The outermost folders that are left out, or cannot be read. */
@@ -71,9 +73,13 @@ export class WatchedTree implements Disposable {
     this.isStale = false;
     return this.#enqueue(async () => {
       this.#leftOut.clear();
+      this.withPipe = undefined;
       const top = watchesTrees ? undefined : await this.#survey(this.#root);
       const depths = planWatches(top, { isLarge: (top?.count ?? 0) > singleWatchesMax });
       this.#watches?.[Symbol.dispose]();
+      this.#watches = undefined;
+      // All events pass through the watch of the root.
+      if (top?.hasPipe) return void (this.withPipe = this.#root);
       this.#watches = await Watches.open(this.#root, {
         watchFs: this.#options.watchFs,
         depth: watchesTrees ? "tree" : depths.get(this.#root) ?? "entries",
@@ -182,10 +188,16 @@ export class WatchedTree implements Disposable {
     this.isStale ||= watches.depths.size > this.#watchesMax;
   }
 
-  #survey(path: string): Promise<SurveyedFolder | undefined> {
+  async #survey(path: string): Promise<SurveyedFolder | undefined> {
     const takesPart = (path: string) =>
       !this.#isClosed && (path === this.#root || this.#options.takesPart(path));
-    return surveyFolder(path, { takesPart, leftOut: this.#leftOut });
+    const top = await surveyFolder(path, { takesPart, leftOut: this.#leftOut });
+    const folders = top === undefined ? [] : [top];
+    for (const { path, hasPipe, isPlain, subfolders } of folders) {
+      if (hasPipe) this.#leftOut.add(this.withPipe = path);
+      for (const inner of isPlain ? [] : subfolders) folders.push(inner);
+    }
+    return top;
   }
 
   /** A path, and the folders above it, without the root. */
@@ -210,7 +222,7 @@ function planWatches(
 ): ReadonlyMap<string, Depth> {
   if (folder === undefined) return depths;
   const isTree = isLarge && folder.isPlain && folder.count > 1;
-  depths.set(folder.path, isTree ? "tree" : "entries");
+  if (!folder.hasPipe) depths.set(folder.path, isTree ? "tree" : "entries");
   for (const inner of isTree ? [] : folder.subfolders) planWatches(inner, { isLarge, depths });
   return depths;
 }

@@ -7,6 +7,7 @@ import type { Clock } from "../clock.ts";
 import type { WatchFs } from "../folder/folder_events.ts";
 import { localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
+import { FileChangedError } from "../send/put_file.ts";
 import type { Alarm } from "./alarm.ts";
 import type { FolderWriter } from "./folder_writer.ts";
 import type { LocalBodies } from "./local_bodies.ts";
@@ -16,6 +17,7 @@ import type { MirroredNames } from "./mirrored_names.ts";
 import type { MirroredPlace } from "./mirrored_place.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import type { Notes } from "./notes.ts";
+import type { Proof } from "./proofs.ts";
 import type { MirrorState, SyncedFile } from "./state.ts";
 
 /**
@@ -49,7 +51,10 @@ export interface MirrorParts {
 }
 
 /** The content of a file in the folder. */
-export type Content = Pick<SyncedFile, "sha256" | "facts" | "isExecutable">;
+export interface Content extends Pick<SyncedFile, "sha256" | "facts" | "isExecutable"> {
+  /** The reason why the mirror may replace or delete it. */
+  readonly proof?: Proof | undefined;
+}
 
 /** The contents of the files that change, by their names. */
 export type Contents = ReadonlyMap<string, Content>;
@@ -60,6 +65,13 @@ export class Bookkeeping {
   readonly hashes = new Map<string, Pick<Content, "sha256" | "facts">>();
   /** The files of the ring that a rule leaves out although the user has not chosen that, and the reasons. */
   readonly leftInRing = new Map<string, string>();
+  /** The files from a backup that wait for the user, as they were deleted since (`lost_state.ts`). */
+  readonly undeleted = new Set<string>();
+  /** The names that a transfer has, with their entries in the changes of both sides at its planning. */
+  readonly #held = new Map<
+    string,
+    { readonly changedAt: number | undefined; readonly record: FileRecord | undefined }
+  >();
   readonly #parts: MirrorParts;
   /** Files that could not be transferred: since when they wait, how long, and why. */
   readonly #postponed = new Map<
@@ -73,13 +85,38 @@ export class Bookkeeping {
     this.#parts = parts;
   }
 
+  /** Keeps a name from being planned until {@linkcode release}. */
+  hold(name: string): void {
+    const { folder, ring } = this.#parts;
+    this.#held.set(name, { changedAt: folder.changed.get(name), record: ring.changed.get(name) });
+  }
+
+  release(name: string): void {
+    this.#held.delete(name);
+  }
+
+  isHeld(name: string): boolean {
+    return this.#held.has(name);
+  }
+
+  /** Whether a held name was changed or settled since its planning: in the folder, or on any side. */
+  isTouched(name: string, where: "folder" | "anywhere"): boolean {
+    const { folder, ring } = this.#parts;
+    const held = this.#held.get(name);
+    if (held === undefined) return false;
+    return folder.changed.get(name) !== held.changedAt ||
+      (where === "anywhere" && ring.changed.get(name) !== held.record);
+  }
+
   /** Notes that a name needs no step. If the ring has reported a record newer than `stamp`, that one is still planned. */
   settle(name: string, stamp?: Stamp): void {
     const { folder, ring } = this.#parts;
-    folder.changed.delete(name);
+    // Somebody may have saved the file during its transfer.
+    if (!this.isTouched(name, "folder")) folder.changed.delete(name);
     this.hashes.delete(name);
     this.#postponed.delete(name);
     this.leftInRing.delete(name);
+    this.undeleted.delete(name);
     const isNewer = stamp !== undefined && (ring.changed.get(name)?.stamp ?? "") > stamp;
     if (!isNewer) ring.changed.delete(name);
   }
@@ -90,12 +127,15 @@ export class Bookkeeping {
     { stamp }: Pick<FileRecord, "stamp">,
     file?: Content & Pick<SyncedFile, "isOwn" | "series">,
   ): void {
-    const { state } = this.#parts;
+    const { state, ring } = this.#parts;
     if (file === undefined) state.noteDeleted(name, stamp);
     else state.noteFile(name, { ...file, stamp });
+    // The state may be saved much later, as without a network. A backup from before must be recognized meanwhile.
+    this.#parts.folder.renewSeal();
     this.#unsavedFolders.add(parentOf(name));
     if (file !== undefined) this.#parts.folder.noteFilled(parentOf(name));
     this.settle(name, stamp);
+    if (!ring.changed.has(name)) ring.noteShown(name);
   }
 
   /** Lets a server on the same disk share the blocks of a file that the ring has got. Does not wait for that. */
@@ -113,11 +153,14 @@ export class Bookkeeping {
    */
   async save(): Promise<void> {
     const { writer, state } = this.#parts;
-    if (state.hasUnsaved) this.#parts.folder.renewSeal();
-    for (const folder of this.#unsavedFolders) {
+    for (const folder of [...this.#unsavedFolders]) {
       this.#unsavedFolders.delete(folder);
       await writer.syncFolder(folder);
     }
+    // Transfers have ended meanwhile. No further one may end before the state is saved.
+    for (const folder of this.#unsavedFolders) writer.syncFolderNow(folder);
+    this.#unsavedFolders.clear();
+    if (state.hasUnsaved) this.#parts.folder.renewSeal();
     state.save();
   }
 
@@ -127,9 +170,10 @@ export class Bookkeeping {
     this.#parts.folder.changed.set(name, this.#parts.clock.now());
   }
 
-  /** Lets a file wait that could not be transferred, so that others go on. */
+  /** Lets a file wait that could not be transferred, so that others go on. One that has changed is only planned again. */
   postpone(name: string, error: unknown): void {
-    this.#wait(name, this.#parts.notes.explain(name, error));
+    if (error instanceof FileChangedError) this.planAgain(name);
+    else this.#wait(name, this.#parts.notes.explain(name, error));
   }
 
   /** Lets a file wait that cannot be saved or deleted in the folder. */
@@ -148,6 +192,13 @@ export class Bookkeeping {
   /** The files that wait after a failure, and the reasons. */
   failures(): IteratorObject<[string, string]> {
     return this.#postponed.entries().map(([name, { reason }]) => [name, reason]);
+  }
+
+  /** Ends all waits: the ring answers again. */
+  endWaits(): void {
+    for (const [name, wait] of this.#postponed) {
+      this.#postponed.set(name, { ...wait, at: -Infinity });
+    }
   }
 
   /** Plans the files again whose wait is over, and that no side lists as changed: their obstacle may have gone. */

@@ -22,6 +22,7 @@ import { sendAll } from "../send/send.ts";
 import type { Upload } from "../send/step.ts";
 import { dateText } from "../words.ts";
 import type { Bookkeeping, MirrorParts } from "./bookkeeping.ts";
+import { databaseEndings } from "./database_logs.ts";
 import { copyChecked } from "./local_bodies.ts";
 
 /** The longest name of a file on most disks, and the longest ending that a copy keeps, in bytes. */
@@ -104,6 +105,39 @@ export class ConflictCopies {
     return this.#keep(name, { loser, record, write });
   }
 
+  /**
+   * Renames a database of the folder with its logs, so that the copy can be opened. The ring's files are fetched then.
+   * Returns `undefined` if the folder has none of these files.
+   */
+  async keepDatabase(name: string): Promise<string | undefined> {
+    const { tree, writer, ring, state, notes } = this.#parts;
+    for (const file of databaseEndings.map((ending) => name + ending)) {
+      const record = ring.find(file);
+      if (record !== undefined) ring.changed.set(file, record);
+      state.forget(file);
+      this.#books.planAgain(file);
+    }
+    // Otherwise the files would count as deleted after a crash.
+    await this.#books.save();
+    const found = databaseEndings.filter((ending) => tree.findFacts(name + ending));
+    if (found.length === 0) return undefined;
+    const dates = found.map((ending) => tree.findFacts(name + ending)?.modified ?? 0);
+    const loser = { machine: hostName() ?? "localhost", modified: Math.max(...dates) };
+    const isFree = (file: string) => tree.look(file).type === "absent" && !ring.find(file);
+    for (let number = 1; number <= numberMax; number++) {
+      const copy = conflictName(name, { ...loser, number });
+      if (!databaseEndings.every((ending) => isFree(copy + ending))) continue;
+      for (const ending of found) {
+        writer.rename(name + ending, copy + ending);
+        this.#books.planAgain(copy + ending);
+      }
+      await writer.syncFolder(parentOf(copy));
+      notes.noteEvent({ type: "conflict", name, count: 1 });
+      return copy;
+    }
+    throw noFreeName(name);
+  }
+
   /** Downloads a file to `path`. Returns whether the ring still has this content. */
   async #download(record: FileRecord, path: string): Promise<boolean> {
     const { remote, writer } = this.#parts;
@@ -153,6 +187,10 @@ export class ConflictCopies {
       const isThere = type === "file" && await hashFile(tree.pathOf(copy)) === loser.sha256;
       if (isThere || type === "absent") return { copy, isThere };
     }
-    throw new LocalError(`Cannot keep both changes of ${name}: there is no free name beside it`);
+    throw noFreeName(name);
   }
+}
+
+function noFreeName(name: string): LocalError {
+  return new LocalError(`Cannot keep both changes of ${name}: there is no free name beside it`);
 }

@@ -1,13 +1,21 @@
 /**
- * Keeps a database of SQLite together with its logs: `a.db` with `a.db-wal`, `a.db-shm` and `a.db-journal`.
+ * Treats a database of SQLite and its logs as one thing: `a.db` with `a.db-wal`, `a.db-shm` and `a.db-journal`.
  *
- * SQLite applies any log that it finds beside a database. If that log is older than the database, the newer rows are lost.
+ * SQLite applies any log that it finds beside a database. With an older log, or that of another machine, rows are lost.
  *
- * 1. While one of these files is not complete, the others wait for it.
+ * 1. While one of these files is not complete, the others wait for it. They travel in one batch (`transfers.ts`).
  * 2. A deleted log does not wait like other deletions if its database has changed. Mirrors delete files before they get
  *    others, so the log is gone when the database arrives.
+ * 3. The ring accepts a log only together with its database, and only if nobody else has changed either.
+ * 4. If both sides have changed some of these files, all files of the folder become one conflict copy.
+ * 5. If `.ringignore` leaves out a database, its logs take no part either (`mirrored_names.ts`).
  */
-import type { Entry } from "./plan.ts";
+import { emptySha256 } from "../../ring/file_record.ts";
+import type { MirrorParts } from "./bookkeeping.ts";
+import type { Entry, FolderStep, Plan, Put, RingStep } from "./plan.ts";
+
+/** The endings of the files of a database, the logs first. The index `-shm` has no rows. */
+export const databaseEndings = ["-wal", "-journal", "-shm", ""] as const;
 
 const logEnding = /-(wal|shm|journal)$/;
 
@@ -17,20 +25,81 @@ interface Entries {
   readonly gone: readonly Entry[];
 }
 
-/** Applies both rules. `waiting` are the changed names that are not due yet. */
+/** Applies the first two rules. `waiting` are the changed names that are not due yet. */
 export function withDatabaseLogs({ due, gone }: Entries, waiting: readonly string[]): Entries {
   const incomplete = new Set(waiting.map(databaseOf));
-  const saved = due.filter(({ local, synced }) => local && local.sha256 !== synced?.sha256);
-  const changed = new Set([...waiting, ...saved.map(({ name }) => name)]);
-  const { logs = [], others = [] } = Object.groupBy(
-    gone,
-    ({ name }) => logEnding.test(name) && changed.has(databaseOf(name)) ? "logs" : "others",
+  const isComplete = ({ name }: Entry) => !incomplete.has(databaseOf(name));
+  const changed = new Set(
+    due.filter(({ local, synced, remote }) =>
+      local?.sha256 !== synced?.sha256 || remote?.stamp !== synced?.stamp
+    ).map(({ name }) => name),
   );
-  const complete = due.filter(({ name }) => !incomplete.has(databaseOf(name)));
-  return { due: [...complete, ...logs], gone: others };
+  const { logs = [], others = [] } = Object.groupBy(
+    gone.filter(isComplete),
+    ({ name }) => isLog(name) && changed.has(databaseOf(name)) ? "logs" : "others",
+  );
+  return { due: [...due.filter(isComplete), ...logs], gone: others };
 }
 
 /** The name of the database that a log belongs to; any other name as it is. */
-function databaseOf(name: string): string {
+export function databaseOf(name: string): string {
   return name.replace(logEnding, "");
+}
+
+export function isLog(name: string): boolean {
+  return logEnding.test(name);
+}
+
+/** The names that belong together with this one, and itself. */
+export function filesOfDatabase(name: string): readonly string[] {
+  return databaseEndings.map((ending) => databaseOf(name) + ending);
+}
+
+/** Whether a step changes rows. Opening and closing a database makes and removes an index and empty logs. */
+function changesRows(step: RingStep | FolderStep): boolean {
+  if (step.name.endsWith("-shm")) return false;
+  if (step.type === "remove" || step.type === "erase") return !isLog(step.name);
+  const sha256 = step.type === "put" ? step.sha256 : step.record.sha256;
+  return !isLog(step.name) || sha256 !== emptySha256;
+}
+
+/** The databases with logs that both sides have changed. */
+export function findDatabaseConflicts(
+  plan: Plan,
+  { tree, ring }: Pick<MirrorParts, "tree" | "ring">,
+): readonly string[] {
+  const isThere = (name: string) => {
+    const record = ring.find(name);
+    return tree.findFacts(name) !== undefined || (record !== undefined && !record.deleted);
+  };
+  const all = [...plan.ring, ...plan.folder].filter(changesRows);
+  return [...Map.groupBy(all, ({ name }) => databaseOf(name))].filter(([database, steps]) => {
+    const [sent, received] = [["put", "remove"], ["get", "erase"]]
+      .map((types) => steps.some(({ type }) => types.includes(type)));
+    const hasLoser = steps.some((step) => "keep" in step || "loser" in step);
+    return (hasLoser || (sent && received)) && isThere(database) &&
+      [`${database}-wal`, `${database}-journal`].some(isThere);
+  }).map(([database]) => database);
+}
+
+/**
+ * The steps that write unchanged databases again, because they get new logs. Otherwise the ring would accept the log of
+ * one machine and the database of another.
+ */
+export function rewritesOfDatabases(
+  steps: readonly RingStep[],
+  { state, selection }: Pick<MirrorParts, "state" | "selection">,
+): readonly Put[] {
+  const logs = steps.filter((step) =>
+    step.type === "put" && step.replaces === "" && isLog(step.name) && changesRows(step)
+  );
+  if (logs.length === 0) return [];
+  const planned = new Set(steps.map(({ name }) => name));
+  return [...Map.groupBy(logs, ({ name }) => databaseOf(name))].flatMap(([name, [log]]) => {
+    const synced = state.findFile(name);
+    if (synced === undefined || planned.has(name) || selection.reasonForFile(name)) return [];
+    const { sha256, stamp, isExecutable } = synced;
+    const series = { after: stamp, first: log?.series.first ?? "" };
+    return { type: "put", name, sha256, replaces: stamp, series, isExecutable, from: name };
+  });
 }

@@ -9,12 +9,13 @@ import { hashFile } from "../folder/read_file.ts";
 import { isMissing } from "../local_error.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { withDatabaseLogs } from "./database_logs.ts";
-import { makeRoom } from "./empty_folders.ts";
+import { makeRoom, respellFolders } from "./empty_folders.ts";
 import { type FoundFile, obstacles } from "./local_tree.ts";
 import { choiceFor, type LeftOut } from "./notes.ts";
 import { type Entry, heldMin } from "./plan.ts";
-import { type FileFacts, isSameFile, type SyncedFile } from "./state.ts";
+import { type FileFacts, isSameFile, sizeAndDate, type SyncedFile } from "./state.ts";
 import { TaskQueue } from "./task_queue.ts";
+import { batchBytesMax, type Transfers } from "./transfers.ts";
 
 /** How long a file must be unchanged before it is sent, in milliseconds: a known one, and a new one. */
 const restMs = { known: 50, added: 200 };
@@ -22,14 +23,21 @@ const restMs = { known: 50, added: 200 };
 /** How long a file must be gone before it is deleted in the ring, in milliseconds; and if most files are gone. */
 const goneMs = { some: 2000, most: 10_000 };
 
+/** How long a deletion waits for others that follow quickly, in milliseconds. */
+const goneMsMax = 60_000;
+
 /** How long a changed file waits for its event, if the ring has reported its name first, in milliseconds. */
 const eventMsMax = 5000;
 
 /** If at least this many files change, they are sent as one change. */
 export const togetherMin = 8;
 
-/** Files with more bytes are hashed and transferred in the background, so that others do not wait for them. */
-export const apartBytesMin = 4 * 1024 * 1024;
+/**
+ * How many new files that were found together are hashed before the first are sent: this number, or an eighth of all. A
+ * file counts once more for each `hashedBytes`.
+ */
+const hashedMin = 1000;
+const hashedBytes = 64 * 1024;
 
 /** The names that are due, and the contents of their files. */
 export interface Due {
@@ -57,18 +65,25 @@ const skipped = { type: "skipped" } as const;
 
 /** The changed names of one mirror. */
 export class DueNames {
-  /** Large files that are being transferred in the background. */
-  readonly apart = new Set<string>();
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
+  readonly #transfers: Transfers;
+  /** The new files that are hashed in a later turn, with their times in the changes of the folder. */
+  readonly #unread = new Map<string, { readonly at: number; readonly facts: FileFacts }>();
   /** Large files that are being hashed. */
   readonly #hashing = new Set<string>();
   readonly #hashQueue = new TaskQueue(1);
   /** The files that have come or changed while others wait for their deletion. */
   readonly #arrived = new Set<string>();
+  /** The files of the folder that the ring has deleted, in lower case. They are collected once in a turn, if needed. */
+  #deletedInRing: ReadonlySet<string> | undefined;
 
-  constructor(parts: MirrorParts, books: Bookkeeping) {
+  constructor(
+    parts: MirrorParts,
+    { books, transfers }: { books: Bookkeeping; transfers: Transfers },
+  ) {
     this.#parts = parts;
+    this.#transfers = transfers;
     this.#books = books;
   }
 
@@ -77,6 +92,8 @@ export class DueNames {
     const { folder, ring, state } = this.#parts;
     const examinedAs: Record<"due" | "gone", Entry[]> = { due: [], gone: [] };
     const waiting: string[] = [];
+    /** The names that wait, and that no due file can have had. */
+    const passed: string[] = [];
     const missed: LeftOut[] = [];
     const links: string[] = [];
     /** The sizes and dates of the files that wait. */
@@ -85,15 +102,29 @@ export class DueNames {
     let nextMs = Infinity;
     /** Whether a file that is not due yet may be a moved one. */
     let expectsMove = false;
+    this.#deletedInRing = undefined;
+    const leaving = this.#transfers.findLeaving();
+    const budget = new HashBudget(now === Infinity ? Infinity : folder.changed.size);
     const turns = new Turns();
     for (const name of new Set([...folder.changed.keys(), ...ring.changed.keys()])) {
-      await turns.share();
-      if (this.apart.has(name) || this.#books.isPostponed(name, now)) {
-        waiting.push(name);
+      if (turns.isOver) await turns.share();
+      if (this.#books.isHeld(name) || this.#books.isPostponed(name, now)) {
+        const isUntouched = this.#books.isHeld(name) && !this.#books.isTouched(name, "folder");
+        (isUntouched ? passed : waiting).push(name);
         continue;
       }
+      const unread = this.#unread.get(name);
+      if (unread && unread.at === folder.changed.get(name) && budget.isSpent(unread.at)) {
+        passed.push(name);
+        continue;
+      }
+      this.#unread.delete(name);
       try {
-        const examined = await this.#examine(name, now);
+        let examined = await this.#examine(name, { now, budget });
+        // A file that is renamed during its upload stays private only if the state has its old name.
+        if (examined.type === "due" && leaving.has(examined.content?.sha256 ?? "")) {
+          examined = { type: "waits", ms: Infinity };
+        }
         if (examined.type === "skipped" && examined.missed) missed.push(examined.missed);
         if (examined.type === "skipped" && examined.isLink) links.push(name);
         if (examined.type === "gone") examinedAs.gone.push(examined.entry);
@@ -113,7 +144,12 @@ export class DueNames {
     }
     this.#parts.notes.noteNotFetched(missed);
     this.#parts.notes.noteLinks(links);
-    const { due, gone } = withDatabaseLogs(examinedAs, waiting);
+    for (const [name, { facts }] of this.#unread) {
+      if (!folder.changed.has(name) || this.#books.isHeld(name)) this.#unread.delete(name);
+      else if (examinedAs.due.length > 0) awaited.add(sizeAndDate(facts));
+    }
+    if (this.#unread.size > 0) [nextMs, expectsMove] = [0, true];
+    const { due, gone } = withDatabaseLogs(examinedAs, [...waiting, ...passed]);
     // After `mv log log.1`, a new `log` waits for `log.1`: only the state of `log` shows that `log.1` was renamed.
     const entries = awaited.size === 0 ? due : due.filter(({ name }) => {
       const facts = state.findFile(name)?.facts;
@@ -122,26 +158,50 @@ export class DueNames {
     if (gone.length === 0) this.#arrived.clear();
     else this.#noteArrivals(due, contents);
     const found = { contents, waiting };
-    // All deletions wait for the last one, so that they are one change.
-    const goneAt = gone.reduce((at, { name }) => Math.max(at, folder.changed.get(name) ?? 0), 0);
-    const isMost = gone.length > 1 && gone.length * 2 > state.fileCount;
-    const leftMs = goneAt + (isMost ? goneMs.most : goneMs.some) - now;
+    const { ripe, leftMs } = this.#findRipe(gone, now);
     if (gone.length === 0 || (leftMs <= 0 && !expectsMove && !folder.hasEvents)) {
       return { ...found, entries: [...entries, ...gone], nextMs, leftCount: this.#countLeft(gone) };
     }
     if (leftMs > 0) nextMs = Math.min(nextMs, leftMs);
-    return { ...found, entries: withoutDeletions(entries, gone), nextMs, leftCount: Infinity };
+    if (ripe.length > 0 && !expectsMove) {
+      const rest = [...new Set(gone).difference(new Set(ripe))];
+      const leftCount = this.#countLeft(gone) === 0 ? 0 : Infinity;
+      const all = [...withoutDeletions(entries, { gone: rest, waits: "none" }), ...ripe];
+      return { ...found, entries: all, nextMs, leftCount };
+    }
+    const rest = withoutDeletions(entries, { gone, waits: expectsMove ? "moves" : "many" });
+    return { ...found, entries: rest, nextMs, leftCount: Infinity };
+  }
+
+  /**
+   * All deletions wait for the last one, so that they are one change: that is due in `leftMs`. The `ripe` ones wait no
+   * longer, as a program deletes a file now and then.
+   */
+  #findRipe(gone: readonly Entry[], now: number): { ripe: readonly Entry[]; leftMs: number } {
+    const { folder, state } = this.#parts;
+    const ageOf = ({ name }: Entry) => now - (folder.changed.get(name) ?? -Infinity);
+    const ages = gone.map(ageOf).sort((a, b) => a - b || 0);
+    const isMost = gone.length > 1 && gone.length * 2 > state.fileCount;
+    const waitMs = isMost ? goneMs.most : goneMs.some;
+    const isQuick = (ages[togetherMin] ?? Infinity) < goneMs.some;
+    const isOverdue = (ages.at(-1) ?? 0) >= (isQuick ? goneMsMax : 2 * waitMs);
+    const ripe = isOverdue ? gone.filter((entry) => ageOf(entry) >= waitMs) : [];
+    return { ripe, leftMs: waitMs - (ages[0] ?? Infinity) };
   }
 
   /** Whether files of the folder are about to be sent or deleted. Those that may take long do not count. */
   get isBusy(): boolean {
     const { folder, clock } = this.#parts;
     const isSlow = (name: string) =>
-      folder.isWriting(name) || this.apart.has(name) || this.#books.isPostponed(name, clock.now());
-    return folder.hasEvents || !folder.changed.keys().every(isSlow);
+      this.#books.isHeld(name) || folder.isWriting(name) ||
+      this.#books.isPostponed(name, clock.now());
+    return folder.hasEvents || this.#transfers.isRemoving || !folder.changed.keys().every(isSlow);
   }
 
-  async #examine(name: string, now: number): Promise<Examined> {
+  async #examine(
+    name: string,
+    { now, budget }: { now: number; budget: HashBudget },
+  ): Promise<Examined> {
     const { tree, selection, folder, ring, state, clock } = this.#parts;
     const leftOut = selection.findLeftOut(name);
     if (leftOut !== undefined) return this.#leaveOut(name, leftOut);
@@ -164,6 +224,13 @@ export class DueNames {
     }
     if (found.type === "file") {
       if (synced === undefined && nameError(ring.nameInRing(name))) return this.#passOver(name);
+      const at = folder.changed.get(name);
+      const isUnread = synced === undefined && at !== undefined && !this.#books.hashes.has(name) &&
+        found.facts.size <= batchBytesMax;
+      if (isUnread && !budget.spend(at, found.facts.size)) {
+        this.#unread.set(name, { at, facts: found.facts });
+        return { type: "waits", ms: 0 };
+      }
       const content = await this.#read(name, { found, synced, now });
       if ("ms" in content) return { ...content, facts: found.facts };
       const { sha256, facts, isExecutable } = content;
@@ -189,6 +256,10 @@ export class DueNames {
       return { type: "gone", entry };
     }
     if (found.type === "absent") return { type: "due", entry };
+    if (found.type === "spelling" && synced === undefined && ring.hasNew(name)) {
+      if (this.#isLeaving(name)) return { type: "due", entry };
+      if (now < Infinity && respellFolders(name, this.#parts)) return { type: "waits", ms: 0 };
+    }
     folder.changed.delete(name);
     if (synced !== undefined && remote?.deleted) {
       // The file may still be there when the obstacle has gone, unless a link has taken its place.
@@ -210,6 +281,16 @@ export class DueNames {
       return { type: "waits", ms: 0 };
     } else this.#books.noteObstacle(name, found.type);
     return skipped;
+  }
+
+  /** Whether the ring has deleted a file whose name differs only by case: it was renamed. */
+  #isLeaving(name: string): boolean {
+    const { ring, state } = this.#parts;
+    this.#deletedInRing ??= new Set(
+      ring.changed.entries().filter(([name, { deleted }]) => deleted && state.findFile(name))
+        .map(([name]) => name.toLowerCase()),
+    );
+    return this.#deletedInRing.has(name.toLowerCase());
   }
 
   /** Skips a name that a rule leaves out. A file of the ring is stuck then, unless it is ignored, or a system file. */
@@ -264,7 +345,7 @@ export class DueNames {
     }
     if (folder.isWriting(name) || this.#hashing.has(name)) return { type: "waits", ms: Infinity };
     const known = hashed !== undefined && isHashed(hashed) ? hashed.sha256 : undefined;
-    if (known === undefined && facts.size > apartBytesMin && now < Infinity) {
+    if (known === undefined && facts.size > batchBytesMax && now < Infinity) {
       void this.#hashApart(name, facts);
       return { type: "waits", ms: Infinity };
     }
@@ -346,13 +427,35 @@ export function isDamaged(
   return size === 0 ? wasInterrupted || hasOldDate : hasOldDate && changed <= before.changed;
 }
 
-/** The facts that a file keeps when it is renamed. */
-function sizeAndDate({ size, modified }: FileFacts): string {
-  return `${size} ${modified}`;
+/** Limits the hashing of new files in one turn. Files that were found at different times do not wait for each other. */
+class HashBudget {
+  readonly #limit: number;
+  readonly #spent = new Map<number, number>();
+
+  constructor(changedCount: number) {
+    this.#limit = Math.max(hashedMin, changedCount / 8);
+  }
+
+  isSpent(foundAt: number): boolean {
+    return (this.#spent.get(foundAt) ?? 0) >= this.#limit;
+  }
+
+  /** Returns whether a file of this size may be hashed. */
+  spend(foundAt: number, size: number): boolean {
+    if (this.isSpent(foundAt)) return false;
+    this.#spent.set(foundAt, (this.#spent.get(foundAt) ?? 0) + 1 + size / hashedBytes);
+    return true;
+  }
 }
 
-/** The entries that need not wait for the deletions in `gone`. Moved files do not wait. */
-function withoutDeletions(entries: readonly Entry[], gone: readonly Entry[]): readonly Entry[] {
+/**
+ * The entries that need not wait for the deletions in `gone`. Moved files do not wait, unless more `moves` may follow:
+ * a renamed folder has to be one change. With `many`, many changed files wait for the deletions.
+ */
+function withoutDeletions(
+  entries: readonly Entry[],
+  { gone, waits }: { gone: readonly Entry[]; waits: "none" | "many" | "moves" },
+): readonly Entry[] {
   const added = new Set(
     entries.flatMap(({ local, synced }) => local?.sha256 === synced?.sha256 ? [] : local?.sha256),
   );
@@ -361,11 +464,18 @@ function withoutDeletions(entries: readonly Entry[], gone: readonly Entry[]): re
     ({ synced }) => added.has(synced?.sha256 ?? "") ? "moved" : "deleted",
   );
   // Programs such as `git checkout` delete and create files together.
-  if (deleted.length > 0 && entries.length >= togetherMin) return [];
+  const saved = entries.filter(({ local, synced }) => local?.sha256 !== synced?.sha256);
+  if (waits === "many" && deleted.length > 0 && saved.length >= togetherMin) return [];
   // The ring cannot have a file and a folder of the same name.
   const files = new Set(deleted.map(({ name }) => name));
   const folders = new Set(deleted.flatMap(({ name }) => foldersOf(name)));
   const isBlocked = ({ name }: Entry) =>
     folders.has(name) || foldersOf(name).some((folder) => files.has(folder));
-  return entries.some(isBlocked) ? [] : [...entries, ...moved];
+  if (entries.some(isBlocked)) return [];
+  if (waits !== "moves") return [...entries, ...moved];
+  // A new file in a renamed private folder must not be there before the others.
+  const contents = new Set(moved.map(({ synced }) => synced?.sha256));
+  const isMoved = ({ local, synced }: Entry) =>
+    local !== undefined && (synced?.sha256 === undefined || contents.has(local.sha256));
+  return moved.length === 0 ? entries : entries.filter((entry) => !isMoved(entry));
 }

@@ -30,6 +30,7 @@ import type { MirrorParts } from "./bookkeeping.ts";
 import { obstacles } from "./local_tree.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { RingStep } from "./plan.ts";
+import type { Renaming } from "./renamed_folders.ts";
 
 /** How long a folder must be empty, or gone, before the ring is changed, in milliseconds. */
 const restMs = { mark: 500, filled: 500, gone: 2000 };
@@ -45,6 +46,7 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
   const { ring, state, tree, writer, notes, report } = parts;
   if (ring.markers.size === 0) return;
   const awaited = awaitedFolders(parts);
+  const entered = ring.changed.values().some(({ deleted }) => deleted) ? awaited : new Set();
   const turns = new Turns();
   // Inner folders come first.
   for (const [name, marker] of [...ring.markers].sort(([a], [b]) => b.length - a.length)) {
@@ -59,6 +61,9 @@ export async function receiveFolders(parts: MirrorParts): Promise<void> {
         const isNew = tree.look(name).type !== "folder";
         // A file in the way may be about to be deleted.
         if (isNew && foldersOf(`${name}/`).some((file) => ring.changed.has(file))) continue;
+        // So may a folder be about to get this name, with its files.
+        const outermost = foldersOf(`${name}/`).find((one) => tree.look(one).type !== "folder");
+        if (outermost !== undefined && entered.has(outermost)) continue;
         const obstacle = writer.makeFolders(`${name}/`);
         if (obstacle === "reserved") {
           notes.note(`The folder ${name}/ stays only in the ring: ${obstacles.reserved}`);
@@ -109,6 +114,30 @@ function removeUpwards(
     }
   }
   return true;
+}
+
+/** Notes that the empty folders in a renamed one have moved with it. Their markers follow. */
+export function renameFolders({ from, to }: Renaming, { state }: MirrorParts): void {
+  for (const name of state.folders(from)) {
+    state.forgetFolder(name);
+    state.noteFolder(to + name.slice(from.length), onlyHere);
+  }
+}
+
+/**
+ * Gives the folders of a name the case that they have in the ring, on a disk that ignores case. A folder is renamed only
+ * if it has no mirrored files any more: a `.DS_Store` may have kept it. Returns whether one was renamed.
+ */
+export function respellFolders(name: string, parts: MirrorParts): boolean {
+  const { tree, state, writer } = parts;
+  const to = foldersOf(name).find((folder) => tree.look(folder).type === "spelling");
+  if (to === undefined) return false;
+  const { name: from } = tree.list(parentOf(to))
+    .find((entry) => entry.isDirectory && entry.name.toLowerCase() === to.toLowerCase()) ?? {};
+  if (from === undefined || state.findFolder(from)?.stamp || !isEmpty(from, parts)) return false;
+  writer.rename(from, to);
+  state.forgetFolder(from);
+  return tree.look(to).type === "folder";
 }
 
 /** Removes the empty local folders that block a file of the ring. Returns whether its name is free. */

@@ -1,7 +1,9 @@
-/** Carries out the changes of the folder. */
+/** Carries out the changes of the folder. Those that need a download run in the background (`transfers.ts`). */
+import { RingError } from "../../client/ring_error.ts";
 import { conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
-import { foldersOf } from "../../protocol/records/name.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import { hashFile } from "../folder/read_file.ts";
@@ -12,11 +14,14 @@ import { sendAll } from "../send/send.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
-import { removeEmptied } from "./empty_folders.ts";
+import { filesOfDatabase } from "./database_logs.ts";
+import { removeEmptied, renameFolders } from "./empty_folders.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "./plan.ts";
+import { findRenamedFolders } from "./renamed_folders.ts";
 import { uploadOf } from "./ring_steps.ts";
 import type { FileFacts } from "./state.ts";
 import { TaskQueue } from "./task_queue.ts";
+import { cutBatches, groupSteps, type Transfers } from "./transfers.ts";
 
 /** How many files are copied on this machine at the same time. */
 const copiesAtOnceMax = 16;
@@ -29,15 +34,53 @@ export class FolderChanges {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   readonly #copies: ConflictCopies;
+  readonly #transfers: Transfers;
 
-  constructor(parts: MirrorParts, books: Bookkeeping) {
+  constructor(
+    parts: MirrorParts,
+    { books, transfers }: { books: Bookkeeping; transfers: Transfers },
+  ) {
     this.#parts = parts;
     this.#books = books;
+    this.#transfers = transfers;
     this.#copies = new ConflictCopies(parts, books);
   }
 
-  /** Carries out some steps. Those that fail are planned again later. */
-  async carryOut(steps: readonly FolderStep[], contents: Contents): Promise<void> {
+  /** Carries out the steps that need no download, and begins the others. Those that fail are planned again later. */
+  async begin(steps: readonly FolderStep[], contents: Contents): Promise<void> {
+    const groups = groupSteps(steps, (step) => {
+      if (step.type === "erase") return 0;
+      const here = contents.get(step.name);
+      const isHere = step.from !== undefined || here?.sha256 === step.record.sha256;
+      // An empty file needs a request, too.
+      return (isHere ? 0 : step.record.size || 1) + (step.keep ? here?.facts.size ?? 0 : 0);
+    });
+    const { local = [], remote = [] } = Object.groupBy(
+      groups,
+      ({ bytes }) => bytes === 0 ? "local" : "remote",
+    );
+    await this.#carryOut(local.flatMap(({ steps }) => steps), contents);
+    this.#transfers.add(
+      cutBatches(remote).map((batch) => (
+        { ...batch, to: "folder", run: () => this.#carryOut(batch.steps, contents) }
+      )),
+    );
+  }
+
+  /** Makes a database of the folder a conflict copy, with its logs. */
+  async keepDatabase(name: string): Promise<void> {
+    try {
+      const copy = await this.#copies.keepDatabase(name);
+      if (copy === undefined) return;
+      this.#parts.report.note(
+        `Conflict in the database ${name}: that of the ring stays. Yours is kept: ${copy}`,
+      );
+    } catch (error) {
+      this.#books.postpone(name, error);
+    }
+  }
+
+  async #carryOut(steps: readonly FolderStep[], contents: Contents): Promise<void> {
     const { report, path } = this.#parts;
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");
@@ -48,8 +91,7 @@ export class FolderChanges {
       try {
         if (await change()) done[step.type]++;
       } catch (error) {
-        if (error instanceof FileChangedError) this.#books.planAgain(step.name);
-        else this.#books.postpone(step.name, error);
+        this.#books.postpone(step.name, error);
       }
     };
     // Deleted files go first, as a new folder may need the name of one. The sources of moves go last.
@@ -58,11 +100,14 @@ export class FolderChanges {
       ({ name }) => sources.has(name) ? "last" : "first",
     );
     for (const step of first) await attempt(step, () => this.#erase(step, { contents, isAlone }));
+    const renamed = await this.#renameFolders(steps, contents);
     const wanted: Get[] = [];
     const queue = new TaskQueue(copiesAtOnceMax);
     await Promise.all(gets.map((step) =>
       queue.run(() =>
         attempt(step, async () => {
+          const facts = renamed.get(step.name);
+          if (facts !== undefined) return this.#changeMode(step, facts);
           const result = await this.#getHere(step, contents);
           if (result === "wanted") wanted.push(step);
           return result === true;
@@ -84,29 +129,56 @@ export class FolderChanges {
     }
   }
 
+  /** Renames the folders whose files are all moved. Returns the facts of these files by their new names. */
+  async #renameFolders(
+    steps: readonly FolderStep[],
+    contents: Contents,
+  ): Promise<ReadonlyMap<string, FileFacts>> {
+    const { writer, state, notes } = this.#parts;
+    const renamed = new Map<string, FileFacts>();
+    try {
+      for (const { from, to } of findRenamedFolders(steps, { contents, parts: this.#parts })) {
+        if (writer.makeFolders(to) !== undefined) continue;
+        writer.rename(from, to);
+        for (const name of state.names(from)) {
+          const facts = contents.get(name)?.facts;
+          if (facts !== undefined) renamed.set(to + name.slice(from.length), facts);
+        }
+        renameFolders({ from, to }, this.#parts);
+        for (const name of [from, to]) await writer.syncFolder(parentOf(name));
+      }
+    } catch (error) {
+      // The other files are moved one by one.
+      notes.noteFailure(this.#parts.path, error);
+    }
+    return renamed;
+  }
+
   /** Gets a file without a download. Returns whether the folder has it now, or that its content is `wanted` from the ring. */
   async #getHere(step: Get, contents: Contents): Promise<boolean | "wanted"> {
     const { tree, writer, bodies } = this.#parts;
-    const { name, record, keep, from } = step;
+    const { name, record, keep, from = "" } = step;
     const here = contents.get(name);
     if (keep) await this.#keepLoser(step, contents);
-    if (here?.sha256 === record.sha256) {
-      const facts = writer.changeMode(record, { name, facts: here.facts });
-      return facts !== undefined && this.#noteGot(step, facts);
-    }
-    const path = writer.newTemporaryPath();
+    if (here?.sha256 === record.sha256) return this.#changeMode(step, here.facts);
+    const source = contents.get(from);
+    const taken = source && writer.take(record, { name: from, facts: source.facts });
+    const path = taken ?? writer.newTemporaryPath();
     try {
-      const source = contents.get(from ?? "");
-      const isMoved = from !== undefined && source !== undefined &&
-        writer.take(from, { facts: source.facts, path });
       // Creates no folder yet: the download may not happen.
       const isBlocked = (folder: string) => !["folder", "absent"].includes(tree.look(folder).type);
       if (foldersOf(name).some(isBlocked) && !this.#makeFolders(name)) return false;
-      if (!isMoved && !await bodies.copyBody(record, path)) return "wanted";
+      if (taken === undefined && !await bodies.copyBody(record, path)) return "wanted";
       return this.#place(step, { path, contents });
     } finally {
-      if (exists(path)) Deno.removeSync(path);
+      if (taken === undefined && exists(path)) Deno.removeSync(path);
     }
+  }
+
+  /** Finishes a step whose content is at its name already, with these facts. */
+  #changeMode(step: Get, before: FileFacts): boolean {
+    const facts = this.#parts.writer.changeMode(step.record, { name: step.name, facts: before });
+    return facts !== undefined && this.#noteGot(step, facts);
   }
 
   /** Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not overlap with them. */
@@ -143,12 +215,20 @@ export class FolderChanges {
 
   /** Renames the complete file at `path` to its name in the folder. Returns whether that was possible. */
   #place(step: Get, { path, contents }: { path: string; contents: Contents }): boolean {
-    const { name, record } = step;
+    const { tree, folder, writer } = this.#parts;
+    const { name, record, keep } = step;
+    // A program has opened the database during the download, and written a log.
+    const isSaved = (other: string) =>
+      other !== name && folder.changed.has(other) && !contents.has(other) && tree.findFacts(other);
+    if (!folder.isThere || filesOfDatabase(name).some(isSaved)) throw new FileChangedError(name);
     if (!this.#makeFolders(name)) return false;
-    const facts = this.#parts.writer.place(record, {
+    const here = contents.get(name);
+    const replaces = here && keep ? { facts: here.facts, proof: "copied" } as const : here;
+    const executable = (step.isExecutable ?? isExecutable(record)) || undefined;
+    const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, {
       name,
       path,
-      replaces: contents.get(name)?.facts,
+      replaces,
     });
     // Somebody has changed the file meanwhile. The ring still has the other content.
     if (facts === undefined) throw new FileChangedError(name);
@@ -171,7 +251,11 @@ export class FolderChanges {
     this.#books.noteEqual(name, record, file);
     report.printFile(`got ${name} ${sizeText(record.size)}`);
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};
-    if (hasWonConflict(what, name)) {
+    if (step.isExecutable !== undefined) this.#books.planAgain(name);
+    // The winner may mirror another folder of the ring, and uses its own names.
+    const names = ["", ...foldersOf(record.name).map((folder) => `${folder}/`)]
+      .map((folder) => record.name.slice(folder.length).normalize());
+    if (names.some((name) => hasWonConflict(what, name))) {
       // The mirror of the winner has made the copy.
       this.#noteConflict(step, `ring versions ${record.name}`);
     }
@@ -194,7 +278,10 @@ export class FolderChanges {
     });
     const command = remote.another(`mirror ${path}${conflictText}${name}`);
     const upload = { ...uploadOf(name, { tree, ring, content: here }), before: record.stamp };
-    await sendAll(command, [upload], { mode: "alone", report });
+    await sendAll(command, [upload], { mode: "alone", report }).catch((error) => {
+      // With a key that may only read, the copy has to do.
+      if (!(error instanceof RingError && error.kind === "forbidden")) throw error;
+    });
     this.#noteConflict(step, copy);
   }
 
@@ -208,9 +295,9 @@ export class FolderChanges {
     { contents, isAlone }: { contents: Contents; isAlone: boolean },
   ): true {
     const { report, tree, writer } = this.#parts;
-    const facts = contents.get(name)?.facts;
+    const file = contents.get(name);
     const isErased = tree.look(name).type !== "file" ||
-      (facts !== undefined && writer.erase(record, { name, facts }));
+      (file !== undefined && writer.erase(record, { name, file }));
     if (!isErased) throw new FileChangedError(name);
     removeEmptied({ name, record, isAlone }, this.#parts);
     this.#books.noteEqual(name, record);
@@ -220,19 +307,25 @@ export class FolderChanges {
 
   /** Keeps what a program has written into a file after the mirror has replaced or deleted it. */
   async keepLateWrite(path: string, winner: FileRecord): Promise<void> {
-    const remote = this.#parts.remote.another(`mirror ${this.#parts.path}`);
-    const name = this.#parts.ring.localName(winner);
-    const { size } = Deno.statSync(path);
-    const copy = await this.#copyLateWrite(path, winner)
-      .catch((error) => {
+    const { remote, report, tree, writer, ring, notes, path: folder } = this.#parts;
+    const name = ring.localName(winner);
+    const kept = await this.#copyLateWrite(path, winner).then(
+      (copy) => ({ text: copy, path: tree.pathOf(copy) }),
+      (error) => {
         // The program is still writing, or the folder of the file has become something else.
-        if (error instanceof FileChangedError) return `ring versions ${winner.name}`;
-        throw error;
-      });
-    const { report } = this.#parts;
-    const upload = { type: "upload", name: winner.name, path, size, before: winner.stamp } as const;
-    await sendAll(remote, [upload], { mode: "alone", report });
-    report.note(lateWriteText(name, copy));
+        if (!(error instanceof FileChangedError)) throw error;
+        const aside = writer.setAside(path, name);
+        return { text: aside, path: aside };
+      },
+    );
+    report.note(lateWriteText(name, kept.text));
+    const { size } = Deno.statSync(kept.path);
+    const before = winner.stamp;
+    const upload = { type: "upload", name: winner.name, path: kept.path, size, before } as const;
+    const run = () =>
+      sendAll(remote.another(`mirror ${folder}`), [upload], { mode: "alone", report })
+        .catch((error) => notes.noteFailure(name, error));
+    this.#transfers.add([{ to: "ring", steps: [], bytes: size, run }]);
   }
 
   /** Keeps the late writes at the end of the mirror. They become only copies: the end does not wait for the ring. */

@@ -2,16 +2,24 @@
  * Writes into the folder of a mirror, so that no program sees a part of a file, and nothing that a program saves is lost.
  *
  * 1. A new file is written in `.ring/tmp`, and then renamed, if its destination is still as the plan expects.
- * 2. A replaced or deleted file stays in `.ring/tmp` for a while, as a program may still have it open.
+ * 2. A file leaves the folder only through one gate, `#giveUp`, which takes a proof (`proofs.ts`).
+ * 3. With a proof, the file stays in `.ring/tmp` for some seconds, as a program may still have it open.
+ * 4. Without one, it is set aside in `.ring/replaced` for 30 days.
  */
+import { dirname } from "node:path";
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { isSystemError, readableNames, syncPath } from "../../system/files.ts";
+import {
+  assertSyncUnsupported,
+  isSystemError,
+  readableNames,
+  syncPath,
+} from "../../system/files.ts";
 import { system } from "../../system/system.ts";
 import type { Clock } from "../clock.ts";
 import { isPartName, keptPathIn, removePartsIn } from "../folder/part_files.ts";
-import { exists } from "../folder/write_file.ts";
-import { isMissing, localFailure } from "../local_error.ts";
+import { exists, removeIfExists } from "../folder/write_file.ts";
+import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import {
   type DiskTraits,
   factsOf,
@@ -20,12 +28,27 @@ import {
   ownFolder,
 } from "./local_tree.ts";
 import { isExecutable } from "./plan.ts";
+import type { Proof } from "./proofs.ts";
 import type { FileFacts } from "./state.ts";
 
 const temporaryFolder = `${ownFolder}/tmp`;
 
 /** How long a replaced file is kept, in milliseconds. */
 const replacedMs = 10_000;
+
+/** The folder for files that have left without a proof. It has a folder for each day, such as `2026-12-19`. */
+export const asideFolder = `${ownFolder}/replaced`;
+
+/** How many days a file stays there. */
+export const asideDays = 30;
+
+const dayMs = 24 * 60 * 60 * 1000;
+
+/** A file that has to make way: the facts that it must still have, and the reason why its content may go. */
+export interface Leaving {
+  readonly facts: FileFacts;
+  readonly proof?: Proof | undefined;
+}
 
 /** A file that was replaced or deleted by the mirror. */
 interface Replaced {
@@ -97,6 +120,10 @@ export class FolderWriter {
   readonly #replaced = new Map<string, Replaced>();
   #temporaryCount = 0;
   #mayHaveParts = true;
+  /** The names of the files that were set aside since {@linkcode takeSetAside}. */
+  readonly #setAside: string[] = [];
+  /** The day on which old files were last removed from there. */
+  #sweptDay = "";
 
   constructor(tree: LocalTree, clock: Clock) {
     this.#tree = tree;
@@ -132,41 +159,108 @@ export class FolderWriter {
       try {
         Deno.mkdirSync(path);
       } catch (error) {
-        throw localFailure(error, `create ${path}`);
+        throw localFailure(nameFailure(error, folder), `create ${path}`);
       }
     }
     return undefined;
   }
 
-  /** Moves a file away to `path`, if it still has these facts. Returns whether it has. */
-  take(name: string, { facts, path }: { facts: FileFacts; path: string }): boolean {
-    if (!this.#tree.isUnchanged(name, facts)) return false;
-    Deno.renameSync(this.#tree.pathOf(name), path);
-    return true;
+  /**
+   * The gate: takes a file out of the folder, if it still has its facts. Returns the path at which it is now. With
+   * `keepsName`, the caller renames another file over it next.
+   */
+  #giveUp(
+    name: string,
+    { facts, proof, record, keepsName = false }: Leaving & {
+      record: FileRecord;
+      keepsName?: boolean;
+    },
+  ): string | undefined {
+    if (!this.#tree.isUnchanged(name, facts)) return undefined;
+    const source = this.#tree.pathOf(name);
+    const path = proof === undefined ? this.#newAsidePath(name) : this.newTemporaryPath();
+    // Without a link, for a moment there is no file. On Windows, the rename fails while a program has the file open.
+    if (!keepsName || !system.unlinksOpenFiles || !tryLink(source, path)) {
+      Deno.renameSync(source, path);
+    }
+    if (proof === undefined) this.#setAside.push(name);
+    else this.#keepReplaced(path, { record, facts });
+    return path;
+  }
+
+  /** A free path for a file that is set aside today. Creates its folders. */
+  #newAsidePath(name: string): string {
+    const today = `${this.#tree.root}/${asideFolder}/${dayOf(this.#clock.date())}`;
+    for (let number = 1;; number++) {
+      const day = number === 1 ? today : `${today} ${number}`;
+      const isBlocked = (folder: string) =>
+        exists(`${day}/${folder}`) && !Deno.lstatSync(`${day}/${folder}`).isDirectory;
+      if (foldersOf(name).some(isBlocked) || exists(`${day}/${name}`)) continue;
+      Deno.mkdirSync(dirname(`${day}/${name}`), { recursive: true });
+      return `${day}/${name}`;
+    }
+  }
+
+  /** Sets a temporary file aside, for which the folder has no place. Returns its path. */
+  setAside(path: string, name: string): string {
+    const aside = this.#newAsidePath(name);
+    Deno.renameSync(path, aside);
+    return aside;
+  }
+
+  /** The names of the files that were set aside since the last call. */
+  takeSetAside(): readonly string[] {
+    return this.#setAside.splice(0);
+  }
+
+  /** Removes the files that were set aside more than 30 days ago. Does that once a day. */
+  sweepAside(): void {
+    const [folder, now] = [`${this.#tree.root}/${asideFolder}`, this.#clock.date()];
+    if (this.#sweptDay === dayOf(now)) return;
+    this.#sweptDay = dayOf(now);
+    for (const name of readableNames(folder)) {
+      if (Date.parse(name.slice(0, 10)) + (asideDays + 1) * dayMs < now) {
+        Deno.removeSync(`${folder}/${name}`, { recursive: true });
+      }
+    }
+  }
+
+  /** Takes a file away for another name, if it still has these facts: `record` has its content. Returns its temporary path. */
+  take(
+    record: FileRecord,
+    { name, facts }: { name: string; facts: FileFacts },
+  ): string | undefined {
+    return this.#giveUp(name, { facts, proof: "inRing", record });
+  }
+
+  /** Renames a file or a folder to a name that is free. */
+  rename(name: string, to: string): void {
+    Deno.renameSync(this.#tree.pathOf(name), this.#tree.pathOf(to));
+    this.#tree.refresh();
   }
 
   /**
-   * Renames the complete file at `path` to `name`, which must have the facts `replaces`, or else be free. Returns its new facts;
+   * Renames the complete file at `path` to `name`, which must be the file `replaces`, or else be free. Returns its new facts;
    * `undefined` if somebody has changed the name meanwhile.
    */
   place(
     record: FileRecord,
-    { name, path, replaces }: { name: string; path: string; replaces: FileFacts | undefined },
+    { name, path, replaces }: { name: string; path: string; replaces: Leaving | undefined },
   ): FileFacts | undefined {
     const { modified } = record;
     if (modified !== undefined) Deno.utimeSync(path, new Date(), new Date(modified));
-    if (!this.#tree.isUnchanged(name, replaces)) return undefined;
+    if (!this.#tree.isUnchanged(name, replaces?.facts)) return undefined;
     const target = this.#tree.pathOf(name);
     // A file that only its owner could read stays so.
+    this.#setGroup(path, { target, isNew: replaces === undefined });
     this.#setMode(path, { record, like: replaces === undefined ? path : target });
     const facts = factsOf(Deno.lstatSync(path));
-    if (replaces !== undefined) {
-      const old = this.newTemporaryPath();
-      // Without a link, for a moment there is no file. On Windows, the rename fails while a program has the file open.
-      if (!system.unlinksOpenFiles || !tryLink(target, old)) Deno.renameSync(target, old);
-      this.#keepReplaced(old, { record, facts: replaces });
+    if (replaces && !this.#giveUp(name, { ...replaces, record, keepsName: true })) return undefined;
+    try {
+      Deno.renameSync(path, target);
+    } catch (error) {
+      throw nameFailure(error, name);
     }
-    Deno.renameSync(path, target);
     try {
       // Only the change time is read now: a program may have written into the file already.
       return { ...facts, changed: factsOf(Deno.lstatSync(target)).changed };
@@ -179,7 +273,7 @@ export class FolderWriter {
 
   /** Gives a file the executable bit of a record, if it still has these facts. Returns its new facts. */
   changeMode(
-    record: FileRecord,
+    record: Pick<FileRecord, "more">,
     { name, facts }: { name: string; facts: FileFacts },
   ): FileFacts | undefined {
     if (!this.#tree.isUnchanged(name, facts)) return undefined;
@@ -188,8 +282,24 @@ export class FolderWriter {
     return { ...facts, changed: factsOf(Deno.lstatSync(path)).changed };
   }
 
+  /** Gives a temporary file the group of the file that it replaces, or that of a folder with the setgid bit. */
+  #setGroup(path: string, { target, isNew }: { target: string; isNew: boolean }): void {
+    if (!this.#tree.traits.keepsModes) return;
+    const { gid, mode } = Deno.lstatSync(isNew ? dirname(target) : target);
+    if ((isNew && ((mode ?? 0) & 0o2000) === 0) || Deno.lstatSync(path).gid === gid) return;
+    try {
+      Deno.chownSync(path, null, gid);
+    } catch (error) {
+      // The user is no member of that group.
+      if (!(error instanceof Deno.errors.PermissionDenied)) throw error;
+    }
+  }
+
   /** Gives `path` the permissions of `like`, and the executable bit of `record`. Everybody who may read an executable file may run it, as with git. */
-  #setMode(path: string, { record, like }: { record: FileRecord; like: string }): void {
+  #setMode(
+    path: string,
+    { record, like }: { record: Pick<FileRecord, "more">; like: string },
+  ): void {
     if (!this.#tree.traits.keepsModes) return;
     const before = (Deno.lstatSync(like).mode ?? 0) & 0o777;
     const isAsWanted = ((before & 0o100) !== 0) === isExecutable(record);
@@ -199,11 +309,8 @@ export class FolderWriter {
   }
 
   /** Deletes a file, if it still has these facts. Returns whether it has. */
-  erase(record: FileRecord, { name, facts }: { name: string; facts: FileFacts }): boolean {
-    const old = this.newTemporaryPath();
-    if (!this.take(name, { facts, path: old })) return false;
-    this.#keepReplaced(old, { record, facts });
-    return true;
+  erase(record: FileRecord, { name, file }: { name: string; file: Leaving }): boolean {
+    return this.#giveUp(name, { ...file, record }) !== undefined;
   }
 
   /** Removes a folder if it is empty. Returns whether it has. */
@@ -226,6 +333,19 @@ export class FolderWriter {
     }
   }
 
+  /** As {@linkcode syncFolder}, but nothing else runs meanwhile. */
+  syncFolderNow(folder: string): void {
+    try {
+      using file = Deno.openSync(this.#tree.pathOf(folder), {
+        read: true,
+        write: system.syncNeedsWrite,
+      });
+      file.syncSync();
+    } catch (error) {
+      if (!isMissing(error)) assertSyncUnsupported(error);
+    }
+  }
+
   #keepReplaced(path: string, replaced: Omit<Replaced, "until">): void {
     this.#replaced.set(path, { ...replaced, until: this.#clock.now() + replacedMs });
   }
@@ -245,7 +365,7 @@ export class FolderWriter {
       this.#keepReplaced(path, { record, facts });
       if (exists(path)) {
         if (isWritten(path, facts)) await keep(path, record);
-        Deno.removeSync(path);
+        removeIfExists(path);
       }
       this.#replaced.delete(path);
     }
@@ -256,6 +376,21 @@ export class FolderWriter {
     return [...this.#replaced].filter(([path, { facts }]) => exists(path) && isWritten(path, facts))
       .map(([path, { record }]) => [path, record]);
   }
+}
+
+/** The day of a date, in UTC. */
+function dayOf(date: number): string {
+  return new Date(date).toISOString().slice(0, 10);
+}
+
+/** Explains the error with which FAT and exFAT refuse some characters. Returns other errors as they are. */
+function nameFailure(error: unknown, name: string): unknown {
+  const [character] = /["*:<>?\\|]/.exec(name) ?? [];
+  const isRefused = isMissing(error) || /\(os error 22\)/.test(String(error));
+  if (character === undefined || !isRefused) return error;
+  return new LocalError(
+    `${name} stays only in the ring: this disk allows no ${character} in a name; rename it on another machine`,
+  );
 }
 
 function isWritten(path: string, before: FileFacts): boolean {

@@ -73,9 +73,14 @@ export async function checkRing(client: RingClient, check: RingCheck): Promise<"
   if (isKnown || await hasSyncedVersion(client, check)) return "same";
   if (acceptsNewRing || (known?.hasSecret === false && !found.hasSecret)) return "new";
   const [address] = known?.addresses ?? [];
+  const former = known?.addresses.includes(client.address)
+    ? ": the server at this address has been replaced, or has lost its data"
+    : address === undefined
+    ? ""
+    : `: its server was ${address}`;
   throw new LocalError(
     `Nothing is mirrored, as ${quoteText(path)} belongs to another ring than that of ` +
-      `${client.address}${address === undefined ? "" : `: its server was ${address}`}. ` +
+      `${client.address}${former}. ` +
       "To send all its files to this ring, close their private folders there with `ring private`, " +
       "and start once with --new-ring",
   );

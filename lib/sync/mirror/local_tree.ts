@@ -21,7 +21,10 @@ export interface FoundFile {
 }
 
 /** The result of {@linkcode LocalTree.look}. */
-export type Found = FoundFile | { readonly type: "absent" | Obstacle };
+export type Found =
+  | FoundFile
+  | { readonly type: "folder"; readonly inode: string }
+  | { readonly type: "absent" | Exclude<Obstacle, "folder"> };
 
 /** Why a file of the ring cannot be saved in the folder. */
 export const obstacles = {
@@ -100,7 +103,8 @@ export class LocalTree {
       // The files of another disk would count as deleted whenever it is not mounted.
       if (info.dev !== this.#device) return { type: "otherDisk" };
       this.#folders.add(name);
-      return { type: "folder" };
+      // FAT has other inodes after each mount.
+      return { type: "folder", inode: this.traits.keepsModes ? `${info.ino}` : "" };
     } catch (error) {
       // A name that is not UTF-8 is listed with replacement characters, and cannot be opened.
       const isUnreadable = name.includes("\ufffd") && this.#hasSpelling(name);

@@ -7,6 +7,8 @@
  *    newer content, and does not take the ring back.
  * 4. A file that is older than a purge of its name is neither sent nor deleted: it may be the purged one, or a save that
  *    the ring never had.
+ *
+ * If a backup is only guessed (`restored_files.ts`), the third rule does not apply, and the fourth holds for any deletion.
  */
 import type { RingClient } from "../../client/client.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -139,6 +141,7 @@ export async function withOlderVersions(
   { parts: { remote, state, ring, folder }, books }: { parts: MirrorParts; books: Bookkeeping },
 ): Promise<readonly Entry[]> {
   if (state.fact("restored") === "") return entries;
+  const isGuessed = state.fact("restored") === "guessed";
   const unknown = entries.filter(({ local, synced, remote }) =>
     synced === undefined && local?.sha256 !== remote?.sha256
   );
@@ -146,14 +149,16 @@ export async function withOlderVersions(
     const item = ring.nameInRing(entry.name);
     // A file with an event was saved after the backup was restored.
     const isScanned = folder.changed.get(entry.name) === -Infinity;
-    return [entry, await withOlderVersion(client, entry, { item, isScanned })] as const;
+    return [entry, await withOlderVersion(client, entry, { item, isScanned, isGuessed })] as const;
   };
   const found = new Map(await Array.fromAsync(remote.each(unknown, { act })));
   return entries.flatMap((entry) => {
     const known = found.get(entry) ?? entry;
-    if (known !== "purged") return known;
+    books.undeleted.delete(entry.name);
+    if (typeof known !== "string") return known;
+    books.undeleted.add(entry.name);
     const text =
-      `${entry.name} is not sent, as it was purged in the ring: delete it, or save it again to send it`;
+      `${entry.name} is not sent, as it was ${known} in the ring: delete it, or save it again to send it`;
     books.postpone(entry.name, new LocalError(text));
     return [];
   });
@@ -163,8 +168,8 @@ export async function withOlderVersions(
 async function withOlderVersion(
   client: RingClient,
   entry: Entry,
-  { item, isScanned }: { item: string; isScanned: boolean },
-): Promise<Entry | "purged"> {
+  { item, isScanned, isGuessed }: { item: string; isScanned: boolean; isGuessed: boolean },
+): Promise<Entry | "purged" | "deleted"> {
   const { local } = entry;
   if (local === undefined) return entry;
   const { sha256 } = local;
@@ -172,6 +177,10 @@ async function withOlderVersion(
   const newest = entry.remote ?? await findNewest(client, item);
   const remote = entry.remote ?? (newest?.deleted ? newest : undefined);
   const version = remote && await findVersion(client, item, (one) => one.sha256 === sha256);
+  if (version !== undefined && isGuessed) {
+    const isOld = isScanned && remote?.deleted && local.modified < stampMillis(remote.stamp);
+    return isOld ? "deleted" : entry;
+  }
   if (version !== undefined) {
     return {
       ...entry,

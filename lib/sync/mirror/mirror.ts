@@ -3,9 +3,9 @@
  *
  * 1. `mirrored_folder.ts` and `mirrored_ring.ts` collect the names that may have changed.
  * 2. `due_names.ts` waits until they have come to rest. Files that change together are one change of the ring.
- * 3. `plan.ts` decides what to do.
+ * 3. `plan.ts` decides what to do, and `proofs.ts` finds out which files of the folder may be replaced.
  * 4. `ring_changes.ts` and `folder_changes.ts` carry out each step, if both sides are still as the plan expects. Otherwise
- *    the name is planned again.
+ *    the name is planned again. All that needs the line runs beside the loop (`transfers.ts`).
  * 5. `state.ts` remembers what both sides have in common then.
  * 6. `stuck_files.ts` finds what stays behind, and `reporter.ts` tells the ring.
  *
@@ -14,21 +14,24 @@
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { countText, namesText } from "../words.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./bookkeeping.ts";
-import { withoutDeletedWrites } from "./deleted_writes.ts";
+import { findDatabaseConflicts } from "./database_logs.ts";
 import { DoubtedFiles } from "./doubted_files.ts";
-import { apartBytesMin, type Due, DueNames, togetherMin } from "./due_names.ts";
+import { type Due, DueNames, togetherMin } from "./due_names.ts";
 import { doubtFolders, prepareFolders, receiveFolders, sendFolders } from "./empty_folders.ts";
 import { ExposedFiles } from "./exposed_files.ts";
 import { FolderChanges } from "./folder_changes.ts";
+import { asideDays, asideFolder } from "./folder_writer.ts";
 import { LastingDeletions } from "./lasting_deletions.ts";
 import { withOlderVersions } from "./lost_state.ts";
-import { type FolderStep, type Plan, planMirror, type RingStep } from "./plan.ts";
+import { type Plan, planMirror } from "./plan.ts";
+import { withProofs } from "./proofs.ts";
+import { assertPlaceExists } from "./renamed_folders.ts";
 import { Reporter } from "./reporter.ts";
-import { forgetRestored } from "./restored_files.ts";
+import { findOlder, forgetRestored } from "./restored_files.ts";
 import { RingChanges } from "./ring_changes.ts";
 import { isSameFile } from "./state.ts";
 import { StuckFiles } from "./stuck_files.ts";
-import { TaskQueue } from "./task_queue.ts";
+import { Transfers } from "./transfers.ts";
 
 /** Many files are changed together when nothing has changed for `togetherRestMs`, or after `togetherMsMax`. */
 const togetherRestMs = 300;
@@ -41,14 +44,19 @@ const togetherMsMax = 10_000;
 const olderRestMs = 1000;
 const olderMsMax = 60_000;
 
-/** How many large files are transferred at the same time. */
-const apartAtOnceMax = 4;
+/** A turn looks at all files that wait for a transfer. With many, the loop pauses for a millisecond for each of so many. */
+const pausedFiles = { min: 2000, perMs: 200 };
 
 /** How often the mirror looks at the folder without an event, in milliseconds: while files wait, and at rest. */
 const lookMs = { busy: 1000, atRest: 30_000 };
 
 /** The pause after a failure, in milliseconds. */
 const retryMs = 1000;
+
+/** A plan, and what it was made of. */
+interface Planned extends Pick<Due, "entries" | "contents"> {
+  readonly plan: Plan;
+}
 
 /** A folder and a ring that are being kept equal. */
 export class Mirror {
@@ -62,7 +70,9 @@ export class Mirror {
   readonly #exposed: ExposedFiles;
   readonly #stuck: StuckFiles;
   readonly #reporter: Reporter;
-  readonly #apartQueue = new TaskQueue(apartAtOnceMax);
+  readonly #transfers: Transfers;
+  /** The connection to the ring at the last turn. */
+  #connection: unknown;
   /** The time at which many files began to change, by the monotonic clock. */
   #togetherSince = 0;
   /** The time at which files began to get older dates. */
@@ -73,11 +83,13 @@ export class Mirror {
   constructor(parts: MirrorParts) {
     this.#parts = parts;
     this.#books = new Bookkeeping(parts);
-    this.#names = new DueNames(parts, this.#books);
+    this.#transfers = new Transfers(parts, this.#books);
+    const shared = { books: this.#books, transfers: this.#transfers };
+    this.#names = new DueNames(parts, shared);
     this.#doubted = new DoubtedFiles(parts);
     this.#lasting = new LastingDeletions(parts, this.#books);
-    this.#ringChanges = new RingChanges(parts, this.#books);
-    this.#folderChanges = new FolderChanges(parts, this.#books);
+    this.#ringChanges = new RingChanges(parts, shared);
+    this.#folderChanges = new FolderChanges(parts, shared);
     this.#exposed = new ExposedFiles(parts);
     this.#stuck = new StuckFiles(parts, this.#books);
     this.#reporter = new Reporter(parts);
@@ -109,6 +121,8 @@ export class Mirror {
           await folder.watch();
         }
       } catch (error) {
+        // The rules may be unreadable, or the folder gone in the ring.
+        this.#transfers.dropOutdated({ all: true });
         fail(error);
         this.#reporter.noteTurn({
           isIdle: false,
@@ -116,6 +130,8 @@ export class Mirror {
         });
         nextMs = retryMs;
       }
+      const { fileCount } = this.#transfers;
+      if (fileCount >= pausedFiles.min) await clock.sleep(fileCount / pausedFiles.perMs, signal);
       await alarm.sleep(nextMs);
     }
     end.abort();
@@ -135,25 +151,25 @@ export class Mirror {
     // Otherwise `doubtFolders` would change the state.
     this.#parts.folder.changedFolders.clear();
     this.#doubted.collect();
-    return await this.#plan(await this.#withOlderVersions(await this.#names.collect(Infinity)));
+    return (await this.#plan(await this.#names.collect(Infinity))).plan;
   }
 
-  async #withOlderVersions(due: Due): Promise<Due> {
-    const entries = await withOlderVersions(due.entries, {
-      parts: this.#parts,
-      books: this.#books,
-    });
-    return { ...due, entries };
-  }
-
-  async #plan({ entries, contents, waiting, leftCount }: Due): Promise<Plan> {
-    const corrected = await this.#doubted.correct(entries, contents);
-    return planMirror(await withoutDeletedWrites(corrected, this.#parts), {
+  /** Plans the due names. Returns their entries as the planner has seen them, and their contents with the proofs. */
+  async #plan({ waiting, leftCount, ...due }: Due): Promise<Planned> {
+    const known = await withOlderVersions(due.entries, { parts: this.#parts, books: this.#books });
+    const entries = await withProofs(await this.#doubted.correct(known, due.contents), this.#parts);
+    const contents = new Map(due.contents);
+    for (const { name, proof } of entries) {
+      const content = contents.get(name);
+      if (content !== undefined && proof !== undefined) contents.set(name, { ...content, proof });
+    }
+    const plan = planMirror(entries, {
       leftCount,
       doubted: this.#doubted.names,
       copied: this.#parts.state.fact("copied"),
       waiting: waiting.map((name) => ({ name, synced: this.#parts.state.findFile(name) })),
     });
+    return { plan, entries, contents };
   }
 
   /** Does what is due. Returns after how many milliseconds there is more to do. */
@@ -164,14 +180,20 @@ export class Mirror {
     this.#applyRules();
     for (const name of ring.lost) this.#books.planAgain(name);
     ring.lost.clear();
+    if (ring.connection !== this.#connection) this.#books.endWaits();
+    this.#connection = ring.connection;
     this.#books.retryFailures(clock.now());
     await folder.findChanges();
     this.#doubted.collect();
     // With only a part of the rules, ignored files would be sent.
-    if (folder.isWriting(ignoreFileName)) return lookMs.busy;
+    const hasRules = !folder.isWriting(ignoreFileName);
+    this.#transfers.dropOutdated({ all: !hasRules });
+    if (!hasRules) return lookMs.busy;
+    assertPlaceExists(this.#parts);
     await receiveFolders(this.#parts);
     const now = clock.now();
-    if (folder.changed.size < togetherMin) this.#togetherSince = now;
+    const unplanned = folder.changed.keys().filter((name) => !this.#books.isHeld(name));
+    if (unplanned.drop(togetherMin - 1).next().done) this.#togetherSince = now;
     const leftMs = togetherRestMs - folder.restMs(now);
     if (leftMs > 0 && now > this.#togetherSince && now < this.#togetherSince + togetherMsMax) {
       return leftMs;
@@ -182,25 +204,31 @@ export class Mirror {
     const olderMs = this.#waitForOlder(due.contents);
     if (olderMs > 0) return olderMs;
     if (await forgetRestored(due.contents, this.#parts)) return 0;
-    if (due.entries.length > 0) await this.#carryOut(await this.#withOlderVersions(due));
+    if (due.entries.length > 0) await this.#carryOut(await this.#plan(due));
+    this.#tellSetAside();
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));
     await this.#books.save();
     this.#doubted.settle();
     await this.#exposed.warn();
     const foldersMs = await sendFolders(this.#parts, this.#names);
-    const isEqual = folder.changed.size + ring.changed.size + this.#names.apart.size === 0 &&
-      folder.changedFolders.size + ring.markers.size === 0 && ring.isReady;
+    const { undeleted } = this.#books;
+    const isOpen = (name: string) => !undeleted.has(name);
+    const isEqual = !folder.changed.keys().some(isOpen) && !ring.changed.keys().some(isOpen) &&
+      this.#transfers.fileCount + folder.changedFolders.size + ring.markers.size === 0 &&
+      ring.isReady;
     this.#stuck.refresh(
-      due.waiting.filter((name) => folder.changed.has(name) && !this.#names.apart.has(name)),
+      due.waiting.filter((name) => folder.changed.has(name) && !this.#books.isHeld(name)),
     );
     const stuck = this.#stuck.reasons;
     this.#reporter.noteTurn({ isIdle: isEqual, stuck });
-    if (stuck.keys().some((name) => folder.changed.has(name))) this.#toldExceptions = undefined;
+    if (stuck.keys().some((name) => folder.changed.has(name) && isOpen(name))) {
+      this.#toldExceptions = undefined;
+    }
     if (!isEqual) return Math.min(due.nextMs, foldersMs, lookMs.busy);
     if (stuck.size === 0) writer.dropParts();
-    state.noteFact("restored", "");
+    if (undeleted.size === 0) state.noteFact("restored", "");
     // The next start has to list the ring again to find the files that are left there.
-    state.noteFact("digest", this.#books.leftInRing.size === 0 ? ring.digest : "");
+    state.noteFact("digest", this.#books.leftInRing.size + undeleted.size === 0 ? ring.digest : "");
     if (ring.connection !== undefined) this.#tellEqual([...stuck.keys()]);
     return writer.hasReplaced || this.#stuck.hasUndecided ? lookMs.busy : lookMs.atRest;
   }
@@ -208,13 +236,8 @@ export class Mirror {
   /** The milliseconds that all changes have to wait because files have got older dates. */
   #waitForOlder(contents: Contents): number {
     const { state, folder, clock } = this.#parts;
-    const isOlder = ([name, { sha256, facts }]: [string, Content]) => {
-      const synced = state.findFile(name);
-      return synced !== undefined && synced.sha256 !== sha256 &&
-        facts.modified < synced.facts.modified;
-    };
     const now = clock.now();
-    const leftMs = contents.entries().some(isOlder) ? olderRestMs - folder.restMs(now) : 0;
+    const leftMs = findOlder(contents, state).length > 0 ? olderRestMs - folder.restMs(now) : 0;
     this.#olderSince = leftMs > 0 ? Math.min(this.#olderSince, now) : Infinity;
     return now < this.#olderSince + olderMsMax ? leftMs : 0;
   }
@@ -227,6 +250,7 @@ export class Mirror {
     state.noteFact("digest", "");
     state.noteFact("rules", selection.version);
     this.#books.leftInRing.clear();
+    this.#transfers.dropOutdated({ all: true });
     folder.noteNewRules();
     ring.requireComparison();
   }
@@ -246,17 +270,28 @@ export class Mirror {
     );
   }
 
-  async #carryOut(due: Due): Promise<void> {
-    const { entries, contents, waiting } = due;
-    const { ring, folder, state } = this.#parts;
-    const plan = await this.#plan(due);
-    const unkept = await this.#ringChanges.keepLosers(plan.ring);
-    if (unkept.size > 0) {
-      const others = entries.filter(({ name }) => !unkept.has(name));
-      return await this.#carryOut({ ...due, entries: others, waiting: [...waiting, ...unkept] });
-    }
+  /** Says in one line which files were replaced without a proof, when no more of them are about to follow. */
+  #tellSetAside(): void {
+    const { report, path, writer } = this.#parts;
+    writer.sweepAside();
+    const names = this.#transfers.isReceiving ? [] : writer.takeSetAside();
+    if (names.length === 0) return;
+    report.note(
+      `The ring shows no version of ${countText(names.length, ["file", "files"])} that ` +
+        `it has replaced or deleted. They are kept in ${path}/${asideFolder} for ${asideDays} days${
+          namesText(names)
+        }`,
+    );
+  }
+
+  async #carryOut({ plan: whole, entries, contents }: Planned): Promise<void> {
+    const { ring, folder, state, alarm } = this.#parts;
+    const databases = findDatabaseConflicts(whole, this.#parts);
+    for (const name of databases) await this.#folderChanges.keepDatabase(name);
+    if (databases.length > 0) return alarm.ring();
+    const plan = { ...whole, ring: await this.#ringChanges.withAllowedMoves(whole.ring) };
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
-    if (await this.#ringChanges.putRenamed(plan.ring, contents)) return;
+    if (await this.#ringChanges.beginRenamed(plan.ring, contents)) return alarm.ring();
     for (const { name, record } of plan.notes) {
       const content = contents.get(name);
       const before = state.findFile(name);
@@ -274,22 +309,9 @@ export class Mirror {
     if (plan.held.length > 0) this.#bringBack(plan.held);
     await this.#exposed.noteSteps(plan.ring);
     await prepareFolders(plan.ring, this.#parts);
-    // Moved files are quick, and belong to one change with their deletions.
-    const isApart = (step: RingStep | FolderStep) => {
-      if (step.type === "get") return step.from === undefined && step.record.size > apartBytesMin;
-      if (step.type !== "put" || step.from !== undefined) return false;
-      return (contents.get(step.name)?.facts.size ?? 0) > apartBytesMin;
-    };
-    for (const step of plan.folder.filter(isApart)) {
-      void this.#runApart(step.name, () => this.#folderChanges.carryOut([step], contents));
-    }
-    for (const step of plan.ring.filter(isApart)) {
-      void this.#runApart(step.name, () => this.#ringChanges.carryOut([step], contents));
-    }
-    await this.#folderChanges.carryOut(plan.folder.filter((step) => !isApart(step)), contents);
+    await this.#folderChanges.begin(plan.folder, contents);
     if (!folder.isThere || !ring.isReady) return;
-    const steps = await this.#lasting.holdBack(plan.ring, entries);
-    await this.#ringChanges.carryOut(steps.filter((step) => !isApart(step)), contents);
+    this.#ringChanges.begin(await this.#lasting.holdBack(plan.ring, entries), contents);
   }
 
   /** Notes that the plan has nothing to do for a name. If only the facts of its file are new, it is not read again. */
@@ -303,23 +325,6 @@ export class Mirror {
       !isSameFile(content.facts, synced.facts);
     if (isTouched) state.noteFile(name, { ...synced, facts: content.facts });
     this.#books.settle(name, stamp);
-  }
-
-  /** Transfers a large file while others change, too. After a failure, waits before it is planned again. */
-  async #runApart(name: string, change: () => Promise<void>): Promise<void> {
-    const { folder, alarm, clock } = this.#parts;
-    const begunAt = clock.now();
-    this.#names.apart.add(name);
-    try {
-      await this.#apartQueue.run(() => folder.isThere ? change() : Promise.resolve());
-    } catch (error) {
-      this.#books.postpone(name, error);
-    } finally {
-      this.#names.apart.delete(name);
-      // Somebody may have saved the file meanwhile.
-      if (!folder.changed.has(name)) folder.changed.set(name, begunAt);
-      alarm.ring();
-    }
   }
 
   /** Downloads files again that may be missing by accident. */

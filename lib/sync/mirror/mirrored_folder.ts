@@ -2,6 +2,8 @@
  * The folder of a mirror: notices which files may have changed. The system reports most changes. A scan compares all files
  * with the state: at the start, and whenever the watcher (`../folder/folder_watcher.ts`) asks for it.
  */
+import { basename } from "node:path";
+import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { system } from "../../system/system.ts";
 import { Turns } from "../../turn.ts";
@@ -12,9 +14,9 @@ import type { Reason } from "../folder/selection.ts";
 import type { Alarm } from "./alarm.ts";
 import { type LocalTree, ownFolder } from "./local_tree.ts";
 import type { MirroredNames } from "./mirrored_names.ts";
-import type { Notes } from "./notes.ts";
+import { choiceFor, type Notes } from "./notes.ts";
 import { Seal } from "./seal.ts";
-import { isSameFile, type MirrorState } from "./state.ts";
+import { isSameFile, type MirrorState, sizeAndDate } from "./state.ts";
 
 /** A file that its program leaves open is complete after this pause, in milliseconds. */
 const pauseMs = 10_000;
@@ -57,6 +59,8 @@ interface Search {
   /** The names that the search has added to the changed ones. */
   readonly added: string[];
   readonly leftOut: string[];
+  /** The outermost files and folders that are left out only because the ring does not have them. */
+  readonly unknown: string[];
   readonly turns: Turns;
 }
 
@@ -123,6 +127,8 @@ export class MirroredFolder implements Disposable {
 
   [Symbol.dispose](): void {
     this.#watcher?.[Symbol.dispose]();
+    // Transfers that are still running must not change the folder any more.
+    this.#seal = undefined;
   }
 
   /** Whether the folder is still the one with the state: its disk may have been taken away, or a backup restored. */
@@ -197,6 +203,7 @@ export class MirroredFolder implements Disposable {
     for (const { name } of again) await this.#walk(name, { at: now, search });
     // A folder that is moved away has one event for all its files.
     for (const folder of touched.keys()) this.#addMissing(folder, { at: now, search });
+    this.#admitRenamed(search);
     notes.noteLeftOut(search.leftOut);
   }
 
@@ -208,6 +215,7 @@ export class MirroredFolder implements Disposable {
     await this.#walk("", { at: this.#isScanned ? now : -Infinity, search });
     this.#isScanned = true;
     this.#addMissing("", { at: now, search });
+    this.#admitRenamed(search);
     notes.noteLeftOut(search.leftOut);
     return search.added.map((name) => tree.pathOf(name));
   }
@@ -229,6 +237,27 @@ export class MirroredFolder implements Disposable {
     }
   }
 
+  /** Lets the hidden files of a renamed folder go on taking part. They have the names, sizes and dates of missing files. */
+  #admitRenamed({ unknown, leftOut }: Search): void {
+    if (unknown.length === 0) return;
+    const { tree, selection, state } = this.#options;
+    const byLastPart = Map.groupBy(unknown, (name) => basename(name));
+    for (const [name, at] of [...this.changed]) {
+      const parts = name.split("/");
+      for (const [index, part] of parts.entries()) {
+        for (const place of byLastPart.get(part) ?? []) {
+          const moved = place + parts.slice(index + 1).join("/");
+          const [before, facts] = [state.findFile(name)?.facts, tree.findFacts(moved)];
+          if (!before || !facts || sizeAndDate(before) !== sizeAndDate(facts)) continue;
+          if (tree.findFacts(name) !== undefined) continue;
+          selection.admit(moved);
+          this.changed.set(moved, at);
+          if (leftOut.includes(place)) leftOut.splice(leftOut.indexOf(place), 1);
+        }
+      }
+    }
+  }
+
   /** Adds a name that the system has reported. */
   async #visit(name: string, { at, isWritten, search }: Touch & { search: Search }): Promise<void> {
     await search.turns.share();
@@ -241,7 +270,11 @@ export class MirroredFolder implements Disposable {
       if (isKnown && isWritten && type === "file" && found.facts.modified % 1000 === 0) {
         this.doubted.add(name);
       }
-      if (isKnown || (type === "file" && this.#takesPart(name, search))) this.changed.set(name, at);
+      // Each download causes events.
+      const isChanged = isKnown
+        ? this.changed.has(name) || this.doubted.has(name) || !this.#isSynced(name)
+        : type === "file" && this.#takesPart(name, search);
+      if (isChanged) this.changed.set(name, at);
       if (type === "file") search.seen.add(name);
       if (type === "reserved") this.passedOver.add(name);
       if (type === "folder" && this.#takesPart(`${name}/`, search)) {
@@ -265,13 +298,14 @@ export class MirroredFolder implements Disposable {
     await search.turns.share();
     const { tree, selection, state, notes } = this.#options;
     try {
-      const type = folder === "" ? "folder" : tree.look(folder).type;
-      if (type === "otherDisk") notes.note(`Left out ${folder}/: it is on another disk`);
-      if (type !== "folder") return;
+      const found = folder === "" ? undefined : tree.look(folder);
+      if (found?.type === "otherDisk") notes.note(`Left out ${folder}/: it is on another disk`);
+      if (found !== undefined && found.type !== "folder") return;
       const entries = tree.list(folder);
       for (const { name } of entries) selection.noteName(name);
       if (folder !== "" && !this.#takesPart(`${folder}/`, search)) return;
       search.seen.add(`${folder}/`);
+      if (found !== undefined) state.noteInode(folder, found.inode);
       const isEmpty = folder !== "" && entries.every(({ name }) => selection.isLitter(name));
       if (isEmpty && !this.changedFolders.has(folder) && state.findFolder(folder) === undefined) {
         this.changedFolders.set(folder, at);
@@ -296,8 +330,8 @@ export class MirroredFolder implements Disposable {
   }
 
   /** Whether a file takes part; or a folder, whose name ends in a slash. */
-  #takesPart(name: string, { told, leftOut }: Search): boolean {
-    const { selection } = this.#options;
+  #takesPart(name: string, { told, leftOut, unknown }: Search): boolean {
+    const { selection, notes } = this.#options;
     const reason = name.endsWith("/")
       ? selection.reasonForFolder(name.slice(0, -1))
       : selection.reasonForFile(name);
@@ -310,6 +344,10 @@ export class MirroredFolder implements Disposable {
     const isOutermost = parent === "" || selection.reasonForFolder(parent) === undefined;
     if (isOutermost && (reason === "unfinished" || reason === "mirror")) this.passedOver.add(name);
     if (isOutermost && told.includes(reason)) leftOut.push(name);
+    if (isOutermost && reason !== "ignored" && isForNewFiles(reason)) unknown.push(name);
+    if (isOutermost && reason === "system" && /[#~]\/$/.test(name)) {
+      notes.note(`Left out ${name}: editors name their temporary files so. ${choiceFor(name)}`);
+    }
     return false;
   }
 
@@ -323,5 +361,6 @@ export class MirroredFolder implements Disposable {
 }
 
 function newSearch(kind: keyof typeof toldReasons): Search {
-  return { told: toldReasons[kind], seen: new Set(), added: [], leftOut: [], turns: new Turns() };
+  const [told, turns] = [toldReasons[kind], new Turns()];
+  return { told, seen: new Set(), added: [], leftOut: [], unknown: [], turns };
 }

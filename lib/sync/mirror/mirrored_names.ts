@@ -15,6 +15,7 @@ import {
   type SelectionOptions,
 } from "../folder/selection.ts";
 import { exists } from "../folder/write_file.ts";
+import { databaseOf, isLog } from "./database_logs.ts";
 import { factsOf, type LocalTree, ownFolder } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 import { isMirror } from "./nested_mirrors.ts";
@@ -44,6 +45,8 @@ export class MirroredNames {
   /** The folders that are mirrors themselves, and how many have stopped being one. */
   readonly #inner = new Set<string>();
   #formerInnerCount = 0;
+  /** The new names of renamed files that take part only because the ring has them. */
+  readonly #admitted = new Set<string>();
   /** The reasons for the folders that were asked about since {@linkcode refresh}. */
   readonly #folders = new Map<string, Reason | undefined>();
 
@@ -76,6 +79,9 @@ export class MirroredNames {
    */
   async refresh(): Promise<void> {
     this.#folders.clear();
+    for (const name of this.#admitted) {
+      if (this.#state.findFile(name) || !this.#tree.findFacts(name)) this.#admitted.delete(name);
+    }
     for (const name of this.#inner) {
       if (isMirror(this.#tree.pathOf(name))) continue;
       this.#inner.delete(name);
@@ -120,11 +126,17 @@ export class MirroredNames {
     this.#folders.clear();
   }
 
+  /** Lets a hidden file take part that the ring has under its old name. */
+  admit(name: string): void {
+    this.#admitted.add(name);
+  }
+
   /** Why a file is left out; `undefined` if it takes part. */
   reasonForFile(name: string): Reason | undefined {
-    const reason = this.#reasonFor(name, "");
+    const reason = this.#isIgnoredLog(name) ? "ignored" : this.#reasonFor(name, "");
     const isKnown = isOnlyIfNew(reason) &&
-      (this.#state.findFile(name) !== undefined || this.#ring.hasNew(name));
+      (this.#state.findFile(name) !== undefined || this.#ring.hasNew(name) ||
+        this.#admitted.has(name));
     return isKnown ? undefined : reason;
   }
 
@@ -175,6 +187,12 @@ export class MirroredNames {
     const isUsed = (place: string) =>
       names.some((name) => isWithin(this.#ring.nameInRing(name), place));
     return { places: [...listed.places].filter(isUsed), moved: [...listed.moved].filter(isUsed) };
+  }
+
+  /** Whether a file is the log of an ignored database on this disk. The log of another machine would destroy its rows. */
+  #isIgnoredLog(name: string): boolean {
+    return isLog(name) && this.#reasonFor(databaseOf(name), "") === "ignored" &&
+      this.#tree.findFacts(databaseOf(name)) !== undefined;
   }
 
   /** The strongest reason to leave out a name or one of its folders. `ending` is a slash for a folder. */

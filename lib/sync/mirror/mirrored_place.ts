@@ -9,15 +9,18 @@
  */
 import { basename, resolve } from "node:path";
 import type { RingClient } from "../../client/client.ts";
+import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
+import type { StatusAnswer, Visitors } from "../../ring/request.ts";
+import { reportKeys } from "../access/readers_report.ts";
 import { LocalError } from "../local_error.ts";
 import { areInBucket, urlOf } from "../places.ts";
 import { findPrivateAbove, findPublic } from "../public_places.ts";
 import type { Report } from "../report.ts";
+import { claimFolder } from "../send/marked_folders.ts";
 import { assertHasSecret, assertKeepsPrivate } from "../send/private_places.ts";
 import { shellWord } from "../words.ts";
 import type { MirrorState } from "./state.ts";
@@ -97,6 +100,13 @@ export function assertSamePlace(
   );
 }
 
+/** The server's answer about the folder of a private mirror. Only a dry run finds it public. */
+const visitorTexts: Readonly<Record<Visitors, string>> = {
+  nobody: ": no visitor can read it",
+  password: ": a password in _headers opens it",
+  everybody: "",
+};
+
 /**
  * Chooses the place at a start, makes it private if need be, and says who can read it. `isNew` tells that the folder
  * has not been a mirror of this ring.
@@ -134,10 +144,17 @@ export async function preparePlace(
         const other = before === undefined ? "; or choose another folder with --to NAME/" : "";
         throw new LocalError(`${publicText(prefix)}${other}`);
       }
-      context.remark(
-        `${folder} is the private folder ${prefix} of the ring: no visitor can read it`,
-      );
-    } else if ((await findPublic(client, [prefix])).length > 0) {
+    } else if (isNew && !dryRun && prefix !== "") await claimFolder(client, prefix);
+    const readers = new ReaderMap();
+    await client.list(prefix, { readers }).next();
+    const visitors = readers.places.get(prefix.normalize());
+    if (isPrivate) {
+      const text = visitors === undefined ? "" : visitorTexts[visitors];
+      context.remark(`${folder} is the private folder ${prefix} of the ring${text}`);
+      reportKeys(context, { readers, names: [prefix.normalize()] });
+    } else if (
+      (visitors ?? "everybody") === "everybody" && (await findPublic(client, [prefix])).length > 0
+    ) {
       const url = urlOf(prefix, status);
       const remedy = prefix === ""
         ? `for private files, use another folder: ring mirror FOLDER --private`

@@ -11,11 +11,14 @@ import { withFacts } from "../../protocol/records/facts.ts";
 import { markerFolder, nameError } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
-import type { Stamp } from "../../ring/stamp.ts";
+import { type Stamp, stampOwner } from "../../ring/stamp.ts";
 import type { Clock } from "../clock.ts";
 import { areInBucket } from "../places.ts";
+import { countText, namesText } from "../words.ts";
 import type { Alarm } from "./alarm.ts";
 import { checkRing, type RingCheck, serversOf } from "./known_servers.ts";
+import type { Notes } from "./notes.ts";
+import { isExecutable } from "./plan.ts";
 import { newestVersions } from "./ring_versions.ts";
 import type { MirrorState } from "./state.ts";
 
@@ -30,6 +33,7 @@ const serversMs = 30_000;
 export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
   readonly alarm: Alarm;
   readonly clock: Clock;
+  readonly notes: Notes;
 }
 
 /** The files of a ring that are equal with a folder. */
@@ -47,6 +51,11 @@ export class MirroredRing {
   /** Rings when something has changed. */
   readonly #alarm: Alarm;
   readonly #clock: Clock;
+  readonly #notes: Notes;
+  /** The files whose newer records were found by asking, so that nobody has seen what these have replaced. */
+  readonly #unseen = new Set<string>();
+  /** Whether the server has lacked records of the state at the last comparison, while other servers were away. */
+  #isLagging = false;
   /** The folders whose files are in buckets: they take no part. */
   #mounts: StatusAnswer["mounts"] = [];
   #acceptsNewRing: boolean;
@@ -55,6 +64,7 @@ export class MirroredRing {
   #serversAt = 0;
   #digest = "";
   #isCompared = false;
+  #comparisonCount = 0;
   #isReceiving = false;
   #connection: RingClient | undefined;
   /** Ends the connection that waits for changes. */
@@ -63,7 +73,7 @@ export class MirroredRing {
   /** `prefix` is the folder of the ring: empty for all files, or ends in a slash. */
   constructor(
     remote: Remote,
-    { path, prefix, state, alarm, clock, acceptsNewRing }: MirroredRingOptions,
+    { path, prefix, state, alarm, clock, notes, acceptsNewRing }: MirroredRingOptions,
   ) {
     this.#remote = remote;
     this.#path = path;
@@ -71,6 +81,7 @@ export class MirroredRing {
     this.#acceptsNewRing = acceptsNewRing;
     this.#alarm = alarm;
     this.#clock = clock;
+    this.#notes = notes;
     this.#prefix = prefix.normalize();
     this.#state = state;
   }
@@ -96,6 +107,21 @@ export class MirroredRing {
     return record !== undefined && record.deleted !== true;
   }
 
+  /** Whether the server has had the state's record of a file, and has reported each change of it since. */
+  hasShown(name: string): boolean {
+    return !this.#isLagging && !this.#unseen.has(name);
+  }
+
+  /** Notes that the state has the newest record of a file. */
+  noteShown(name: string): void {
+    this.#unseen.delete(name);
+  }
+
+  /** How many comparisons have begun. Each knows only the files that the state had then. */
+  get comparisonCount(): number {
+    return this.#comparisonCount;
+  }
+
   /** Lets {@linkcode follow} compare all files again. */
   requireComparison(): void {
     this.#isCompared = false;
@@ -104,7 +130,7 @@ export class MirroredRing {
 
   /** The digest of the ring after all changes that are known; empty if that is not known. */
   get digest(): string {
-    return this.#digest;
+    return this.#isLagging ? "" : this.#digest;
   }
 
   /** Notes that the mirror has changed the ring: the digest is not known until the server reports it again. */
@@ -195,6 +221,7 @@ export class MirroredRing {
    */
   async compare(client: RingClient, { dryRun = false } = {}): Promise<void> {
     const status = await client.status();
+    this.#comparisonCount++;
     const { mirrorDigest: digest = status.digest, members, mounts } = status;
     const [path, prefix, state] = [this.#path, this.#prefix, this.#state];
     const check = { path, prefix, state, status, acceptsNewRing: this.#acceptsNewRing };
@@ -210,7 +237,7 @@ export class MirroredRing {
     const isWhole = members.every(({ status }) => status === "alive");
     // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its tombstone dropped.
     const isKnown = digest === this.#state.fact("digest") && this.changed.size === 0;
-    if (!isKnown) await this.#compareAll(client, { isWhole });
+    if (!isKnown) await this.#compareAll(client, { isWhole, members });
     // An older server does not report markers, and an older mirror has not read them: the digest does not tell.
     if (!dryRun) await this.#compareMarkers(client, { isWhole });
     this.#digest = digest;
@@ -229,31 +256,62 @@ export class MirroredRing {
     this.#remote.useServers([client.address, ...addresses]);
   }
 
-  async #compareAll(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {
-    const missing = new Set(this.#state.names());
+  async #compareAll(
+    client: RingClient,
+    { isWhole, members }: { isWhole: boolean } & Pick<StatusAnswer, "members">,
+  ): Promise<void> {
+    const state = this.#state;
+    const missing = new Set(state.names());
+    const older = new Map<string, FileRecord>();
     const outdated = new Map(this.changed);
     for await (const record of client.list(this.#prefix, { tombstones: true })) {
       const name = this.localName(record);
       missing.delete(name);
       outdated.delete(name);
-      const synced = this.#state.find(name);
-      if (isWhole && synced !== undefined && record.stamp < synced.stamp) {
-        // No server has the newer version any more: all were restored from a backup. So the newer file wins.
-        this.#forget(name);
-      }
-      this.#note(record);
+      if (record.stamp < (state.find(name)?.stamp ?? "")) older.set(name, record);
+      else this.#noteFound(record);
     }
     for (const [name, record] of outdated) {
       if (this.changed.get(name) === record) this.changed.delete(name);
     }
-    const namesInRing = missing.values().map((name) => this.nameInRing(name));
-    for await (const { name, newest } of newestVersions(client, namesInRing)) {
-      const local = this.localName({ name });
-      const { stamp = "" } = this.#state.find(local) ?? {};
-      if (wasDeleted(newest, { stamp, isWhole })) {
-        this.changed.set(local, { ...newest, deleted: true });
-      } else if (isWhole) this.#forget(local);
+    const lost: string[] = [];
+    // The mirror may have written these files since they were listed.
+    const namesInRing = [...missing, ...older.keys()].map((name) => this.nameInRing(name));
+    for await (const { name: nameInRing, newest } of newestVersions(client, namesInRing)) {
+      const name = this.localName({ name: nameInRing });
+      const [record, { stamp = "" } = {}] = [older.get(name), state.find(name)];
+      if (record !== undefined && newest !== undefined && newest.stamp >= stamp) {
+        this.#noteFound(newest);
+      } else if (record === undefined && wasDeleted(newest, { stamp, isWhole })) {
+        this.changed.set(name, { ...newest, deleted: true });
+        this.#unseen.add(name);
+      } else lost.push(name);
     }
+    this.#isLagging = !isWhole && lost.length > 0;
+    if (!isWhole || lost.length === 0) return;
+    this.#notes.note(
+      `The ring lacks the last changes of ${countText(lost.length, ["file", "files"])}, ` +
+        `as after a restore of its servers, and gets them again${namesText(lost)}`,
+    );
+    for (const name of lost) {
+      const [record, { stamp = "" } = {}] = [older.get(name), state.find(name)];
+      // A server that has lost its own write was restored. The write of a former server may have been made apart.
+      const isRestored = members.some(({ id }) => id === stampOwner(stamp));
+      this.#forget(name);
+      if (record !== undefined && isRestored) this.#goBackTo(record);
+      else if (record !== undefined) this.#note(record);
+    }
+  }
+
+  /** Notes an older record as the last one that both sides had. So the folder's changes and deletions since are sent again. */
+  #goBackTo(record: FileRecord): void {
+    const { stamp, sha256, size, modified = 0 } = record;
+    const name = this.localName(record);
+    this.changed.delete(name);
+    if (record.deleted) return this.#state.noteDeleted(name, stamp);
+    const facts = { size, modified, changed: 0 };
+    const bit = isExecutable(record);
+    this.#state.noteFile(name, { sha256, stamp, facts, isExecutable: bit, isOwn: false });
   }
 
   async #compareMarkers(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {
@@ -308,7 +366,7 @@ export class MirroredRing {
     await this.#remote.ask(async (client) => {
       const namesInRing = [...names].map((name) => this.nameInRing(name));
       for await (const { newest } of newestVersions(client, namesInRing)) {
-        if (newest !== undefined) this.#note(newest);
+        if (newest !== undefined) this.#noteFound(newest);
       }
     });
   }
@@ -316,6 +374,14 @@ export class MirroredRing {
   /** The name of a file of the ring in the folder. */
   localName({ name }: Pick<FileRecord, "name">): string {
     return name.normalize().slice(this.#prefix.length);
+  }
+
+  /** Notes a record that the server has not reported as a change. */
+  #noteFound(record: FileRecord): void {
+    const name = this.localName(record);
+    const before = this.changed.get(name);
+    this.#note(record);
+    if (this.changed.get(name) !== before && this.#state.findFile(name)) this.#unseen.add(name);
   }
 
   #note(record: FileRecord): void {

@@ -9,7 +9,7 @@
  * 3. Of two changed files the one with the newer date wins. The other one is kept (`conflict_copies.ts`). An empty file
  *    of the folder never wins: a power failure leaves such files.
  * 4. A server that was away knows only older records. They change nothing.
- * 5. The executable bit goes with the content. If the contents are equal, the side that has changed the bit wins.
+ * 5. The side that has changed the executable bit decides about it, also if the other side has changed the content.
  * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names its
  *    `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a change again.
  *
@@ -81,6 +81,8 @@ export type FolderStep =
     readonly record: FileRecord;
     /** Present, and true, if the file of the folder loses a conflict: it has to be kept first. */
     readonly keep?: true;
+    /** Present if only the folder has changed the executable bit: the new content gets this bit. */
+    readonly isExecutable?: boolean;
     /** A file with the wanted content that the same plan erases: it is moved, and nothing is downloaded. */
     readonly from?: string;
   }
@@ -190,7 +192,11 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
     : remote !== undefined && (remote.stamp > synced.stamp || isForgotten(remote, synced));
   if (!hasChangedHere && remote !== undefined) {
     if (!hasChangedThere) return undefined;
-    if (there !== undefined) return { type: "get", name, sha256: here, record: there };
+    if (there !== undefined) {
+      const keepsBit = here !== undefined && isExecutableHere !== wasExecutable;
+      const bit = keepsBit && { isExecutable: isExecutableHere };
+      return { type: "get", name, sha256: here, record: there, ...bit };
+    }
     return here === undefined ? undefined : { type: "erase", name, sha256: here, record: remote };
   }
   if (here === undefined) {
@@ -200,6 +206,8 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
       : { type: "remove", name, sha256: there.sha256, replaces: there.stamp, series };
   }
   if (there === undefined || !hasChangedThere) return put;
+  const hasOnlyNewBit = there.sha256 === synced?.sha256 && isExecutable(there) !== wasExecutable;
+  if (hasOnlyNewBit) return { ...put, isExecutable: isExecutable(there) };
   const isNewer = here !== emptySha256 &&
     (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
   return isNewer
@@ -222,11 +230,16 @@ function nextSeries({ local, synced, remote }: Entry, copied: Stamp): Series {
 /** Whether another mirror has replaced or deleted this folder's write without having received it. */
 export function isOverlooked({ synced, remote }: Entry): boolean {
   if (synced?.series === undefined || remote === undefined) return false;
-  const series = isMirrorCommand(originOf(remote)) ? factOf(remote, "series") : undefined;
+  const series = seriesOf(remote);
   if (series === undefined || remote.stamp <= synced.stamp) return false;
   // A folder that is restored from a backup, or copied, finds later writes of its own series.
   const isSame = series.after === synced.series.after && series.first === synced.series.first;
   return !isSame && series.after < synced.stamp;
+}
+
+/** The series of a mirror's write. Older releases copy that fact into the writes of other commands. */
+export function seriesOf(record: FileRecord): Series | undefined {
+  return isMirrorCommand(originOf(record)) ? factOf(record, "series") : undefined;
 }
 
 /** Whether a file was deleted, and the ring has dropped the tombstone: only the version that was deleted is known. */
@@ -257,8 +270,12 @@ function withMoves<Transfer extends Put | Get>(
       return { ...step, from };
     });
   };
-  // Equal files in a renamed folder keep their names, and so each keeps its own permission.
-  const named = pair(transfers, (name, sha256) => sha256 + name.slice(name.lastIndexOf("/") + 1));
+  // Equal files in a renamed folder keep the ends of their paths, and so each keeps its own permission.
+  const depthMax = deletions.reduce((max, { name }) => Math.max(max, name.split("/").length), 0);
+  let named = transfers;
+  for (let depth = depthMax; depth > 0; depth--) {
+    named = pair(named, (name, sha256) => sha256 + name.split("/").slice(-depth).join("/"));
+  }
   return pair(named, (_, sha256) => sha256);
 }
 

@@ -1,41 +1,117 @@
-/** Passes the changes of the ring to `send`, and notes their results. Files that change together are one command. */
+/**
+ * Passes the changes of the ring to `send`, batch by batch (`transfers.ts`), and notes their results. Files that change
+ * together are one command.
+ */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
+import type { Remote } from "../../client/remote.ts";
+import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { conflictText } from "../../protocol/records/command_kind.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { LocalError } from "../local_error.ts";
 import { reportPrivate } from "../report.ts";
 import { closeFolders, planPrivate } from "../send/private_places.ts";
-import { FileChangedError } from "../send/put_file.ts";
-import { type Changed, send, type SendOptions } from "../send/send.ts";
+import { type Changed, type Result, send, type SendOptions } from "../send/send.ts";
+import type { Step } from "../send/step.ts";
 import { numberText, sizeText } from "../words.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "./bookkeeping.ts";
 import { ConflictCopies } from "./conflict_copies.ts";
+import { filesOfDatabase, isLog, rewritesOfDatabases } from "./database_logs.ts";
 import { keepPrivate, publicText } from "./mirrored_place.ts";
 import type { Put, RingStep } from "./plan.ts";
 import { stepsToSend } from "./ring_steps.ts";
+import { askEach, listVersions } from "./ring_versions.ts";
 import { TaskQueue } from "./task_queue.ts";
+import { type Batch, cutBatches, type Group, groupSteps, type Transfers } from "./transfers.ts";
 
 /** How many files that lose conflicts are downloaded at the same time. */
 const losersAtOnceMax = 16;
+
+/** How many bytes at the end of a file are compared with the last printed line. */
+const tailBytes = 4096;
+
+/** The plan that a batch is a part of. */
+interface Command {
+  readonly remote: Remote;
+  readonly contents: Contents;
+}
 
 /** Changes the ring as the folder has changed. */
 export class RingChanges {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   readonly #copies: ConflictCopies;
+  readonly #transfers: Transfers;
+  /** The file whose upload was printed last, and that line. */
+  #printed = { name: "", line: "" };
 
-  constructor(parts: MirrorParts, books: Bookkeeping) {
+  constructor(
+    parts: MirrorParts,
+    { books, transfers }: { books: Bookkeeping; transfers: Transfers },
+  ) {
     this.#parts = parts;
     this.#books = books;
+    this.#transfers = transfers;
     this.#copies = new ConflictCopies(parts, books);
   }
 
+  /** Begins to carry out some steps. Those that fail are planned again. */
+  begin(steps: readonly RingStep[], known: Contents): void {
+    if (steps.length === 0) return;
+    const { state } = this.#parts;
+    const rewrites = rewritesOfDatabases(steps, this.#parts);
+    const contents = new Map(known);
+    for (const { name } of rewrites) {
+      const { sha256, facts, isExecutable = false } = state.findFile(name) ?? {};
+      if (sha256 && facts) contents.set(name, { sha256, facts, isExecutable });
+    }
+    const command = this.#commandFor(steps, contents);
+    const { databases = [], others = [] } = Object.groupBy(
+      groupSteps([...steps, ...rewrites], (step) => bytesOf(step, contents)),
+      (group) => isDatabase(group) ? "databases" : "others",
+    );
+    const batchOf = (group: Group<RingStep>, mode: SendOptions["mode"]): Batch => (
+      { ...group, to: "ring", run: () => this.#carryOut(group.steps, { ...command, mode }) }
+    );
+    this.#transfers.add([
+      ...databases.map((group) => batchOf(group, "whole")),
+      ...cutBatches(others).map((group) => batchOf(group, "together")),
+    ]);
+  }
+
+  #commandFor(steps: readonly RingStep[], contents: Contents): Command {
+    const { remote, path } = this.#parts;
+    const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
+    const names = conflicts.map(({ name }) => name).join(", ");
+    return { remote: remote.another(`mirror ${path}${names && conflictText}${names}`), contents };
+  }
+
+  /** Turns the moves of files that the key may not delete into plain uploads. The deletions then fail by themselves. */
+  async withAllowedMoves(steps: readonly RingStep[]): Promise<readonly RingStep[]> {
+    const { remote, ring } = this.#parts;
+    const moves = steps.filter((step) => step.type === "put").filter(({ from }) => from);
+    const hasKey = (await remote.connectOptions()).secret?.user !== undefined;
+    if (!hasKey || moves.length === 0) return steps;
+    const answers = await remote.ask((client) =>
+      Array.fromAsync(
+        askEach(moves, ({ from = "" }) => listVersions(client, ring.nameInRing(from))),
+      )
+    );
+    const refused = new Set<RingStep>(
+      answers.flatMap(([step, versions]) => versions ? [] : [step]),
+    );
+    return steps.map((step) => {
+      if (step.type !== "put" || !refused.has(step)) return step;
+      const { from = "", ...upload } = step;
+      return from === step.name ? step : { ...upload, oldName: from };
+    });
+  }
+
   /** Keeps the files of the ring that these steps replace in conflicts. Returns the names that have to wait. */
-  async keepLosers(steps: readonly RingStep[]): Promise<ReadonlySet<string>> {
+  async #keepLosers(steps: readonly RingStep[]): Promise<ReadonlySet<string>> {
     const { notes } = this.#parts;
     const conflicts = steps.flatMap((step) =>
       step.type === "put" && step.loser !== undefined ? [{ ...step, record: step.loser }] : []
@@ -52,8 +128,7 @@ export class RingChanges {
         // The old name of a renamed file waits, too, so that the next plan still finds it.
         for (const one of new Set([name, oldName ?? name])) {
           waiting.add(one);
-          if (error instanceof FileChangedError) this.#books.planAgain(one);
-          else this.#books.postpone(one, error);
+          this.#books.postpone(one, error);
         }
       }
     };
@@ -63,10 +138,10 @@ export class RingChanges {
   }
 
   /**
-   * Puts the renamed files that the ring cannot move, unless their old names are plain public files. Each PUT names the
+   * Begins to put the renamed files that the ring cannot move, unless their old names are plain public files. Each PUT names the
    * old name as its source, so the file stays private, or keeps its guest mark. Returns whether there were such files.
    */
-  async putRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
+  async beginRenamed(steps: readonly RingStep[], contents: Contents): Promise<boolean> {
     const { remote, ring } = this.#parts;
     const puts = steps.filter((step) => step.type === "put");
     const act = async (client: RingClient, step: Put) =>
@@ -78,22 +153,27 @@ export class RingChanges {
     const moves = puts.filter(({ from }) => from !== undefined);
     const left = new Set(moves.map(({ from }) => from));
     const removals = steps.filter(({ type, name }) => type === "remove" && left.has(name));
-    await this.carryOut([...moves, ...removals], contents);
-    await this.carryOut(hidden, contents, { areRenamed: true });
+    const all = [...moves, ...removals, ...hidden];
+    const command = this.#commandFor(all, contents);
+    const run = async () => {
+      await this.#carryOut([...moves, ...removals], { ...command, mode: "together" });
+      await this.#carryOut(hidden, { ...command, mode: "alone" });
+    };
+    const bytes = all.reduce((sum, step) => sum + bytesOf(step, contents), 0);
+    this.#transfers.add([{ to: "ring", steps: all, bytes, run }]);
     return true;
   }
 
-  /** Carries out some steps. Those that fail are planned again. */
-  async carryOut(
-    steps: readonly RingStep[],
-    contents: Contents,
-    { areRenamed = false } = {},
+  /** Carries out one batch. Only renamed files go `alone`. */
+  async #carryOut(
+    planned: readonly RingStep[],
+    { remote, contents, mode }: Command & Pick<SendOptions, "mode">,
   ): Promise<void> {
-    if (steps.length === 0) return;
     const { path, report, tree, ring, place: { prefix, isPrivate } } = this.#parts;
-    const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
-    const names = conflicts.map(({ name }) => name).join(", ");
-    const remote = this.#parts.remote.another(`mirror ${path}${names && conflictText}${names}`);
+    const unkept = await this.#keepLosers(planned);
+    const steps = planned.filter(({ name }) => !unkept.has(name));
+    if (steps.length === 0) return;
+    const areRenamed = mode === "alone";
     using _ = remote.keepConnection();
     const puts = steps.filter(({ type }) => type === "put").map(({ name }) => name);
     if (
@@ -106,12 +186,10 @@ export class RingChanges {
     const privateParts = await planPrivate(remote, listed);
     await closeFolders(remote, privateParts);
     const sent = await stepsToSend(steps, { remote, tree, ring, contents });
-    const options: SendOptions = areRenamed
-      ? { mode: "alone", report }
-      : { mode: "together", report, privateParts };
+    const options: SendOptions = areRenamed ? { mode, report } : { mode, report, privateParts };
     const failed = new Map<string, unknown>();
     const count = { put: 0, remove: 0 };
-    for await (const result of send(remote, [...sent.keys()], options)) {
+    for await (const result of withRefusals([...sent.keys()], { remote, options })) {
       // The next plan has these steps again.
       if (result.type === "left") continue;
       for (const step of sent.get(result.step) ?? []) {
@@ -172,7 +250,7 @@ export class RingChanges {
     step: RingStep,
     { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents },
   ): void {
-    const { report, ring } = this.#parts;
+    const { report, writer, ring } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();
     if (step.type === "remove") {
@@ -181,9 +259,30 @@ export class RingChanges {
     }
     const content = contents.get(name);
     if (content === undefined) return;
-    this.#books.noteEqual(name, { stamp }, { ...content, isOwn: true, series: step.series });
-    report.print(`put ${name} ${sizeText(content.facts.size)}`);
+    const { isExecutable, series } = step;
+    // Somebody else may have changed the executable bit.
+    const more = withFacts(undefined, { executable: isExecutable || undefined });
+    const facts = isExecutable === content.isExecutable
+      ? content.facts
+      : writer.changeMode({ more }, { name, facts: content.facts }) ?? content.facts;
+    this.#books.noteEqual(name, { stamp }, {
+      ...content,
+      facts,
+      isExecutable,
+      isOwn: true,
+      series,
+    });
+    this.#printPut(name, content.facts.size);
     if (step.from === undefined) this.#books.shareBlocks(name, content);
+  }
+
+  /** Prints an upload, unless the file is the mirror's own output: the line would change it, and so on for ever. */
+  #printPut(name: string, size: number): void {
+    const { report, tree } = this.#parts;
+    const { name: last, line } = this.#printed;
+    if (name === last && readTail(tree.pathOf(name)).includes(line)) return;
+    this.#printed = { name, line: `put ${name} ${sizeText(size)}` };
+    report.print(this.#printed.line);
   }
 
   /** Plans files again that could not be changed. */
@@ -195,13 +294,12 @@ export class RingChanges {
     const changed: string[] = [];
     for (const [name, error] of failed) {
       const kind = error instanceof RingError ? error.kind : undefined;
-      if (error instanceof FileChangedError) this.#books.planAgain(name);
-      else if (kind === "conflict" || kind === "notFound") changed.push(name);
+      if (kind === "conflict" || kind === "notFound") changed.push(name);
       else if (kind === "unavailable" || kind === "unknown") throw error;
       else this.#books.postpone(name, error);
     }
     if (changed.length === 0) return;
-    await ring.refresh(changed);
+    await ring.refresh(new Set(changed.flatMap(filesOfDatabase)));
     const expected = new Map(steps.map(({ name, replaces }) => [name, replaces]));
     // If the ring still has the expected version, something else has refused the write, such as a lock.
     for (const name of changed) {
@@ -209,6 +307,44 @@ export class RingChanges {
       const isAsExpected = (deleted ? "" : stamp) === expected.get(name);
       if (isAsExpected) this.#books.postpone(name, failed.get(name));
     }
+  }
+}
+
+/** The bytes that travel for a step. */
+function bytesOf(step: RingStep, contents: Contents): number {
+  if (step.type === "remove") return 0;
+  const sent = step.from === undefined ? contents.get(step.name)?.facts.size ?? 0 : 0;
+  return sent + (step.loser?.size ?? 0);
+}
+
+/** Whether a group changes a log together with its database, and moves nothing. */
+function isDatabase({ steps }: Group<RingStep>): boolean {
+  const isMove = (step: RingStep) => step.type === "put" && (step.from ?? step.name) !== step.name;
+  return steps.length > 1 && steps.some(({ name }) => isLog(name)) && !steps.some(isMove);
+}
+
+/** Sends steps. If the ring refuses a whole change because a file has changed, all its steps fail. */
+async function* withRefusals(
+  steps: readonly Step[],
+  { remote, options }: { remote: Remote; options: SendOptions },
+): AsyncGenerator<Result, void, void> {
+  try {
+    yield* send(remote, steps, options);
+  } catch (error) {
+    if (options.mode !== "whole" || !(error instanceof ChangedError)) throw error;
+    for (const step of steps) yield { type: "failed", step, error };
+  }
+}
+
+/** The end of a file as a text; empty if the file cannot be read. */
+function readTail(path: string): string {
+  try {
+    using file = Deno.openSync(path);
+    file.seekSync(Math.max(0, file.statSync().size - tailBytes), Deno.SeekMode.Start);
+    const bytes = new Uint8Array(tailBytes);
+    return new TextDecoder().decode(bytes.subarray(0, file.readSync(bytes) ?? 0));
+  } catch {
+    return ""; // the next plan reports that
   }
 }
 

@@ -5,6 +5,8 @@ import { optional } from "../../protocol/field.ts";
 import { storedContentType } from "../../protocol/records/content_type.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { factsBesideOrigin } from "../../protocol/records/origin.ts";
+import { foldersOf } from "../../protocol/records/name.ts";
+import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Deletion, FileFields, Step, Upload } from "../send/step.ts";
 import type { Content, Contents, MirrorParts } from "./bookkeeping.ts";
@@ -20,7 +22,7 @@ export async function stepsToSend(
     readonly contents: Contents;
   },
 ): Promise<SentSteps> {
-  const { remote, ring } = parts;
+  const { remote, tree, ring } = parts;
   const puts = steps.filter((step) => step.type === "put");
   const removals = new Map(
     steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []),
@@ -31,6 +33,11 @@ export async function stepsToSend(
   const deletionFor = ({ name, replaces, series }: RingStep): Deletion => (
     { type: "delete", name: ring.nameInRing(name), replaces, mirrored: { series } }
   );
+  // Other mirrors rename a folder only if it is gone here.
+  const factsOfMove = ({ name }: RingStep) => {
+    const gone = foldersOf(name).find((folder) => tree.look(folder).type !== "folder");
+    return removalFacts(ring.nameInRing(gone === undefined ? name : `${gone}/`));
+  };
   const moves = new Map<Step, readonly RingStep[]>();
   const others = new Map<Step, readonly RingStep[]>();
   for (const put of puts) {
@@ -45,7 +52,14 @@ export async function stepsToSend(
     const fields = fieldsOf(put, { source, name: upload.name });
     const base = {
       ...{ name: upload.name, replaces, mirrored: { series } },
-      ...(removal && { old: { ...deletionFor(removal), isMoved: source !== undefined } }),
+      ...(removal &&
+        {
+          old: {
+            ...deletionFor(removal),
+            more: factsOfMove(removal),
+            isMoved: source !== undefined,
+          },
+        }),
     };
     const step: Step = source !== undefined && !hasKey
       ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }

@@ -19,6 +19,14 @@ export function findVersion(
   });
 }
 
+/** All versions of a file, the newest first; `undefined` if the key may not write the file. */
+export function listVersions(
+  client: RingClient,
+  name: string,
+): Promise<readonly FileRecord[] | undefined> {
+  return ifAllowed(() => Array.fromAsync(client.versions(name)));
+}
+
 /** The newest version of a file, or its last deletion. Servers remember that after `ring gc`, and without any version. */
 export async function findNewest(
   client: RingClient,
@@ -32,12 +40,19 @@ export async function* newestVersions(
   client: RingClient,
   names: Iterable<string>,
 ): AsyncGenerator<{ name: string; newest: FileRecord | undefined }, void, void> {
-  const all = [...names];
-  for (let start = 0; start < all.length; start += askedAtOnceMax) {
-    const some = all.slice(start, start + askedAtOnceMax);
-    yield* await Promise.all(
-      some.map(async (name) => ({ name, newest: await findNewest(client, name) })),
-    );
+  for await (const [name, newest] of askEach([...names], (name) => findNewest(client, name))) {
+    yield { name, newest };
+  }
+}
+
+/** Asks about many items over one connection, several at a time. Yields each item with its answer. */
+export async function* askEach<Item, Answer>(
+  items: readonly Item[],
+  ask: (item: Item) => Promise<Answer>,
+): AsyncGenerator<readonly [Item, Answer], void, void> {
+  for (let start = 0; start < items.length; start += askedAtOnceMax) {
+    const some = items.slice(start, start + askedAtOnceMax);
+    yield* await Promise.all(some.map(async (item) => [item, await ask(item)] as const));
   }
 }
 

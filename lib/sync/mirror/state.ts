@@ -75,6 +75,11 @@ export function isSameFile(a: FileFacts, b: FileFacts): boolean {
   return a.size === b.size && a.modified === b.modified && a.changed === b.changed;
 }
 
+/** The facts that a file keeps when it is renamed. */
+export function sizeAndDate({ size, modified }: FileFacts): string {
+  return `${size} ${modified}`;
+}
+
 /** The third tree of the planner (`plan.ts`). Changes are on the disk after {@linkcode save}. */
 export class MirrorState {
   /** Whether the last mirror of this folder was killed, or lost its power. */
@@ -92,6 +97,9 @@ export class MirrorState {
   readonly #getFolder: StatementSync;
   readonly #listFolders: StatementSync;
   readonly #getFact: StatementSync;
+  readonly #getInode: StatementSync;
+  readonly #putInode: StatementSync;
+  readonly #unsavedInodes = new Map<string, string>();
   /** `undefined` stands for a name that was forgotten. */
   readonly #unsaved = new Map<string, SyncedFile | SyncedDeletion | undefined>();
   #fileCount: number;
@@ -115,6 +123,7 @@ export class MirrorState {
         name TEXT PRIMARY KEY, stamp TEXT, after_stamp TEXT, first_write TEXT
       ) WITHOUT ROWID;
       CREATE TABLE IF NOT EXISTS folders (name TEXT PRIMARY KEY, stamp TEXT, own INTEGER) WITHOUT ROWID;
+      CREATE TABLE IF NOT EXISTS inodes (name TEXT PRIMARY KEY, inode TEXT) WITHOUT ROWID;
       CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT);`);
     if (database.prepare("PRAGMA table_info(files)").all().every(({ name }) => name !== "own")) {
       database.exec(`
@@ -140,6 +149,8 @@ export class MirrorState {
     this.#listFolders = database.prepare(
       "SELECT name FROM folders WHERE name >= ? AND name < ? ORDER BY name",
     );
+    this.#getInode = database.prepare("SELECT inode FROM inodes WHERE name = ?");
+    this.#putInode = database.prepare("REPLACE INTO inodes VALUES (?, ?)");
     this.#getFact = database.prepare("SELECT value FROM facts WHERE name = ?");
     const counted = database.prepare("SELECT count(*) AS count FROM files WHERE sha256 != ''");
     this.#fileCount = Number(counted.get()?.count);
@@ -242,6 +253,22 @@ export class MirrorState {
     this.#database.prepare("DELETE FROM folders WHERE name = ?").run(name);
   }
 
+  /**
+   * Notes the inode of a folder. If another folder had this name, its files have to be read again: a renamed folder leaves
+   * all their facts as they are, and two folders may have files of the same names, sizes and dates.
+   */
+  noteInode(folder: string, inode: string): void {
+    const before = this.#unsavedInodes.get(folder) ?? this.#getInode.get(folder)?.inode;
+    if (before === inode) return;
+    this.#unsavedInodes.set(folder, inode);
+    for (const name of before === undefined ? [] : [...this.names(folder)]) {
+      const file = this.findFile(name);
+      if (file !== undefined) {
+        this.noteFile(name, { ...file, facts: { ...file.facts, changed: 0 } });
+      }
+    }
+  }
+
   /** Reads a fact about the whole folder; empty if it is not known. */
   fact(name: FactName): string {
     const row = this.#getFact.get(name);
@@ -255,12 +282,12 @@ export class MirrorState {
 
   /** Whether {@linkcode save} has something to write. */
   get hasUnsaved(): boolean {
-    return this.#unsaved.size > 0;
+    return this.#unsaved.size + this.#unsavedInodes.size > 0;
   }
 
   /** Writes the changes. If that fails, as on a full disk, they are kept for the next call. */
   save(): void {
-    if (this.#unsaved.size === 0) return;
+    if (!this.hasUnsaved) return;
     this.#database.exec("BEGIN");
     try {
       for (const [name, synced] of this.#unsaved) {
@@ -270,6 +297,7 @@ export class MirrorState {
           this.#deleteSeries.run(name);
         } else this.#putSeries.run(name, synced.stamp, synced.series.after, synced.series.first);
       }
+      for (const row of this.#unsavedInodes) this.#putInode.run(...row);
       // The digest is that of a ring with the files of the old state.
       this.noteFact("digest", "");
       this.#database.exec("COMMIT");
@@ -277,6 +305,7 @@ export class MirrorState {
       if (this.#database.isTransaction) this.#database.exec("ROLLBACK");
     }
     this.#unsaved.clear();
+    this.#unsavedInodes.clear();
   }
 
   /** Closes the database without saving. */

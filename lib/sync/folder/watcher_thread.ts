@@ -1,0 +1,221 @@
+/**
+ * Runs `Deno.watchFs` in a thread that can be given up.
+ *
+ * Deno opens each file that an event names. A named pipe blocks it there until a program writes into the pipe, and all
+ * later calls of `watchFs` in the same thread block, too. So:
+ *
+ * 1. A worker makes the calls, and has to answer a ping every second.
+ * 2. If it is silent, its watchers report that events were lost. The next watcher gets a new worker.
+ * 3. `folder_survey.ts` finds the pipe then, and its folder is not watched again.
+ */
+import { system } from "../../system/system.ts";
+import type { FolderEvent, FolderEvents, WatchFs } from "./folder_events.ts";
+
+/** The pause between two pings, in milliseconds, and how many may stay without an answer. */
+const pingMs = 1000;
+const silentPingsMax = 3;
+
+/** How long the worker may take, in milliseconds: to start or to watch whole trees, and for anything else. */
+const waitMs = { long: 120_000, short: 5000 };
+
+/** How many blocked workers are replaced. Each keeps its memory until the process ends. */
+const blockedMax = 16;
+
+/** The most characters of the error of a call. */
+const errorLengthMax = 1000;
+
+/** A message to the worker. */
+type Call =
+  | { readonly type: "ping" }
+  | { readonly type: "close"; readonly id: number }
+  | {
+    readonly type: "open";
+    readonly id: number;
+    readonly words: Parameters<WatchFs>;
+    /** The stage (1: Deno is not blocked, 2: done), the length of the error, and the error as JSON in UTF-16. */
+    readonly answer: Int32Array<SharedArrayBuffer>;
+  };
+
+/** An error, as it passes between threads. */
+type Failure = Pick<Error, "name" | "message">;
+
+/** A message from the worker. Without an ID, it answers a ping. */
+interface News {
+  readonly id?: number;
+  readonly event?: FolderEvent;
+  readonly failure?: Failure;
+}
+
+let current: WatcherThread | undefined;
+let blockedCount = 0;
+
+/** Watches folders as `Deno.watchFs` does, but never blocks for good. Windows has no named pipes in folders. */
+export const watchInThread: WatchFs = (...words) => {
+  if (!system.hasModes) return Deno.watchFs(...words);
+  if (blockedCount >= blockedMax) throw new Error("named pipes block the watcher again and again");
+  return (current ??= new WatcherThread()).open(words);
+};
+
+/** One worker, from its first watcher to the end of its last. */
+class WatcherThread {
+  readonly #worker = new Worker(
+    `data:text/javascript,${encodeURIComponent(`(${serveCalls})(globalThis)`)}`,
+    { type: "module" },
+  );
+  readonly #watchers = new Map<number, RelayedEvents>();
+  readonly #timer = setInterval(() => this.#ping(), pingMs);
+  #silentPings = 0;
+  #lastId = 0;
+
+  constructor() {
+    this.#worker.onmessage = ({ data: { id = 0, ...news } }: MessageEvent<News>) => {
+      this.#silentPings = 0;
+      this.#watchers.get(id)?.push(news);
+    };
+  }
+
+  /** Waits until the folders are watched. Throws the errors of `Deno.watchFs`. */
+  open(words: Parameters<WatchFs>): FolderEvents {
+    const id = ++this.#lastId;
+    const watcher = new RelayedEvents(() => this.#close(id));
+    this.#watchers.set(id, watcher);
+    const answer = new Int32Array(new SharedArrayBuffer(4 * (2 + errorLengthMax)));
+    this.#send({ type: "open", id, words, answer });
+    const isRecursive = words[1]?.recursive !== false;
+    const isBlocked =
+      Atomics.wait(answer, 0, 0, id === 1 ? waitMs.long : waitMs.short) === "timed-out" ||
+      Atomics.wait(answer, 0, 1, isRecursive ? waitMs.long : waitMs.short) === "timed-out";
+    const length = Atomics.load(answer, 1);
+    if (isBlocked) this.#giveUp();
+    else if (length > 0) {
+      watcher.close();
+      throw errorOf(JSON.parse(String.fromCharCode(...answer.subarray(2, 2 + length))));
+    }
+    return watcher;
+  }
+
+  #send(call: Call): void {
+    this.#worker.postMessage(call);
+  }
+
+  #ping(): void {
+    if (this.#silentPings++ < silentPingsMax) this.#send({ type: "ping" });
+    else this.#giveUp();
+  }
+
+  #close(id: number): void {
+    if (!this.#watchers.delete(id)) return;
+    if (this.#watchers.size > 0) this.#send({ type: "close", id });
+    else this.#end();
+  }
+
+  #giveUp(): void {
+    blockedCount++;
+    for (const watcher of this.#watchers.values()) {
+      watcher.push({ event: { kind: "other", paths: [], flag: "rescan" } });
+    }
+    this.#watchers.clear();
+    this.#end();
+  }
+
+  #end(): void {
+    clearInterval(this.#timer);
+    this.#worker.terminate();
+    current = undefined;
+  }
+}
+
+/** The events of one watcher of the worker. */
+class RelayedEvents implements FolderEvents {
+  readonly #onClose: () => void;
+  #news: News[] = [];
+  #readCount = 0;
+  #isClosed = false;
+  #wake = () => {};
+
+  constructor(onClose: () => void) {
+    this.#onClose = onClose;
+  }
+
+  push(news: News): void {
+    this.#news.push(news);
+    this.#wake();
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<FolderEvent, void, void> {
+    while (!this.#isClosed) {
+      const { event, failure } = this.#news[this.#readCount++] ?? {};
+      if (failure !== undefined) throw errorOf(failure);
+      if (event !== undefined) yield event;
+      else {
+        [this.#news, this.#readCount] = [[], 0];
+        await new Promise<void>((resolve) => this.#wake = resolve);
+      }
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#onClose();
+    this.#wake();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+}
+
+function errorOf({ name, message }: Failure): Error {
+  const { NotFound, NotADirectory, PermissionDenied } = Deno.errors;
+  const known = Object.entries({ NotFound, NotADirectory, PermissionDenied, TypeError });
+  return new (known.find(([one]) => one === name)?.[1] ?? Error)(message);
+}
+
+/** The program of the worker. It is passed as text, and so can use nothing else of this module. */
+function serveCalls(
+  scope: { onmessage: (message: { data: Call }) => void; postMessage(news: News): void },
+): void {
+  const watchers = new Map<number, { watcher: Deno.FsWatcher; relaying: Promise<void> }>();
+  const failureOf = (error: unknown) =>
+    error instanceof Error
+      ? { name: error.name, message: error.message.slice(0, 150) }
+      : { name: "Error", message: "the watcher has failed" };
+  const relay = async (id: number, watcher: Deno.FsWatcher) => {
+    try {
+      for await (const event of watcher) scope.postMessage({ id, event });
+    } catch (error) {
+      scope.postMessage({ id, failure: failureOf(error) });
+      // Deno cannot report a name that is not UTF-8, and goes on with the next event.
+      if (error instanceof TypeError && error.message.includes("UTF-8")) await relay(id, watcher);
+    }
+  };
+  const handle = async (call: Call) => {
+    if (call.type === "close") {
+      const { watcher, relaying } = watchers.get(call.id) ?? {};
+      watchers.delete(call.id);
+      watcher?.close();
+      // Until then, Deno counts it as a watcher of its paths.
+      return await relaying;
+    }
+    // This blocks if Deno's thread does.
+    Deno.watchFs([]).close();
+    if (call.type === "ping") return scope.postMessage({});
+    const { id, words, answer } = call;
+    const reach = (stage: number) => {
+      Atomics.store(answer, 0, stage);
+      Atomics.notify(answer, 0);
+    };
+    reach(1);
+    try {
+      const watcher = Deno.watchFs(...words);
+      watchers.set(id, { watcher, relaying: relay(id, watcher) });
+    } catch (error) {
+      const json = JSON.stringify(failureOf(error));
+      answer.set(json.split("").map((character) => character.charCodeAt(0)), 2);
+      Atomics.store(answer, 1, json.length);
+    }
+    reach(2);
+  };
+  let handled = Promise.resolve();
+  scope.onmessage = ({ data }) => handled = handled.then(() => handle(data));
+}
