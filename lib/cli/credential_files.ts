@@ -17,7 +17,7 @@ import { readVariable, type Variables } from "./flags/variables.ts";
 
 /** The environment variables that name the file with the secret, and that have the secret itself. */
 const secretFileVariable = "RING_SECRET_FILE";
-const secretVariable = "RING_SECRET";
+export const secretVariable = "RING_SECRET";
 
 /** The flag that names the file with the secret. */
 export const secretFileFlag: Flag = {
@@ -37,7 +37,7 @@ export const clientSecretFlag: Flag = {
 export interface Environment {
   /** The file with the secret, unless the flag names one. */
   readonly secretFile?: string;
-  /** The secret itself, or the password of a key. Only clients use it, and only without a file. */
+  /** The secret itself, or the password of a key. It counts only without a file. */
   readonly secret?: string;
 }
 

@@ -69,6 +69,11 @@ export interface PutOptions {
    * The server has to support this: then its status has `changes`.
    */
   readonly beside?: boolean;
+  /**
+   * With `beside`: how many bytes the change still has to upload after this file. The server drops older versions to make
+   * room only if those fit, too.
+   */
+  readonly following?: number;
   /** The name of the file of which this is a copy: the server keeps the copy private if that is. */
   readonly source?: string;
   /** The readers of the content. The server makes the file private if its place lets others in. */

@@ -106,6 +106,11 @@ export class Remote {
     this.#options = { ...this.#options, addresses: [...new Set(addresses)] };
   }
 
+  /** Also tries the servers at these addresses from now on, after those that it has. */
+  addServers(addresses: readonly Address[]): void {
+    this.useServers([...this.#options.addresses, ...addresses]);
+  }
+
   /** Passes on the servers that a status names, so that later commands know them. */
   noteServers({ members }: StatusAnswer): void {
     this.#options.onServers?.(members.map(({ address }) => address));

@@ -120,6 +120,10 @@ export interface Backend extends FileBackend {
   readonly isStopping: boolean;
   /** Changes whenever a file may have changed; `undefined` while this server may lack newer files. */
   readonly filesVersion: number | undefined;
+  /** Counts the changes of the list of members. After each, there may be permissions that this server has not seen. */
+  readonly listVersion: number;
+  /** How many records this server could not store for lack of room. Each may be a permission. */
+  readonly unstoredWrites: number;
   /**
    * Whether all servers keep the field `more` of a record, and can change many files at one moment. Older versions do
    * not.

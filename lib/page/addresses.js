@@ -51,14 +51,16 @@ export function publicUrl(name, status = {}) {
   const domain = sites.find(({ url, folder }) =>
     !isIp(new URL(url).hostname) && name.startsWith(folder)
   );
-  if (domain !== undefined) return domain.url + encodeName(path.slice(domain.folder.length));
+  if (domain !== undefined) {
+    return domain.url + (domain.path ?? "") + encodeName(path.slice(domain.folder.length));
+  }
   const [site] = sites;
   if (site === undefined || (status.page === undefined && !lacksFiles(status))) {
     return fileUrl(path);
   }
   const url = new URL(site.url);
   url.hostname = location.hostname;
-  return url.href + encodeName(path);
+  return url.href + (site.path ?? "") + encodeName(path);
 }
 
 /**

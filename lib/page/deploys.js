@@ -17,6 +17,7 @@ import { formatCount, formatExactly, formatMoment } from "./units.js";
  * @property {string} folder empty for all files
  * @property {number} [files]
  * @property {string} [by] the IP address of the client that made it
+ * @property {boolean} [hasOwnOrigin] whether it is shown at the host name with a dot at its end
  * @property {string} made
  * @property {string} until
  */
@@ -125,10 +126,14 @@ export class Deploys {
    *
    * @param {Preview} preview
    */
-  #urlOf({ id, folder }) {
+  #urlOf({ id, folder, hasOwnOrigin }) {
     const url = publicUrl(folder, this.#ring.status);
-    if (url.startsWith(home)) return ringUrl(home, `preview/${id}/${url.slice(home.length)}`);
-    return new URL(`/_ring/preview/${id}${new URL(url).pathname}`, url).href;
+    const { path = "" } = this.#ring.status?.sites?.[0] ?? {};
+    const root = url.startsWith(home) ? home : new URL(`/${path}`, url).href;
+    const address = new URL(ringUrl(root, `preview/${id}/${url.slice(root.length)}`));
+    // The service worker of the site does not answer at this spelling of its host name.
+    if (hasOwnOrigin) address.hostname += ".";
+    return address.href;
   }
 
   /**

@@ -202,6 +202,21 @@ function describeBack(back, now) {
 }
 
 /**
+ * @param {{ name: string, versions: string, size: string }} dropped the server, and its dropped versions in words
+ * @returns {State}
+ */
+export function describeDropped({ name, versions, size }) {
+  return {
+    tone: "warn",
+    title: `${name} has dropped older versions of files to make room`,
+    why: [
+      `Since its start it has dropped ${versions} (${size}) early. It cannot bring these back with ring undo.`,
+    ],
+    steps: [["To keep them all, give it a larger disk, or a higher ", { code: "--max-bytes" }]],
+  };
+}
+
+/**
  * The first message to a webhook.
  *
  * @returns {State}
@@ -211,7 +226,7 @@ export function describeTest() {
     tone: "calm",
     title: "This is a test: messages of the ring arrive here",
     why: [
-      "You get one when a server stops or returns, when a disk is full, when a certificate expires soon, ",
+      "You get one when a server stops or returns, when a disk is full or old versions have to go, when a certificate expires soon, ",
       "when a backup fails or is late, and when a mirror finds a conflict or deletes many files.",
     ],
   };

@@ -49,7 +49,7 @@ import { stampMillis } from "./units.js";
  * @property {string} [uploadTicket] lets uploads go on at another server
  * @property {string} [web] the address of its page for other servers and browsers
  * @property {string} [page] the origin of the page, if that is not the site's
- * @property {readonly { url: string, folder: string }[]} [sites] the addresses of its files for browsers
+ * @property {readonly { url: string, path?: string, folder: string }[]} [sites] the addresses of its files for browsers
  * @property {readonly Member[]} [members] with their names, which later events leave out
  * @property {string} [client] the IP address of this browser, as the history has it
  * @property {boolean} [takesInvitations]

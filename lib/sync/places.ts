@@ -1,7 +1,7 @@
 /** Facts about places in the ring: their folder, their address, and whether they are in a bucket. */
 import { encodeReference } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { StatusAnswer } from "../ring/request.ts";
+import type { SiteAddress, StatusAnswer } from "../ring/request.ts";
 import { bytesOfVersion } from "../storage/version_rules.ts";
 
 /** Whether a server keeps so many deleted files that the command can be undone. */
@@ -37,9 +37,18 @@ export function urlOf(
 ): string | undefined {
   // Older servers only tell where their page is, which usually is the same place.
   const web = members.find((member) => member.id === id)?.web;
-  const known = sites ?? (web === undefined ? [] : [{ url: web, folder: "" }]);
+  const known = sites ??
+    (web === undefined ? [] : [{ url: web, folder: "" }]);
   const [site] = known.filter(({ folder }) => name.startsWith(folder))
     .toSorted((a, b) => b.folder.length - a.folder.length);
   if (site === undefined) return undefined;
-  return site.url + encodeReference(name.slice(site.folder.length));
+  return site.url + proxyPathOf(site) + encodeReference(name.slice(site.folder.length));
+}
+
+/**
+ * The path that a proxy adds to the `url` of a site, such as `files/`. It is a field of its own, as older versions accept
+ * no path in `url`.
+ */
+export function proxyPathOf(site: (SiteAddress & { readonly path?: string }) | undefined): string {
+  return site?.path ?? "";
 }

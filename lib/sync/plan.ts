@@ -1,15 +1,21 @@
 /** The plan of `ring sync`: the steps that make a folder of the ring equal to a local one. */
 import { orderChanges } from "../protocol/change_order.ts";
 import { withFacts } from "../protocol/records/facts.ts";
+import { foldersOf } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { LocalFile } from "./folder/local_files.ts";
-import { type Deletion, deletionOf, isDeletion, type Upload } from "./send/step.ts";
-
-/** The facts of each file that a deploy uploads. */
-const deployedFields = { more: withFacts(undefined, { putBy: "sync" }) };
+import {
+  type Deletion,
+  deletionOf,
+  type FileFields,
+  isDeletion,
+  type Upload,
+} from "./send/step.ts";
 
 /** The two sides of a sync. */
 export interface SyncSides {
+  /** The folder of the ring, with a slash at its end; by default the whole ring. */
+  readonly prefix?: string;
   /** The files of the folder, under their names in the ring. */
   readonly files: readonly LocalFile[];
   /** The files of the ring in the same place. */
@@ -31,15 +37,17 @@ export interface SyncPlan {
 
 /** Compares a folder with the ring. */
 export async function planSync(
-  { files, records, isSame, isKept }: SyncSides,
+  { prefix = "", files, records, isSame, isKept }: SyncSides,
 ): Promise<SyncPlan> {
+  const deployDepth = foldersOf(prefix).length;
+  const fields = { more: withFacts(undefined, { putBy: "sync", deployDepth }) };
   // The ring treats names as equal whose accents are encoded differently.
   const known = new Map(records.values().map((record) => [record.name.normalize(), record]));
   const differing: Upload[] = [];
   for (const file of files) {
     const record = known.get(file.name.normalize());
     if (record !== undefined && await isSame(file, record)) continue;
-    differing.push(uploadOf(file, record?.stamp ?? ""));
+    differing.push(uploadOf(file, { replaces: record?.stamp ?? "", fields }));
   }
   const deleted = findMissing({ files, records, isKept });
   return {
@@ -49,12 +57,15 @@ export async function planSync(
   };
 }
 
-function uploadOf(file: LocalFile, replaces: string): Upload {
+function uploadOf(
+  file: LocalFile,
+  { replaces, fields }: { readonly replaces: string; readonly fields: FileFields },
+): Upload {
   const { path, name, size, sha256, content } = file;
   // Literals with all fields are the smallest objects, and there may be millions.
   return sha256 !== undefined && content === undefined
-    ? { type: "upload", path, name, size, sha256, replaces, fields: deployedFields }
-    : { type: "upload", ...file, replaces, fields: deployedFields };
+    ? { type: "upload", path, name, size, sha256, replaces, fields }
+    : { type: "upload", ...file, replaces, fields };
 }
 
 /** The files of the ring that the folder lacks, and that no rule keeps. */

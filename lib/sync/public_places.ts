@@ -4,6 +4,7 @@ import { isClosing } from "../protocol/own_files/marker.ts";
 import { placeOf } from "../protocol/own_files/own_files.ts";
 import { isPublished } from "../protocol/own_files/privacy.ts";
 import { foldersOf, isWithin, markerFolder } from "../protocol/records/name.ts";
+import type { FileRecord } from "../ring/file_record.ts";
 
 /**
  * The names among these that are neither in a private folder nor in the private part of a private ring. The name of a folder has a slash at
@@ -46,11 +47,13 @@ export async function listPrivateFolders(
   client: RingClient,
   prefix = "",
 ): Promise<ReadonlySet<string>> {
-  const folders = new Set<string>();
-  for await (const marker of client.list(markerFolder + prefix, { tombstones: true })) {
-    if (isClosing(marker)) folders.add(placeOf(marker.name)?.normalize() ?? "");
-  }
-  return folders;
+  const markers = client.list(markerFolder + prefix, { tombstones: true });
+  return privateFoldersOf(await Array.fromAsync(markers));
+}
+
+/** The folders that these markers make private, each with a slash at its end. */
+export function privateFoldersOf(markers: readonly FileRecord[]): ReadonlySet<string> {
+  return new Set(markers.filter(isClosing).map(({ name }) => placeOf(name)?.normalize() ?? ""));
 }
 
 /** Whether a file of the ring needs the secret, a key or a password. */

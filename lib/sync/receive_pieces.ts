@@ -11,7 +11,6 @@ import {
   gapsOf,
   PatchError,
   patchFrom,
-  piecedBytesMin,
 } from "../protocol/pieces.ts";
 import { inlineBytesMax } from "../ring/file_record.ts";
 import type { ByteRange, Copy, Piece } from "../ring/request.ts";
@@ -50,7 +49,7 @@ export async function* contentOf(
   },
 ): AsyncGenerator<Uint8Array, void, void> {
   // A file in a bucket has no hash.
-  if (size < piecedBytesMin || sha256 === "") return yield* body;
+  if (size <= inlineBytesMax || sha256 === "") return yield* body;
   using breaks = new Breaks(remote, client);
   let offset = 0;
   try {

@@ -52,7 +52,7 @@ export async function* counted(
   }
 }
 
-/** Tells the user which files and folders a command has made private since the last call. Returns them, for the result. */
+/** Tells the user which files and folders the server has kept private since the last call. Returns them, for the result. */
 export function reportPrivate(
   { madePrivate }: Remote,
   report: Report,
@@ -61,6 +61,6 @@ export function reportPrivate(
   madePrivate.clear();
   if (names.length === 0) return {};
   const shown = names.slice(0, namedMax).join(" ") + (names.length > namedMax ? " …" : "");
-  report.print(`still private, so only clients with the ring's secret can read it: ${shown}`);
+  report.print(`still private: ${shown}`);
   return { private: names };
 }

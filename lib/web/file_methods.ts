@@ -1,16 +1,23 @@
 /** The methods of files: chooses the handler of a request that the client may make, and applies `--append-only`. */
 import type { SiteRules } from "../files/access/site_rules.ts";
 import { folderOf } from "../files/folder.ts";
+import type { ReplyFields } from "../files/problem.ts";
 import type { Authorization } from "./auth/authorization.ts";
 import { davAllow, davMethods } from "./dav/dav.ts";
-import { isJson } from "./dav/locks.ts";
 import { etagInSite } from "./files/conditional.ts";
 import type { Reads } from "./files/reads.ts";
 import { deleteFile, putFile } from "./files/writes.ts";
 import type { Handlers, HandlersByKey } from "./handlers.ts";
 import { preflightFields } from "./http/cors.ts";
 import { refuseMethod, type Reply, withFields } from "./http/reply.ts";
-import { allow, isRestic, type PlacedTarget, targetName, type WebRequest } from "./http/request.ts";
+import {
+  allow,
+  isJson,
+  isRestic,
+  type PlacedTarget,
+  targetName,
+  type WebRequest,
+} from "./http/request.ts";
 import { adaptToRestic, hasBlob, resticLock } from "./restic.ts";
 import { appendOnlyRefusal } from "./status/actions.ts";
 import type { Side, WebOptions } from "./web_options.ts";
@@ -90,6 +97,10 @@ export class FileMethods {
     if (isAppendOnly && request.method === "POST" && hasBlob(files, name)) {
       return { status: 200 };
     }
+    const asksForPrivate = request.headers["x-amz-acl"] === "private";
+    const canClose = this.#options.secret !== undefined && files.keepsMore && !files.isForGuest &&
+      folderOf(files, name).hasRecords;
+    if (asksForPrivate && !canClose) return cannotClose;
     // The write checks the limit again. This check can save a guest from sending the file.
     const limit = this.#authorization.keyOf(request)?.limit;
     if (limit !== undefined) {
@@ -111,10 +122,13 @@ export class FileMethods {
     return this.#options.isAppendOnly ? appendOnlyAllow : davAllow;
   }
 
-  /** Answers OPTIONS, which needs no permission. */
-  replyToOptions({ headers }: WebRequest, side: Side): Reply {
-    const isPreflight = this.#options.cors !== undefined && side !== "ring" &&
-      headers["access-control-request-method"] !== undefined;
+  /** Answers OPTIONS, which needs no permission. A preflight gets the CORS fields of `--cors`, and those in `_headers`. */
+  async replyToOptions(
+    { headers }: WebRequest,
+    { side, target }: { readonly side: Side; readonly target: PlacedTarget | undefined },
+  ): Promise<Reply> {
+    const isPreflight = side !== "ring" && headers["access-control-request-method"] !== undefined;
+    const ofSite = isPreflight && target !== undefined ? await this.#corsFieldsOf(target) : {};
     return {
       headers: {
         "Allow": this.allow,
@@ -123,9 +137,20 @@ export class FileMethods {
           // Microsoft Office opens documents read-only without this field.
           "MS-Author-Via": "DAV",
         },
-        ...isPreflight && { ...preflightFields, "Access-Control-Allow-Methods": this.allow },
+        ...isPreflight && this.#options.cors !== undefined &&
+          { ...preflightFields, "Access-Control-Allow-Methods": this.allow },
+        ...ofSite,
       },
     };
+  }
+
+  /** The CORS fields that the `_headers` of a site sets for a path. */
+  async #corsFieldsOf(target: PlacedTarget): Promise<ReplyFields> {
+    const { headers } = await this.#rules.rulesOf(target.root);
+    const fields = headers?.find(`/${targetName(target).slice(target.root.length)}`) ?? {};
+    return Object.fromEntries(
+      Object.entries(fields).filter(([name]) => /^access-control-/i.test(name)),
+    );
   }
 }
 
@@ -133,6 +158,13 @@ export class FileMethods {
 const folderName: Reply = {
   status: 409,
   detail: "A name that ends with a slash is the name of a folder, not of a file",
+};
+
+const cannotClose: Reply = {
+  status: 501,
+  detail:
+    "This file cannot be private by itself, as x-amz-acl asks: that needs a ring with a secret, " +
+    "and works neither with a link nor in a bucket. Nothing was changed",
 };
 
 /** The method that a client means: Terraform and restic send files with POST. */

@@ -86,7 +86,8 @@ export class HandlersByKey {
       ...{ files, dav },
       control: new Control(files, {
         ...options,
-        isHidden: (name) => key !== undefined && !key.mayRead(name),
+        // A server that is catching up may not have got the end of the key yet.
+        isHidden: (name) => key !== undefined && !(files.isCurrent && key.mayRead(name)),
         key,
         searchHere: (query) => files.search(query),
       }),

@@ -40,6 +40,11 @@ export class ClientContext extends Remote implements Report {
     return this.#options.json;
   }
 
+  /** Whether the user has asked for details. */
+  get isVerbose(): boolean {
+    return this.#options.verbose;
+  }
+
   /** The files that must never be uploaded: with them, anybody could use the ring. */
   get secrets(): readonly string[] {
     const { secretFile, tls } = this.#options;

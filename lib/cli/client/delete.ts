@@ -4,6 +4,7 @@ import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { askBeforeRules } from "../../sync/access/readers_report.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket, canUndo } from "../../sync/places.ts";
 import { isDrasticDeletion } from "../../sync/plan.ts";
@@ -29,9 +30,10 @@ export async function deleteFiles(
   context.beginCommand(`delete ${names.join(" ")}`);
   const [only] = names;
   if (only !== undefined && names.length === 1 && !isFolderName(only) && !dryRun) {
+    const question = await askBeforeRules(context, [{ name: only }]);
     const json = await deleteFile(context, only);
     const outcome = { exitCode: exitCode.done, json: { command: "delete", ...json } };
-    return await showPlace(context, { outcome, names, isGone: true });
+    return await showPlace(context, { outcome, names, isGone: true, question });
   }
   const tally = new Tally(context);
   const { files, marked, status } = await context.ask(async (client) => {
@@ -60,6 +62,7 @@ export async function deleteFiles(
     };
   }
   if (!yes && files.length > 0 && status !== undefined) assertIntended(status, files);
+  const question = await askBeforeRules(context, files);
   const deleted = new Set<string>();
   const carryOut = async (steps: readonly Deletion[], options: Omit<SendOptions, "report">) => {
     const results = send(context, steps, { ...options, report: context });
@@ -91,6 +94,7 @@ export async function deleteFiles(
     },
     ...{ names, isGone: true, hasChanged: deleted.size > 0 },
     deleted: records.filter(({ name }) => deleted.has(name)),
+    question,
   });
 }
 

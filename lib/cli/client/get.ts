@@ -27,7 +27,7 @@ import { writeOutput } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 import { findExisting, printPlanned } from "./dry_run.ts";
 import { resolveTime } from "./history.ts";
-import { expandNames, type RemoteFile } from "./list.ts";
+import { expandNames, isHidden, type RemoteFile } from "./list.ts";
 import { Tally } from "./tally.ts";
 
 /** Writes one file to stdout, or saves it. */
@@ -95,7 +95,8 @@ function getOnce(
     if (output !== undefined) {
       context.print(`got ${name} ${sizeText(size)}, in ${output}`);
       // Only folders get a private list: a single file is not a backup.
-      const ask = (client: RingClient) => isProtected(client, name);
+      const ask = async (client: RingClient) =>
+        isHidden(await client.status(), name) || await isProtected(client, name);
       if (await (client.closed ? context.ask(ask) : ask(client))) {
         context.print(
           `not everybody can read it in the ring: \`ring put ${output}\` does not keep it private`,
@@ -141,6 +142,7 @@ export async function getFiles(
     const found = await expandNames(client, names, {
       at: time,
       places,
+      privacy: await client.status(),
       fail: (file, error) => tally.fail(file, error),
     });
     return { time, found, hidden: time === undefined ? await countHidden(client, names) : 0 };

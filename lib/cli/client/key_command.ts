@@ -172,7 +172,17 @@ async function addKey(
     );
   }
   const { key, body } = createKey(keyIn(given));
-  await client.put(keyFileOf(key.name), { size: body.length, body, modified: Date.now() });
+  const item = keyFileOf(key.name);
+  const former = await findRecord(client, item);
+  if (former !== undefined && decodeKey(key.name, await readText(client, item))?.isLink) {
+    throw new LocalError(
+      `There is a link with the name ${key.name}, which this key would end: choose another name, ` +
+        `or first type \`ring key remove ${key.name}\``,
+    );
+  }
+  const replaces = former?.stamp ?? "";
+  await client.put(item, { size: body.length, body, modified: Date.now(), replaces });
+  if (former !== undefined) context.note(`The former password of ${key.name} works no longer`);
   const password = passwordOf(secret, key);
   // `--quiet` does not hide the password, as nothing shows it again.
   if (!context.json) printLine(`name ${key.name}\npassword ${password}`);

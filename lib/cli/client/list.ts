@@ -3,8 +3,16 @@ import type { RingClient } from "../../client/client.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts";
-import { isFolderName, lockFolder, quoteText } from "../../protocol/records/name.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
+import {
+  foldersAbove,
+  isFolderName,
+  isWithin,
+  lockFolder,
+  quoteText,
+} from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
+import type { Privacy } from "../../ring/request.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText, numberText, sizeText } from "../../sync/words.ts";
@@ -112,9 +120,11 @@ async function* listAt(
 export async function expandNames(
   client: RingClient,
   names: readonly string[],
-  { at, places, fail }: {
+  { at, places, privacy = {}, fail }: {
     readonly at?: number | undefined;
     readonly places?: Set<string>;
+    /** The privacy of the ring: its private part is among the `places`, too. */
+    readonly privacy?: Privacy;
     readonly fail?: (folder: { readonly name: string }, error: RingError) => void;
   } = {},
 ): Promise<RemoteFile[]> {
@@ -123,7 +133,7 @@ export async function expandNames(
     if (!isFolderName(name)) {
       const path = name.slice(name.lastIndexOf("/") + 1);
       files.push({ name, path });
-      if (places && await isProtected(client, name)) places.add(path);
+      if (places && (isHidden(privacy, name) || await isProtected(client, name))) places.add(path);
       continue;
     }
     const prefix = name === "/" ? "" : name;
@@ -135,6 +145,9 @@ export async function expandNames(
     for await (const record of records) {
       files.push({ name: record.name, path: record.name.slice(prefix.length), record });
       assertFewEnough(files.length);
+      if (isHidden(privacy, record.name)) {
+        found?.add(hiddenPlaceOf(record.name, { privacy, prefix }));
+      }
     }
     for (const place of found ?? []) places?.add(place.slice(prefix.length));
     if (files.length > before) continue;
@@ -145,4 +158,20 @@ export async function expandNames(
     fail({ name }, error);
   }
   return files;
+}
+
+/** Whether a file is in the private part of a private ring. */
+export function isHidden(privacy: Privacy, name: string): boolean {
+  return !isPublished(privacy, name) && !isPublishedAlone(privacy, name);
+}
+
+/** The outermost place at or below `prefix` that has such a file, and nothing that is published. */
+function hiddenPlaceOf(
+  name: string,
+  { privacy: { published = [] }, prefix }: { readonly privacy: Privacy; readonly prefix: string },
+): string {
+  return ["", ...foldersAbove(name)].find((folder) =>
+    folder.length >= prefix.length &&
+    !published.some((place) => isWithin(place, folder.normalize()))
+  ) ?? name;
 }

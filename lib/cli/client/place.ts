@@ -1,18 +1,27 @@
-/** The last lines of a command that has changed files: how to undo it, and the address of the files. */
+/** The last lines of a command that has changed files: who can read them, how to undo it, and the address of the files. */
 import type { RingClient } from "../../client/client.ts";
 import { BusyError, RingError } from "../../client/ring_error.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
+import { type ReadersQuestion, reportReaders } from "../../sync/access/readers_report.ts";
 import { areInBucket, commonName, urlOf } from "../../sync/places.ts";
-import { reportPrivate } from "../../sync/report.ts";
 import { countText, namesText } from "../../sync/words.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
 
 /** Ends a command about these files: prints how to undo it and their address, and adds both to the result. */
 export async function showPlace(
   context: ClientContext,
-  { outcome, names, isGone = false, hasChanged = true, hasReplaced = true, deleted = [], known }: {
+  {
+    outcome,
+    names,
+    isGone = false,
+    hasChanged = true,
+    hasReplaced = true,
+    deleted = [],
+    known,
+    question,
+  }: {
     readonly outcome: Outcome;
     readonly names: readonly string[];
     /** Whether the files were deleted: then it is the address of the site. */
@@ -24,11 +33,13 @@ export async function showPlace(
     readonly deleted?: readonly FileRecord[];
     /** The status from before the command. If nothing was replaced, no new status is requested. */
     readonly known?: StatusAnswer;
+    /** The question for the server about readers. */
+    readonly question?: ReadersQuestion;
   },
 ): Promise<Outcome> {
   if (names.length === 0) return outcome;
   const { json } = outcome;
-  const kept = reportPrivate(context, context);
+  const kept = await reportReaders(context, question);
   const conclude = (status: StatusAnswer, canUndoAll: boolean): Outcome => {
     const place = urlOf(commonName(names), status);
     const url = place && isGone ? new URL("/", place).href : place;

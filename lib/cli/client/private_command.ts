@@ -1,15 +1,18 @@
 /** `ring private` and `ring public`: say and change who may read a folder or a file. */
 import type { RingClient } from "../../client/client.ts";
+import type { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
-import { foldersOf, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, isFolderName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import { assertClosed, planAccess } from "../../sync/access/access_plan.ts";
-import { type Opening, reportOpening } from "../../sync/access/opened_files.ts";
+import { findMeant } from "../../sync/access/meant_place.ts";
+import { reportSecrets } from "../../sync/access/opened_files.ts";
 import { describePrivacy, describePrivacyChange } from "../../sync/access/private_ring.ts";
+import { askReaders, reportReaders } from "../../sync/access/readers_report.ts";
 import { listPrivateFolders } from "../../sync/public_places.ts";
 import { compareAndChange } from "../../sync/send/compare_again.ts";
 import { sendAll } from "../../sync/send/send.ts";
-import { namesText } from "../../sync/words.ts";
+import { shellWord } from "../../sync/words.ts";
 import type { ExitCode } from "../errors.ts";
 import { dryRunFlag, type FlagTable } from "../flags/parse_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
@@ -71,8 +74,7 @@ export function runPrivate(args: readonly string[]): Promise<ExitCode> {
     const names = value === undefined ? [] : readNames(value);
     if (names.length === 0) return await context.ask((client) => listPrivate(client, context));
     if (given.has("dry-run")) return await printAccess(context, names, "private");
-    await setAcl(context, names, "private");
-    return { names };
+    return { names, ...await setAcl(context, names, "private") };
   });
 }
 
@@ -82,8 +84,7 @@ export function runPublic(args: readonly string[]): Promise<ExitCode> {
     const value = given.value("public");
     const names = value === undefined ? [] : readNames(value);
     if (given.has("dry-run")) return await printAccess(context, names, "public-read");
-    await setAcl(context, names, "public-read");
-    return { names };
+    return { names, ...await setAcl(context, names, "public-read") };
   });
 }
 
@@ -119,7 +120,7 @@ async function listPrivate(client: RingClient, context: ClientContext): Promise<
 }
 
 /**
- * Sets who may read folders and files: all of them, or none.
+ * Sets who may read folders and files: all of them, or none. Returns the server's answer about their readers.
  *
  * @throws {LocalError} If that would have no effect.
  */
@@ -127,12 +128,15 @@ export async function setAcl(
   context: ClientContext,
   names: readonly string[],
   acl: Acl,
-): Promise<void> {
+): Promise<RingResult> {
   const verb = acl === "private" ? "private" : "public";
   context.beginCommand(`${verb} ${names.join(" ")}`);
   using _ = context.keepConnection();
+  // From the first try: the second one finds some files closed already.
+  let before: ReaderMap | undefined;
   const { change, openings } = await compareAndChange(context, async () => {
     const plan = await context.ask((client) => planAccess(client, names, acl));
+    before ??= await askReaders(context, plan.change.places);
     await sendAll(context, plan.steps, {
       mode: "whole",
       report: context,
@@ -141,14 +145,39 @@ export async function setAcl(
     if (acl === "private") await context.ask((client) => assertClosed(client, plan.change.places));
     return plan;
   });
-  await context.ask(async (client) => {
-    for (const place of change.places) {
-      context.print(`${verb} ${place || "/"}`);
-      const opening = openings.find(({ folder }) => folder === place);
-      if (acl !== "private") await reportClosed(context, client, { place, opening });
-    }
-    for (const sentence of describePrivacyChange(client, change)) context.note(sentence);
-  });
+  const { places } = change;
+  for (const place of places) context.print(`${verb} ${place || "/"}`);
+  const meant = await reportEmpty(context, { places, verb });
+  const advice = "Not everything is public: open a private file or folder with " +
+    "`ring public NAME`, or remove a password from _headers";
+  const question = acl === "private" ? { before, closing: places } : { before, places, advice };
+  const readers = await reportReaders(context, question);
+  for (const opening of openings) reportSecrets(context, opening);
+  const sentences = await context.ask((client) =>
+    Array.fromAsync(describePrivacyChange(client, change))
+  );
+  for (const sentence of sentences) context.note(sentence);
+  return { ...readers, ...(meant.length > 0 && { meant }) };
+}
+
+/** Names the folders without files, and returns the places that were probably meant instead. */
+async function reportEmpty(
+  context: ClientContext,
+  { places, verb }: { readonly places: readonly string[]; readonly verb: "private" | "public" },
+): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const folder of places.filter(isFolderName)) {
+    if (!(await context.ask((client) => client.list(folder).next())).done) continue;
+    const meant = await context.ask((client) => findMeant(client, folder));
+    const done = verb === "private" ? "closed" : "opened";
+    const text = `${quoteText(folder)} has no files yet, so none was ${done}`;
+    if (meant === undefined) context.remark(text);
+    else {context.note(
+        `${text}. Did you mean ${quoteText(meant)}? Then type: ring ${verb} ${shellWord(meant)}`,
+      );}
+    if (meant !== undefined) found.push(meant);
+  }
+  return found;
 }
 
 /** Prints what {@linkcode setAcl} would do. */
@@ -160,33 +189,9 @@ async function printAccess(
   const { change, openings } = await context.ask((client) => planAccess(client, names, acl));
   const verb = acl === "private" ? "private" : "public";
   for (const place of change.places) context.print(`would make ${place || "/"} ${verb}`);
-  const opened = [...new Set(openings.flatMap(({ files }) => files))];
+  const readers = await askReaders(context, openings.map(({ folder }) => folder));
+  const opened = [...new Set(openings.flatMap(({ files }) => files))]
+    .filter((name) => !isHeadersFile(name) && readers.files.get(name.normalize()) !== "password");
   for (const name of opened) context.print(`would open ${name}`);
   return { names, dryRun: true, opened };
-}
-
-/** Prints the files that `ring public` has opened, and the files and folders that are still protected. */
-async function reportClosed(
-  context: ClientContext,
-  client: RingClient,
-  { place, opening }: { readonly place: string; readonly opening: Opening | undefined },
-): Promise<void> {
-  const found = new Set<string>();
-  for await (const { name } of client.list(place, { places: found })) {
-    if (!isWithin(name, place)) break;
-  }
-  if (opening !== undefined) reportOpening(context, opening, [...found]);
-  for (const secret of opening?.secrets ?? []) found.delete(secret);
-  const { true: around = [], false: inside = [] } = Object.groupBy(
-    [...found].filter((closed) => isWithin(closed, place) || isWithin(place, closed)),
-    (closed) => `${isWithin(place, closed)}` as const,
-  );
-  if (around.length > 0) {
-    context.note(`${quoteText(place || "/")} still needs a password: remove it from _headers`);
-  }
-  if (inside.length === 0) return;
-  context.note(
-    `Not everything in ${quoteText(place || "/")} is public${namesText(inside)}. ` +
-      "Open each with `ring public NAME`, or remove its password from _headers",
-  );
 }

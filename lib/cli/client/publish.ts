@@ -1,9 +1,15 @@
 /** `ring publish`: makes a preview live. Also prints the address of a new preview, for `ring sync --preview`. */
 import { collectFiles } from "../../client/files_limit.ts";
+import { ReaderMap } from "../../client/reader_map.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
+import { hasPreviewOrigin, isPreviewHost, runsWorkers } from "../../files/site/service_workers.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
-import { OldPasswords, reportOpened } from "../../sync/deploy/removed_passwords.ts";
-import { urlOf } from "../../sync/places.ts";
+import { addMounted, ruledFolders } from "../../sync/access/readers_report.ts";
+import { describeRenamed, findPublicIn } from "../../sync/deploy/deploy_readers.ts";
+import { findRenamed } from "../../sync/deploy/renamed_files.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { proxyPathOf, urlOf } from "../../sync/places.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
@@ -25,7 +31,10 @@ export async function publishPreview(
   const { sha256, facts, files } = await context.ask((client) => client.preview(id));
   const { folder = "", files: localFiles = files.length } = facts;
   const status = await context.ask((client) => client.status());
-  const records = await context.ask((client) => collectFiles(client.list(folder)));
+  const before = new ReaderMap();
+  const records = await context.ask((client) =>
+    collectFiles(client.list(folder, { readers: before }))
+  );
   let gone = new Set(files.filter(({ sha256 }) => sha256 === undefined).map(({ name }) => name));
   const deleted = records.filter(({ name }) => gone.has(name));
   if (dryRun) {
@@ -39,22 +48,31 @@ export async function publishPreview(
   }
   const known = { deleted, ringFiles: records.length, localFiles, status };
   if (!yes) confirmDrastic(known, { source: "the preview", notDone: "published" });
-  const passwords = await OldPasswords.read(context, files);
+  const written = files.filter(({ name }) => !gone.has(name));
+  const added = written.filter(({ replaces }) => replaces === "");
+  const formerNames = await findRenamed({
+    added: added.map(({ name, size = 0, sha256 }) => ({ name, size, hash: () => sha256 })),
+    deleted,
+    spared: records.filter((record) => !gone.has(record.name)),
+    before,
+  });
+  // The server has noted in each line whether the preview closes it.
+  const names = added.flatMap(({ name, readers }) => readers ? [] : name.normalize())
+    .filter((name) => formerNames.has(name));
+  if (!yes) confirmRenamed(await findPublicIn(context, { formerNames, names }), "published");
+  const ruled = ruledFolders(files);
+  await addMounted(context, { readers: before, places: ruled });
   try {
     const { replaced = 0, copies, stamp, refused = [] } = await context.ask((client) =>
       client.publish(sha256)
     );
-    const put = files.filter(({ name }) => !gone.has(name)).map(({ name, size }) => ({
-      name,
-      size,
-    }));
+    const put = written.map(({ name, size }) => ({ name, size }));
     // Others had deleted some of the files already.
     gone = gone.difference(new Set(refused.map(({ item }) => item)));
     for (const { name } of put) context.print(`put ${name}`);
     for (const name of gone) context.print(`deleted ${name}`);
     const counts = `${numberText(put.length)} put, ${numberText(gone.size)} deleted`;
     context.print(`${short}: ${counts}, ${countText(copies ?? 1, ["copy", "copies"])}`);
-    const opened = reportOpened(context, await passwords.findOpened());
     const json = {
       command: "publish",
       id: short,
@@ -62,12 +80,17 @@ export async function publishPreview(
       deleted: [...gone],
       copies,
       stamp,
-      ...opened,
     };
     return await showPlace(context, {
       outcome: { exitCode: exitCode.done, json },
       ...{ names: [folder], deleted },
       ...{ hasChanged: files.length > 0, hasReplaced: replaced > 0 },
+      question: {
+        before,
+        formerNames,
+        places: written.flatMap(({ name }) => placeOf(name) ?? []),
+        ruled,
+      },
     });
   } catch (error) {
     if (!(error instanceof ChangedError)) throw error;
@@ -81,19 +104,41 @@ export async function publishPreview(
   }
 }
 
+/** At a terminal, asks before closed files are published under another name. A script goes on, and gets the report. */
+export function confirmRenamed(
+  renamed: ReadonlyMap<string, string>,
+  notDone: "synced" | "published",
+): void {
+  if (renamed.size === 0 || !Deno.stdin.isTerminal()) return;
+  if (confirm(`Publish ${describeRenamed(renamed)}?`)) return;
+  throw new LocalError(
+    `Nothing was ${notDone}. First close the new folder with \`ring private FOLDER/\`, or ` +
+      "correct its path in _headers or .ringprivate; or add --yes",
+  );
+}
+
 /** Prints the address of a preview and how to publish it, and adds both to the result. */
 export function showPreview(
   context: ClientContext,
-  { outcome, sha256, folder, status }: {
+  { outcome, sha256, folder, status, hasWorker }: {
     readonly outcome: Outcome;
     /** The hash of its list. */
     readonly sha256: string;
     readonly folder: string;
     readonly status: StatusAnswer;
+    /** Whether the site has a service worker, now or in the preview. */
+    readonly hasWorker: boolean;
   },
 ): Outcome {
   const id = sha256.slice(0, idDigits);
-  const urls = previewUrls(sha256, { folder, status });
+  const urls = previewUrls(sha256, { folder, status, hasWorker });
+  const isHidden = (url: URL) => runsWorkers(url) && !isPreviewHost(url.host);
+  if (hasWorker && urls.some((url) => isHidden(new URL(url)))) {
+    context.note(
+      "This site has a service worker, which can show the live site in place of the preview: " +
+        "open the address in a private window",
+    );
+  }
   context.print(`to make this live, within a week: ring publish ${id}`);
   for (const url of urls) context.print(url);
   if (urls.length === 0) {
@@ -106,16 +151,22 @@ export function showPreview(
 /** The addresses of a preview: of the site that has the folder, or of all sites in it. */
 export function previewUrls(
   sha256: string,
-  { folder, status }: {
+  { folder, status, hasWorker = false }: {
     readonly folder: string;
-    readonly status: Pick<StatusAnswer, "sites" | "members" | "id">;
+    readonly status: Pick<StatusAnswer, "sites" | "members" | "id" | "certifiedUntil">;
+    readonly hasWorker?: boolean;
   },
 ): readonly string[] {
+  const { sites = [] } = status;
   const place = urlOf(folder, status);
-  const sites = place === undefined
-    ? (status.sites ?? []).filter((site) => site.folder.startsWith(folder)).map(({ url }) => url)
+  const places = place === undefined
+    ? sites.filter((site) => site.folder.startsWith(folder)).map(({ url }) => url)
     : [place];
-  return sites.map((site) =>
-    new URL(`/_ring/preview/${sha256}${new URL(site).pathname}`, site).href
-  );
+  const root = `/${proxyPathOf(sites[0])}`;
+  return places.map((place) => {
+    const url = new URL(place);
+    url.pathname = `${root}_ring/preview/${sha256}/${url.pathname.slice(root.length)}`;
+    if (hasWorker && hasPreviewOrigin(url, status)) url.hostname += ".";
+    return url.href;
+  });
 }

@@ -5,6 +5,7 @@ import { optional } from "../../protocol/field.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
 import type { PlannedStep } from "../../ring/request.ts";
+import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { formatAgo, formatTime } from "../../sync/past_time.ts";
 import { deployOf } from "../../sync/send/compare_again.ts";
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
@@ -208,6 +209,8 @@ async function carryOut(
     if (obstacle !== undefined) tally.fail({ name: step.item }, obstacle);
   }
   const open = steps.filter((step) => obstacleTo(step) === undefined).map(stepOf);
+  const [places, ruled] = [open.map(({ name }) => name), ruledFolders(open)];
+  const question = { places, ruled, before: await askReaders(context, [...places, ...ruled]) };
   const results = send(context, open, { ...options, mode: "together", report: context });
   try {
     for await (const result of tally.attempted(results)) {
@@ -242,5 +245,11 @@ async function carryOut(
   const names = files.flatMap(({ name, error }) =>
     typeof name === "string" && error === undefined ? [name] : []
   );
-  return await showPlace(context, { outcome, names, isGone: counts.restored === 0, hasChanged });
+  return await showPlace(context, {
+    outcome,
+    names,
+    isGone: counts.restored === 0,
+    hasChanged,
+    question,
+  });
 }

@@ -15,6 +15,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { askBeforeRules } from "../../sync/access/readers_report.ts";
 import type { BackedFile } from "../../sync/backup/backup_list.ts";
 import { keepProtected } from "../../sync/backup/backup_passwords.ts";
 import { planRestoredPrivacy } from "../../sync/backup/backup_privacy.ts";
@@ -86,6 +87,7 @@ export async function restoreBackup(
   }
   // Older servers would take "restore " at the beginning for a restore of their own versions.
   context.beginCommand(`restored ${name} from ${folder}`);
+  const question = await askBeforeRules(context, tasks);
   const { true: markers = [], false: others = [] } = Object.groupBy(
     chosen.own,
     (file) => `${factOf(file, "acl") !== undefined}` as const,
@@ -115,7 +117,7 @@ export async function restoreBackup(
     `${folder}: ${numberText(putCount)} restored, ${numberText(same)} unchanged`
   );
   const { putNames: names, hasReplaced } = uploads;
-  return await showPlace(context, { outcome, names, hasReplaced });
+  return await showPlace(context, { outcome, names, hasReplaced, question });
 }
 
 /** Stores files of the ring's own, such as the markers of empty folders. */

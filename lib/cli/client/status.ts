@@ -1,4 +1,5 @@
 /** `ring status`: shows the servers of the ring, how much the connected server stores, the mirrors and the backups. */
+import type { RingClient } from "../../client/client.ts";
 import {
   describeBackup,
   describeEvent,
@@ -7,10 +8,13 @@ import {
   nameMirror,
 } from "../../page/mirrors.js";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
+import { isFolderName } from "../../protocol/records/name.ts";
+import { repositoryParts } from "../../protocol/records/program_files.ts";
 import { dayOf } from "../../protocol/wire/credentials.ts";
 import { isHidden, localAddressOf } from "../../ring/address.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
-import { countText, sizeText } from "../../sync/words.ts";
+import type { DroppedEarly } from "../../ring/status_answer.ts";
+import { countText, dateText, shellWord, sizeText } from "../../sync/words.ts";
 import { readMirrorList } from "../../sync/mirror/listed_mirrors.ts";
 import { exitCode } from "../errors.ts";
 import { widthOf } from "../output.ts";
@@ -28,14 +32,35 @@ export function showStatus(context: ClientContext): Promise<Outcome> {
     const answer = await client.status();
     const list = await readMirrorList(client, answer);
     for (const line of [...statusLines(answer), ...mirrorLines(list)]) context.print(line);
+    const exposed = await findExposed(client, answer);
+    for (const place of exposed) context.note(exposedText(place));
     const { type: _type, status: _status, mirrorDigest: _digest, ...json } = answer;
     const mirrors = {
       mirroredFolders: list.mirrors,
       mirrorEvents: list.events,
       backups: list.backups,
     };
-    return { exitCode: exitCode.done, json: { command: "status", ...json, ...mirrors } };
+    return {
+      exitCode: exitCode.done,
+      json: { command: "status", ...json, ...mirrors, ...(exposed.length > 0 && { exposed }) },
+    };
   });
+}
+
+/** The data of programs that an older release has left public. Only a server with all files is asked: others would wait. */
+async function findExposed(client: RingClient, status: StatusAnswer): Promise<readonly string[]> {
+  const isOwner = client.secret !== undefined && client.secret.user === undefined;
+  return isOwner && status.deployed !== undefined ? await client.findExposed() : [];
+}
+
+function exposedText(place: string): string {
+  const what = place === "" || isFolderName(place)
+    ? "the repository of restic in"
+    : "the state of Terraform, with its passwords, in";
+  const places = place === "" ? repositoryParts : [place];
+  return `Everybody can read ${what} ${place || "/"}; to close it: ring private ${
+    places.map(shellWord).join(" ")
+  }`;
 }
 
 /** The lines of a status, for people. */
@@ -58,12 +83,20 @@ export function statusLines(answer: StatusAnswer): string[] {
       `older    ${sizeText(pastBytes.versions)} in older versions of files`,
       `log      ${sizeText(pastBytes.log)}`,
     ]),
+    ...(answer.dropped === undefined ? [] : [droppedLine(answer.dropped)]),
     `digest   ${digest}`,
     ...(certifiedUntil === undefined
       ? []
       : [`https    its certificate is valid to ${dayOf(new Date(certifiedUntil))}`]),
     `version  ${version}`,
   ];
+}
+
+function droppedLine({ versions, bytes, lastAt }: DroppedEarly): string {
+  return `dropped  ${countText(versions, ["older version", "older versions"])} (${
+    sizeText(bytes)
+  }) ` +
+    `early to make room, the last on ${dateText(new Date(lastAt))}`;
 }
 
 /** A line for each mirror, with its stuck files below it; one for each backup; and the latest events. */

@@ -10,7 +10,12 @@ import {
 } from "../../sync/folder/excluded_files.ts";
 import type { LocalFiles } from "../../sync/folder/local_files.ts";
 import { findIgnoredLines } from "../../sync/folder/site_rule_files.ts";
-import { closeFolders, planPrivate, withPasswords } from "../../sync/send/private_places.ts";
+import {
+  closeFolders,
+  findUnmatched,
+  planPrivate,
+  withPasswords,
+} from "../../sync/send/private_places.ts";
 import {
   canChange,
   type Changed,
@@ -64,9 +69,9 @@ export class Uploads {
     return this.#unreachable !== undefined || this.#hasRingFailed;
   }
 
-  /** Whether some of the files are private. */
-  get hasPrivate(): boolean {
-    return this.#listed.places.length > 0;
+  /** The files and folders that a private list names. */
+  get privatePlaces(): readonly string[] {
+    return this.#listed.places;
   }
 
   /** The names of the files that were uploaded. */
@@ -190,7 +195,7 @@ export class Uploads {
   /** Reports the problems that were found in folders, and the rules of a site that will not work. */
   noteFound({ files, failures, skipped, excluded, places, moved = [] }: LocalFiles): void {
     this.#listed = { files, places, moved };
-    this.#warnings = findIgnoredLines(files);
+    this.#warnings = [...findIgnoredLines(files), ...findUnmatched({ files, places })];
     for (const sentence of this.#warnings) this.#context.note(sentence);
     for (const sentence of skipped) {
       this.#skipped.push(sentence);

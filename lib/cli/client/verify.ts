@@ -10,11 +10,14 @@ import {
 } from "../../client/verification.ts";
 import { reachableAddresses } from "../../protocol/wire/entrances.ts";
 import type { Member } from "../../ring/membership/member.ts";
+import type { DamagedVersions } from "../../ring/request.ts";
 import { countText, namesText, numberText } from "../../sync/words.ts";
 import { exitCode } from "../errors.ts";
 import { failureJson } from "../failure.ts";
 import { widthOf } from "../output.ts";
 import type { ClientContext, Outcome } from "./client_context.ts";
+
+const olderVersions = ["older version", "older versions"] as const;
 
 /** Verifies all servers of the ring. Prints a line for each, and then the problems. */
 export async function verifyRing(context: ClientContext): Promise<Outcome> {
@@ -66,9 +69,9 @@ async function verifyAll(
 export function verdictText(verdict: Verdict): string {
   if (verdict.outcome === "gone") return `${verdict.member.status}, not checked`;
   if (verdict.outcome === "failed") return "not checked";
-  const { checked, damaged, damagedCount, lost, lostCount, missing } = verdict.found;
+  const { checked, damaged, damagedCount, lost, lostCount, missing, versions } = verdict.found;
   const records = `${countText(checked, ["record", "records"])} checked`;
-  if (damagedCount === 0 && !missing) return `${records}, no damage`;
+  if (damagedCount === 0 && !missing && versions === undefined) return `${records}, no damage`;
   const repaired = damaged.filter((name) => !lost.includes(name));
   const repairedCount = damagedCount - lostCount;
   return [
@@ -80,7 +83,15 @@ export function verdictText(verdict: Verdict): string {
       ? []
       : [`${numberText(lostCount)} damaged and lost${namesText(lost, lostCount)}`]),
     ...(missing ? ["some were missing, and are being copied from other servers"] : []),
+    ...(versions === undefined ? [] : [versionsText(versions)]),
   ].join("; ");
+}
+
+function versionsText({ repaired, lost, waiting, names }: DamagedVersions): string {
+  const outcomes = Object.entries({ repaired, lost, "not repaired yet": waiting })
+    .filter(([, count]) => count > 0).map(([outcome, count]) => `${numberText(count)} ${outcome}`);
+  return `${countText(repaired + lost + waiting, olderVersions)} damaged, ` +
+    `${outcomes.join(", ")}${namesText(names, names.length)}`;
 }
 
 /** The problems of the ring, each in a sentence that says what to do. */
@@ -111,13 +122,25 @@ function verdictProblems(verdict: Verdict): string[] {
     case "failed":
       return [`${address} was not checked, so run --verify again: ${verdict.reason}`];
     case "verified": {
-      const { lost, lostCount } = verdict.found;
-      if (lostCount === 0) return [];
+      const { lost, lostCount, versions } = verdict.found;
       const files = countText(lostCount, ["file", "files"]);
       return [
+        lostCount > 0 &&
         `${address} has lost ${files}, and no other server has a copy: run --verify again, ` +
-        `use \`ring restore / --lost --from BACKUP\`, or upload again${namesText(lost, lostCount)}`,
-      ];
+          `use \`ring restore / --lost --from BACKUP\`, or upload again${
+            namesText(lost, lostCount)
+          }`,
+        versions?.lost &&
+        `${address} has lost ${
+            countText(versions.lost, olderVersions)
+          }, and no other server has a copy: ` +
+          "only a backup can bring that content back",
+        versions?.waiting &&
+        `${address} cannot read ${
+            countText(versions.waiting, olderVersions)
+          } until it gets a copy: ` +
+          "start the servers that are off, restore lost files, and run --verify again",
+      ].filter((problem) => typeof problem === "string");
     }
   }
 }

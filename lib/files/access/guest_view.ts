@@ -2,25 +2,22 @@
  * The ring as guests see it. A link gives its folder, and nothing else: no addresses of servers or of the owner, and
  * nothing that was deleted or replaced before the link was made.
  */
-import type { RingEvent } from "../../load/activity.ts";
-import { linkNoteOf } from "../../protocol/own_files/link_note.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import type { History } from "../history.ts";
 import type { Problem } from "../problem.ts";
-import type { Backend } from "../server_backend.ts";
 import type { Key } from "./key.ts";
 
 /** The status for a guest: it has only this server, without its address. Fields that are not named here are left out. */
-export function statusForGuest(status: StatusAnswer, key: Key): StatusAnswer {
+export function statusForGuest(status: StatusAnswer): StatusAnswer {
   const { type, version, id, members, readOnly, undoBytes, isPrivate, mounts = [] } = status;
   return {
     ...{ type, status: status.status, version, id, address: "", files: 0, bytes: 0, digest: "" },
     members: members.filter((member) => member.id === id).map(withoutAddress),
     // The page warns before it deletes files in a bucket.
-    mounts: mounts.filter((folder) => key.mayRead(folder) || key.leadsFrom(folder)),
+    mounts,
     ...(status.pieces && { pieces: true }),
     ...(readOnly && { readOnly }),
     ...(undoBytes !== undefined && { undoBytes }),
@@ -30,32 +27,6 @@ export function statusForGuest(status: StatusAnswer, key: Key): StatusAnswer {
 
 function withoutAddress({ id, incarnation, status, position }: ListedMember): ListedMember {
   return { id, incarnation, status, position, address: "" };
-}
-
-/** An event as a guest gets it; `undefined` for those about servers. */
-export function eventForGuest(event: RingEvent): RingEvent | undefined {
-  if (event.type !== "file") return undefined;
-  const { more: _, ...record } = event.record;
-  return { ...event, record };
-}
-
-/**
- * Refuses a link if another server has a newer record of its key or its note. A server that returns serves the files of
- * the others at once, but may not have received the end of the link yet.
- */
-export function findMissedEnd(
-  backend: Backend,
-  { name, record }: Key,
-): Promise<Problem | undefined> | undefined {
-  if (backend.isCurrent) return undefined;
-  const isMissed = async (file: string) => {
-    const listed = await backend.list({ prefix: file, limit: 1, tombstones: true });
-    const there = listed?.find(({ name }) => name === file);
-    return there !== undefined && there.stamp > (backend.look(file)?.stamp ?? "");
-  };
-  return Promise.all([record.name, linkNoteOf(name)].map(isMissed)).then((missed) =>
-    missed.includes(true) ? { status: 503, detail: "This server is catching up" } : undefined
-  );
 }
 
 /** Replaces an error that may name a server or the store of a bucket. */

@@ -13,7 +13,6 @@ import { listedFilesMax } from "../../protocol/change_list.ts";
 import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { factsOf } from "../../protocol/records/facts.ts";
 import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
-import { putByOf } from "../../protocol/records/origin.ts";
 import { changedNamesMax, emptySha256 } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import type { FileRequest } from "../../ring/step.ts";
@@ -33,7 +32,8 @@ import {
 } from "./permission.ts";
 import { PermittedList } from "./permitted_list.ts";
 import { aclOf, deletedFoldersOf, withPrivate } from "./private_folders.ts";
-import { withPutBy } from "./put_by.ts";
+import { closeProgramData, mayBeProgramData } from "./program_data.ts";
+import { putByOfName, withPutBy } from "./put_by.ts";
 import { ReaderFinder } from "./readers.ts";
 
 /** The list of a change with its permissions. */
@@ -49,10 +49,12 @@ export interface KeptChange {
 export class KeptPermissions {
   readonly readers: ReaderFinder;
   readonly #backend: Backend;
+  readonly #hasSecret: boolean;
   /** The last write of each name that waits for its permission. Later writes of the name must not overtake it. */
   readonly #waiting = new Map<string, Promise<void>>();
 
-  constructor(backend: Backend) {
+  constructor(backend: Backend, { hasSecret }: { readonly hasSecret: boolean }) {
+    this.#hasSecret = hasSecret;
     this.#backend = backend;
     this.readers = new ReaderFinder(backend);
   }
@@ -67,13 +69,20 @@ export class KeptPermissions {
     if (placeOf(name) === undefined && subjectOf(name).type !== "upload") return await send(ask);
     const before = this.#waiting.get(name);
     const { sources, readers } = options;
+    const isOfProgram = this.#hasSecret && mayBeProgramData(ask, options) &&
+      this.#backend.keepsMore;
     const isPlain = (before ?? sources ?? readers) === undefined && this.#isPlain(ask);
-    if (isPlain) return await send(ask);
+    if (isPlain && !isOfProgram) return await send(ask);
     const turn = Promise.withResolvers<void>();
     this.#waiting.set(name, turn.promise);
     try {
       await before;
-      const kept = await this.ofChange([{ ...ask, name, ...(readers && { readers }) }], options);
+      const write = isOfProgram
+        ? await closeProgramData(this.#backend, { ask, options })
+        : { ask, options };
+      if ("status" in write) return { answer: { type, item: name, ...write } };
+      const line = { ...write.ask, name, ...(readers && { readers }) };
+      const kept = await this.ofChange([line], write.options);
       if ("status" in kept) return { answer: { type, item: name, ...kept } };
       const { files: [{ more } = {}], madePrivate, closed } = kept;
       // Not awaited: the next write of this name waits only until this one was sent.
@@ -103,7 +112,7 @@ export class KeptPermissions {
     const backend = this.#backend;
     if (placeOf(item) !== item || !backend.isCurrent || hasPermission(more)) return false;
     const here = backend.look(item);
-    if (type === "PUT" && putByOf(here) !== undefined) return false;
+    if (type === "PUT" && putByOfName(backend, here) !== undefined) return false;
     return aclOf(here) === undefined &&
       deletedFoldersOf(backend, item).length === 0 && this.readers.findEnd(here) === undefined;
   }

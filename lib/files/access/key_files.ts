@@ -11,6 +11,7 @@ import {
   type Subject,
   subjectOf,
 } from "../../protocol/own_files/own_files.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
 import { changeName, emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
@@ -22,6 +23,7 @@ import type { ClientFile } from "../backend.ts";
 import { changeAllowed } from "../change.ts";
 import type { History } from "../history.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
+import { chooseRecord, chooseStatus } from "./chosen_fields.ts";
 import { statusForGuest, versionsFor } from "./guest_view.ts";
 import type { Key } from "./key.ts";
 import { statusWithoutPrivateTotals } from "./totals.ts";
@@ -40,6 +42,8 @@ type OpenMember =
     | "isStopping"
     | "isCurrent"
     | "filesVersion"
+    | "listVersion"
+    | "unstoredWrites"
     | "keepsMore"
     | "hasChanged"
   )
@@ -83,8 +87,11 @@ export function keyFiles(backend: Backend, key: Key): Backend {
 
 /** Only a key for all files gets the names of the servers: they can tell where a machine stands, or whose it is. */
 function statusFor(key: Key, backend: Backend): StatusAnswer {
-  const status = key.mayRead("") ? backend.status() : statusWithoutPrivateTotals(backend);
-  if (key.isLink) return statusForGuest(status, key);
+  const status = chooseStatus(
+    key.mayRead("") ? backend.status() : statusWithoutPrivateTotals(backend),
+    (folder) => key.mayRead(folder) || key.leadsFrom(folder),
+  );
+  if (key.isLink) return statusForGuest(status);
   if (key.mayWrite("")) return status;
   return { ...status, members: status.members.map(({ name: _, ...member }) => member) };
 }
@@ -92,7 +99,9 @@ function statusFor(key: Key, backend: Backend): StatusAnswer {
 /** Older versions are for clients that may write a file, because deleted files are among them. */
 function pastOf(past: History, key: Key): History {
   const shown = (name: string, records: readonly FileRecord[]) =>
-    key.mayWrite(name) ? versionsFor(key, { records, past }) : [];
+    key.mayWrite(name)
+      ? versionsFor(key, { records, past }).map((record) => chooseRecord(record, key))
+      : [];
   const versions = (name: string) => shown(name, past.versions(name));
   return withMembers<History>(past, {
     versions,
@@ -208,7 +217,12 @@ async function listFiles(
 }
 
 /** The marker of a folder that has none. */
-const empty = { sha256: emptySha256, size: 0, contentType: "" };
+const empty = {
+  sha256: emptySha256,
+  size: 0,
+  contentType: "",
+  more: withFacts(undefined, { claimed: false }),
+};
 
 async function listRange(
   backend: Backend,

@@ -1,15 +1,42 @@
-/** Finds the records that a change replaces, also at a server that may lack them. */
+/**
+ * Finds the newest records for a server that may lack some.
+ *
+ * Such a server answers with the files of all live servers, so it takes their permissions from all of them, too. Neither
+ * its own disk nor one other server is enough: a new, empty server is `alive` until it learns of the others' files.
+ */
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isOwnFile } from "../../protocol/records/name.ts";
 import { type FileRecord, newerOf, pageRecordsMax } from "../../ring/file_record.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { isInRing } from "../backend.ts";
 import { folderOf } from "../folder.ts";
+import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
 
+/** The parts of a record or a tombstone that decide about permissions. */
+export type RecordHead = Pick<FileRecord, "name" | "stamp" | "deleted" | "more">;
+
+/** Asks all live servers for the newest record or tombstone of a name. Returns a problem unless all have answered. */
+export async function lookUp(
+  backend: Pick<Backend, "request">,
+  name: string,
+): Promise<RecordHead | Problem | undefined> {
+  const { answer, body, more } = await backend.request({ type: "GET", item: name, isLookUp: true });
+  body?.close();
+  const { status, stamp, error = "The other servers do not answer; try again" } = answer;
+  if (status !== 200 && status !== 404) return { status, detail: error };
+  if (stamp === undefined) return undefined;
+  return {
+    name,
+    stamp,
+    ...(status === 404 && { deleted: true }),
+    ...(more !== undefined && { more }),
+  };
+}
+
 /**
- * Returns a function that looks up the newest record or tombstone of each of these files and markers. If no server that
- * has every file can be reached, it has the records of this server.
+ * Returns a function that looks up the newest record or tombstone of each of these files and markers, for a change that
+ * replaces them. If no server that has every file can be reached, it has the records of this server.
  */
 export async function findNewest(
   backend: Backend,

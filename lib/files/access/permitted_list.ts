@@ -9,9 +9,9 @@
  */
 import { currentRequester } from "../../load/client_changes.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
-import { isClosing, markerLine, markerNameOf } from "../../protocol/own_files/marker.ts";
+import { isClosing, isMade, markerLine, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
-import { factOf, factsOf } from "../../protocol/records/facts.ts";
+import { factOf, factsOf, withFacts } from "../../protocol/records/facts.ts";
 import { folderAbove, foldersAbove, foldersOf, markerFolder } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -159,7 +159,10 @@ export class PermittedList {
       };
     }
     this.#markers.set(folder, this.lines.length);
-    this.add(withPermission(line, permission));
+    // A folder that a program has made stays its folder when it is closed or opened.
+    const isClaimed = line.sha256 !== undefined && here !== undefined && isMade(here);
+    const kept = isClaimed ? { ...line, more: withFacts(line.more, { claimed: true }) } : line;
+    this.add(withPermission(kept, permission));
   }
 
   /** Completes the list after its last line. Returns why the change cannot be made now, if it cannot. */

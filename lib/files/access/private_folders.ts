@@ -19,18 +19,18 @@ import { type Acl, factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersAbove, foldersOf, markerFolder, nameError } from "../../protocol/records/name.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer, ListedFile, Readers } from "../../ring/request.ts";
-import { findRecord } from "../backend.ts";
 import { receiveFile, sourceOf } from "../file_request.ts";
 import { folderOf } from "../folder.ts";
 import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
-import { RecentAnswers } from "./recent_answers.ts";
+import { lookUp } from "./newest_records.ts";
+import { isProblem, RecentAnswers } from "./recent_answers.ts";
 
 /** How many folders are remembered. */
 const knownMax = 8192;
 
 /**
- * Writes the marker of a folder, which has a slash at its end. Without `access`, keeps a marker that already exists: the
+ * Writes the marker of the folder of a program or a link, which has a slash at its end. Without `access`, keeps a marker that already exists: the
  * answer then has status 412.
  */
 export async function markFolder(
@@ -39,12 +39,13 @@ export async function markFolder(
   access?: { readonly isPrivate: boolean },
 ): Promise<FileAnswer> {
   const name = markerNameOf(folder);
+  const acl = access?.isPrivate ? "private" : "public-read";
   const put = await receiveFile(backend, { name, size: 0 }, sourceOf(new Uint8Array(0)));
   const { answer } = await backend.request({
     ...put,
     ...(access === undefined
       ? { replaces: "" }
-      : { more: withFacts(undefined, { acl: access.isPrivate ? "private" : "public-read" }) }),
+      : { more: withFacts(undefined, { acl, claimed: true }) }),
   });
   return answer;
 }
@@ -174,20 +175,10 @@ export class PrivateFolders {
     return undefined;
   }
 
-  /** Asks the other servers for the permission of a file or a marker. */
+  /** Asks all servers for the permission of a file or a marker. */
   async #ask(name: string): Promise<Acl | undefined | Problem> {
-    const isFile = placeOf(name) === name;
-    const permissionIn = (record: Pick<FileRecord, "deleted" | "more"> | undefined) =>
-      isFile || isClosing(record) ? aclOf(record) : undefined;
-    const listed = await this.#backend.list({ prefix: name, limit: 1, tombstones: true });
-    if (listed !== undefined) return permissionIn(listed.find((record) => record.name === name));
-    const here = this.#backend.look(name);
-    // No server that has every file can be reached. The permission of the folder still counts.
-    if (isFile) return aclOf(here);
-    const found = await findRecord(this.#backend, name);
-    if (found.outcome === "unknown") return { status: found.status, detail: found.error };
-    if (found.outcome === "missing") return here?.deleted ? permissionIn(here) : undefined;
-    // An answer of the other servers does not have the field `more`. If nobody can tell, the folder counts as private.
-    return here?.stamp === found.record.stamp ? aclOf(here) : "private";
+    const record = await lookUp(this.#backend, name);
+    if (isProblem(record)) return record;
+    return placeOf(name) === name || isClosing(record) ? aclOf(record) : undefined;
   }
 }

@@ -1,38 +1,53 @@
 /**
- * Passes on the fact `putBy`, which tells a deploy the files that it must spare (`lib/sync/deploy/spared_files.ts`).
+ * Passes on the facts that tell a deploy which files it must spare (`lib/sync/deploy/spared_files.ts`).
  *
- * The fact belongs to the name of a file, until that is deleted. So a mirrored document stays one when it is edited on a
- * phone, and a deployed page stays one when it is edited in a mirror. Only a deploy and an undo replace the fact.
+ * They belong to the name of a file, until that is deleted. So a mirrored document stays one when it is edited on a
+ * phone, and a deployed page stays one when it is edited in a mirror. Only a deploy and an undo replace them. A copy of
+ * a mirror's or a link's file is theirs, too, but no deploy has put the copy of a deployed file.
  */
-import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { putByOf } from "../../protocol/records/origin.ts";
+import { factOf, type Facts, withFacts } from "../../protocol/records/facts.ts";
+import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
+import { stampMillis } from "../../ring/stamp.ts";
 import type { Source } from "../backend.ts";
 import type { Backend } from "../server_backend.ts";
 import { isTooLong, type Write } from "./permission.ts";
 
-/** The line of a write, with the fact of the file that it replaces, or else of the file that it copies. */
-export function withPutBy(
-  backend: Pick<Backend, "look" | "past">,
-  { line, here, sources: [source] }: Write,
-): ListedFile {
-  const given = factOf(line, "putBy");
-  if (line.sha256 === undefined || given === "sync") return line;
-  const before = putByOf(here);
+/** How long a name may have no file while a program saves it, in milliseconds. Many rename the old file first. */
+const saveMsMax = 60_000;
+
+/** The records and the older versions of files. */
+type Records = Pick<Backend, "look" | "past">;
+
+/** The line of a write, with the facts of the file that it replaces, or else of the file that it copies. */
+export function withPutBy(backend: Records, { line, here, sources: [source] }: Write): ListedFile {
+  if (line.sha256 === undefined) return line;
+  const isCopy = source !== undefined && source.name.normalize() !== line.name.normalize();
+  const stated = factOf(line, "putBy");
+  const given = isCopy ? withoutDeploy(stated) : stated;
+  const before = putByOfName(backend, here);
   const isRestored = factOf(line, "restores") !== undefined;
-  if (isRestored && (given !== undefined || before === "sync")) return line;
-  const putBy = before ?? given ?? (source && putByOf(recordOf(backend, source)));
-  if (putBy === given) return line;
-  const more = withFacts(line.more, { putBy });
+  if (given === "sync" || (isRestored && (given !== undefined || before === "sync"))) return line;
+  const putBy = before ?? given ?? (source && withoutDeploy(putByOf(recordOf(backend, source))));
+  if (putBy === stated && putBy !== "sync") return line;
+  const more = withFacts(line.more, { putBy, deployDepth: here && deployDepthOf(here) });
   return isTooLong({ more }) ? line : { ...line, more };
 }
 
+/** The kind of writer that a name belongs to. `here` is its record, or its tombstone. */
+export function putByOfName(backend: Records, here: FileRecord | undefined): Facts["putBy"] {
+  if (here?.deleted !== true) return putByOf(here);
+  if (Date.now() - stampMillis(here.stamp) > saveMsMax) return undefined;
+  return withoutDeploy(putByOf(backend.past.versions(here.name).find(({ deleted }) => !deleted)));
+}
+
+function withoutDeploy(putBy: Facts["putBy"]): Facts["putBy"] {
+  return putBy === "sync" ? undefined : putBy;
+}
+
 /** The record of a file that is copied, which may be an older version. */
-function recordOf(
-  backend: Pick<Backend, "look" | "past">,
-  { name, stamp }: Source,
-): FileRecord | undefined {
+function recordOf(backend: Records, { name, stamp }: Source): FileRecord | undefined {
   const here = backend.look(name);
   return stamp === undefined || here?.stamp === stamp
     ? here

@@ -2,7 +2,6 @@
  * Recent answers: a short-lived cache for the answers of other servers. While this server may lack files, it has to ask
  * the others before it answers a request. The cache saves it from asking for every request.
  */
-import type { Stamp } from "../../ring/stamp.ts";
 import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
 
@@ -12,36 +11,43 @@ const answerMsMax = 1000;
 /** How many answers are kept. */
 const answersMax = 1000;
 
+/** The parts of a server that tell whether an answer may be outdated. */
+type Source = Pick<Backend, "look" | "listVersion" | "unstoredWrites">;
+
 /** Answers about files, by their names. */
 export class RecentAnswers<Answer> {
   readonly #answers = new Map<
     string,
-    { readonly at: number; readonly stamp: Stamp | undefined; readonly answer: Answer }
+    { readonly at: number; readonly state: string; readonly answer: Promise<Answer | Problem> }
   >();
 
-  readonly #backend: Pick<Backend, "look">;
+  readonly #backend: Source;
 
-  constructor(backend: Pick<Backend, "look">) {
+  constructor(backend: Source) {
     this.#backend = backend;
   }
 
   /**
-   * The answer about a file. Calls `ask` if there is no recent one, or if this server has got another record of the file
-   * since. Problems are not kept.
+   * The answer about a file. Calls `ask` if it was not called recently, if this server has got or missed a record of the
+   * file since, or if the members have changed. Problems are not kept.
    */
-  async get(name: string, ask: () => Promise<Answer | Problem>): Promise<Answer | Problem> {
+  get(name: string, ask: () => Promise<Answer | Problem>): Promise<Answer | Problem> {
     const last = this.#answers.get(name);
-    const stamp = this.#backend.look(name)?.stamp;
-    const isRecent = last !== undefined && performance.now() - last.at < answerMsMax;
-    if (isRecent && last.stamp === stamp) return last.answer;
-    const answer = await ask();
-    if (isProblem(answer)) return answer;
+    const { listVersion, unstoredWrites } = this.#backend;
+    const state = `${listVersion} ${unstoredWrites} ${this.#backend.look(name)?.stamp}`;
+    const at = performance.now();
+    if (last?.state === state && at - last.at < answerMsMax) return last.answer;
     if (this.#answers.size >= answersMax) this.#answers.clear();
-    this.#answers.set(name, { at: performance.now(), stamp, answer });
+    const answer = ask().then((answer) => {
+      if (isProblem(answer)) this.#answers.delete(name);
+      return answer;
+    });
+    this.#answers.set(name, { at, state, answer });
     return answer;
   }
 }
 
-function isProblem(answer: unknown): answer is Problem {
+/** Whether an answer is the reason why the server cannot find out now. */
+export function isProblem(answer: unknown): answer is Problem {
   return typeof answer === "object" && answer !== null && "detail" in answer;
 }

@@ -1,27 +1,25 @@
 /**
  * Answers "Is the ring private?" for one server. The ring stores the answer (`lib/protocol/own_files/privacy.ts`).
  *
- * A server that joins, returns or is full may lack the newest records. It asks another server before it answers a
+ * A server that joins, returns or is full may lack the newest records. It asks all others before it answers a
  * visitor, and answers none while it cannot find out.
  */
 import { privacyFolder, privacyOf, privateRingName } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { markerFolder } from "../../protocol/records/name.ts";
-import { type FileRecord, newerOf } from "../../ring/file_record.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
 import type { Privacy } from "../../ring/request.ts";
 import type { ScanOptions } from "../../storage/store.ts";
-import { findRecord, isInRing } from "../backend.ts";
 import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
+import { lookUp, type RecordHead } from "./newest_records.ts";
+import { isProblem, RecentAnswers } from "./recent_answers.ts";
 
 /** The records of the privacy. Tombstones count, as they replace the records of another server. */
 export const privacyQuery = { prefix: privacyFolder, limit: 10_000, tombstones: true } as const;
 
 /** The markers that are searched for a private folder. */
 const markerQuery = { prefix: markerFolder, limit: 10_000, tombstones: false } as const;
-
-/** How long the answer of another server is valid, in milliseconds. */
-const answerMsMax = 1000;
 
 const closed: Privacy = { isPrivate: true, published: [] };
 
@@ -40,14 +38,15 @@ export class RingPrivacy {
   #stored: { readonly version: number; readonly privacy: Privacy } | undefined;
   /** Also a cache, valid while `activity.ownFiles` is `version`. */
   #markers: { readonly version: number; readonly hasPrivate: boolean } | undefined;
-  /** The records of another server. */
-  #learnt: readonly FileRecord[] = [];
-  #learning: { readonly at: number; readonly done: Promise<Problem | undefined> } | undefined;
+  /** The records of the other servers. */
+  #learnt: readonly RecordHead[] = [];
+  readonly #asked: RecentAnswers<undefined>;
 
   /** `scan` reads records from this server's disk. */
   constructor(backend: Backend, scan: (query: ScanOptions) => readonly FileRecord[]) {
     this.#backend = backend;
     this.#scan = scan;
+    this.#asked = new RecentAnswers(backend);
   }
 
   /** The privacy that this server enforces. Call {@linkcode learn} before a request depends on it. */
@@ -63,7 +62,9 @@ export class RingPrivacy {
       const learnt = this.#backend.isCurrent ? [] : this.#learnt;
       const records = new Map(learnt.map((record) => [record.name, record]));
       for (const record of this.#scan(privacyQuery)) {
-        records.set(record.name, newerOf(record, records.get(record.name)) ?? record);
+        if (record.stamp > (records.get(record.name)?.stamp ?? "")) {
+          records.set(record.name, record);
+        }
       }
       this.#stored = { version, privacy: privacyOf([...records.values()]) };
     }
@@ -82,35 +83,26 @@ export class RingPrivacy {
     return this.#markers.hasPrivate;
   }
 
-  /** Asks another server, if this one may lack records. Resolves to a problem if no server can tell. */
+  /** Asks the other servers, if this one may lack records. Resolves to a problem if they cannot tell. */
   learn(): Promise<Problem | undefined> | undefined {
-    if (this.#backend.isCurrent) {
-      this.#learning = undefined;
-      return undefined;
-    }
-    const at = performance.now();
-    if (this.#learning === undefined || at - this.#learning.at > answerMsMax) {
-      this.#learning = { at, done: this.#ask() };
-    }
-    return this.#learning.done.then((problem) => {
-      if (problem === undefined) return undefined;
-      this.#learning = undefined;
-      return this.#backend.isCurrent ? undefined : problem;
-    });
+    if (this.#backend.isCurrent) return undefined;
+    return this.#asked.get(privateRingName, () => this.#ask())
+      .then((problem) => this.#backend.isCurrent ? undefined : problem);
   }
 
+  /** A list only tells which places may be published. Each record that counts comes from all servers. */
   async #ask(): Promise<Problem | undefined> {
-    const listed = await this.#backend.list(privacyQuery);
-    if (listed !== undefined) return void this.#remember(listed.filter(isInRing));
-    // No server that has every file can be reached, as when all are full. The others can still be asked for one file.
-    const found = await findRecord(this.#backend, privateRingName);
-    if (found.outcome === "unknown") return unknown;
-    this.#remember(found.outcome === "found" ? [found.record].filter(isInRing) : []);
-    return undefined;
-  }
-
-  #remember(records: readonly FileRecord[]): void {
-    this.#learnt = records;
+    const all = await lookUp(this.#backend, privateRingName);
+    if (isProblem(all)) return unknown;
+    const isPrivate = all !== undefined && !all.deleted;
+    const listed = isPrivate ? await this.#backend.list(privacyQuery) ?? [] : [];
+    const names = [...listed, ...isPrivate ? this.#scan(privacyQuery) : []]
+      .filter(({ name, deleted }) => !deleted && name !== privateRingName)
+      .map(({ name }) => name);
+    const found = await Promise.all([...new Set(names)].map((name) => lookUp(this.#backend, name)));
+    if (found.some(isProblem)) return unknown;
+    this.#learnt = [all, ...found].flatMap((record) => isProblem(record) ? [] : record ?? []);
     this.#stored = undefined;
+    return undefined;
   }
 }

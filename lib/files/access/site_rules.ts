@@ -165,7 +165,8 @@ export class SiteRules {
   #pastGuardOf(name: string): FoundGuard {
     const closed = { protection: secretOnly, place: name };
     const versions = this.#backend.past.versions(name);
-    const isPrivate = this.#isUnread(name) || deletedFoldersOf(this.#backend, name).length > 0 ||
+    const isPrivate = this.#isUnread(name) ||
+      deletedFoldersOf(this.#backend, name).length > 0 ||
       this.folders.findHere(folderAbove(name)) !== undefined ||
       versions.some((record) =>
         aclOf(record) === "private" || factOf(record, "was")?.private !== undefined
@@ -229,9 +230,10 @@ export class SiteRules {
       !folderOf(this.#backend, name).hasRecords;
   }
 
-  /** Whether a file is protected, as far as this server has the files. */
+  /** Whether a file is protected, or may be: a server that catches up can get a file before its permission. */
   isProtected(name: string): boolean {
-    return this.hasPasswordHere(name) || this.folders.findHere(name) !== undefined;
+    return !this.#backend.isCurrent || this.hasPasswordHere(name) ||
+      this.folders.findHere(name) !== undefined;
   }
 
   /** Whether a file needs a password, as far as this server has the files. */

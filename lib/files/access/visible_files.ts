@@ -13,6 +13,7 @@ import { endOf } from "../folder.ts";
 import type { History } from "../history.ts";
 import { andThen } from "../problem.ts";
 import type { Backend, ListQuery } from "../server_backend.ts";
+import { chooseStatus } from "./chosen_fields.ts";
 import { statusWithoutPrivateTotals } from "./totals.ts";
 
 /** Whether a client may read a file, or its older versions, or a folder, whose name ends with a slash. */
@@ -24,7 +25,8 @@ type MayRead = (name: string, options?: { readonly isPast: boolean }) => boolean
 export function visibleFiles(backend: Backend, mayRead: MayRead): Backend {
   const mayUse: MayRead = (name, options) => mayUseSubject(subjectOf(name), mayRead, options);
   return withMembers(backend, {
-    status: () => statusWithoutPrivateTotals(backend),
+    status: () =>
+      chooseStatus(statusWithoutPrivateTotals(backend), (folder) => mayRead(folder) === true),
     // While this server may lack files, `request` finds them.
     look: (name) => mayUse(name) === true ? backend.look(name) : undefined,
     request: async (ask, options) => {

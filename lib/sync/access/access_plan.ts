@@ -14,6 +14,7 @@ import { findRecord } from "../ring_files.ts";
 import { assertHasSecret, assertKeepsPrivate } from "../send/private_places.ts";
 import { factsChangeOf, type Step, stepOfLine } from "../send/step.ts";
 import { numberText } from "../words.ts";
+import { findMeant } from "./meant_place.ts";
 import { type Opening, planOpening } from "./opened_files.ts";
 import { type AccessChange, canPublish, planPrivacy } from "./private_ring.ts";
 
@@ -80,10 +81,11 @@ async function stepOf(client: RingClient, name: string, acl: Acl): Promise<Step>
   }
   const folder = name.replace(/\/$/, "");
   if (!isFolderName(name) && (await client.list(`${folder}/`).next()).done) {
-    throw new RingError(
-      "notFound",
-      `There is no file ${quoteText(name)}; for a new folder, write ${quoteText(`${folder}/`)}`,
-    );
+    const meant = await findMeant(client, name);
+    const advice = meant === undefined
+      ? `for a new folder, write ${quoteText(`${folder}/`)}`
+      : `did you mean ${quoteText(meant)}?`;
+    throw new RingError("notFound", `There is no file ${quoteText(name)}; ${advice}`);
   }
   const above = await findPrivateAbove(client, folder);
   if (acl === "public-read" && above !== undefined) {

@@ -6,7 +6,7 @@ import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { isWithin, quoteText } from "../../protocol/records/name.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { findSecretPlace } from "../../protocol/records/secret_places.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { confidentialIn } from "../folder/excluded_files.ts";
@@ -16,10 +16,6 @@ import { currentVersion, pipelined } from "../receive.ts";
 import type { Report } from "../report.ts";
 import { bytesOf } from "../ring_files.ts";
 import { factsChangeOf, type Step, stepOfLine } from "../send/step.ts";
-import { countText, numberText } from "../words.ts";
-
-/** How many names of a list are printed. */
-const printedMax = 50;
 
 /** The effect of opening a private folder. */
 export interface Opening {
@@ -85,19 +81,8 @@ function closing(client: RingClient, record: FileRecord): Step {
   return factsChangeOf(record, { acl: "private" });
 }
 
-/** Lists the files that were opened, and the secrets. `closed` are the places that are still protected. */
-export function reportOpening(
-  context: Pick<Report, "note">,
-  { folder, files, secrets }: Opening,
-  closed: readonly string[],
-): void {
-  const opened = files.filter((name) => !closed.some((place) => isWithin(name, place)));
-  if (opened.length > 0) {
-    context.note(`Everybody can now read ${countText(opened.length, ["file", "files"])}:`);
-    for (const name of opened.slice(0, printedMax)) context.note(`  ${name}`);
-    const more = opened.length - printedMax;
-    if (more > 0) context.note(`  and ${numberText(more)} more: ring list ${folder}`.trimEnd());
-  }
+/** Lists the secrets that were made private when their folder was opened. */
+export function reportSecrets(context: Pick<Report, "note">, { secrets }: Opening): void {
   if (secrets.length === 0) return;
   context.note("These stay private, as they may be secrets; `ring public NAME` opens one:");
   for (const name of secrets) context.note(`  ${name}`);

@@ -4,6 +4,7 @@
  */
 import { basename, dirname, resolve, sep } from "node:path";
 import type { Remote } from "../../client/remote.ts";
+import { askReaders } from "../access/readers_report.ts";
 import { findPublic } from "../public_places.ts";
 import type { Report } from "../report.ts";
 import { countText, namesText, shellWord } from "../words.ts";
@@ -35,11 +36,18 @@ export async function reportBesidePrivate(
   const files = countText(open.length, ["file", "files"]);
   const undo = isDone ? `ring undo ${context.commandId}, and then ` : "";
   context.note(
-    `Everybody ${
-      isDone ? "can" : "could"
-    } read ${files} outside the private folder ${missed.folder}` +
+    `This ${
+      isDone ? "has put" : "would put"
+    } ${files} outside the private folder ${missed.folder}` +
       `${namesText(open)}. To upload into that folder: ${undo}${missed.command}`,
   );
+  const readers = isDone ? await askReaders(context, open) : undefined;
+  const exposed = open.filter((name) => readers?.files.get(name.normalize()) === "everybody");
+  if (exposed.length > 0) {
+    context.note(
+      `Everybody can read ${countText(exposed.length, ["file", "files"])}${namesText(exposed)}`,
+    );
+  }
   return { public: open };
 }
 

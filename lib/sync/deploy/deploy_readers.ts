@@ -1,52 +1,154 @@
-/** The effect of a deploy on who can read what, where that could surprise. */
+/**
+ * The effect of a deploy on who can read what. Before the deploy, this is a forecast, which warns, asks, or closes files.
+ * After it, the server is asked (`lib/sync/access/readers_report.ts`).
+ */
+import type { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { folderAbove, isWithin } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import {
+  addMounted,
+  askReaders,
+  type ReadersQuestion,
+  ruledFolders,
+} from "../access/readers_report.ts";
+import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
+import { hashFile } from "../folder/read_file.ts";
+import { readPasswords } from "../folder/site_rule_files.ts";
+import type { SyncPlan } from "../plan.ts";
 import type { Report } from "../report.ts";
 import { factsChangeOf, isUpload, type Step } from "../send/step.ts";
-import { type GivenPath, reportBesidePrivate } from "./beside_private.ts";
-import { OldPasswords, reportOpened } from "./removed_passwords.ts";
+import { countText, namesText } from "../words.ts";
+import { findLosingPassword } from "./removed_passwords.ts";
+import { findRenamed } from "./renamed_files.ts";
 
 /** A deploy that is planned. */
 interface PlannedDeploy {
-  readonly steps: readonly Step[];
+  readonly plan: SyncPlan;
+  readonly found: Pick<LocalFiles, "files" | "places">;
   /** The files that it spares (`spared_files.ts`). */
   readonly spared: readonly FileRecord[];
+  /** The readers of the files in its folder. */
+  readonly before: ReaderMap;
   /** Whether all its files change at one moment. */
   readonly isWhole: boolean;
-  /** Its local folder, unless the user has said where the files go. */
-  readonly paths: readonly GivenPath[];
-  readonly privateFolders: ReadonlySet<string>;
 }
 
-/** The changes of readers that a deploy causes. */
+/** The changes of readers that a deploy is expected to cause. */
 export interface DeployReaders {
   /** Makes spared files private that lose their password: they are no part of the site that is opened. */
   readonly steps: readonly Step[];
-  /** Tells the user about files that become public, and returns them for `--json`. */
-  report(options: { readonly isDone: boolean }): Promise<Readonly<Record<string, unknown>>>;
+  /** The files that lose their password. */
+  readonly losingPassword: readonly string[];
+  /** The closed files that become public under another name: their old names, by the new ones. */
+  readonly renamed: ReadonlyMap<string, string>;
+  /** The question for the server after the deploy. */
+  readonly question: ReadersQuestion;
 }
 
-/** Finds out who can read which files after a deploy. Call it before the deploy. */
+/** Forecasts who can read which files after a deploy. */
 export async function planReaders(
-  context: Remote & Report,
-  { steps, spared, isWhole, paths, privateFolders }: PlannedDeploy,
+  remote: Remote,
+  { plan: { steps, deleted }, found, spared, before, isWhole }: PlannedDeploy,
 ): Promise<DeployReaders> {
-  const passwords = await OldPasswords.read(context, steps);
-  const opened = new Set(await passwords.findOpened(steps));
+  const opened = new Set(await findLosingPassword(remote, steps));
   // A key would have to upload these files again.
-  const canClose = isWhole && (await context.connectOptions()).secret?.user === undefined;
+  const canClose = isWhole && (await remote.connectOptions()).secret?.user === undefined;
   const closed = spared.filter(({ name }) => canClose && opened.has(name.normalize()));
   for (const { name } of closed) opened.delete(name.normalize());
+  const uploads = steps.filter(isUpload);
+  const added = uploads.filter(({ replaces }) => replaces === "")
+    .map((file) => ({ name: file.name, size: file.size, hash: () => hashOf(file) }));
+  const formerNames = await findRenamed({ added, deleted, spared, before });
+  const renamed = await findPublishing(remote, { formerNames, found });
+  const places = [...uploads, ...closed].map(({ name }) => name);
+  const ruled = ruledFolders(steps);
+  await addMounted(remote, { readers: before, places: ruled });
   return {
     // With `aclFrom`, an undo of the deploy takes the permission back.
     steps: closed.map((record) => factsChangeOf(record, { acl: "private", aclFrom: "" })),
-    async report({ isDone }) {
-      for (const { name } of isDone ? closed : []) context.madePrivate.add(name);
-      const names = steps.filter(isUpload).map(({ name }) => name);
-      return {
-        ...reportOpened(context, [...opened], { isDone }),
-        ...await reportBesidePrivate(context, { paths, names, privateFolders, isDone }),
-      };
-    },
+    losingPassword: [...opened],
+    renamed,
+    question: { before, places, formerNames, ruled },
   };
+}
+
+/** The renamed files that nothing closes at their new place: no rule of the ring, and none that is uploaded with them. */
+async function findPublishing(
+  remote: Remote,
+  { formerNames, found: { files, places } }: Pick<PlannedDeploy, "found"> & {
+    readonly formerNames: ReadonlyMap<string, string>;
+  },
+): Promise<ReadonlyMap<string, string>> {
+  if (formerNames.size === 0) return formerNames;
+  const passwordOf = readPasswords(files);
+  const open = formerNames.keys().filter((name) =>
+    passwordOf(name) === undefined && !places.some((place) => isWithin(name, place))
+  );
+  return await findPublicIn(remote, { formerNames, names: open });
+}
+
+/** The renamed files among these `names` whose new place is public now. Asks the server once for each folder. */
+export async function findPublicIn(
+  remote: Remote,
+  { formerNames, names }: {
+    readonly formerNames: ReadonlyMap<string, string>;
+    readonly names: Iterable<string>;
+  },
+): Promise<ReadonlyMap<string, string>> {
+  const found = new Set<string>();
+  for (const group of Map.groupBy(names, folderAbove).values()) {
+    const { places } = await askReaders(remote, group.slice(0, 1));
+    if (places.values().some((visitors) => visitors === "everybody")) {
+      for (const name of group) found.add(name);
+    }
+  }
+  return new Map(formerNames.entries().filter(([name]) => found.has(name)));
+}
+
+async function hashOf({ path, size, sha256 }: LocalFile): Promise<string | undefined> {
+  try {
+    return sha256 ?? await hashFile(path, size);
+  } catch (error) {
+    // The upload reports the error.
+    if (error instanceof Error) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Returns a test for the files of the ring: whether everybody reads one although the private list names it. Such a file
+ * is uploaded again, which closes it. One that was opened by its name stays open.
+ */
+export function exposedRule(
+  before: ReaderMap,
+  places: readonly string[],
+): (record: FileRecord) => boolean {
+  return (record) =>
+    places.some((place) => isWithin(record.name.normalize(), place)) && before.isKnown &&
+    !before.isClosed(record.name) && factOf(record, "acl") === undefined;
+}
+
+/** Prints what a deploy would open, for a dry run or a preview. Returns that for `--json`. */
+export function reportForecast(
+  report: Report,
+  { losingPassword, renamed }: Pick<DeployReaders, "losingPassword" | "renamed">,
+): { readonly opened?: readonly string[] } {
+  if (losingPassword.length > 0) {
+    const files = countText(losingPassword.length, ["file", "files"]);
+    report.note(
+      `This would remove a password from _headers for ${files}${namesText(losingPassword)}`,
+    );
+  }
+  if (renamed.size > 0) report.note(`This would publish ${describeRenamed(renamed)}`);
+  const opened = [...new Set([...losingPassword, ...renamed.keys()])];
+  return opened.length === 0 ? {} : { opened };
+}
+
+/** Names renamed files in a sentence. `renamed` has the old names by the new ones. */
+export function describeRenamed(renamed: ReadonlyMap<string, string>): string {
+  const files = countText(renamed.size, ["file that is", "files that are"]);
+  const names = [...renamed].map(([name, former]) => `${former} → ${name}`);
+  return `${files} private, or behind a password, under another name${namesText(names)}`;
 }

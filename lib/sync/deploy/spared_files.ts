@@ -1,124 +1,111 @@
 /**
- * Spared files: a deploy deletes no personal files. Of the files that its local folder lacks, these stay in the ring:
+ * Spared files. There is one rule: in a claimed place, a deploy deletes only what a deploy of the same folder has put.
  *
- * 1. All files of a private folder, unless the local folder has that folder, too.
- * 2. Files that a mirror or a link has put, and no deploy (the fact `putBy`).
- * 3. Files that are private by themselves, unless a deploy has put them.
+ * A file or a folder is claimed if it is private, or if a mirror, a link or a program has made it. The marker of a folder
+ * records that (`isClaiming`). A folder without a marker is claimed by the files in it: mirrors mark only their own
+ * folder, and older releases have marked fewer.
  *
- * The privacy of a whole ring spares nothing: its site is private, too.
+ * The privacy of a whole ring claims nothing: its site is private, too.
  */
 import type { RingClient } from "../../client/client.ts";
-import type { Remote } from "../../client/remote.ts";
-import { RingError } from "../../client/ring_error.ts";
-import { decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
-import { commandKindOf } from "../../protocol/records/command_kind.ts";
+import { isClaiming, markerNameOf } from "../../protocol/own_files/marker.ts";
+import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersAbove } from "../../protocol/records/name.ts";
-import { originOf, putByOf } from "../../protocol/records/origin.ts";
+import { foldersAbove, foldersOf, markerFolder } from "../../protocol/records/name.ts";
+import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
+import { repositoryOf, repositoryParts } from "../../protocol/records/program_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Report } from "../report.ts";
-import { findRecord, readText } from "../ring_files.ts";
-import { countText, namesText, shellWord } from "../words.ts";
+import { countText } from "../words.ts";
 
-/** The longest `ring delete` that is printed, in characters. */
-const commandLengthMax = 300;
-
-/** Returns a test for the files of the ring: whether one is in a private folder that the local `files` do not have. */
-export function inAbsentFolder(
-  privateFolders: ReadonlySet<string>,
-  files: readonly { readonly name: string }[],
-): (name: string) => boolean {
-  if (privateFolders.size === 0) return () => false;
-  const absent = privateFolders.difference(foldersWith(files));
-  return (name) => !foldersWith([{ name }]).isDisjointFrom(absent);
+/** The folder of the ring that a deploy changes. */
+export interface DeployedFolder {
+  /** Empty for all files, or with a slash at its end. */
+  readonly prefix: string;
+  /** All its files. */
+  readonly listed: readonly FileRecord[];
+  /** The result of {@linkcode listMarkers}. */
+  readonly markers: readonly FileRecord[];
 }
 
-/** Finds the files that a deploy spares among those that it would delete. `isAbsent` is from {@linkcode inAbsentFolder}. */
-export async function findSpared(
-  remote: Remote,
-  { missing, isAbsent }: {
-    readonly missing: readonly FileRecord[];
-    readonly isAbsent: (name: string) => boolean;
-  },
+/** Lists the markers of a folder, of those in it, and of those above it; also the deleted ones. */
+export async function listMarkers(
+  client: RingClient,
+  prefix: string,
 ): Promise<readonly FileRecord[]> {
-  const fromOlderLinks = await findFromOlderLinks(remote, missing);
-  return missing.filter((record) => {
-    if (isAbsent(record.name)) return true;
-    const putBy = putByOf(record);
-    if (putBy !== undefined) return putBy !== "sync";
-    return factOf(record, "acl") === "private" || fromOlderLinks.has(record);
-  });
-}
-
-/**
- * Finds the files that a link may have put at an older server, which has only noted the name of its key. A key that is
- * gone, or that this client cannot read, counts as a link unless it has deployed the file.
- */
-async function findFromOlderLinks(
-  remote: Remote,
-  records: readonly FileRecord[],
-): Promise<ReadonlySet<FileRecord>> {
-  const found: FileRecord[][] = [];
-  for (const [by, written] of Map.groupBy(records, (record) => originOf(record).by ?? "")) {
-    const others = written.filter((record) =>
-      putByOf(record) === undefined &&
-      !["deploy", "put"].includes(commandKindOf(originOf(record)).type)
-    );
-    const isKey = others.length > 0 && keyNameError(by) === undefined;
-    if (isKey && await remote.ask((client) => mayBeLink(client, by))) found.push(others);
+  const markers = await Array.fromAsync(client.list(markerFolder + prefix, { tombstones: true }));
+  for (const name of foldersAbove(prefix.normalize()).map(markerNameOf)) {
+    const { value: first } = await client.list(name, { tombstones: true }).next();
+    if (first?.name.normalize() === name) markers.push(first);
   }
-  return new Set(found.flat());
+  return markers;
 }
 
-async function mayBeLink(client: RingClient, name: string): Promise<boolean> {
-  if (name === client.secret?.user) return false;
-  try {
-    const record = await findRecord(client, keyFileOf(name));
-    const key = record && decodeKey(name, await readText(client, record.name), record);
-    return key === undefined || key.isLink === true;
-  } catch (error) {
-    if (error instanceof RingError && ["forbidden", "notFound"].includes(error.kind)) return true;
-    throw error;
+/** The claimed files and folders that a deploy meets. */
+export class ClaimedPlaces {
+  readonly #places = new Set<string>();
+  readonly #prefix: string;
+
+  constructor({ prefix, listed, markers }: DeployedFolder) {
+    this.#prefix = prefix.normalize();
+    const places = markers.filter(isClaiming).flatMap(({ name }) => placeOf(name) ?? []);
+    // git makes only the inner folders of a bare repository that somebody has uploaded.
+    const bare = places.flatMap(foldersAbove).filter((folder) => folder.endsWith(".git/"));
+    for (const place of [...places, ...bare]) this.#places.add(place.normalize());
+    for (const record of listed) {
+      for (const place of placesClaimedBy(record)) this.#places.add(place.normalize());
+    }
+  }
+
+  /** Whether the deploy must leave a file that its local folder lacks. */
+  spares(record: FileRecord): boolean {
+    const name = record.name.normalize();
+    const places = [...foldersAbove(name), name].filter((place) => this.#places.has(place));
+    // A mounted bucket does not store who has put a file. There, the folder that the user has named is the deploy's.
+    if (factOf(record, "mounted")) return places.some((place) => this.#isInside(place));
+    const isOwn = (deployDepthOf(record) ?? Infinity) <= foldersOf(this.#prefix).length;
+    return places.length > 0 && !isOwn;
+  }
+
+  /** Returns a test for names: whether one is in a claimed folder that the local `files` lack altogether. */
+  inAbsentFolder(files: readonly { readonly name: string }[]): (name: string) => boolean {
+    if (this.#places.size === 0) return () => false;
+    const present = new Set(files.values().flatMap(({ name }) => foldersAbove(name.normalize())));
+    return (name) =>
+      foldersAbove(name.normalize()).some((folder) =>
+        this.#isInside(folder) && this.#places.has(folder) && !present.has(folder)
+      );
+  }
+
+  #isInside(place: string): boolean {
+    return place.length > this.#prefix.length;
   }
 }
 
-/**
- * Prints one line about the spared files, with the command that would delete them, and no others. Returns their names
- * for `--json`. `files` are the local files, and `listed` all files in the folder of the ring.
- */
+/** The places that a file claims: itself, or folders above it. */
+function placesClaimedBy(record: FileRecord): readonly string[] {
+  const { name } = record;
+  const repository = repositoryOf(name);
+  if (repository !== undefined) return repository === "" ? repositoryParts : [repository];
+  if (factOf(record, "mounted")) return [];
+  const putBy = putByOf(record);
+  // Only S3 stores an entity tag.
+  const isMade = putBy === undefined ? factOf(record, "etag") !== undefined : putBy !== "sync";
+  if (isMade) return name.includes("/") ? foldersAbove(name) : [name];
+  return factOf(record, "acl") === "private" ? [name] : [];
+}
+
+/** Says how many files were spared, and with `isVerbose` which. Returns their names for `--json`. */
 export function reportSpared(
   report: Report,
-  { spared, action: { folder, prefix, all }, files, listed }: {
-    readonly spared: readonly FileRecord[];
-    readonly action: { readonly folder: string; readonly prefix: string; readonly all: boolean };
-    readonly files: readonly { readonly name: string }[];
-    readonly listed: readonly FileRecord[];
-  },
+  { spared, isVerbose }: { readonly spared: readonly FileRecord[]; readonly isVerbose: boolean },
 ): { readonly kept?: readonly string[] } {
   if (spared.length === 0) return {};
-  const used = foldersWith([...files, ...new Set(listed).difference(new Set(spared))]);
-  const outermost = ({ name }: FileRecord) =>
-    foldersAbove(name)
-      .find((place) => place.length > prefix.length && !used.has(place.normalize())) ?? name;
-  const places = [...new Set(spared.map(outermost))];
-  // With a slash, a name is no flag.
-  const names = places.map((place) => shellWord(place.startsWith("-") ? `/${place}` : place));
-  const command = `ring delete ${names.join(" ")}`;
-  const kept = `Kept ${countText(spared.length, ["file that is", "files that are"])} private, ` +
-    "or from a mirror or a link";
-  const sync = [folder, ...prefix === "" ? [] : ["--to", prefix], ...all ? ["--all"] : []];
+  const kept = spared.map(({ name }) => name);
+  for (const name of isVerbose ? kept : []) report.print(`kept ${name}`);
   report.remarkOnce(
-    command.length <= commandLengthMax
-      ? `${kept}; to delete them: ${command}`
-      : `${kept}${namesText(places)}; to delete them: ` +
-        `ring sync ${sync.map(shellWord).join(" ")} --delete-private`,
+    `Kept ${countText(kept.length, ["file that is", "files that are"])} private, or from a ` +
+      `mirror, a link or a program${isVerbose ? "" : "; --verbose lists them"}`,
   );
-  return { kept: spared.map(({ name }) => name) };
-}
-
-/** The folders that these files are in, each with a slash at its end. */
-function foldersWith(files: readonly { readonly name: string }[]): ReadonlySet<string> {
-  return new Set(
-    files.flatMap(({ name }) => foldersAbove(name.normalize())),
-  );
+  return { kept };
 }

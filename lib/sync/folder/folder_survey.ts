@@ -16,6 +16,8 @@ export interface SurveyedFolder {
    * only one of its paths. It also enters folders that are left out, and stops at one that it may not read.
    */
   readonly isPlain: boolean;
+  /** Whether it has a named pipe, which would block its watch (`watcher_thread.ts`). */
+  readonly hasPipe: boolean;
 }
 
 /** The settings of a survey. */
@@ -36,7 +38,7 @@ export async function surveyFolder(
   if (listed === "closed") leftOut.add(path);
   if (typeof listed === "string") return undefined;
   const subfolders: SurveyedFolder[] = [];
-  let [count, isPlain] = [1, !listed.hasLink];
+  let [count, isPlain] = [1, !listed.hasLink && !listed.hasPipe];
   for (const inner of listed.paths) {
     const folder = await surveyFolder(inner, { takesPart, leftOut, turns });
     isPlain &&= folder?.isPlain ?? isHarmless(inner, listed.paths.length);
@@ -44,11 +46,11 @@ export async function surveyFolder(
     subfolders.push(folder);
     count += folder.count;
   }
-  return { path, subfolders, count, isPlain };
+  return { path, subfolders, count, isPlain, hasPipe: listed.hasPipe };
 }
 
 /**
- * Whether a recursive watch may enter a folder that is left out: it can be read, and has no links to folders. And it has
+ * Whether a recursive watch may enter a folder that is left out: it can be read, and has no pipes, and no links to folders. And it has
  * few folders, or fewer than the `siblingCount` that would need watches of their own.
  */
 export function isHarmless(path: string, siblingCount = 0): boolean {
@@ -56,7 +58,7 @@ export function isHarmless(path: string, siblingCount = 0): boolean {
   for (const folder of folders) {
     const listed = listFolders(folder);
     if (listed === "gone") continue;
-    if (listed === "closed" || listed.hasLink) return false;
+    if (listed === "closed" || listed.hasLink || listed.hasPipe) return false;
     if (folders.length + listed.paths.length > Math.max(siblingCount, harmlessFolders)) {
       return false;
     }
@@ -65,20 +67,30 @@ export function isHarmless(path: string, siblingCount = 0): boolean {
   return true;
 }
 
-/** The folders in a folder, and whether it has a link to a folder. Returns `closed` if it is left out or unreadable. */
+/** The folders in a folder, and whether it has a link to a folder, or a named pipe. */
+interface Listed {
+  readonly paths: readonly string[];
+  readonly hasLink: boolean;
+  readonly hasPipe: boolean;
+}
+
+/** Lists a folder. Returns `closed` if it is left out or unreadable. */
 export function listFolders(
   path: string,
   takesPart: SurveyOptions["takesPart"] = () => true,
-): { readonly paths: readonly string[]; readonly hasLink: boolean } | "gone" | "closed" {
+): Listed | "gone" | "closed" {
   try {
     if (!takesPart(path)) return "closed";
     const paths: string[] = [];
-    let hasLink = false;
-    for (const { name, isDirectory, isSymlink } of Deno.readDirSync(path)) {
+    let [hasLink, hasPipe] = [false, false];
+    for (const { name, isFile, isDirectory } of Deno.readDirSync(path)) {
       if (isDirectory) paths.push(`${path}/${name}`);
-      hasLink ||= isSymlink && infoOf(`${path}/${name}`, Deno.statSync)?.isDirectory === true;
+      if (isFile || isDirectory) continue;
+      const target = infoOf(`${path}/${name}`, Deno.statSync);
+      hasLink ||= target?.isDirectory === true;
+      hasPipe ||= target?.isFifo === true;
     }
-    return { paths, hasLink };
+    return { paths, hasLink, hasPipe };
   } catch (error) {
     // The command that reads the files reports the error.
     return isMissing(error) ? "gone" : "closed";

@@ -1,8 +1,8 @@
 /**
- * The private list: a small text file in a backup. It names the folders and files that only clients with the ring's
- * secret may read, one a line, relative to its own folder:
+ * The private list: a small text file in a backup. It names the folders and files that are
+ * private, one a line, relative to its own folder:
  *
- *     # Only clients with the ring's secret may read these folders and files.
+ *     # These folders and files are private.
  *     # They come from /hr/
  *     payroll/
  *     docs/salaries.txt
@@ -16,15 +16,21 @@
  * The list does not tell private places from those with a password. So only the folder that they come from may protect
  * them with a password: at any other place they become private.
  */
-import { dirname, join, relative, resolve, sep } from "node:path";
-import { foldersAbove, foldersOf, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { basename, dirname, join, relative, resolve, sep } from "node:path";
+import {
+  foldersAbove,
+  foldersOf,
+  isWithin,
+  nameError,
+  quoteText,
+} from "../../protocol/records/name.ts";
 import { LocalError } from "../local_error.ts";
 import { readTextFile } from "./read_file.ts";
 
 /** The name of the file. */
 export const privateListName = ".ringprivate";
 
-const introduction = "# Only clients with the ring's secret may read these folders and files. " +
+const introduction = "# These folders and files are private. " +
   "`ring put`, `sync` and `mirror`\n# keep them private. `./` is this whole folder.\n";
 
 /** The beginning of the line that names the folder of the ring that was downloaded. Older releases ignore it. */
@@ -172,7 +178,7 @@ class LineReader {
   /**
    * The places of a line. If the folder has nothing like it, that is the line itself: its file may come later.
    *
-   * @throws {LocalError} If the line is a pattern.
+   * @throws {LocalError} If the line is a pattern, or leads out of the folder.
    */
   placesOf(line: string): readonly string[] {
     const exact = line.replace(/^\.\//, "");
@@ -185,11 +191,27 @@ class LineReader {
     const parts = path.split("/").filter((part) => part !== "" && part !== ".");
     const meant = new Set([...similar, ...this.#findSimilar(parts)]);
     if (meant.size > 0) return [...meant];
-    if (!path.includes("*")) return [exact];
+    const inside = this.#withoutOwnPath(parts);
+    const found = inside.length < parts.length ? this.#findSimilar(inside) : [];
+    if (found.length > 0) return found;
+    const isPattern = path.includes("*");
+    if (!isPattern && !parts.includes("..")) {
+      const isFolder = path.endsWith("/");
+      if (nameError(exact.replace(/\/$/, "")) === undefined) return [exact];
+      return [inside.join("/") + (isFolder ? "/" : "")];
+    }
     throw new LocalError(
       `Cannot use the line ${quoteText(line)} in ${join(this.#folder, privateListName)}: ` +
-        "patterns do not work there; name each file or folder",
+        (isPattern
+          ? "patterns do not work there; name each file or folder"
+          : "name a file or a folder inside the folder of that list"),
     );
+  }
+
+  /** The parts of a path after the folder of the list: Tab offers `site/members/`, and people paste absolute paths. */
+  #withoutOwnPath(parts: readonly string[]): readonly string[] {
+    const own = looseName(basename(this.#folder));
+    return parts.slice(parts.slice(0, -1).map(looseName).lastIndexOf(own) + 1);
   }
 
   /** The files and folders whose paths have these parts, apart from case, accents and spaces at their ends. */

@@ -1,13 +1,17 @@
-/** Reads the files `_headers` and `_redirects` of a site before they are uploaded. */
+/** Reads the files `_headers` and `_redirects` of a site, and finds its service worker, before they are uploaded. */
 import { guardAmong, readersAt } from "../../files/access/site_rules.ts";
 import { decodeRules, type LineProblem, ruleBytesMax } from "../../files/site/path_table.ts";
 import { Redirects, redirectsName } from "../../files/site/redirects.ts";
+import { installsWorker, isWorkerName } from "../../files/site/service_workers.ts";
 import { headersProblem, SiteHeaders } from "../../files/site/site_headers.ts";
 import { headersName, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
-import type { Readers } from "../../ring/request.ts";
+import type { Readers, SiteAddress } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
 import { sizeText } from "../words.ts";
 import type { LocalFile } from "./local_files.ts";
+
+/** The largest page or script that is searched for a service worker, in bytes. */
+const scriptBytesMax = 16 * 1024 * 1024;
 
 /**
  * A sentence for each line that the servers will ignore.
@@ -34,6 +38,47 @@ export function findIgnoredLines(files: readonly LocalFile[]): readonly string[]
       `The servers will ignore line ${line} of ${path}: ${reason}`
     );
   });
+}
+
+/**
+ * A sentence for each file whose rules apply to nothing, as it is not in the folder of a site. Passwords apply in every
+ * folder.
+ */
+export function findMisplacedRules(
+  files: readonly LocalFile[],
+  { folder, sites }: {
+    readonly folder: string;
+    readonly sites: readonly SiteAddress[] | undefined;
+  },
+): readonly string[] {
+  const isServed = sites?.some((site) => folder.startsWith(site.folder));
+  if (!isServed || sites?.some((site) => site.folder === folder)) return [];
+  const remedy =
+    `they apply only in the top folder of a site, and /${folder} is none. Move them there, ` +
+    `or give the folder a host name with \`ring server --domain NAME=${folder}\``;
+  return files.flatMap(({ name, path }) => {
+    if (name === folder + redirectsName) {
+      return [`The servers will ignore the rules in ${quoteText(path)}: ${remedy}`];
+    }
+    const bytes = name === folder + headersName ? readFile(path) : undefined;
+    const hasFields = bytes && /^[ \t]+(?!(?:! *)?basic-auth\b)[^\s#]/im.test(decodeRules(bytes));
+    return hasFields
+      ? [
+        `The servers will ignore the header fields in ${
+          quoteText(path)
+        }, except Basic-Auth: ${remedy}`,
+      ]
+      : [];
+  });
+}
+
+/** Whether these files have a service worker, or install one. */
+export function hasServiceWorker(files: readonly LocalFile[]): boolean {
+  return files.some(({ name }) => isWorkerName(name)) ||
+    files.some(({ name, path, size }) =>
+      /\.(html?|m?js)$/i.test(name) && size <= scriptBytesMax &&
+      installsWorker(new TextDecoder().decode(readFile(path)))
+    );
 }
 
 /** Returns a function that finds the readers of a file by the `_headers` among these files; `undefined` for everybody. */

@@ -53,11 +53,16 @@ export async function moveMarked(
     const name = to + folder.name.slice(from.normalize().length);
     const isShown = await findPrivateAbove(client, folder.name) !== undefined &&
       await findPrivateAbove(client, name) === undefined;
-    const empty = { size: 0, body: new Uint8Array(), replaces: "" };
-    if (!isShown && await isDone(client.put(markerNameOf(name), empty))) {
+    if (!isShown && await claimFolder(client, name)) {
       await deleteMarked(client, [folder]);
     }
   }
+}
+
+/** Marks a folder, so that deploys delete only their own files in it. Returns `false` if the ring refuses that. */
+export function claimFolder(client: RingClient, folder: string): Promise<boolean> {
+  const empty = { size: 0, body: new Uint8Array(), replaces: "" };
+  return isDone(client.put(markerNameOf(folder), empty));
 }
 
 /** Whether a write was made. Somebody else may have changed the marker, or an older server may refuse it to a key. */

@@ -4,8 +4,9 @@ import type { Remote } from "../../client/remote.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Readers, StatusAnswer } from "../../ring/request.ts";
+import { findMeantAmong } from "../access/meant_place.ts";
 import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { privateListName } from "../folder/private_list.ts";
 import { readPasswords } from "../folder/site_rule_files.ts";
@@ -70,6 +71,20 @@ export async function planPrivate(
       else if (!isAmong(place, [...known])) alone.push(place);
     }
     return { folders, isPrivate, protect };
+  });
+}
+
+/** A sentence for each line of a private list that matches none of the local files. */
+export function findUnmatched(
+  { files, places }: Pick<LocalFiles, "files" | "places">,
+): readonly string[] {
+  if (places.length === 0 || files.length === 0) return [];
+  const names = files.map(({ name }) => name.normalize());
+  const matching = new Set(names.flatMap((name) => ["", ...foldersAbove(name), name]));
+  return places.filter((place) => !matching.has(place)).map((place) => {
+    const meant = findMeantAmong(place, names);
+    return `${quoteText(place)} is in ${privateListName}, but matches no file of this upload` +
+      (meant === undefined ? "" : `; did you mean ${quoteText(meant)}?`);
   });
 }
 

@@ -57,13 +57,15 @@ interface PutFileOptions {
   readonly remote: Remote;
   readonly progress: Progress;
   readonly beside?: boolean;
+  /** See `PutOptions.following`. */
+  readonly following?: number;
   readonly tags?: BucketTags | undefined;
 }
 
 async function putSource(
   client: RingClient,
   step: Upload & { readonly source: UploadSource },
-  { remote, progress, beside = false, tags }: PutFileOptions,
+  { remote, progress, beside = false, following, tags }: PutFileOptions,
 ): Promise<FileAnswer> {
   const { name, path, expected, mirrored, source: { size, modified, body: bytes, read } } = step;
   let sha256 = expected?.sha256;
@@ -78,7 +80,7 @@ async function putSource(
     size,
     ...optional("modified", modified),
     ...(mirrored && { mirrored: true }),
-    ...(beside ? { beside } : {
+    ...(beside ? { beside, ...optional("following", following || undefined) } : {
       ...optional("replaces", step.replaces),
       ...optional("readers", step.readers),
       ...optional("source", step.renamedFrom),

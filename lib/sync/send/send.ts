@@ -213,10 +213,14 @@ class Sender {
     const isWhole = this.#options.mode === "whole";
     const uploads = only(steps, isUpload);
     const failed = new Set<Step>();
+    let unsentBytes = 0;
     const act = async (client: RingClient, step: Upload): Promise<Result | undefined> => {
       try {
-        const options = { remote: this.#remote, progress, beside: true };
+        // Counts the files that were refused, too: the change is not complete without them.
+        const following = unsentBytes - step.size;
+        const options = { remote: this.#remote, progress, beside: true, following };
         this.#noteStaged(step, await putFile(client, step, options));
+        unsentBytes -= step.size;
         return undefined;
       } catch (error) {
         // A whole change cannot succeed then, so the other files are not sent.
@@ -230,6 +234,7 @@ class Sender {
     try {
       await this.#stagePacks(uploads, progress);
       const rest = uploads.filter((step) => !this.#staged.has(step));
+      unsentBytes = rest.reduce((sum, { size }) => sum + size, 0);
       for await (const result of this.#remote.each(rest, { act, sizeOf, limit: this.#limit })) {
         if (result?.type !== "failed") continue;
         failed.add(result.step);

@@ -31,6 +31,15 @@ export function isFromInternet(
   return [socket.remoteAddress ?? "", ...forwarded].some(isPublicAddress);
 }
 
+/** Host names that no public name server resolves, so that no site can point them to this server. */
+export const privateName = /^[^.]+$|\.(localhost|local|internal|home\.arpa)$/;
+
+/** Whether the host of a URL can be one on the internet: a public address, or a name that is not a local one. */
+export function hasPublicHost(url: string): boolean {
+  const host = URL.parse(url)?.hostname.replace(/^\[|\]$/g, "") ?? "";
+  return isIP(host) === 0 ? host !== "" && !privateName.test(host) : isPublicAddress(host);
+}
+
 function isPublicAddress(text: string): boolean {
   const [address = ""] = text.split("%", 1);
   const version = isIP(address);

@@ -158,6 +158,22 @@ export class Logins {
     return this.#admitted.get(request)?.chosen;
   }
 
+  /** Refuses a request if its key, its session or its ticket may have ended while this server was away. */
+  findMissedEnd(request: WebRequest): Promise<Problem | undefined> | undefined {
+    if (this.#backend.isCurrent) return undefined;
+    const texts = [
+      new URLSearchParams(queryOf(request.url)).get("ticket"),
+      request.headers["ring-ticket"],
+    ];
+    const tickets = texts.flatMap((text) => decodeToken(`${text}`) ?? []);
+    const files = [...tickets, this.sessionOf(request) ?? []].flat().map((token) => {
+      const id = loginIdOf(token);
+      return id === undefined ? logouts.prefix + token.nonce : loginFolder + id;
+    });
+    const key = this.#keys.of(request) ?? this.#keys.get(tickets[0]?.user ?? "");
+    return this.#keys.missedEnds.find(key, files);
+  }
+
   /** The secret with which the tokens of this user are made; `undefined` if there is no such key. */
   secretOf({ user }: Pick<Token, "user">): Secret | undefined {
     return user === undefined ? this.#secret : this.#keys.get(user)?.secret;

@@ -14,13 +14,16 @@ import { contentOf, type Copying } from "./folder_copy.ts";
 import { assertChanged, ResourceError, type Resources, triesMax } from "./resources.ts";
 
 /**
- * Copies or moves a file. If it is replaced meanwhile, takes the newer version. Returns `false` if it is deleted meanwhile.
+ * Copies or moves a file. If it is replaced meanwhile, takes the newer version, unless `check` throws for that. Returns `false` if it is deleted meanwhile.
  *
  * @throws {ResourceError} 412 if there is a file at the destination that may not be replaced.
  */
 export async function copyFile(
   resources: Resources,
-  { file, ...copying }: Copying & { readonly file: ClientFile },
+  { file, check, ...copying }: Copying & {
+    readonly file: ClientFile;
+    readonly check: (newer: ClientFile) => void;
+  },
 ): Promise<boolean> {
   const { from, to, isMove } = copying;
   let source: ClientFile | undefined = file;
@@ -42,6 +45,7 @@ export async function copyFile(
     }
     // Others have changed both the source and the copy, so both stay.
     if (isTaken) return true;
+    if (newer !== undefined) check(newer);
     source = newer;
   }
   if (isMove) resources.noteEmptied(from);

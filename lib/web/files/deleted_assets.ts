@@ -53,7 +53,12 @@ function lastVersionOfAsset(
   if (!isHashedName(name) || name.endsWith(".map")) return undefined;
   const record = backend.look(name);
   if (record?.deleted !== true || Date.now() - stampMillis(record.stamp) > sentMs) return undefined;
-  if (!deploys.includes(commandKindOf(originOf(record)).type)) return undefined;
+  if (!deploys.includes(kindOf(record))) return undefined;
   const [, last] = backend.past.versions(name);
-  return last;
+  // An undo also takes back a file that was put by mistake.
+  return last && (kindOf(record) === "deploy" || deploys.includes(kindOf(last))) ? last : undefined;
+}
+
+function kindOf(record: FileRecord): CommandKind["type"] {
+  return commandKindOf(originOf(record)).type;
 }

@@ -428,3 +428,8 @@ function openBody(request: WebRequest): IncomingMessage {
 export function targetName(target: FileTarget): string {
   return target.type === "file" ? target.name : target.prefix;
 }
+
+/** Whether a request is Terraform's: in JSON, not in the XML of WebDAV. */
+export function isJson({ headers }: Pick<WebRequest, "headers">): boolean {
+  return /^application\/json\b/i.test(headers["content-type"] ?? "");
+}

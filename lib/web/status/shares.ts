@@ -162,7 +162,10 @@ function rightsIn(query: URLSearchParams): Partial<Omit<AccessKey, "name" | "non
   if (places && kind === "write") return "A link that changes files cannot leave out places";
   const file = query.get("file");
   if (file === null) {
-    const folder = query.get("folder") ?? "";
+    const folder = query.get("folder");
+    if (folder === null) {
+      return "Name a folder or a file; `folder=` without a name shares all files";
+    }
     const rights = Object.fromEntries(fields.map((field) => [field, [folder]]));
     return folderProblem(folder) ?? { ...rights, ...places, ...(bytes !== undefined && { bytes }) };
   }

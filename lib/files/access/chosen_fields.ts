@@ -1,0 +1,157 @@
+/**
+ * The fields that visitors and keys get. A record or a status can name what they may not see: the text of a command has
+ * the source of a move, and the status has all mounted folders. So each field is chosen, and the compiler asks for a
+ * choice for each new one. Guests get even fewer (`guest_view.ts`).
+ */
+import type { RingEvent } from "../../load/activity.ts";
+import {
+  commandKindOf,
+  conflictText,
+  hasWonConflict,
+} from "../../protocol/records/command_kind.ts";
+import { type Facts, factsOf, withFacts } from "../../protocol/records/facts.ts";
+import { deployDepthOf } from "../../protocol/records/origin.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
+import type { Key } from "./key.ts";
+
+/** Whether each field is passed on as it is. */
+type Choice<Fields> = { readonly [Name in keyof Fields]-?: boolean };
+
+const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
+  isPrivate: true,
+  published: true,
+  sites: true,
+  readOnly: true,
+  certifiedFrom: true,
+  certifiedUntil: true,
+  compared: true,
+  undoBytes: true,
+  changes: true,
+  withPrivateFlag: true,
+  older: true,
+  keepsPrivate: true,
+  hidesTotals: true,
+  namesObjects: true,
+  page: true,
+  packs: true,
+  pieces: true,
+  lines: true,
+  outerPage: true,
+  mirrors: true,
+  deployed: true,
+  pastBytes: true,
+  mirrorDigest: true,
+  mounts: false,
+  dropped: false,
+};
+
+/** The fields that every status has. */
+type RequiredField =
+  | "type"
+  | "status"
+  | "version"
+  | "id"
+  | "address"
+  | "members"
+  | "files"
+  | "bytes"
+  | "digest";
+
+const factChoice: Choice<Facts> = {
+  by: true,
+  command: true,
+  acl: true,
+  staysPrivate: true,
+  was: true,
+  guest: true,
+  removes: true,
+  uncovers: true,
+  etag: true,
+  headers: true,
+  meta: true,
+  parts: true,
+  sum: true,
+  since: true,
+  type: true,
+  putBy: true,
+  deployDepth: true,
+  claimed: true,
+  executable: true,
+  series: true,
+  mounted: true,
+  // These can name other files.
+  what: false,
+  from: false,
+  aclFrom: false,
+  passwordFrom: false,
+  key: false,
+  // These are only for servers.
+  restores: false,
+  sender: false,
+  isContent: false,
+};
+
+/** The status for a visitor or a key. `maySee` tells whether the client may know a mounted folder. */
+export function chooseStatus(
+  answer: StatusAnswer,
+  maySee: (folder: string) => boolean,
+): StatusAnswer {
+  const { type, status, version, id, address, members, files, bytes, digest, mounts } = answer;
+  const required = { type, status, version, id, address, members, files, bytes, digest };
+  return {
+    ...required,
+    ...choose<Omit<StatusAnswer, RequiredField>>(answer, statusChoice),
+    ...(mounts && { mounts: mounts.filter(maySee) }),
+  };
+}
+
+/** An event for a visitor or a key. Only those about files have records; the others are about servers. */
+export function chooseEvent(event: RingEvent): RingEvent {
+  if (event.type !== "file") return event;
+  const { name, stamp, size, contentType, modified, deleted } = event.record;
+  const record = {
+    name,
+    stamp,
+    size,
+    contentType,
+    ...("sha256" in event.record && { sha256: event.record.sha256 }),
+    ...(modified !== undefined && { modified }),
+    ...(deleted && { deleted }),
+  };
+  return { type: "file", record, isNew: event.isNew };
+}
+
+/** A record for a key. One that reads all files gets all of it. */
+export function chooseRecord(record: FileRecord, key: Key): FileRecord {
+  if (record.more === undefined || key.mayRead("")) return record;
+  const facts = factsOf(record);
+  const { by, what, aclFrom, key: objectKey } = facts;
+  const more = withFacts(undefined, {
+    ...choose(facts, factChoice),
+    what: by === key.name || what === undefined ? what : withoutNames(what, record.name),
+    aclFrom: aclFrom && (key.mayRead(aclFrom) ? aclFrom : ""),
+    // A copy can still have the key of its source.
+    key: objectKey && record.name.endsWith(objectKey.normalize()) ? objectKey : undefined,
+    deployDepth: deployDepthOf(record),
+  });
+  return { ...record, more };
+}
+
+/** The text of a command, with only its kind. `name` is a file that it has written. */
+function withoutNames(what: string, name: string): string | undefined {
+  const { type } = commandKindOf({ what });
+  // A text of one word names a program.
+  if (type === "undo" || !/[ /]/.test(what)) return what;
+  if (type === "other") return undefined;
+  const verb = what.slice(0, what.indexOf(" "));
+  return `${verb} …${hasWonConflict(what, name) ? conflictText + name : ""}`;
+}
+
+function choose<Fields extends object>(fields: Fields, choice: Choice<Fields>): Partial<Fields> {
+  const chosen: Partial<Fields> = {};
+  for (const name in choice) {
+    if (choice[name] && fields[name] !== undefined) chosen[name] = fields[name];
+  }
+  return chosen;
+}

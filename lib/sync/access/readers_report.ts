@@ -1,0 +1,253 @@
+/**
+ * Says who can read what after a command. The command asks the server at its end, and prints the answer: it works out no
+ * readers itself. To tell what has changed, it compares that with the server's answer from before.
+ */
+import { ReaderMap } from "../../client/reader_map.ts";
+import type { Remote } from "../../client/remote.ts";
+import { RingError } from "../../client/ring_error.ts";
+import {
+  folderAbove,
+  foldersAbove,
+  isFolderName,
+  isHeadersFile,
+  isWithin,
+  quoteText,
+} from "../../protocol/records/name.ts";
+import type { Visitors } from "../../ring/request.ts";
+import { commonName } from "../places.ts";
+import { type Report, reportPrivate } from "../report.ts";
+import { countText, namesText, numberText } from "../words.ts";
+
+/** How many places are listed one by one. For more, the folder that contains them is listed. */
+const placesMax = 64;
+
+/** How many opened files are printed. */
+const printedMax = 50;
+
+/** More visitors read a file of a higher rank. */
+const ranks: Readonly<Record<Visitors, number>> = { nobody: 0, password: 1, everybody: 2 };
+
+/** The question at the end of a command. A place is a file, a folder with a slash at its end, or empty for all files. */
+export interface ReadersQuestion {
+  /** The server's answer before the command. */
+  readonly before?: ReaderMap | undefined;
+  /** The places that the command is about. All their closed files are reported. */
+  readonly places?: readonly string[];
+  /** The folders whose passwords it may have changed. Only files with other readers than before are reported. */
+  readonly ruled?: readonly string[];
+  /** The places that the user wants to be closed. Their public files are reported, too. */
+  readonly closing?: readonly string[];
+  /** The former names of moved files, by their new names. */
+  readonly formerNames?: ReadonlyMap<string, string>;
+  /** The sentence to add if some files are closed. */
+  readonly advice?: string;
+}
+
+/** The answer, for `--json`. Each field is absent if it is empty, or not known. */
+export interface ReadersResult {
+  /** The places that the ring has kept private by itself. */
+  readonly private?: readonly string[];
+  /** How many files have lost readers. */
+  readonly closed?: number;
+  /** The files that have become public. */
+  readonly opened?: readonly string[];
+  /** The files that are public although they should be closed. */
+  readonly stillPublic?: readonly string[];
+  /** The links and the keys that reach closed files of the command. */
+  readonly links?: readonly string[];
+  readonly keys?: readonly string[];
+}
+
+/** Asks the server who can read the files at these places. */
+export async function askReaders(remote: Remote, places: readonly string[]): Promise<ReaderMap> {
+  const readers = new ReaderMap();
+  await addListed(remote, { readers, places });
+  await addMounted(remote, { readers, places });
+  return readers;
+}
+
+/** The readers that are known so far, and the places to ask about. */
+interface Asking {
+  readonly readers: ReaderMap;
+  readonly places: readonly string[];
+}
+
+async function addListed(remote: Remote, { readers, places }: Asking): Promise<void> {
+  if (places.length === 0) return;
+  await remote.ask((client) =>
+    Promise.all(
+      fewPlaces(places).map(async (place) => {
+        for await (const { name } of client.list(place, { readers })) {
+          if (!readers.isKnown || !isWithin(name.normalize(), place)) break;
+        }
+      }),
+    )
+  );
+}
+
+/** Adds the files of the mounted folders below these places. The list of a folder above them leaves those out. */
+export async function addMounted(remote: Remote, { readers, places }: Asking): Promise<void> {
+  const folders = places.filter((place) => place === "" || isFolderName(place));
+  if (folders.length === 0) return;
+  const { mounts = [] } = await remote.ask((client) => client.status());
+  for (const mount of mounts) {
+    const isBelow = folders.some((folder) => folder !== mount && isWithin(mount, folder));
+    if (isBelow) await addListed(remote, { readers, places: [mount] });
+  }
+}
+
+/** Prepares the question for a command that is about to change these files: a `_headers` among them may have passwords. */
+export async function askBeforeRules(
+  remote: Remote,
+  files: readonly { readonly name: string }[],
+): Promise<ReadersQuestion> {
+  const ruled = ruledFolders(files);
+  return { ruled, before: await askReaders(remote, ruled) };
+}
+
+/** The folders of the files `_headers` among these. */
+export function ruledFolders(files: readonly { readonly name: string }[]): readonly string[] {
+  return files.filter(({ name }) => isHeadersFile(name)).map(({ name }) => folderAbove(name));
+}
+
+/** Asks the question, and prints the answer. The command has succeeded, so a failure is only reported. */
+export async function reportReaders(
+  context: Remote & Report,
+  question: ReadersQuestion = {},
+): Promise<ReadersResult> {
+  const kept = reportPrivate(context, context);
+  const { ruled = [], closing = [] } = question;
+  const places = [...question.places ?? [], ...closing, ...kept.private ?? []];
+  try {
+    const after = await askReaders(context, [...places, ...ruled]);
+    if (after.isKnown) return { ...kept, ...describe(context, { ...question, places, after }) };
+    if (ruled.length > 0) {
+      context.note("A _headers has changed, and this server cannot say who reads the files now");
+    }
+  } catch (error) {
+    if (!(error instanceof RingError)) throw error;
+    context.note(`Cannot ask who reads the files now: ${context.explain(error)}`);
+  }
+  return kept;
+}
+
+function describe(
+  report: Report,
+  question: ReadersQuestion & { readonly after: ReaderMap },
+): ReadersResult {
+  const { after, formerNames, advice } = question;
+  const { closed, opened, stillPublic, password, nobody } = sortFiles(question);
+  if (closed.length > 0) report.remark(`Closed ${filesText(closed)}`);
+  if (opened.length > 0) report.note(`Everybody can now read ${filesText(opened)}:`);
+  for (const name of opened.slice(0, printedMax)) {
+    const former = formerNames?.get(name);
+    report.note(`  ${name}${former === undefined ? "" : `, which was closed as ${former}`}`);
+  }
+  if (opened.length > printedMax) {
+    report.note(`  and ${numberText(opened.length - printedMax)} more; --json lists all`);
+  }
+  if (stillPublic.length > 0) {
+    report.note(`Everybody can still read ${filesText(stillPublic)}${namesText(stillPublic)}`);
+  }
+  if (password.length > 0) {
+    report.remark(`A password in _headers opens ${filesText(password)}${namesText(password)}`);
+  }
+  if (nobody.length > 0) {
+    report.remark(`No visitor can read ${filesText(nobody)}${namesText(nobody)}`);
+  }
+  if (advice !== undefined && password.length + nobody.length > 0) report.note(advice);
+  return {
+    ...(closed.length > 0 && { closed: closed.length }),
+    ...(opened.length > 0 && { opened }),
+    ...(stillPublic.length > 0 && { stillPublic }),
+    ...reportKeys(report, { readers: after, names: [...password, ...nobody] }),
+  };
+}
+
+/** Sorts the files of an answer by what is to say about them. A `_headers` is no content, and is left out. */
+function sortFiles(
+  { before, after, places = [], closing = [], formerNames }: ReadersQuestion & {
+    readonly after: ReaderMap;
+  },
+): Record<"closed" | "opened" | "stillPublic" | "password" | "nobody", readonly string[]> {
+  const [isSubject, isClosing] = [testOf(places), testOf(closing)];
+  const earlier = (name: string) =>
+    before?.isKnown ? before.files.get(formerNames?.get(name) ?? name) : undefined;
+  const files = after.files.entries().filter(([name]) => !isHeadersFile(name))
+    .map(([name, now]) => ({ name, now, was: earlier(name) })).toArray();
+  const namesOf = (test: (file: typeof files[number]) => boolean) =>
+    files.filter(test).map(({ name }) => name);
+  const isOpened = ({ now, was = now }: typeof files[number]) => now === "everybody" && was !== now;
+  // A new file beside them would have been closed, too.
+  const openedFolders = new Set(namesOf(isOpened).map(folderAbove));
+  const readBy = (visitors: Visitors) =>
+    namesOf(({ name, now, was = now }) => now === visitors && (was !== now || isSubject(name)));
+  return {
+    closed: namesOf(({ now, was = now }) => ranks[now] < ranks[was]),
+    opened: namesOf((file) =>
+      isOpened(file) ||
+      (file.now === "everybody" && file.was === undefined && isSubject(file.name) &&
+        openedFolders.has(folderAbove(file.name)))
+    ),
+    stillPublic: namesOf(({ name, now }) => now === "everybody" && isClosing(name)),
+    password: readBy("password"),
+    nobody: readBy("nobody"),
+  };
+}
+
+/** Says which links and keys reach these closed files or folders, if the server has told that. */
+export function reportKeys(
+  report: Report,
+  { readers: { keys, hasMoreKeys }, names }: {
+    readonly readers: ReaderMap;
+    readonly names: readonly string[];
+  },
+): Pick<ReadersResult, "links" | "keys"> {
+  if (keys === undefined || names.length === 0) return {};
+  const reached = new Set(names.flatMap((name) => ["", ...foldersAbove(name), name]));
+  const reaching = keys.filter(({ places }) => places.some((place) => reached.has(place)));
+  const namesOf = (
+    areLinks: boolean,
+  ) => [
+    ...new Set(
+      reaching.filter(({ isLink = false }) => isLink === areLinks).map(({ name }) => name),
+    ),
+  ];
+  const [links, others] = [namesOf(true), namesOf(false)];
+  const all = [
+    ...links.map((name) => `the link ${quoteText(name)}`),
+    ...others.map((name) => `the key ${quoteText(name)}`),
+    ...hasMoreKeys ? ["perhaps more, which `ring key list` shows"] : [],
+  ];
+  report.remark(
+    all.length === 0
+      ? "No link or key reaches the closed files"
+      : `The closed files are open to ${all.join(", ")}`,
+  );
+  return { ...(links.length > 0 && { links }), ...(others.length > 0 && { keys: others }) };
+}
+
+/** At most {@linkcode placesMax} places that contain all of these. None is in another. */
+function fewPlaces(given: readonly string[]): readonly string[] {
+  const all = new Set(given.map((place) => place.normalize()));
+  if (all.has("")) return [""];
+  const outermost = [...all].filter((place) =>
+    !foldersAbove(place).some((folder) => folder !== place && all.has(folder))
+  );
+  if (outermost.length <= placesMax) return outermost;
+  const common = commonName(outermost);
+  const entries = new Set(
+    outermost.map((place) => place.slice(0, place.indexOf("/", common.length) + 1 || undefined)),
+  );
+  return entries.size <= placesMax ? [...entries] : [common];
+}
+
+/** Returns a test for names: whether one is at any of these places. */
+function testOf(places: readonly string[]): (name: string) => boolean {
+  const all = new Set(places.map((place) => place.normalize()));
+  return (name) => all.size > 0 && ["", ...foldersAbove(name), name].some((one) => all.has(one));
+}
+
+function filesText(names: readonly string[]): string {
+  return countText(names.length, ["file", "files"]);
+}
