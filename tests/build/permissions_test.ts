@@ -10,6 +10,7 @@ Deno.test("runtimeFlags() grants neither running programs nor foreign functions"
     "--allow-net",
     "--deny-net",
     "--allow-env",
+    "--ignore-env",
     `--allow-read${files}`,
     `--allow-write${files}`,
     "--allow-sys",

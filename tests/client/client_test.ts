@@ -3,20 +3,13 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError, type RingErrorKind } from "../../lib/client/ring_error.ts";
 import type { ClientAnswer } from "../../lib/ring/request.ts";
+import { testWithNet } from "../permission.ts";
 import { answering, type Script, withServer } from "./fake_server.ts";
-import {
-  bytes,
-  failure,
-  fileAnswer,
-  hashOf,
-  patient,
-  test,
-  withClient,
-} from "./scripted_client.ts";
+import { bytes, failure, fileAnswer, hashOf, patient, withClient } from "./scripted_client.ts";
 
 const stamp = `000000000001-0000-${"a".repeat(32)}`;
 
-test("connect() fails with a clear message if no server runs at the address", async () => {
+testWithNet("connect() fails with a clear message if no server runs at the address", async () => {
   let address = "";
   await withServer(answering(() => status()), async (of) => {
     address = of;
@@ -35,7 +28,7 @@ const kinds: [number, RingErrorKind][] = [
   [400, "failed"],
 ];
 for (const [code, kind] of kinds) {
-  test(`an answer with status ${code} is an error of kind ${kind}`, async () => {
+  testWithNet(`an answer with status ${code} is an error of kind ${kind}`, async () => {
     const script = answering(({ item }) =>
       fileAnswer("DELETE", item, { status: code, error: "Because" })
     );
@@ -49,7 +42,7 @@ for (const [code, kind] of kinds) {
   });
 }
 
-test("an ERROR answers any request", async () => {
+testWithNet("an ERROR answers any request", async () => {
   const script = answering(() => ({ type: "ERROR", status: 503, error: "Cannot serve now" }));
   await withClient(script, async (client) => {
     for (const asked of [client.status(), client.list().next(), client.delete("a")]) {
@@ -59,7 +52,7 @@ test("an ERROR answers any request", async () => {
   });
 });
 
-test("an answer about another file is refused", async () => {
+testWithNet("an answer about another file is refused", async () => {
   const script = answering(() => fileAnswer("DELETE", "b", { status: 200 }));
   await withClient(script, async (client) => {
     const error = await failure(client.delete("a"));
@@ -68,7 +61,7 @@ test("an answer about another file is refused", async () => {
   });
 });
 
-test("an answer from a server that is not a ring is refused with one sentence", async () => {
+testWithNet("an answer from a server that is not a ring is refused with one sentence", async () => {
   const script: Script = async (connection, conn) => {
     await connection.receive();
     await conn.write(bytes("HTTP/1.1 400 Bad Request\r\n\r\n"));
@@ -80,7 +73,7 @@ test("an answer from a server that is not a ring is refused with one sentence", 
   });
 });
 
-test("list() fetches all pages", async () => {
+testWithNet("list() fetches all pages", async () => {
   const names = ["a", "b", "c", "d", "e"];
   const asked: unknown[] = [];
   const script = answering(({ prefix, after }) => {
@@ -98,7 +91,7 @@ test("list() fetches all pages", async () => {
   assertEquals(asked, [["x", ""], ["x", "b"], ["x", "d"]]);
 });
 
-test("list() leaves out the ring's own files, which older servers list", async () => {
+testWithNet("list() leaves out the ring's own files, which older servers list", async () => {
   const files = [record("_ring/locks/a"), record("a")];
   const script = answering(() => ({ type: "LIST", status: 200, files }));
   await withClient(script, async (client) => {
@@ -108,32 +101,35 @@ test("list() leaves out the ring's own files, which older servers list", async (
   });
 });
 
-test("list() finds the private folders of an older server, which does not send them", async () => {
-  const marker = (name: string, acl: string) => ({
-    ...record(`_ring/folders/${name}`),
-    more: JSON.stringify({ acl }),
-  });
-  const markers = [marker("payroll", "private"), marker("photos", "public-read")];
-  const script = answering(({ prefix }) => {
-    const files = prefix === "_ring/folders/" ? markers : [record(`${prefix}a`)];
-    return { type: "LIST", status: 200, files };
-  });
-  await withClient(script, async (client) => {
-    const expected: Readonly<Record<string, readonly string[]>> = {
-      "": ["payroll/"],
-      "payroll/": ["payroll/"],
-      "payroll/2026/": ["payroll/2026/"],
-      "photos/": [],
-    };
-    for (const [prefix, folders] of Object.entries(expected)) {
-      const places = new Set<string>();
-      await Array.fromAsync(client.list(prefix, { places }));
-      assertEquals([...places], folders);
-    }
-  });
-});
+testWithNet(
+  "list() finds the private folders of an older server, which does not send them",
+  async () => {
+    const marker = (name: string, acl: string) => ({
+      ...record(`_ring/folders/${name}`),
+      more: JSON.stringify({ acl }),
+    });
+    const markers = [marker("payroll", "private"), marker("photos", "public-read")];
+    const script = answering(({ prefix }) => {
+      const files = prefix === "_ring/folders/" ? markers : [record(`${prefix}a`)];
+      return { type: "LIST", status: 200, files };
+    });
+    await withClient(script, async (client) => {
+      const expected: Readonly<Record<string, readonly string[]>> = {
+        "": ["payroll/"],
+        "payroll/": ["payroll/"],
+        "payroll/2026/": ["payroll/2026/"],
+        "photos/": [],
+      };
+      for (const [prefix, folders] of Object.entries(expected)) {
+        const places = new Set<string>();
+        await Array.fromAsync(client.list(prefix, { places }));
+        assertEquals([...places], folders);
+      }
+    });
+  },
+);
 
-test("list() fails if a server sends the same page again", async () => {
+testWithNet("list() fails if a server sends the same page again", async () => {
   const script = answering(() => ({ type: "LIST", status: 200, files: [record("a")], next: "a" }));
   await withClient(script, async (client) => {
     await assertRejects(() => Array.fromAsync(client.list()), RingError, "a page came twice");

@@ -1,5 +1,6 @@
 /** Downloads with the client library. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { testWithNet } from "../permission.ts";
 import type { Script } from "./fake_server.ts";
 import {
   bytes,
@@ -8,11 +9,10 @@ import {
   gather,
   hashOf,
   serving,
-  test,
   withClient,
 } from "./scripted_client.ts";
 
-test("get() streams the file and verifies it", async () => {
+testWithNet("get() streams the file and verifies it", async () => {
   const body = new Uint8Array(200_000).fill(7);
   await withClient(serving(body, hashOf(body)), async (client) => {
     const { answer, body: got } = await client.get("a");
@@ -23,7 +23,7 @@ test("get() streams the file and verifies it", async () => {
   });
 });
 
-test("get() fails at the end of a file with another hash", async () => {
+testWithNet("get() fails at the end of a file with another hash", async () => {
   const script = serving(bytes("Hello"), hashOf(bytes("World")));
   await withClient(script, async (client) => {
     const { body } = await client.get("a");
@@ -31,7 +31,7 @@ test("get() fails at the end of a file with another hash", async () => {
   });
 });
 
-test("get() fails when the connection ends before the file", async () => {
+testWithNet("get() fails when the connection ends before the file", async () => {
   const script: Script = async (connection, conn) => {
     await connection.receive();
     const head = { size: 10, sha256: hashOf(bytes("Hello")) };
@@ -46,7 +46,7 @@ test("get() fails when the connection ends before the file", async () => {
   });
 });
 
-test("the client is closed if the caller stops reading a file early", async () => {
+testWithNet("the client is closed if the caller stops reading a file early", async () => {
   const body = new Uint8Array(200_000);
   await withClient(serving(body, hashOf(body)), async (client) => {
     for await (const _ of (await client.get("a")).body) break;
@@ -55,15 +55,18 @@ test("the client is closed if the caller stops reading a file early", async () =
   });
 });
 
-test("after close() pending requests fail, even if they wait for an unread body", async () => {
-  const body = bytes("Hello");
-  await withClient(serving(body, hashOf(body)), async (client) => {
-    await client.get("a");
-    const waiting = failure(client.get("b"));
-    client.close();
-    assertStringIncludes((await waiting).message, "the client was closed");
-  });
-});
+testWithNet(
+  "after close() pending requests fail, even if they wait for an unread body",
+  async () => {
+    const body = bytes("Hello");
+    await withClient(serving(body, hashOf(body)), async (client) => {
+      await client.get("a");
+      const waiting = failure(client.get("b"));
+      client.close();
+      assertStringIncludes((await waiting).message, "the client was closed");
+    });
+  },
+);
 
 async function writeFrame(conn: Deno.Conn, object: object): Promise<void> {
   const json = bytes(JSON.stringify(object));

@@ -4,8 +4,9 @@ import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import type { JsonObject } from "../../lib/protocol/wire/frame.ts";
 import type { LoggedCommand } from "../../lib/ring/request.ts";
+import { testWithNet } from "../permission.ts";
 import { answering, withServer } from "./fake_server.ts";
-import { patient, test, withClient } from "./scripted_client.ts";
+import { patient, withClient } from "./scripted_client.ts";
 
 const [first, second] = ["a", "b"].map((digit) => `${"0".repeat(12)}-0000-${digit.repeat(32)}`);
 
@@ -13,22 +14,25 @@ function command(id: string): LoggedCommand {
   return { id, from: 1, until: 2, put: 1, deleted: 0, names: ["a"] };
 }
 
-test("log() lists a command only once, even if it is on two pages, and stops at the limit", async () => {
-  const asked: JsonObject[] = [];
-  const pages = [["2al7ix8z2a", "2al7ix8z2b"], ["2al7ix8z2b", "2al7ix8z2c"], ["2al7ix8z2d"]];
-  const script = answering((request) => {
-    const page = pages[asked.push(request) - 1] ?? [];
-    const next = asked.length < 3 && first !== undefined ? { next: first } : {};
-    return { type: "LOG", status: 200, commands: page.map(command), keptFrom: 0, ...next };
-  });
-  await withClient(script, async (client) => {
-    const ids = await Array.fromAsync(client.log({ limit: 3 }), ({ id }) => id);
-    assertEquals(ids, ["2al7ix8z2a", "2al7ix8z2b", "2al7ix8z2c"]);
-  });
-  assertEquals(asked, [{ type: "LOG", limit: 3 }, { type: "LOG", limit: 1, before: first }]);
-});
+testWithNet(
+  "log() lists a command only once, even if it is on two pages, and stops at the limit",
+  async () => {
+    const asked: JsonObject[] = [];
+    const pages = [["2al7ix8z2a", "2al7ix8z2b"], ["2al7ix8z2b", "2al7ix8z2c"], ["2al7ix8z2d"]];
+    const script = answering((request) => {
+      const page = pages[asked.push(request) - 1] ?? [];
+      const next = asked.length < 3 && first !== undefined ? { next: first } : {};
+      return { type: "LOG", status: 200, commands: page.map(command), keptFrom: 0, ...next };
+    });
+    await withClient(script, async (client) => {
+      const ids = await Array.fromAsync(client.log({ limit: 3 }), ({ id }) => id);
+      assertEquals(ids, ["2al7ix8z2a", "2al7ix8z2b", "2al7ix8z2c"]);
+    });
+    assertEquals(asked, [{ type: "LOG", limit: 3 }, { type: "LOG", limit: 1, before: first }]);
+  },
+);
 
-test("plan() gathers all pages, and asks for the same command each time", async () => {
+testWithNet("plan() gathers all pages, and asks for the same command each time", async () => {
   const asked: JsonObject[] = [];
   const script = answering((request) => {
     const item = `file ${asked.push(request)}`;
@@ -43,7 +47,7 @@ test("plan() gathers all pages, and asks for the same command each time", async 
   assertEquals(asked.map(({ undo, after }) => [undo, after]), [["", ""], ["2al7ix8z2a", "more"]]);
 });
 
-test("all writes of a connection name its command", async () => {
+testWithNet("all writes of a connection name its command", async () => {
   const asked: JsonObject[] = [];
   const script = answering((request) => {
     asked.push(request);
@@ -65,7 +69,7 @@ test("all writes of a connection name its command", async () => {
 });
 
 for (const words of ["this message type is unknown", "no message of that type is known"]) {
-  test(`a server that answers "${words}" is of an older version`, async () => {
+  testWithNet(`a server that answers "${words}" is of an older version`, async () => {
     const error = `Cannot handle "PLAN": ${words}`;
     const script = answering(() => ({ type: "ERROR", status: 400, error }));
     await withClient(script, async (client) => {

@@ -1,6 +1,7 @@
 /** Uploads with the client library. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
+import { testWithNet } from "../permission.ts";
 import { answering, type Script } from "./fake_server.ts";
 import {
   bytes,
@@ -9,12 +10,11 @@ import {
   hashOf,
   hasty,
   swallow,
-  test,
   text,
   withClient,
 } from "./scripted_client.ts";
 
-test("put() sends a body from an array or an iterable", async () => {
+testWithNet("put() sends a body from an array or an iterable", async () => {
   const got: string[] = [];
   const script = answering((request, body) => {
     got.push(`${request.type} ${request.item} ${request.size} ${text(body)}`);
@@ -30,20 +30,23 @@ test("put() sends a body from an array or an iterable", async () => {
   assertEquals(got, ["PUT a 5 Hello", "PUT b 5 Hello", "PUT c 0 ", "PUT d 0 "]);
 });
 
-test("put() sends a large array, the content type and the time of the last change", async () => {
-  const body = new Uint8Array(300_000).map((_, index) => index % 251);
-  const script = answering((request, received) => {
-    assertEquals([request.contentType, request.modified], ["text/x-test", 1_000_000_000_000]);
-    return fileAnswer("PUT", request.item, { status: 200, sha256: hashOf(received) });
-  });
-  await withClient(script, async (client) => {
-    const metadata = { contentType: "text/x-test", modified: 1_000_000_000_000 };
-    const answer = await client.put("a", { size: body.length, body, ...metadata });
-    assertEquals(answer.sha256, hashOf(body));
-  });
-});
+testWithNet(
+  "put() sends a large array, the content type and the time of the last change",
+  async () => {
+    const body = new Uint8Array(300_000).map((_, index) => index % 251);
+    const script = answering((request, received) => {
+      assertEquals([request.contentType, request.modified], ["text/x-test", 1_000_000_000_000]);
+      return fileAnswer("PUT", request.item, { status: 200, sha256: hashOf(received) });
+    });
+    await withClient(script, async (client) => {
+      const metadata = { contentType: "text/x-test", modified: 1_000_000_000_000 };
+      const answer = await client.put("a", { size: body.length, body, ...metadata });
+      assertEquals(answer.sha256, hashOf(body));
+    });
+  },
+);
 
-test("put() fails if the server stored other bytes", async () => {
+testWithNet("put() fails if the server stored other bytes", async () => {
   const script = answering(({ item }) =>
     fileAnswer("PUT", item, { status: 201, sha256: hashOf(bytes("other")) })
   );
@@ -55,7 +58,7 @@ test("put() fails if the server stored other bytes", async () => {
 });
 
 for (const type of ["PUT", "DELETE"] as const) {
-  test(`the outcome of a ${type} is unknown if it was sent, but not answered`, async () => {
+  testWithNet(`the outcome of a ${type} is unknown if it was sent, but not answered`, async () => {
     const script: Script = async (connection) => {
       await connection.receive();
       await connection.skipBody();
@@ -72,45 +75,54 @@ for (const type of ["PUT", "DELETE"] as const) {
   });
 }
 
-test("the outcome of a PUT is known if only a part was sent: it was not stored", async () => {
-  const script: Script = async (connection) => {
-    await connection.receive();
-  };
-  await withClient(script, async (client) => {
-    const error = await failure(client.put("a", { size: 1e12, body: endless() }));
-    assertEquals(error.kind, "unavailable");
-  });
-});
+testWithNet(
+  "the outcome of a PUT is known if only a part was sent: it was not stored",
+  async () => {
+    const script: Script = async (connection) => {
+      await connection.receive();
+    };
+    await withClient(script, async (client) => {
+      const error = await failure(client.put("a", { size: 1e12, body: endless() }));
+      assertEquals(error.kind, "unavailable");
+    });
+  },
+);
 
-test("a PUT that the server refuses early stops, and fails with the server's reason", async () => {
-  const script: Script = async (connection) => {
-    await connection.receive();
-    const answer = fileAnswer("PUT", "a", { status: 507, error: "The disk is full" });
-    await connection.send(encodeAnswer(answer));
-    await connection.skipBody().catch(() => {});
-  };
-  await withClient(script, async (client) => {
-    const error = await failure(client.put("a", { size: 1e12, body: endless() }));
-    assertEquals([error.kind, error.message], ["failed", 'Cannot put "a": the disk is full']);
-    assert(client.closed);
-  });
-});
+testWithNet(
+  "a PUT that the server refuses early stops, and fails with the server's reason",
+  async () => {
+    const script: Script = async (connection) => {
+      await connection.receive();
+      const answer = fileAnswer("PUT", "a", { status: 507, error: "The disk is full" });
+      await connection.send(encodeAnswer(answer));
+      await connection.skipBody().catch(() => {});
+    };
+    await withClient(script, async (client) => {
+      const error = await failure(client.put("a", { size: 1e12, body: endless() }));
+      assertEquals([error.kind, error.message], ["failed", 'Cannot put "a": the disk is full']);
+      assert(client.closed);
+    });
+  },
+);
 
-test("put() passes on an error of the body's source, and closes the connection", async () => {
-  const mistake = new Error("The disk is on fire");
-  async function* source() {
-    yield bytes("He");
-    await Promise.resolve();
-    throw mistake;
-  }
-  await withClient(swallow, async (client) => {
-    const error = await assertRejects(() => client.put("a", { size: 5, body: source() }));
-    assertEquals(error, mistake);
-    assert(client.closed);
-  });
-});
+testWithNet(
+  "put() passes on an error of the body's source, and closes the connection",
+  async () => {
+    const mistake = new Error("The disk is on fire");
+    async function* source() {
+      yield bytes("He");
+      await Promise.resolve();
+      throw mistake;
+    }
+    await withClient(swallow, async (client) => {
+      const error = await assertRejects(() => client.put("a", { size: 5, body: source() }));
+      assertEquals(error, mistake);
+      assert(client.closed);
+    });
+  },
+);
 
-test("put() fails if the source does not have the announced size", async () => {
+testWithNet("put() fails if the source does not have the announced size", async () => {
   for (const [size, message] of [[4, "more than 4"], [6, "only 5 of 6"]] as const) {
     await withClient(swallow, async (client) => {
       const asked = () => client.put("a", { size, body: chunks("He", "llo") });
@@ -119,7 +131,7 @@ test("put() fails if the source does not have the announced size", async () => {
   }
 });
 
-test("put() times out if the server does not read", async () => {
+testWithNet("put() times out if the server does not read", async () => {
   const givenUp = Promise.withResolvers<void>();
   const script: Script = async (connection) => {
     await connection.receive();
@@ -132,7 +144,7 @@ test("put() times out if the server does not read", async () => {
   }, hasty);
 });
 
-test("put() does not time out because of a slow source", async () => {
+testWithNet("put() does not time out because of a slow source", async () => {
   async function* source() {
     yield bytes("He");
     // Takes longer than the timeout of the client. No event could replace this pause.

@@ -8,19 +8,16 @@ import { replaceMethod } from "../server/double.ts";
 import { Ring } from "../server/ring.ts";
 import { Wire } from "../sync/wire.ts";
 
-function testRemote(name: string, test: (remote: Remote) => Promise<void>): void {
-  testWithNet(`Remote: ${name}`, async () => {
-    await using ring = await Ring.start();
-    const readOptions = () => Promise.resolve({ timeoutMs: 20_000 });
-    await test(new Remote({ addresses: [ring.server().address], readOptions }));
-  });
+function remoteOf(ring: Ring): Remote {
+  const readOptions = () => Promise.resolve({ timeoutMs: 20_000 });
+  return new Remote({ addresses: [ring.server().address], readOptions });
 }
 
 testAsOwner("the requests of a sync of two files share their connections", async (owner) => {
   owner.save({ "site/a.css": "a", "site/b.css": "b" });
   using wire = new Wire();
   await owner.run("sync ~/site/");
-  assertEquals(wire.messages.join(" "), "STATUS LIST LIST PACK CHANGE");
+  assertEquals(wire.messages.join(" "), "STATUS LIST LIST PACK CHANGE LIST LIST");
   // It is one, unless a busy machine lets the connection wait.
   assert(wire.connections < 3, `${wire.connections} connections`);
 });
@@ -39,23 +36,30 @@ testWithNet("Remote: learns the servers once, along with any request", async () 
   assertEquals(learned, [[ring.server(0).address, ring.server(1).address].sort()]);
 });
 
-testRemote("a connection is not kept after an error, nor for another command", async (remote) => {
-  const connection = () => remote.ask((client) => Promise.resolve(client));
-  assert((await connection()).closed);
-  const keeping = remote.keepConnection();
-  const first = await connection();
-  assert(!first.closed);
-  await assertRejects(() => remote.ask((client) => client.get("missing")), RingError);
-  assert(first.closed);
-  const second = await connection();
-  remote.beginCommand("put");
-  assert(second.closed);
-  const third = await connection();
-  keeping[Symbol.dispose]();
-  assert(third.closed);
-});
+testWithNet(
+  "Remote: a connection is not kept after an error, nor for another command",
+  async () => {
+    await using ring = await Ring.start();
+    const remote = remoteOf(ring);
+    const connection = () => remote.ask((client) => Promise.resolve(client));
+    assert((await connection()).closed);
+    const keeping = remote.keepConnection();
+    const first = await connection();
+    assert(!first.closed);
+    await assertRejects(() => remote.ask((client) => client.get("missing")), RingError);
+    assert(first.closed);
+    const second = await connection();
+    remote.beginCommand("put");
+    assert(second.closed);
+    const third = await connection();
+    keeping[Symbol.dispose]();
+    assert(third.closed);
+  },
+);
 
-testRemote("each() handles all items, also if each closes its connection", async (remote) => {
+testWithNet("Remote: each() handles all items, also if each closes its connection", async () => {
+  await using ring = await Ring.start();
+  const remote = remoteOf(ring);
   const items = Array.from({ length: uploadsMax + 5 }, (_, index) => index);
   const results = await Array.fromAsync(remote.each(items, {
     act: async (client, item) => {
@@ -67,9 +71,11 @@ testRemote("each() handles all items, also if each closes its connection", async
   assertEquals(results.toSorted((a, b) => a - b), items);
 });
 
-testRemote(
-  "after an error, each() waits for the running items, and begins no more",
-  async (remote) => {
+testWithNet(
+  "Remote: after an error, each() waits for the running items, and begins no more",
+  async () => {
+    await using ring = await Ring.start();
+    const remote = remoteOf(ring);
     const items = Array.from({ length: 1000 }, (_, index) => index);
     const count = { begun: 0, ended: 0 };
     const results = remote.each(items, {

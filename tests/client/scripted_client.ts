@@ -3,18 +3,12 @@ import { createHash } from "node:crypto";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import type { FileAnswer } from "../../lib/ring/request.ts";
-import { needs } from "../permission.ts";
 import { answering, type Script, withServer } from "./fake_server.ts";
 
 /** A long timeout for tests that expect an answer. It never ends in a successful test. */
 export const patient = { timeoutMs: 20_000 };
 /** A short timeout for tests that expect no answer; a server that does answer is faster. */
 export const hasty = { timeoutMs: 100 };
-
-/** Declares a test that needs the network. */
-export function test(name: string, fn: () => Promise<void>): void {
-  Deno.test({ name, ...needs("net"), fn });
-}
 
 /** Calls `use` with a client of a fake server that runs `script`. */
 export async function withClient(

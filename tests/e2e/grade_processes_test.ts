@@ -8,6 +8,8 @@ import { edit } from "../grade/script_program.ts";
 import solution from "../grade/solutions/node.py" with { type: "text" };
 import { needsProgram } from "./web_front.ts";
 
+const programs = needsProgram("python3", "ps");
+
 const generous: Limits = { totalMs: 600_000, answerMs: 60_000, memoryBytes: 2 ** 30 };
 const answer = "print(json.dumps(outbox), flush=True)";
 const store = "    def store(self, name, file):\n";
@@ -27,17 +29,14 @@ async function gradeChanged(
   });
 }
 
-function testProgram(name: string, fn: () => Promise<void>): void {
-  Deno.test({ name, ...needsProgram("python3", "ps"), fn });
-}
-
 /** The change that runs a statement whenever a server stores a file. */
 function onStore(statement: string): readonly [string, string] {
   return [store, `${store}        ${statement}\n`];
 }
 
-testProgram(
+Deno.test(
   "answers may have a BOM, CRLF, empty lines and spaces, and come in pieces",
+  programs,
   async () => {
     const pieces =
       '["\\ufeff", " \\r\\n ", json.dumps(outbox)[:1], json.dumps(outbox)[1:], " \\r\\n\\n"]';
@@ -47,7 +46,7 @@ testProgram(
   },
 );
 
-testProgram("a program may print any amount to stderr", async () => {
+Deno.test("a program may print any amount to stderr", programs, async () => {
   const change = onStore('print("é" * 1000000, file=sys.stderr)');
   assertEquals(await gradeChanged(change), ["holds", "holds"]);
 });
@@ -71,7 +70,7 @@ for (
     ],
   ] as const
 ) {
-  testProgram(`a program that ${what} is told so, and plays the next task`, async () => {
+  Deno.test(`a program that ${what} is told so, and plays the next task`, programs, async () => {
     const [first = "", second] = await gradeChanged(onStore(statement));
     assertMatch(first, expected);
     assertEquals(second, "holds");
@@ -90,7 +89,7 @@ for (
     ],
   ] as const
 ) {
-  testProgram(`a program that ${what} is stopped, and skips the other tasks`, async () => {
+  Deno.test(`a program that ${what} is stopped, and skips the other tasks`, programs, async () => {
     const [first = "", second] = await gradeChanged(onStore(statement), limits);
     assertStringIncludes(first, expected);
     assertEquals(second, "skipped");

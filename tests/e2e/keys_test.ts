@@ -65,6 +65,7 @@ testOnMachine("a key works at every server until it is removed", async (machine)
   });
   assertEquals(share.status, 200, await share.text());
   const listed = /^\S+ \S+ {2}bob {2}add \/inbox\/ {2}until \d{4}-\d\d-\d\d \d\d:\d\d\n$/;
+  assertMatch((await key("add", "bob", "--read", "docs/")).stderr, /a link with the name bob/);
   assertMatch((await key("list")).stdout, listed);
   const again = await key("remove", "ada");
   assertEquals(again.code, 3);

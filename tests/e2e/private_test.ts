@@ -475,8 +475,11 @@ const cases: readonly Case[] = [
       assertStringIncludes(await doors.run("private"), `private  ${b}/\npublic   ${b}/a.txt\n`);
       await doors.run("private", `${b}/`, `${s}/index.html`);
       const notes = async (place: string) => (await doors.runWithNotes("public", place)).stderr;
-      assertStringIncludes(await notes(`${s}/`), `is public: "${s}/index.html"`);
-      assertStringIncludes(await notes(`${s}/club/plan.txt`), "still needs a password");
+      assertStringIncludes(await notes(`${s}/`), `read 1 file: "${s}/index.html"`);
+      assertStringIncludes(
+        await notes(`${s}/club/plan.txt`),
+        "A password in _headers opens 1 file",
+      );
     },
     ({ b, s }) => ({ [`${b}/a.txt`]: 401, [`${s}/index.html`]: 401 }),
   ],
@@ -507,7 +510,7 @@ const cases: readonly Case[] = [
         await doors.send(`PUT /${s}/${name}`, { body: "new" });
       }
       const said = await doors.run("restore", `${s}/`, "--from", `early-${s}/`);
-      assertStringIncludes(said, `can read it: ${s}/new.txt`);
+      assertStringIncludes(said, `still private: ${s}/new.txt`);
       assertEquals(await doors.status(`${s}/club/new.txt`, ada), 200);
     },
     ({ s }) => ({ [`${s}/new.txt`]: 401, [`${s}/index.html`]: 200 }),

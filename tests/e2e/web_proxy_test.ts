@@ -2,7 +2,6 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { eventually } from "../eventually.ts";
 import { Nginx } from "./nginx.ts";
-import type { ServerProcess } from "./ring_process.ts";
 import { sampleBytes, sha256 } from "./sample.ts";
 import { shareRing } from "./test_on_machine.ts";
 import { needsProgram, putOverWeb, webUrl } from "./web_front.ts";
@@ -21,17 +20,8 @@ interface Got {
   readonly body: Uint8Array;
 }
 
-function testBehindNginx(
-  name: string,
-  body: (nginx: Nginx, servers: readonly ServerProcess[]) => Promise<void>,
-): void {
-  testOnRing(name, async ({ machine, servers }) => {
-    await using nginx = await Nginx.start(machine, servers);
-    await body(nginx, servers);
-  }, needsProgram("nginx"));
-}
-
-testBehindNginx("a caching proxy can answer from its cache", async (nginx, servers) => {
+testOnRing("a caching proxy can answer from its cache", async ({ machine, servers }) => {
+  await using nginx = await Nginx.start(machine, servers);
   const [first] = servers;
   assert(first);
   const bytes = sampleBytes(100_000);
@@ -45,11 +35,12 @@ testBehindNginx("a caching proxy can answer from its cache", async (nginx, serve
   }
   assertEquals(hit.headers.get("etag"), etag);
   assertEquals(hit.headers.get("cache-control"), cacheControl);
-});
+}, needsProgram("nginx"));
 
-testBehindNginx(
+testOnRing(
   "a caching proxy can revalidate at any server, and gets new versions from any server",
-  async (nginx, servers) => {
+  async ({ machine, servers }) => {
+    await using nginx = await Nginx.start(machine, servers);
     const [first, second, ...others] = servers;
     assert(first && second);
     const [before, after] = [sampleBytes(100_000, 1), sampleBytes(200_000, 2)];
@@ -68,9 +59,11 @@ testBehindNginx(
     const hit = await getFromCache(url, "HIT");
     assertEquals(sha256(hit.body), sha256(after));
   },
+  needsProgram("nginx"),
 );
 
-testBehindNginx("a proxy answers range requests, cached or not", async (nginx, servers) => {
+testOnRing("a proxy answers range requests, cached or not", async ({ machine, servers }) => {
+  await using nginx = await Nginx.start(machine, servers);
   const [first] = servers;
   assert(first);
   const bytes = sampleBytes(100_000);
@@ -88,11 +81,12 @@ testBehindNginx("a proxy answers range requests, cached or not", async (nginx, s
   const several = await get(`${nginx.url}direct/a.bin`, { "Range": "bytes=0-9,-10" });
   assertEquals(several.status, 206);
   assertMatch(several.headers.get("content-type") ?? "", /^multipart\/byteranges; boundary=/);
-});
+}, needsProgram("nginx"));
 
-testBehindNginx(
+testOnRing(
   "redirects and links in folder listings work behind a proxy that serves the ring under a path",
-  async (nginx, servers) => {
+  async ({ machine, servers }) => {
+    await using nginx = await Nginx.start(machine, servers);
     const [first] = servers;
     assert(first);
     for (const name of ["docs/a:b #1.txt", "docs/more/index.html"]) {
@@ -107,9 +101,11 @@ testBehindNginx(
     assertEquals(led, ["direct/", "direct/docs/a%3Ab%20%231.txt", "direct/docs/more/"]);
     for (const path of led) assertEquals((await get(nginx.url + path)).status, 200, path);
   },
+  needsProgram("nginx"),
 );
 
-testBehindNginx("a file can be uploaded through a proxy", async (nginx, servers) => {
+testOnRing("a file can be uploaded through a proxy", async ({ machine, servers }) => {
+  await using nginx = await Nginx.start(machine, servers);
   const bytes = sampleBytes(3_000_000);
   const url = `${nginx.url}direct/a.bin`;
   const response = await fetch(url, { method: "PUT", body: bytes });
@@ -120,7 +116,7 @@ testBehindNginx("a file can be uploaded through a proxy", async (nginx, servers)
     const { body } = await get(webUrl(server, "a.bin"));
     assertEquals(sha256(body), sha256(bytes));
   }
-});
+}, needsProgram("nginx"));
 
 function assertPart({ status, headers, body }: Got, expected: Uint8Array): void {
   assertEquals(status, 206);

@@ -16,10 +16,6 @@ interface Got {
   readonly body: Uint8Array;
 }
 
-function testWithCurl(name: string, body: (machine: Machine) => Promise<void>): void {
-  testOnMachine(name, body, needsProgram("curl"));
-}
-
 testOnRing("a file that is uploaded over HTTP is the same at all servers", async (ring) => {
   const { machine, servers, first, second } = ring;
   for (const [name, size] of [["a.html", 1000], ["large.bin", 3_000_000]] as const) {
@@ -58,24 +54,21 @@ testOnRing("an interrupted upload is stored on no server", async (ring) => {
   for (const server of servers) assertEquals((await curl([webUrl(server, "half")])).status, 404);
 }, needsProgram("curl"));
 
-testWithCurl(
-  "a download of a file that is damaged on the disk fails",
-  async (machine) => {
-    const server = await machine.startServer();
-    const bytes = sampleBytes(1_000_000);
-    await putOverWeb(server, "large", bytes);
-    const hash = sha256(bytes);
-    const path = machine.path("ring-data", `${server.port}`, "bodies", hash.slice(0, 2), hash);
-    bytes[500_000] = 255 - (bytes[500_000] ?? 0);
-    await Deno.writeFile(path, bytes);
-    const args = ["--silent", "--fail", "--output", machine.path("got"), webUrl(server, "large")];
-    const { code } = await new Deno.Command("curl", { args }).output();
-    // The download breaks off, or is refused if the scrub has already found the damage.
-    assert(code === 18 || code === 22, `curl ended with ${code}`);
-  },
-);
+testOnMachine("a download of a file that is damaged on the disk fails", async (machine) => {
+  const server = await machine.startServer();
+  const bytes = sampleBytes(1_000_000);
+  await putOverWeb(server, "large", bytes);
+  const hash = sha256(bytes);
+  const path = machine.path("ring-data", `${server.port}`, "bodies", hash.slice(0, 2), hash);
+  bytes[500_000] = 255 - (bytes[500_000] ?? 0);
+  await Deno.writeFile(path, bytes);
+  const args = ["--silent", "--fail", "--output", machine.path("got"), webUrl(server, "large")];
+  const { code } = await new Deno.Command("curl", { args }).output();
+  // The download breaks off, or is refused if the scrub has already found the damage.
+  assert(code === 18 || code === 22, `curl ended with ${code}`);
+}, needsProgram("curl"));
 
-testWithCurl("a file above --max-file is refused before its body is sent", async (machine) => {
+testOnMachine("a file above --max-file is refused before its body is sent", async (machine) => {
   const server = await machine.startServer(["--max-file", "1MB"]);
   await Deno.writeFile(machine.path("large"), sampleBytes(1_500_000));
   const put = await curl(["-T", machine.path("large"), webUrl(server, "large")]);
@@ -86,9 +79,9 @@ testWithCurl("a file above --max-file is refused before its body is sent", async
   );
   const answer = await connection.receive("PUT");
   assertEquals([answer.status, answer.interim], [413, []]);
-});
+}, needsProgram("curl"));
 
-testWithCurl("SIGTERM lets a server complete a running HTTP upload first", async (machine) => {
+testOnMachine("SIGTERM lets a server complete a running HTTP upload first", async (machine) => {
   const [first, second] = await machine.startRing(2, ["-v"]);
   assert(first && second);
   const bytes = sampleBytes(2_000_000);
@@ -111,9 +104,9 @@ testWithCurl("SIGTERM lets a server complete a running HTTP upload first", async
   assertEquals(await first.exited, 0);
   const got = await curl([webUrl(second, "a")]);
   assertEquals([got.status, sha256(got.body)], [200, sha256(bytes)]);
-});
+}, needsProgram("curl"));
 
-testWithCurl(
+testOnMachine(
   "each server reports the web addresses of all servers, and its own metrics",
   async (machine) => {
     const servers = await machine.startRing(3, ["-v", "--log-format", "json"]);
@@ -144,6 +137,7 @@ testWithCurl(
     assertEquals(category, "http");
     assertMatch(message, /^127\.\S+:\d+ PUT "\/a\.txt" 201 \d+ bytes \d+\.\d ms$/);
   },
+  needsProgram("curl"),
 );
 
 testOnMachine("a server does not start if its --http-port is taken", async (machine) => {
@@ -162,7 +156,7 @@ testOnMachine("a server does not start if its --http-port is taken", async (mach
   assertMatch(fourth.stderr, /Port 8051 is taken, so the files are at port 8052 over HTTP/);
 });
 
-testWithCurl(
+testOnMachine(
   "with --ring-http-port a server prints two web addresses, and other servers link to that of its page",
   async (machine) => {
     const ringPort = ["--ring-http-port", "9043"];
@@ -188,6 +182,7 @@ testWithCurl(
     assertEquals((await curl([`${origin}/_ring/health`])).status, 200);
     assertEquals(await first.stop("SIGTERM"), 0);
   },
+  needsProgram("curl"),
 );
 
 /** How many large bodies a server is receiving. */

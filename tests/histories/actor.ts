@@ -13,6 +13,8 @@ export interface Result {
   readonly isOk: boolean;
   /** The output of the command, or the body of the answer. */
   readonly text: string;
+  /** The first word of a command of `ring`. */
+  readonly command?: string | undefined;
   /** The names of the files that a listener was told about. */
   readonly heard?: readonly string[];
   /** The files of unfinished uploads that somebody could list. */
@@ -23,6 +25,12 @@ export interface Result {
   readonly travelled?: { readonly bytes: number; readonly bytesMax: number };
   /** The findings of a key that has named the hash of a file beyond its folder. */
   readonly guessed?: readonly string[];
+  /** The reads that have succeeded with other bytes than those of their file. */
+  readonly wrongBytes?: readonly string[];
+  /** The server whose disk had no room for the file of this step. */
+  readonly filledDisk?: string;
+  /** The content that was damaged on all servers that had it. */
+  readonly lostEverywhere?: Content;
 }
 
 /** The result of a request over HTTP. */
@@ -98,7 +106,7 @@ export class Actor {
     const text = running.output;
     if (text.includes("internal error")) this.server.crashes.push(text);
     this.#note(`ring ${words.map(quote).join(" ")}`, exitCode !== 0 && `exit ${exitCode}: ${text}`);
-    return { isOk: exitCode === 0, text };
+    return { isOk: exitCode === 0, text, command: words[0] };
   }
 
   /** Sends a request over HTTP or WebDAV. */

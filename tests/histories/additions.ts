@@ -4,8 +4,11 @@ import type { Evidence } from "./rules.ts";
 import type { View } from "./view.ts";
 
 /** The folders that a link has filled beyond its limit, and the unfinished uploads that somebody sees. */
-export function* wrongAdditions({ person, result, before, after }: Evidence): Generator<string> {
+export function* wrongAdditions(
+  { person, intent, result, before, after }: Evidence,
+): Generator<string> {
   for (const name of result.shown ?? []) yield `a list has ${name} of an unfinished upload`;
+  if (intent.hasReservedRoom) return;
   const { place = "", bytes = Infinity } = person.grant ?? {};
   const [had, has] = [bytesIn(before, place), bytesIn(after, place)];
   if (has > had && has > bytes) yield `${person.name} fills ${place} to ${has} of ${bytes} bytes`;

@@ -44,7 +44,7 @@ export function* wrongGuestFiles({ model, after, sent }: Evidence): Generator<st
 
 /** The version that a door was asked for. */
 function shownAt({ name, version, preview }: Sent, model: Model): Version | undefined {
-  if (preview?.deleted.includes(name)) return undefined;
+  if (preview?.deleted.some((write) => write.name === name)) return undefined;
   return version ?? preview?.lines.get(name) ?? model.files.get(name);
 }
 

@@ -1,26 +1,15 @@
-/** Plays the tour, the shortest histories that once failed, and a few random ones. `deno task histories` plays more. */
-import { assert, assertEquals } from "@std/assert";
+/** Plays the tour, and the first seed. `histories_slow_test.ts` and `deno task histories` play more. */
+import { assertEquals } from "@std/assert";
 import { needs } from "../permission.ts";
 import { applyMutant } from "../simulator/mutants/mutant.ts";
+import { assertComplete, assertHolds, assertSeedHolds } from "./assert_holds.ts";
 import { exemptions, listFeatures, listUnused } from "./features.ts";
 import { plantedBugs } from "./planted_bugs.ts";
-import { formatPlayed, Player } from "./players.ts";
+import { Player } from "./players.ts";
 import { rules } from "./rules.ts";
-import type { Played, Script } from "./script.ts";
 import { tour } from "./tour.ts";
 
 const permissions = needs("read", "env", "run");
-
-const seeds = [1, 2, 3];
-
-function assertHolds(played: Played): void {
-  assert(played.findings.length === 0, `\n${formatPlayed(played)}`);
-}
-
-/** Checks that no step was left out: otherwise a script would hold although it tests nothing any more. */
-function assertComplete({ script }: Played, { steps }: Script): void {
-  assertEquals(steps.filter(({ id }) => script.steps.every((step) => step.id !== id)), []);
-}
 
 Deno.test("every bug can be planted, and every rule has one", needs("read"), () => {
   for (const bug of plantedBugs) {
@@ -42,22 +31,5 @@ Deno.test("histories of the whole product hold", permissions, async (test) => {
     assertEquals(needless, []);
   });
 
-  const shortest = await Deno.readTextFile(new URL("./shortest.txt", import.meta.url));
-  for (const [, found, json = ""] of shortest.matchAll(/^# (.*)\n(\{.*)$/gm)) {
-    await test.step(`no longer: ${found}`, async () => {
-      const script: Script = JSON.parse(json);
-      const { played } = await player.run({ type: "replay", script });
-      assertHolds(played);
-      assertComplete(played, script);
-    });
-  }
-
-  for (const seed of seeds) {
-    await test.step(`seed ${seed}`, async () => {
-      assertHolds((await player.run({ type: "seed", seed, steps: 30 })).played);
-    });
-    await test.step(`seed ${seed} with mirrors`, async () => {
-      assertHolds((await player.run({ type: "seed", seed, steps: 30, hasMirrors: true })).played);
-    });
-  }
+  await assertSeedHolds(1, { player, test });
 });

@@ -24,19 +24,29 @@ import { Random } from "../../lib/simulator/random.ts";
 import { Actor } from "./actor.ts";
 import { findWrongReports } from "./backup_reports.ts";
 import { tryBrowsers } from "./browsers.ts";
-import { resetClock, skip, withDeadline } from "./clock.ts";
-import { type Sightings, tryDoors } from "./doors.ts";
+import { hurry, resetClock, skip, withDeadline } from "./clock.ts";
+import { type Sent, type Sightings, tryDoors } from "./doors.ts";
+import { KeptContents } from "./kept_contents.ts";
 import { followLinks } from "./links.ts";
 import { chooseMirrorSetup, MirrorDice } from "./mirrors/dice.ts";
 import { Machines } from "./mirrors/machines.ts";
 import { machineKinds, planBesideMirrors } from "./mirrors/steps.ts";
 import { type Intent, Model } from "./model.ts";
-import { contentsIn, isWithin, passwordIn } from "./names.ts";
-import { type Person, visitors } from "./people.ts";
+import { contentsIn, isLarge, isWithin, passwordIn } from "./names.ts";
+import { isWriterOf, type Person, visitors } from "./people.ts";
+import { pictureDoor } from "./photos.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
 import { check, type Evidence } from "./rules.ts";
-import type { Finding, Played, Script, Seeded, Setup, Step } from "./script.ts";
-import { littleRoomBytes, Ring, type Server } from "./servers.ts";
+import {
+  type Finding,
+  littleRoomBytes,
+  type Played,
+  type Script,
+  type Seeded,
+  type Setup,
+  type Step,
+} from "./script.ts";
+import { Ring, type Server } from "./servers.ts";
 import { kinds } from "./steps/kinds.ts";
 import { mount } from "./steps/servers.ts";
 import { type ByGuest, Dice, NoChoice, type Plan, type Scene } from "./steps/step.ts";
@@ -145,6 +155,10 @@ function dueKind(dice: Dice): string | undefined {
   if (dice.setup.hasLargeFiles && ["move", "copy"].includes(last) && dice.chance(0.3)) {
     return "putLarge";
   }
+  // Versions of large files are lost most easily: to a full disk, to damage, or on their way to a new server.
+  if (model.ended.filter(({ content }) => isLarge(content)).length > 1 && dice.chance(0.08)) {
+    return dice.pick(["overfill", "squeeze", "damage", "newServer"]);
+  }
   // Few histories have a link that writes, and fewer a file from it.
   if (last === "key" && dice.chance(0.3)) return "guess";
   if (dice.setup.hasLargeFiles && dice.chance(0.1)) return dice.pick(["putLarge", "getLarge"]);
@@ -165,12 +179,15 @@ class History implements AsyncDisposable {
   readonly machines: Machines | undefined;
   readonly #setup: Setup;
   readonly #ring: Ring;
+  readonly #kept: KeptContents;
   readonly #store: Server | undefined;
   readonly #resources: AsyncDisposableStack;
   readonly #steps: Step[] = [];
   readonly #refused: number[] = [];
   readonly #transcript: string[] = [];
   #findings: readonly Finding[] = [];
+  /** The sightings at servers that were catching up during the step. */
+  readonly #early: Sightings[] = [];
   #view: View = {
     ...{ files: new Map(), stored: [], leftovers: [], commands: new Map() },
     ...{ tombstones: new Set(), privateFolders: new Set() },
@@ -182,6 +199,7 @@ class History implements AsyncDisposable {
   ) {
     this.model = new Model({ isPrivate: setup.isPrivate === true });
     this.#setup = setup;
+    this.#kept = new KeptContents(setup);
     [this.#ring, this.#store, this.#resources] = [parts.ring, parts.store, parts.resources];
     this.machines = setup.mirrors &&
       this.#resources.use(new Machines(setup.mirrors, { ...parts, transcript: this.#transcript }));
@@ -265,7 +283,29 @@ class History implements AsyncDisposable {
       ...{ setup: this.#setup, ring: this.#ring, store: this.#store },
       ...{ model, files: model.files, view: this.#view },
       actor: new Actor({ id, server, person, transcript: this.#transcript }),
+      tryDoorsEarly: (server) => this.#tryDoorsEarly(server, id),
     };
+  }
+
+  async #tryDoorsEarly(server: Server, turn: number): Promise<void> {
+    const [people, names] = [this.#peopleAt(server), this.#knownNames];
+    const round = { server, model: this.model, setup: this.#setup, turn, people, names };
+    const { sent, listed } = await hurry("all doors are tried", tryDoors(round));
+    // A key that this server did not know yet has to connect again.
+    await server.disconnect();
+    const early = ({ door }: { door: string }) => `${door} of ${server.name}, which is catching up`;
+    // It has the versions that were purged meanwhile until it has caught up (docs/undo.md).
+    const isLate = ({ person, name, version }: Sent) =>
+      version?.isPurged && isWriterOf(person, name);
+    this.#early.push({
+      sent: sent.filter((one) => !isLate(one)).map((one) => ({
+        ...one,
+        door: one.door === pictureDoor ? one.door : early(one),
+        // It may refuse a file whose permission it lacks, but never says that the file is missing.
+        isExact: one.door === "GET" && one.person.grant === undefined && one.answer?.status !== 401,
+      })),
+      listed: listed.map((one) => ({ ...one, door: early(one), covers: () => false })),
+    });
   }
 
   /** Carries out a plan, lets the model follow, and collects the evidence. */
@@ -282,16 +322,18 @@ class History implements AsyncDisposable {
     const result = await plan.run().finally(() => transfers?.[Symbol.dispose]());
     if (!result.isOk) this.#refused.push(step.id);
     const views = new Map<string, View>();
-    // A large body that has just arrived from another server, or with a mirror's refused PUT, is kept for five minutes, in
-    // case a record needs it.
-    const keepsBodies = this.#setup.servers > 1 || this.machines !== undefined;
+    // A large body that has just arrived from another server, with a mirror's refused PUT, or with an upload of a file that
+    // the ring had already, is kept for five minutes, in case a record needs it.
+    const keepsBodies = this.#setup.servers > 1 || this.machines !== undefined ||
+      model.steps.values().some((past) => past.do === "upload" && past.command === undefined);
     const purged = [...model.ended, ...model.files.values()]
       .filter(({ name, isPurged }) => plan.purges && isWithin(name, plan.purges) && !isPurged).map((
         { content },
       ) => content)
       .filter((content) => !keepsBodies || !content.startsWith("large"));
     for (const server of this.#ring.live) {
-      if (purged.length > 0) await server.finishCompaction();
+      // With little room, compaction decides which versions stay.
+      if (purged.length > 0 || this.#setup.hasLittleRoom) await server.finishCompaction();
       views.set(server.name, await look(server, { store: this.#store, purged }));
     }
     const [after = before] = views.values();
@@ -315,10 +357,10 @@ class History implements AsyncDisposable {
     const continued = [...model.steps].filter(([, { command = "" }]) => commands.has(command));
     for (const [id, past] of continued) model.steps.set(id, { ...past, command: undefined });
     const isOneCommand = commands.size === 1 && changed.length > 0 && writes.length > 0 &&
-      !plan.otherWrites && !plan.purges && continued.length === 0;
+      !plan.otherWrites && !plan.purges && !plan.hasSeveralCommands && continued.length === 0;
     model.steps.set(id, {
       ...{ time, before: filesBefore, after: model.files, viewBefore: before },
-      ...{ do: isByMirror ? "mirror" : step.do, isByOwner: person.name === "owner" },
+      ...{ do: isByMirror ? "mirror" : step.do, by: person.name },
       command: isOneCommand ? [...commands][0] : undefined,
     });
     const hasNewRule = (done.privacy ?? done.opens ?? done.closes ?? done.purges) !== undefined ||
@@ -333,6 +375,7 @@ class History implements AsyncDisposable {
     const { sent, listed } = doors === "none"
       ? { sent: [], listed: [] }
       : await this.#tryDoors(step, { ...plan, names });
+    const early = this.#early.splice(0);
     const heard = plan.listener === undefined ? [] : [
       { person: plan.listener, door: "events", names: result.heard ?? [], covers: () => false },
     ];
@@ -350,8 +393,16 @@ class History implements AsyncDisposable {
         model,
         views,
       },
-      ...{ sent: [...sent, ...read], listed: [...listed, ...heard] },
+      sent: [...early.flatMap(({ sent }) => sent), ...sent, ...read],
+      listed: [...early.flatMap(({ listed }) => listed), ...listed, ...heard],
       wrongLinks,
+      givenUp: this.#kept.follow({
+        model,
+        result,
+        views,
+        written: [...writes, ...otherWrites].flatMap(({ content }) => content ?? []),
+        hasChangedFiles: changed.length > 0 || hasNewRule,
+      }),
       // A full ring cannot store a report.
       wrongReports: this.#setup.hasLittleRoom
         ? []
@@ -371,6 +422,12 @@ class History implements AsyncDisposable {
     if (changed !== undefined && names.length === 0) {
       return tryDoors({ ...place, people: [changed], names: this.#knownNames });
     }
+    return tryDoors({ ...place, people: this.#peopleAt(server), names });
+  }
+
+  /** The people who try the doors. */
+  #peopleAt({ owner }: Server): Person[] {
+    const { model } = this;
     const members = new Set(
       model.files.values().flatMap(({ content }) => {
         const password = passwordIn(content);
@@ -378,8 +435,7 @@ class History implements AsyncDisposable {
       }),
     );
     const guests = [...model.guests.values()].slice(-guestsMax);
-    const people = [server.owner, visitors.stranger, ...members, ...guests];
-    return tryDoors({ ...place, people, names });
+    return [owner, visitors.stranger, ...members, ...guests];
   }
 
   /** The names of all files, older versions and lines of previews. */

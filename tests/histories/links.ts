@@ -31,7 +31,7 @@ interface Played {
 }
 
 /** The kinds of steps that know no folders: a folder goes with its last file. */
-const withoutFolders = ["sync", "publish", "mirror", "purge"];
+const withoutFolders = ["sync", "publish", "purge"];
 
 /** Lets the grants of links follow a step. Returns what the ring has done wrong. */
 export async function followLinks(played: Played): Promise<string[]> {
@@ -83,6 +83,10 @@ function dueAfter({ step, intent, isOk, before, after }: Played, { place, kind }
     return kind === "add" && place.startsWith(mountedFolder) ? undefined : false;
   }
   if (step.do === "purge" && kind === "add" && intent.purges?.endsWith("/")) return undefined;
+  // A mirror brings an emptied folder back, unless it is stopped before. A renamed one is gone.
+  if (step.do === "mirror") {
+    return kind === "add" && !isWithin(place, step.place ?? "/") ? true : undefined;
+  }
   if (withoutFolders.includes(step.do) || step.via === "s3") return kind === "add";
   // The page shows the empty folder.
   const isInside = step.place?.startsWith(place) === true;

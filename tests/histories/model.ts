@@ -78,7 +78,7 @@ export interface Write {
   readonly source?: Version | undefined;
   /** Whether the source was downloaded, and is uploaded again. */
   readonly isUploaded?: true;
-  /** Present in the writes of deploys and mirrors. */
+  /** Present in the writes of deploys and mirrors. A version that S3 copies over its file is `either`'s. */
   readonly putBy?: PutBy;
   /** Whether the name gets back an earlier state, with the readers that it had then. */
   readonly isRestored?: true;
@@ -88,6 +88,8 @@ export interface Write {
 
 /** The effect that a step has if it succeeds. */
 export interface Intent {
+  /** Whether its upload keeps the room that it got at its start, although others have filled the folder since. */
+  readonly hasReservedRoom?: true;
   /** Of two writes with the same name, the later one counts. */
   readonly writes?: readonly Write[];
   /** The other result that is right, if two writers race. */
@@ -120,7 +122,8 @@ export interface Past {
   readonly before: Files;
   readonly after: Files;
   readonly viewBefore: View;
-  readonly isByOwner: boolean;
+  /** The name of the person who has played it. */
+  readonly by: string;
   /** Its kind. */
   readonly do: string;
   /** The ID of its command in the log, if it has changed files in one command. */
@@ -130,8 +133,10 @@ export interface Past {
 /** A change that is not published yet. */
 export interface Preview {
   readonly hash: string;
+  /** The folder that it deploys. */
+  readonly to: string;
   readonly lines: Files;
-  readonly deleted: readonly string[];
+  readonly deleted: readonly Write[];
 }
 
 /** A resumable upload that lacks its last byte. */
@@ -220,6 +225,8 @@ export class Model {
   readonly backups = new Map<number, Files>();
   /** The privacy of the ring in each backup. */
   readonly backupPrivacies = new Map<number, RingPrivacy>();
+  /** The place that each program has made. */
+  readonly madeFolders = new Map<number, string>();
   readonly guests = new Map<number, Person>();
   readonly uploads = new Map<number, Unfinished>();
   /** The browsers in which the owner has logged in, by the IDs of these steps. */
@@ -309,7 +316,7 @@ export class Model {
       }
       // A record that changes without a write only gets another permission.
       const source = write === undefined ? this.files.get(name) : write.source;
-      const isPublishing = source !== undefined && source.name !== name && !write?.isUploaded &&
+      const isPublishing = source !== undefined && source.name !== name &&
         this.privacy.hides(source.name) && !privacy.hides(name);
       const isUnpublished = isPublishing && privacy.hides(parentOf(name));
       const inherited = (isPublishing && !isUnpublished ? nobody : this.#carriedTo(name, source))
@@ -322,17 +329,24 @@ export class Model {
       const { content, stamp, isData } = file;
       const isByLink = person.link !== undefined;
       const isRace = (intent.otherWrites ?? []).length > 0;
+      // In a race, the other writer may have replaced or deleted the file first.
+      const earlierFiles = [this.files.get(name), ...isRace && write ? [undefined] : []];
       const authors = (isRace && write ? fitting : [write])
-        .map((one) => authorOf(one, { replaced: this.files.get(name), isByLink }));
+        .flatMap((one) => earlierFiles.map((replaced) => authorOf(one, { replaced, isByLink })));
       const author = authors.reduce((one, other) => one === other ? one : "either");
-      const putBy = putByAfter(write, { replaced: this.files.get(name), person, isRace });
+      const putBy = putByAfter(write, {
+        replaced: this.files.get(name),
+        ended: this.ended,
+        person,
+        isRace,
+      });
       const isFromBucket = source?.isFromBucket || source?.name.startsWith(mountedFolder) === true;
       files.set(name, {
         ...{ name, content, stamp, isFromBucket, author, isData, putBy, isUnpublished },
         readers: isImplied ? everybody : readers,
       });
     }
-    for (const { name, source, isRestored } of writes) {
+    for (const { name, source, isRestored, isUploaded } of writes) {
       // A file that has the right content already only gets its permission back, or keeps the one that it has.
       const kept = isRestored && !changed.includes(name) ? files.get(name) : undefined;
       if (kept && source) {
@@ -344,7 +358,7 @@ export class Model {
       const isGuarded = source !== undefined &&
         (this.guarded.has(source.name) || !earlier.readersAt(source.name).has("stranger"));
       const mayBePublishing = source !== undefined && this.privacy.hides(source.name) &&
-        this.privacy.published.length > 0;
+        (this.privacy.published.length > 0 || isUploaded);
       if (isGuarded || mayBePublishing) this.guarded.add(name);
     }
     for (const name of changed) this.#end(name);

@@ -3,9 +3,11 @@
  * a release had. `deno task histories --planted` plays random histories until each is found.
  */
 import type { Mutant } from "../simulator/mutants/mutant.ts";
+import { deployBugs } from "./deploy_bugs.ts";
 import { mirrorBugs } from "./mirrors/planted_bugs.ts";
 import { photoBugs } from "./photo_bugs.ts";
 import type { RuleName } from "./rules.ts";
+import { storageBugs } from "./storage_bugs.ts";
 
 /** A patch, and the rule that has to find it. */
 export interface PlantedBug extends Mutant {
@@ -99,13 +101,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: "if (password !== undefined) found.push({ users, place: password.place });",
     replace: "if (password !== undefined) return found;",
   },
-  {
-    name: "a deploy empties a private folder that its local folder lacks",
-    rule: "deploy",
-    file: "lib/sync/deploy/spared_files.ts",
-    find: "if (isAbsent(record.name)) return true;",
-    replace: "",
-  },
+  ...deployBugs,
   {
     name: "a private mirror uploads into a public folder",
     rule: "privacy",
@@ -142,6 +138,41 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: "export const ceilingMs = 1000;",
     replace: "export const ceilingMs = 10_000;",
     also: [{ find: "Math.min(stampMillis(highest) - wall, ceilingMs)", replace: "0" }],
+  },
+  {
+    name: "a server that is catching up takes private folders from its own disk",
+    rule: "privacy",
+    file: "lib/files/access/private_folders.ts",
+    find: "this.#backend.isCurrent ? this.findHere(name) : this.#findElsewhere(name)",
+    replace: "this.findHere(name)",
+  },
+  {
+    name: "a server that is catching up takes the ring's privacy from its own disk",
+    rule: "privacy",
+    file: "lib/files/access/ring_privacy.ts",
+    find: "this.#backend.isCurrent ? [] : this.#learnt",
+    replace: "[]",
+  },
+  {
+    name: "a server that is catching up takes passwords from its own disk",
+    rule: "privacy",
+    file: "lib/files/access/site_rules.ts",
+    find: "    if (!this.#backend.isCurrent) {",
+    replace: "    if (false) {",
+  },
+  {
+    name: "a server that is catching up lets in a key that has ended while it was away",
+    rule: "keys",
+    file: "lib/files/access/missed_ends.ts",
+    find: "if (names.length === 0) return",
+    replace: "return",
+  },
+  {
+    name: "S3 deletes the whole object in place of its newest version",
+    rule: "effect",
+    file: "lib/web/s3/version_stack.ts",
+    find: "if (top === undefined || top.deleted) {",
+    replace: "if (true) {",
   },
   {
     name: "a key that may write one folder may write all",
@@ -202,9 +233,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a range of a difference begins at the start of its segment",
     rule: "bodies",
-    file: "lib/storage/differences/joined_reader.ts",
-    find: "start: from + range.start - at,",
-    replace: "start: range.end < this.size || range.start === 0 ? from + range.start - at : from,",
+    file: "lib/storage/differences/joined_body.ts",
+    find: "position += segment.from - segment.at;",
+    replace: "position = segment.from;",
   },
   {
     name: "a purged body stays the base of a difference",
@@ -224,7 +255,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a guest sees the addresses of the servers",
     rule: "links",
     file: "lib/files/access/key_files.ts",
-    find: "if (key.isLink) return statusForGuest(status, key);",
+    find: "if (key.isLink) return statusForGuest(status);",
     replace: "",
   },
   {
@@ -292,7 +323,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "versions end after a week",
-    rule: "purge",
+    rule: "kept",
     file: "lib/storage/version_rules.ts",
     find: "export const keepMsDefault = 30 * dayMs;",
     replace: "export const keepMsDefault = 7 * dayMs;",
@@ -334,5 +365,6 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "const lateMsMin = Infinity;",
   },
   ...photoBugs,
+  ...storageBugs,
   ...mirrorBugs,
 ];

@@ -9,6 +9,7 @@ import { wrongAdditions } from "./additions.ts";
 import type { BrowserVisit } from "./browsers.ts";
 import type { Sent, Sightings } from "./doors.ts";
 import { wrongGuestFiles } from "./guest_files.ts";
+import { keptMs } from "./kept_contents.ts";
 import type { MirrorFindings } from "./mirrors/machines.ts";
 import type { Intent, Model, Version, Write } from "./model.ts";
 import {
@@ -22,6 +23,7 @@ import {
 } from "./names.ts";
 import { isBeforeLink, isReaderOf, isWriterOf, type Person } from "./people.ts";
 import { wrongPictures, wrongPlaces } from "./photos.ts";
+import { wrongSentences } from "./printed_readers.ts";
 import type { Finding, Setup } from "./script.ts";
 import { wrongDeletions } from "./spared_files.ts";
 import { changedNames, differences, isInPrivateFolder, listOf, type View } from "./view.ts";
@@ -39,6 +41,8 @@ export interface Evidence extends Sightings {
   readonly model: Model;
   /** The view of each running server, by its name. The first one is `after`. */
   readonly views: ReadonlyMap<string, View>;
+  /** The contents that are gone without a reason (`kept_contents.ts`). */
+  readonly givenUp: readonly string[];
   /** The findings of the model of links. */
   readonly wrongLinks: readonly string[];
   /** The findings about the reports of backups. */
@@ -48,9 +52,6 @@ export interface Evidence extends Sightings {
   readonly visits: readonly BrowserVisit[];
   readonly crashes: readonly string[];
 }
-
-/** How long versions are kept, in milliseconds, and how much earlier they may end because a step takes time. */
-const keptMs = 30 * 86_400_000 - 60_000;
 
 /** All rules, by the names that findings have. */
 export const rules = {
@@ -62,6 +63,12 @@ export const rules = {
       }
     }
   },
+
+  /** Every content that was ever confirmed can be read at every server, unless one of five reasons applies. */
+  kept: ({ givenUp }: Evidence) => givenUp,
+
+  /** No read succeeds with wrong bytes, also in ranges of a damaged file. */
+  bytes: ({ result }: Evidence) => result.wrongBytes ?? [],
 
   /** Nothing private is read until the owner opens it by name. */
   *privacy(evidence: Evidence) {
@@ -136,14 +143,15 @@ export const rules = {
       for (const text of differences(after, view)) yield `at ${server}, ${text}`;
     }
 
-    for (const { person, door, name, contents, isExact, version } of sent) {
+    for (const { person, door, name, contents, isExact, version, answer } of sent) {
       const { content } = version ?? after.files.get(name) ?? {};
       if (!isExact || content === undefined || contents.includes(content)) continue;
       const mustGet = version !== undefined
         ? isWriterOf(person, name) && isKept(version, setup)
         : isShownTo(person, name) ||
           (person.name === person.visitor && after.files.get(name)?.readers.has(person.visitor));
-      if (mustGet) yield `${person.name} does not get ${content} of ${name} from ${door}`;
+      const status = answer === undefined ? "" : ` (${answer.status})`;
+      if (mustGet) yield `${person.name} does not get ${content} of ${name} from ${door}${status}`;
     }
     for (const { person, door, names, covers } of listed) {
       for (const name of names) {
@@ -170,8 +178,11 @@ export const rules = {
     yield* wrongReaders(evidence);
   },
 
-  /** A deploy deletes no private life, and says so. */
+  /** In a place that is private, or that a mirror, a link or a program has made, a deploy deletes only what a deploy has put. */
   deploy: wrongDeletions,
+
+  /** A command says only the truth about readers, and names every file that it opens. */
+  readers: wrongSentences,
 
   /** An undo restores the files and the permissions from before the command. */
   *undo({ intent: { returnsTo }, after }: Evidence) {
@@ -189,18 +200,15 @@ export const rules = {
   /** The page warns exactly when the last backup is days old, and only the owner sees its folder. */
   reports: ({ wrongReports }: Evidence) => wrongReports,
 
-  /** A purged file is nowhere, and no other version is gone before its time. */
+  /** A purged file is nowhere. */
   *purge(evidence: Evidence) {
-    const { model, views, setup } = evidence;
+    const { model, views } = evidence;
     for (const [server, view] of views) {
       for (const content of view.leftovers) yield `${server} still has the body ${content}`;
       const stored = new Set(view.stored.map(({ name, stamp }) => `${stamp} ${name}`));
-      for (const version of model.ended) {
-        const { name, stamp, content, isPurged } = version;
-        const isStored = stored.has(`${stamp} ${name}`);
-        if (isStored && isPurged) yield `${server} still has ${content} of ${name}`;
-        if (!isStored && isKept(version, setup)) {
-          yield `${server} has lost the version ${content} of ${name}`;
+      for (const { name, stamp, content, isPurged } of model.ended) {
+        if (isPurged && stored.has(`${stamp} ${name}`)) {
+          yield `${server} still has ${content} of ${name}`;
         }
       }
     }
@@ -275,7 +283,8 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
   return [
     // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
     ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),
-    ...leafOf(name) === asset ? versions : [],
+    // A preview that takes a password away closes the files that it spares, with their contents of that time.
+    ...leafOf(name) === asset || (preview && isWriterOf(person, name)) ? versions : [],
   ].filter((file) => !file.isPurged && model.mayRead(person, file)).map(({ content }) => content);
 }
 

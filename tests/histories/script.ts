@@ -1,5 +1,8 @@
 /** A history as plain data, which can be stored, replayed and shrunk. This file imports nothing. */
 
+/** The `--max-bytes` of a ring with little room: enough for two large files, but not for their versions. */
+export const littleRoomBytes = 150_000;
+
 /** The ring with which a history begins. */
 export interface Setup {
   readonly servers: number;

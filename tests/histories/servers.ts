@@ -9,6 +9,7 @@ import { privacyOf } from "../../lib/protocol/own_files/privacy.ts";
 import { signatureDate, signContent } from "../../lib/protocol/s3/aws_signature.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { standInsOf } from "../../lib/protocol/wire/stand_ins.ts";
+import { isLive } from "../../lib/ring/membership/member.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { DiskStore } from "../../lib/storage/disk_store.ts";
@@ -23,16 +24,13 @@ import {
 } from "./http_connection.ts";
 import { encodePath, site } from "./names.ts";
 import { type Person, personWithKey, visitors } from "./people.ts";
-import type { Setup } from "./script.ts";
+import { littleRoomBytes, type Setup } from "./script.ts";
 import { WebService } from "./web_service.ts";
 
 /** Each player has an address of its own, so no other process takes the port of a server that is away. macOS has only one. */
 const ip = Deno.build.os === "linux"
   ? `127.${128 + (Deno.pid >> 15)}.${(Deno.pid >> 7) & 255}.${1 + (Deno.pid & 127)}`
   : "127.0.0.1";
-
-/** The `--max-bytes` of a ring with little room: enough for two large files, but not for their versions. */
-export const littleRoomBytes = 150_000;
 
 /** How long a server is off at least, in milliseconds. After a shorter time, it would wait in real time. */
 const restartMs = 1100;
@@ -97,13 +95,23 @@ export class Server {
     return this.#page !== undefined;
   }
 
+  /** Its data directory. */
+  get directory(): string {
+    return this.#options.dataDirectory?.(0) ?? "";
+  }
+
   /** Its store. The rules only read it. */
   get store(): Store {
     return this.#require().store;
   }
 
-  /** Starts the server, at the same port of the ring as before. It keeps `--private` unless told otherwise. */
-  async start({ hasFlag = this.#options.web?.isPrivate ?? false } = {}): Promise<void> {
+  /**
+   * Starts the server, at the same port of the ring as before. It keeps `--private` unless told otherwise. `previous` is
+   * `--prev-ip` for this start only.
+   */
+  async start(
+    { hasFlag = this.#options.web?.isPrivate ?? false, previous = this.#options.previous } = {},
+  ): Promise<void> {
     this.#options = { ...this.#options, web: { ...this.#options.web, isPrivate: hasFlag } };
     this.hasFlaggedStart ||= hasFlag;
     const { promise: store, resolve: onStore } = Promise.withResolvers<Store>();
@@ -115,11 +123,25 @@ export class Server {
       page.hostname = ip;
       this.#page = new HttpConnection(page);
     };
-    const server = await startServer({ ...this.#options, onStore, onPage });
+    const server = await startServer({
+      ...this.#options,
+      ...(previous !== undefined && { previous }),
+      onStore,
+      onPage,
+    });
     server.finished.catch((error) => this.crashes.push(`${this.name} has ended: ${error}`));
     this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
     const url = new URL(server.web ?? "");
     this.#running = { server, store: await store, url, web: new WebService(url) };
+  }
+
+  /** Waits until the server is `joining`, in a ring with so many live members. */
+  async whenCatchingUp(count: number): Promise<void> {
+    await waitUntil(`${this.name} is catching up`, async () => {
+      const { members = [], id } = await this.ask(this.owner, (client) => client.status()) ?? {};
+      return members.filter(isLive).length >= count &&
+        members.find((member) => member.id === id)?.status === "joining";
+    });
   }
 
   /** Waits for the compaction: a purged body stays until the differences of other files do without it. */
@@ -201,10 +223,14 @@ export class Server {
     const connecting = this.#clients.get(person) ??
       RingClient.connect(this.address, { secret, timeoutMs: 60_000 });
     this.#clients.set(person, connecting);
+    let client: RingClient | undefined;
     try {
-      return await request(await connecting);
+      client = await connecting;
+      return await request(client);
     } catch (error) {
       if (!(error instanceof RingError)) throw error;
+      // A download that breaks ends its connection.
+      if (client?.closed && this.#clients.get(person) === connecting) this.#clients.delete(person);
       return undefined;
     }
   }
@@ -285,25 +311,39 @@ export class Ring implements AsyncDisposable {
       });
       return await act(server);
     } finally {
-      await server.stop();
-      await this.settle();
-      const first = this.at(0);
-      first.crashes.push(...server.crashes);
-      // Otherwise the ring would keep all tombstones for it.
-      await first.send(first.owner, {
-        method: "POST",
-        path: `_ring/forget?member=${server.address}`,
-      });
+      await this.remove(server);
     }
+  }
+
+  /** Starts a new, empty server, and does not wait for it. With `isAlone`, it starts a ring of its own. */
+  async startNewcomer({ isAlone = false } = {}): Promise<Server> {
+    const server = await this.#startServer({}, { isAlone });
+    this.servers.push(server);
+    return server;
+  }
+
+  /** Stops a server for good. */
+  async remove(server: Server): Promise<void> {
+    await server.stop();
+    if (this.servers.includes(server)) this.servers.splice(this.servers.indexOf(server), 1);
+    await this.settle();
+    const first = this.at(0);
+    first.crashes.push(...server.crashes);
+    // Otherwise the ring would keep all tombstones for it.
+    await first.send(first.owner, {
+      method: "POST",
+      path: `_ring/forget?member=${server.address}`,
+    });
   }
 
   async #startServer(
     options: Partial<Pick<ServerOptions, "bytesMax">> = {},
-    flags = { hasFlag: false },
+    { hasFlag = false, isAlone = false } = {},
   ): Promise<Server> {
     const { hasDomain, hasLittleRoom, hasHidden } = this.#setup;
-    const reachable = this.live.find(({ isHidden }) => !isHidden);
-    const previous = reachable ?? this.live[0];
+    const members = isAlone ? [] : this.live;
+    const reachable = members.find(({ isHidden }) => !isHidden);
+    const previous = reachable ?? members[0];
     const number = ++this.#startedCount;
     const server = new Server(`server ${number}`, {
       ...{ ip, port: 0, secret: this.#secret },
@@ -315,7 +355,7 @@ export class Ring implements AsyncDisposable {
       ...(hasHidden && reachable !== undefined && { isHidden: true }),
       ...options,
     });
-    await server.start(flags);
+    await server.start({ hasFlag });
     return server;
   }
 

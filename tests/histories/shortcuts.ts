@@ -45,6 +45,19 @@ export const shortcuts: readonly Mutant[] = [
     replace: "textBytesMax = 64 * 1024",
   },
   {
+    name: "a file of 70 kB fills a batch of a mirror",
+    file: "lib/sync/mirror/transfers.ts",
+    find: "batchBytesMax = 4 * 1024 * 1024",
+    replace: "batchBytesMax = 100 * 1024",
+    also: [{ find: "quickBytesMax = 256 * 1024", replace: "quickBytesMax = 32 * 1024" }],
+  },
+  {
+    name: "a mirror hashes few new files before it sends the first",
+    file: "lib/sync/mirror/due_names.ts",
+    find: "hashedMin = 1000",
+    replace: "hashedMin = 3",
+  },
+  {
     name: "older versions become differences during the next step",
     file: "lib/storage/differences/compaction.ts",
     find: "afterChangeMs = 2000",

@@ -1,23 +1,36 @@
 /**
- * The files that a deploy spares: "Private folders that the local folder lacks stay, and so do the files of mirrors and
- * links." The model follows whose file each name has.
+ * The rule for deploys: in a place that is private, or that a mirror, a link or a program has made, a deploy deletes
+ * only what a deploy of its folder has put.
+ *
+ * The model follows who has put each file. Where the manual leaves open whether a place is such a one, a deploy may
+ * delete the file or spare it.
  */
+import { markerFolder } from "../../lib/protocol/records/name.ts";
 import type { Model, Version, Write } from "./model.ts";
-import { isWithin, mountedFolder } from "./names.ts";
+import { foldersOf, isWithin, mountedFolder } from "./names.ts";
 import { isWriterOf, type Person } from "./people.ts";
 import type { Evidence } from "./rules.ts";
+import type { Scene } from "./steps/step.ts";
 
 /**
- * The owner of a file: a deploy, or a person with a mirror or a link. `either` stands for cases that the
+ * The owner of a file: the deploy of a folder, or a person with a mirror or a link. `either` stands for cases that the
  * manual leaves open. All other files have none of these.
  */
-export type PutBy = "deploy" | "person" | "either" | undefined;
+export type PutBy = `deploy ${string}` | "person" | "either" | undefined;
+
+/** The kinds of steps that remove no folder. */
+const keepingKinds: ReadonlySet<string> = new Set(
+  "put add edit sync preview publish private public password key link revoke mkdir read program"
+    .split(" "),
+);
 
 /** The owner of a file after a write. Without a write, only its permission has changed. */
 export function putByAfter(
   write: Write | undefined,
-  { replaced, person, isRace }: {
+  { replaced, ended, person, isRace }: {
     readonly replaced: Version | undefined;
+    /** The versions that were replaced or deleted before. */
+    readonly ended: readonly Version[];
     readonly person: Person;
     readonly isRace: boolean;
   },
@@ -26,16 +39,23 @@ export function putByAfter(
   if (write === undefined) return before;
   const { name, content, source, putBy, isRestored } = write;
   if (name.startsWith(mountedFolder)) return undefined;
-  if (isRace) return "either";
-  if (putBy === "deploy") return putBy;
-  if (isRestored) return source?.putBy ?? (before === "deploy" ? undefined : before);
+  if (isRace || putBy === "either") return "either";
+  if (isDeploy(putBy)) return putBy;
+  // A program may be saving the file that it has just deleted.
+  const last = replaced ? undefined : ended.findLast((version) => version.name === name)?.putBy;
+  const fresh = last === "person" || last === "either" ? "either" : undefined;
+  if (isRestored) return source?.putBy ?? (isDeploy(before) ? undefined : before ?? fresh);
   // A copy may replace a file, or follow its deletion. An older version may have been another one's.
   const isMixed = source !== undefined && (before !== undefined || source.endedAt !== undefined);
-  if (isMixed) return before === source.putBy && source.endedAt === undefined ? before : "either";
-  if (person.name === "owner") return before ?? putBy ?? source?.putBy;
-  // A key that is removed looks like a link of an older release.
+  if (isMixed) return before === source.putBy && before === "person" ? before : "either";
+  const copied = isDeploy(source?.putBy) ? undefined : source?.putBy;
   const isByLink = person.link !== undefined && content !== replaced?.content;
-  return before ?? source?.putBy ?? (isByLink ? "person" : "either");
+  const own = isByLink ? "person" : person.link === undefined ? putBy : "either";
+  return before ?? (isByLink ? copied ?? own : own ?? copied) ?? fresh;
+}
+
+function isDeploy(putBy: PutBy): boolean {
+  return putBy?.startsWith("deploy ") === true;
 }
 
 /** The deletions of a deploy, and the files that have to stay. */
@@ -44,26 +64,42 @@ export interface Deletions {
   readonly spares: readonly string[];
 }
 
-/** Decides about the files that a local folder lacks. `to` is the folder of the ring, and `names` are the local files. */
+/** Decides about the files that a local folder lacks. `to` is the folder of the ring. */
 export function planDeletions(
   missing: readonly Write[],
-  { model, to, names }: { model: Model; to: string; names: readonly string[] },
+  { scene, to }: { readonly scene: Scene; readonly to: string },
 ): Deletions {
-  const absent = [...model.rules.closedByRing].filter((folder) =>
-    folder.length > to.length && !names.some((name) => isWithin(name, folder))
-  );
-  const spares = missing.map(({ name }) => name).filter((name) => {
+  const { model } = scene;
+  const claimed = [...model.rules.closedByRing, ...madeFolders(model)];
+  const [deleted, spares]: [Write[], string[]] = [[], []];
+  for (const { name } of missing) {
     const { putBy } = model.files.get(name) ?? {};
-    return putBy === "person" || absent.some((folder) => isWithin(name, folder));
-  });
-  const deleted = missing.filter(({ name }) => !spares.includes(name));
-  return { deleted: deleted.map(({ name }) => deletionOf(name, model)), spares };
+    // A mounted bucket stores no owners: all of the folder that the user has named is the deploy's.
+    const counts = (place: string) => !name.startsWith(mountedFolder) || place.length > to.length;
+    const isClaimed = putBy === "person" ||
+      claimed.some((place) => isWithin(name, place) && counts(place));
+    if (isDeploy(putBy) && `deploy ${to}`.startsWith(putBy ?? "")) deleted.push({ name });
+    else if (isClaimed && putBy !== "either") spares.push(name);
+    else deleted.push({ name, isOptional: putBy === "either" || mayBeClaimed(name, scene) });
+  }
+  return { deleted, spares };
 }
 
-/** The deletion of a file by a deploy. A file that may be private by itself may stay, unless a deploy has put it. */
-export function deletionOf(name: string, { files, guarded }: Model): Write {
-  const { putBy } = files.get(name) ?? {};
-  return { name, isOptional: putBy === "either" || (putBy === undefined && guarded.has(name)) };
+/** The folders that programs have made, if no later step can have removed them. */
+function madeFolders({ madeFolders, steps }: Model): readonly string[] {
+  return [...madeFolders].flatMap(([id, folder]) =>
+    steps.entries().every(([later, step]) => later <= id || keepingKinds.has(step.do)) ? folder : []
+  );
+}
+
+/** Whether a file may be private by itself, or is in a folder with a marker, or with files of persons or of S3. */
+function mayBeClaimed(name: string, { model, actor: { server: { store } } }: Scene): boolean {
+  const folders = foldersOf([name]);
+  const isMade = ({ name: other, putBy }: Version) =>
+    isWithin(other, folders[0] ?? name) &&
+    (putBy === "person" || putBy === "either" || store.look(other)?.more?.includes('"etag"'));
+  return model.guarded.has(name) || model.files.values().some(isMade) ||
+    folders.some((folder) => store.look(markerFolder + folder.slice(0, -1)) !== undefined);
 }
 
 /** The spared files that a deploy has deleted, or does not mention. */
@@ -76,7 +112,8 @@ export function* wrongDeletions(
     if (has !== had) yield `the deploy has deleted ${had} of ${name}`;
   }
   const seen = spares.filter((name) => isWriterOf(person, name));
-  if (result.isOk && seen.length > 0 && !result.text.includes("to delete them: ring ")) {
-    yield `the deploy does not say how to delete ${seen.join(" ")}`;
+  const count = Number(/Kept (\d+) files? that/.exec(result.text)?.[1] ?? 0);
+  if (result.isOk && count < seen.length) {
+    yield `the deploy says that it has kept ${count} files, but has kept ${seen.join(" ")}`;
   }
 }

@@ -15,6 +15,8 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "put", name: "mnt/x.txt", content: "text7", via: "http" },
   { do: "undo", step: 1, via: "cli" },
   { do: "revert", name: "bbb/y.txt", step: 1 },
+  { do: "put", name: "bbb/y.txt", content: "text21", via: "http" },
+  { do: "uncover", name: "bbb/y.txt" },
   { do: "lookAt", name: "aaa/y.txt" },
   { do: "edit", name: "aaa/x.txt", content: "text8" },
   { do: "private", place: "aaa/", via: "page" },
@@ -82,7 +84,8 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "remount" },
   { do: "restart" },
   { do: "leave", via: "cli" },
-  { do: "comeBack" },
+  { do: "comeBack", isSlow: true },
+  { do: "newServer", isFirst: true },
   { do: "leave", via: "page" },
   { do: "replace", via: "page" },
   { do: "leave", via: "signal" },
@@ -93,6 +96,9 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "wait", days: 31 },
   { do: "mirror", place: "bbb/y.txt", content: "text14" },
   { do: "privateMirror", place: "ggg/", leaf: "x.txt", content: "text16" },
+  { do: "program", via: "webdav", place: "notes/", content: "text18" },
+  { do: "program", via: "restic", place: "backups/", content: "text19" },
+  { do: "program", via: "terraform", place: "infra/", content: "text21" },
   { do: "sync", to: "", changed: { "index.html": "text17" }, same: [] },
 ];
 

@@ -14,7 +14,6 @@ import {
   foldersOf,
   hashOf,
   isFolder,
-  isLarge,
   mountedFolder,
   passwordIn,
 } from "./names.ts";
@@ -48,6 +47,8 @@ export interface View {
   readonly leftovers: readonly Content[];
   /** The purged contents whose bodies are gone, and whose small pictures are not. */
   readonly leftPictures?: readonly Content[];
+  /** Whether the versions take nearly all the room that they may. */
+  readonly isAtLimit?: boolean;
   /** The deleted files that still have a record. */
   readonly tombstones: ReadonlySet<string>;
   /** The ID of the command that has written each file or tombstone, by its stamp. */
@@ -104,6 +105,7 @@ export async function look(
   return {
     files: new Map(await Promise.all(files)),
     stored,
+    isAtLimit: server.store.versionBytes > 0.9 * server.store.versionBytesMax,
     ...{ leftovers, leftPictures },
     tombstones: new Set(listed.filter(({ deleted }) => deleted).map(({ name }) => name)),
     commands: new Map(
@@ -118,10 +120,10 @@ export async function look(
   };
 }
 
-/** Whether a store has a body. Reads a large one in two ranges, for which the store checks no hash. */
+/** Whether a store gives the right bytes of a body. Reads it in two ranges. */
 async function hasRightBody({ store }: Server, sha256: string): Promise<boolean> {
-  const body = isLarge(contentOf(sha256)) ? store.openBody(sha256) : undefined;
-  if (body === undefined) return store.hasBody(sha256);
+  const body = store.openBody(sha256);
+  if (body === undefined) return false;
   const [hash, middle] = [createHash("sha256"), body.size >> 1];
   try {
     for (const range of [{ start: 0, end: middle }, { start: middle, end: body.size }]) {

@@ -6,6 +6,7 @@
  */
 import { Buffer } from "node:buffer";
 import { Socket } from "node:net";
+import { StatusError } from "../../lib/files/backend.ts";
 import type { Service } from "../../lib/web/http/connection.ts";
 import { callHandler, encodeHead, prepareReply, releaseReply } from "../../lib/web/http/reply.ts";
 import { WebServer } from "../../lib/web/http/web_server.ts";
@@ -65,5 +66,12 @@ const decoder = new TextDecoder();
 
 /** Copies each chunk at once, because its memory may be used again for the next one. */
 async function join(chunks: AsyncIterable<Uint8Array | string>): Promise<Uint8Array> {
-  return Buffer.concat(await Array.fromAsync(chunks, (chunk) => Buffer.from(chunk)));
+  const copies: Buffer[] = [];
+  try {
+    for await (const chunk of chunks) copies.push(Buffer.from(chunk));
+  } catch (error) {
+    // A server that is catching up may be unable to finish a list. It closes the connection then.
+    if (!(error instanceof StatusError && error.status === 503)) throw error;
+  }
+  return Buffer.concat(copies);
 }

@@ -1,3 +1,4 @@
 import { loadPart } from "../load_part.ts";
+import { quickFiles } from "../quick_files.ts";
 
-await loadPart(import.meta.url);
+await loadPart(quickFiles, 5);

@@ -10,15 +10,11 @@
 import { Session } from "node:inspector/promises";
 import { Ring } from "../server/ring.ts";
 
-/** How many times each request is sent: at least, and at most while it seems to go through too many files. */
-const roundsMin = 8;
-const roundsMax = 100;
-
-/** How long to look for the functions that timers call, in milliseconds: longer than the intervals of most. */
-const idleMs = 2000;
+/** How many times each request is sent. */
+const rounds = 8;
 
 /** The names of the functions that ran, by file. */
-export type CalledFiles = ReadonlyMap<string, readonly string[]>;
+type CalledFiles = ReadonlyMap<string, readonly string[]>;
 
 /** The part of V8's answer that is read here. */
 interface Coverage {
@@ -31,13 +27,8 @@ interface Coverage {
   }[];
 }
 
-/**
- * Counts the files of `lib/` that a PUT of a small file and a GET go through. On a busy machine a request takes so long
- * that timers run each time. So if there are more than `filesMax` files, those are left out that timers go through, too.
- */
-export async function measureRequestPaths(
-  filesMax = { put: Infinity, get: Infinity },
-): Promise<{ put: CalledFiles; get: CalledFiles }> {
+/** Finds the files of `lib/` that a PUT of a small file and a GET go through. */
+async function measureRequestPaths(): Promise<{ put: CalledFiles; get: CalledFiles }> {
   // Servers that do not check each other run fewer timers.
   const server = { web: { port: 0 }, checkIntervalMs: 60_000 };
   await using ring = await Ring.start({ size: 3, onDisk: true, server });
@@ -52,8 +43,8 @@ export async function measureRequestPaths(
     await send(put);
     await send(get);
     return {
-      put: await callsInEveryRound(session, put, filesMax.put),
-      get: await callsInEveryRound(session, get, filesMax.get),
+      put: await callsInEveryRound(session, put),
+      get: await callsInEveryRound(session, get),
     };
   } finally {
     session.disconnect();
@@ -69,11 +60,9 @@ async function send(request: () => Promise<Response>): Promise<void> {
 async function callsInEveryRound(
   session: Session,
   request: () => Promise<Response>,
-  filesMax: number,
 ): Promise<CalledFiles> {
   let common: Map<string, string[]> | undefined;
-  for (let round = 0; round < roundsMax; round++) {
-    if (round >= roundsMin && (common?.size ?? 0) <= filesMax) break;
+  for (let round = 0; round < rounds; round++) {
     await takeCalls(session); // starts the counts again
     await send(request);
     const calls = await takeCalls(session);
@@ -84,13 +73,7 @@ async function callsInEveryRound(
       ]),
     );
   }
-  if (common === undefined || common.size <= filesMax) return common ?? new Map();
-  await takeCalls(session);
-  await new Promise((resolve) => setTimeout(resolve, idleMs));
-  const idle = await takeCalls(session);
-  return new Map(
-    [...common].filter(([file, names]) => names.some((name) => !idle.get(file)?.includes(name))),
-  );
+  return common ?? new Map();
 }
 
 /** The functions of `lib/` that were called since the last time, by file. */

@@ -110,6 +110,8 @@ Deno.test({
           commit: () => Promise.reject(new Error("committed although a write had failed")),
           abort: () => Promise.resolve(),
           openWritten,
+          isInterrupted: false,
+          isClosed: false,
         })),
       () =>
         replaceMethod(MemoryStore.prototype, "createBody", () => () => ({
@@ -117,6 +119,8 @@ Deno.test({
           commit: () => Promise.reject(full()),
           abort: () => Promise.resolve(),
           openWritten,
+          isInterrupted: false,
+          isClosed: false,
         })),
     ];
     for (const replace of doubles) {

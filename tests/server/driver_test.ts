@@ -69,6 +69,7 @@ class Fixture implements AsyncDisposable {
       fetcher: new Fetcher(dialler, transfers),
       activity: new Activity(),
       onCircle: () => {},
+      onList: () => {},
       onStop: () => {},
       onFatal: (error) => this.failures.push(error),
     });

@@ -1,7 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { FileVersions } from "../../lib/server/driver.ts";
+import { testWithNet } from "../permission.ts";
 import { recordOf } from "../storage/sample.ts";
-import { testFolder } from "../web/dav/folder.ts";
+import { Folder } from "../web/dav/folder.ts";
 
 const fileOf = (name: string) => ({ name, isFile: true });
 
@@ -71,7 +72,8 @@ Deno.test("no change is missed when there are too many to remember", () => {
   assertEquals(versions.hasChanged("9999", versions.current), false);
 });
 
-testFolder("a file is new at once under each form of its name, at every server", async (folder) => {
+testWithNet("a file is new at once under each form of its name, at every server", async () => {
+  await using folder = await Folder.open();
   const [composed, decomposed] = ["%C3%A9.txt", "e%CC%81.txt"];
   for (const body of ["1", "2", "3"]) {
     await folder.ask("PUT", composed, { body });

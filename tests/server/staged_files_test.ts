@@ -4,7 +4,7 @@ import type { RingClient } from "../../lib/client/client.ts";
 import { encodeList } from "../../lib/protocol/change_list.ts";
 import { keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
 import { sampleBytes, sha256 } from "../e2e/sample.ts";
-import { type LargeOwner, testOverLine } from "../sync/large_files.ts";
+import { LargeOwner, permissions } from "../sync/large_files.ts";
 
 type Stage = (client: RingClient, name: string, body: Uint8Array) => Promise<unknown>;
 
@@ -33,7 +33,8 @@ for (
     ["a packed file", 100, packed],
   ] as const
 ) {
-  testOverLine(`a key cannot take ${what} of others from the staging area`, async (owner) => {
+  Deno.test(`a key cannot take ${what} of others from the staging area`, permissions, async () => {
+    await using owner = await LargeOwner.start({ hasSecret: true });
     const body = sampleBytes(size);
     await owner.ask((client) => stage(client, "secret/a", body));
     await useNewKey(owner, "ann");
@@ -49,12 +50,14 @@ for (
       // This file has the content already.
       await client.change([lineOf("docs/a", body)]);
     });
-  }, { hasSecret: true });
+  });
 }
 
-testOverLine(
+Deno.test(
   "a key uses its pack at any server, and a later key of its name cannot",
-  async (owner) => {
+  permissions,
+  async () => {
+    await using owner = await LargeOwner.start({ hasSecret: true, size: 2 });
     const body = sampleBytes(100);
     await useNewKey(owner, "ann");
     await owner.context().ask((client) => packed(client, "docs/a", body));
@@ -65,10 +68,10 @@ testOverLine(
     await useNewKey(owner, "ann", "other/");
     await owner.context().ask((client) => assertUnknown(client, "other/a", body));
   },
-  { hasSecret: true, size: 2 },
 );
 
-testOverLine("a staged file that looks like a preview is none", async (owner) => {
+Deno.test("a staged file that looks like a preview is none", permissions, async () => {
+  await using owner = await LargeOwner.start({ hasSecret: true });
   const secret = sampleBytes(100);
   await owner.store("secret/a", secret);
   await useNewKey(owner, "ann");
@@ -81,4 +84,4 @@ testOverLine("a staged file that looks like a preview is none", async (owner) =>
       await assertRejects(() => client.preview(sha256(list)), Error, "no preview");
     });
   }
-}, { hasSecret: true });
+});

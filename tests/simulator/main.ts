@@ -2,7 +2,9 @@
  * `deno task sim [--seeds N] [--first S] [--jobs J] [--seed S [--faults F,…|none]] [--links | --slow |
  * --contest | --losers | --locks | --changes | --packs | --hidden] [-v]`: runs seeds until one fails.
  *
- * Seeds that once failed are run first. After a failure it prints the end of the trace, the check that failed,
+ * Without `--first`, the seeds that once failed are run first; with it they are left out, as the tests run them.
+ *
+ * After a failure it prints the end of the trace, the check that failed,
  * the fewest faults with which the seed still fails, the command that runs it again with these (`-v` prints the
  * whole trace), and a link that shows it in the lab.
  *
@@ -25,7 +27,7 @@ import {
   playBatch,
 } from "./batch.ts";
 import { optionsOf, type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
-import { recordedSeeds } from "./seeds.ts";
+import { newSeeds, recordedSeeds } from "./seeds.ts";
 import { writeLink } from "../../lib/lab/experiment.ts";
 import { simulate } from "../../lib/simulator/simulation.ts";
 import { contestSituations, type Counts, Statistics } from "../../lib/simulator/statistics.ts";
@@ -51,7 +53,6 @@ export async function main(args: readonly string[]): Promise<number> {
     alias: { verbose: "v" },
     default: {
       seeds: String(seedsDefault),
-      first: "1",
       jobs: String(Math.min(navigator.hardwareConcurrency, jobsMax)),
     },
     unknown: refuseFlag,
@@ -62,11 +63,13 @@ export async function main(args: readonly string[]): Promise<number> {
     const isVerbose = flags.verbose === true;
     return playOne(readNumber("seed", flags.seed), { faults, kind, isVerbose });
   }
-  const [first, count] = [readNumber("first", flags.first), readNumber("seeds", flags.seeds)];
-  const fresh = Array.from({ length: count }, (_, index) => first + index);
+  const [first, count] = [readNumber("first", flags.first ?? 1), readNumber("seeds", flags.seeds)];
   const jobs = Math.min(readNumber("jobs", flags.jobs), jobsMax);
-  const recorded = recordedSeeds.filter((each) => each.kind === kind);
-  return await playAll([...recorded.map(({ seed }) => seed), ...fresh], { jobs, kind });
+  const recorded = recordedSeeds.filter((each) => each.kind === kind).map(({ seed }) => seed);
+  const fresh = newSeeds(kind, { first, last: first + count - 1 });
+  const seeds = flags.first === undefined ? [...recorded, ...fresh] : fresh;
+  const mustReachAll = kind === "plain" && count >= seedsForAllSituations;
+  return await playAll(seeds, { jobs, kind, mustReachAll });
 }
 
 function refuseFlag(flag: string): never {
@@ -116,7 +119,7 @@ function playOne(
 /** Runs batches until a seed fails or none is left, `jobs` batches at a time. */
 async function playAll(
   seeds: readonly number[],
-  { jobs, kind }: { jobs: number; kind: SeedKind },
+  { jobs, kind, mustReachAll }: { jobs: number; kind: SeedKind; mustReachAll: boolean },
 ): Promise<number> {
   const statistics = new Statistics();
   const startedAt = performance.now();
@@ -149,7 +152,7 @@ async function playAll(
   console.log(
     `${Math.ceil(seeds.length / batchSeeds)} of them were run twice, with the same trace.`,
   );
-  return kind !== "plain" || played < seedsForAllSituations ? 0 : reportUnreached(statistics);
+  return mustReachAll ? reportUnreached(statistics) : 0;
 }
 
 function batchesOf(seeds: readonly number[], kind: SeedKind): Batch[] {

@@ -1,10 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { assertHolds } from "./assert_holds.ts";
-import { parseSeeds, recordedSeeds } from "./seeds.ts";
-
-Deno.test("the core passes all checks for every seed that once failed", () => {
-  for (const { seed, kind } of recordedSeeds) assertHolds(seed, kind);
-});
+import { seedKinds } from "../../lib/simulator/seed_kinds.ts";
+import { newSeeds, parseSeeds } from "./seeds.ts";
 
 Deno.test("parseSeeds() reads a number and a sentence from each line, and refuses anything else", () => {
   assertEquals(parseSeeds("# comment\n\n12 Found something.\n3 (links) Found more.\n"), [
@@ -12,4 +8,14 @@ Deno.test("parseSeeds() reads a number and a sentence from each line, and refuse
     { seed: 3, kind: "links", found: "Found more." },
   ]);
   assertThrows(() => parseSeeds("twelve"), Error, "twelve");
+});
+
+Deno.test("parseSeeds() reads every kind of seed", () => {
+  const text = seedKinds.map((kind) => `1 (${kind}) Found something.`).join("\n");
+  assertEquals(parseSeeds(text).map(({ kind }) => kind), [...seedKinds]);
+});
+
+Deno.test("newSeeds() leaves out the recorded seeds of its kind", () => {
+  assertEquals(newSeeds("plain", { first: 7, last: 9 }), [7, 9]);
+  assertEquals(newSeeds("links", { first: 7, last: 9 }), [7, 8, 9]);
 });

@@ -1,70 +1,9 @@
-import { assert, assertEquals, assertNotEquals } from "@std/assert";
-import { plantedBugs } from "../../lib/simulator/planted_bug.ts";
-import { optionsOf, seedKinds } from "../../lib/simulator/seed_kinds.ts";
-import { simulate } from "../../lib/simulator/simulation.ts";
-import { assertHolds, untraced } from "./assert_holds.ts";
+/** One seed of each kind. `simulation_slow_test.ts` plays the seeds from 1 on, and `deno task sim` any number. */
+import { seedKinds } from "../../lib/simulator/seed_kinds.ts";
+import { assertHolds } from "./assert_holds.ts";
 
-/** How many seeds are run in a quick test. `.ci/run` runs these and many more. */
-const quickSeeds = 20;
-/** The same for clients that change the same files. */
-const quickContests = 5;
-/** How many seeds are run with servers in different places. */
-const quickLinkSeeds = 20;
-/** How many seeds are run with an old disk. */
-const oldDiskSeeds = 50;
-/** How many seeds it may take to find a planted bug. */
-const seedsToFindMax = 100;
-
-Deno.test("two runs of one seed give the same trace", () => {
-  const hashes = () => seedKinds.map((kind) => simulate(1, optionsOf(kind)).hash);
-  assertEquals(hashes(), hashes());
-  assertNotEquals(simulate(1).hash, simulate(2).hash);
-});
-
-Deno.test(`the core passes all checks for the seeds 1 to ${quickSeeds}`, () => {
-  for (let seed = 1; seed <= quickSeeds; seed++) assertHolds(seed);
-});
-
-Deno.test(`the core passes all checks with servers in different places, for the seeds 1 to ${quickLinkSeeds}`, () => {
-  for (let seed = 1; seed <= quickLinkSeeds; seed++) assertHolds(seed, "links");
-});
-
-Deno.test(`conditional writes pass all checks, for the seeds 1 to ${quickContests}`, () => {
-  for (let seed = 1; seed <= quickContests; seed++) assertHolds(seed, "contest");
-});
-
-Deno.test(`versions that are added before others pass all checks, for the seeds 1 to ${quickContests}`, () => {
-  for (let seed = 1; seed <= quickContests; seed++) assertHolds(seed, "losers");
-  const { statistics } = simulate(1, optionsOf("losers"));
-  const count = new Map(statistics.reached).get("a version is added before another one");
-  assertNotEquals(count, 0);
-});
-
-Deno.test(`rings with hidden servers pass all checks, for the seeds 1 to ${quickContests}`, () => {
-  for (let seed = 1; seed <= quickContests; seed++) assertHolds(seed, "hidden");
-});
-
-Deno.test(`no client gets a lock that another one holds, for the seeds 1 to ${quickContests}`, () => {
-  for (let seed = 1; seed <= quickContests; seed++) assertHolds(seed, "locks");
-});
-
-Deno.test("no deleted file comes back with an old disk, in the seeds that have one", () => {
-  let count = 0;
-  for (let seed = 1; seed <= oldDiskSeeds; seed++) {
-    const { failure, statistics } = simulate(seed, { faults: [], hasOldDisk: true, ...untraced });
-    if (failure !== undefined) throw new Error(`Seed ${seed} fails: ${failure.message}`);
-    count += new Map(statistics.faults).get("old disk") ?? 0;
-  }
-  assert(count > 0, "no seed has had an old disk");
-});
-
-for (const { name, check, createCore } of plantedBugs) {
-  Deno.test(`the simulator finds a planted bug: ${name}`, () => {
-    const found = new Set<string>();
-    for (let seed = 1; seed <= seedsToFindMax && !found.has(check); seed++) {
-      const { failure } = simulate(seed, { createCore, ...untraced });
-      if (failure !== undefined) found.add(failure.check);
-    }
-    assert(found.has(check), `${seedsToFindMax} seeds failed only in: ${[...found].join()}`);
+for (const kind of seedKinds) {
+  Deno.test(`the core passes all checks for one seed of the kind "${kind}"`, () => {
+    assertHolds(0, kind);
   });
 }

@@ -48,11 +48,8 @@ class Kept {
   }
 }
 
-function test(what: string, body: (kept: Kept) => void): void {
-  Deno.test(`BodyCleaner ${what}`, () => body(new Kept()));
-}
-
-test("keeps a body that was replaced until all earlier commits are durable", (kept) => {
+Deno.test("BodyCleaner keeps a body that was replaced until all earlier commits are durable", () => {
+  const kept = new Kept();
   kept.put();
   kept.delete();
   const noteSynced = kept.cleaner.beginSync();
@@ -61,7 +58,8 @@ test("keeps a body that was replaced until all earlier commits are durable", (ke
   assertEquals(kept.hasLarge, false);
 });
 
-test("does not rely on a sync that began before a commit", (kept) => {
+Deno.test("BodyCleaner does not rely on a sync that began before a commit", () => {
+  const kept = new Kept();
   kept.put();
   const noteSynced = kept.cleaner.beginSync();
   kept.delete();
@@ -71,7 +69,8 @@ test("does not rely on a sync that began before a commit", (kept) => {
   assertEquals(kept.hasLarge, false);
 });
 
-test("remembers what is durable even if an older sync ends after a newer one", (kept) => {
+Deno.test("BodyCleaner remembers what is durable even if an older sync ends after a newer one", () => {
+  const kept = new Kept();
   const noteLate = kept.cleaner.beginSync();
   kept.cleaner.noteCommit();
   kept.cleaner.beginSync()();
@@ -81,7 +80,8 @@ test("remembers what is durable even if an older sync ends after a newer one", (
   assertEquals(kept.hasLarge, false);
 });
 
-test("removes a body at once if its record was refused and everything is durable", (kept) => {
+Deno.test("BodyCleaner removes a body at once if its record was refused and everything is durable", () => {
+  const kept = new Kept();
   kept.upload();
   kept.noteWritten("bodyMissing");
   assertEquals(kept.hasLarge, true, "its record may still arrive");
@@ -89,7 +89,8 @@ test("removes a body at once if its record was refused and everything is durable
   assertEquals(kept.hasLarge, false);
 });
 
-test("keeps a replaced body that another upload needs again", (kept) => {
+Deno.test("BodyCleaner keeps a replaced body that another upload needs again", () => {
+  const kept = new Kept();
   kept.put();
   kept.delete();
   kept.upload();

@@ -4,13 +4,7 @@ import { InvariantError } from "../../lib/ring/assert.ts";
 import { bucketCount, bucketDigits, type FileRecord } from "../../lib/ring/file_record.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { bytesOf, inline, sha256Of, stampAt, tombstone } from "./sample.ts";
-import type { OpenedStore, OpenOptions } from "./store_suite.ts";
-
-type Test = (
-  what: string,
-  body: (store: Store, opened: OpenedStore) => void | Promise<void>,
-  options?: OpenOptions,
-) => void;
+import type { StoreTest } from "./store_suite.ts";
 
 const noDigests = "0".repeat(bucketCount * bucketDigits);
 
@@ -35,14 +29,14 @@ export function alterDigests(digests: string, buckets: Iterable<number>): string
   return altered.join("");
 }
 
-/** Defines the tests with the function `test`. */
-export function testBuckets(test: Test): void {
-  testCompare(test);
-  testCollect(test);
+/** Defines the tests with `testWithStore`. */
+export function testBuckets(testWithStore: StoreTest): void {
+  testCompare(testWithStore);
+  testCollect(testWithStore);
 }
 
-function testCompare(test: Test): void {
-  test("has a digest for each bucket that does not depend on the others", (store) => {
+function testCompare(testWithStore: StoreTest): void {
+  testWithStore("has a digest for each bucket that does not depend on the others", (store) => {
     store.write([inline("a", { body: bytesOf(1) }), tombstone("b", 1)]);
     const before = store.digests();
     store.write([inline("c", { body: bytesOf(2) })]);
@@ -53,12 +47,12 @@ function testCompare(test: Test): void {
     assertEquals(store.digests().slice(place, place + bucketDigits), hash.slice(0, bucketDigits));
   });
 
-  test("returns no records to a store with the same digests", (store) => {
+  testWithStore("returns no records to a store with the same digests", (store) => {
     fill(store);
     assertEquals(store.compare({ digests: store.digests(), after: "", limit: 100 }), []);
   });
 
-  test("compares by pages, in the order of the hashes of the names", (store) => {
+  testWithStore("compares by pages, in the order of the hashes of the names", (store) => {
     const records = fill(store);
     for (const limit of [1, 7, 128, 1000]) {
       const found: FileRecord[] = [];
@@ -71,7 +65,7 @@ function testCompare(test: Test): void {
     }
   });
 
-  test("compares only the buckets that differ", (store) => {
+  testWithStore("compares only the buckets that differ", (store) => {
     const records = fill(store);
     const buckets = [0, bucketOfName("file-7"), 200, 255];
     const digests = alterDigests(store.digests(), buckets);
@@ -79,16 +73,19 @@ function testCompare(test: Test): void {
     assertEquals(store.compare({ digests, after: "", limit: 1000 }), expected);
   });
 
-  test("continues with the next bucket if the bucket of the last name has become equal", (store) => {
-    const records = fill(store);
-    const bucket = bucketOfName("file-7");
-    const others = Array.from({ length: bucketCount }, (_, i) => i).filter((i) => i !== bucket);
-    const digests = alterDigests(store.digests(), others);
-    const expected = records.filter(({ name }) => bucketOfName(name) > bucket);
-    assertEquals(store.compare({ digests, after: "file-7", limit: 1000 }), expected);
-  });
+  testWithStore(
+    "continues with the next bucket if the bucket of the last name has become equal",
+    (store) => {
+      const records = fill(store);
+      const bucket = bucketOfName("file-7");
+      const others = Array.from({ length: bucketCount }, (_, i) => i).filter((i) => i !== bucket);
+      const digests = alterDigests(store.digests(), others);
+      const expected = records.filter(({ name }) => bucketOfName(name) > bucket);
+      assertEquals(store.compare({ digests, after: "file-7", limit: 1000 }), expected);
+    },
+  );
 
-  test("asserts that the digests are complete and the limit is positive", (store) => {
+  testWithStore("asserts that the digests are complete and the limit is positive", (store) => {
     const compare = (digests: string, limit: number) =>
       store.compare({ digests, after: "", limit });
     assertThrows(() => compare("0", 1), InvariantError, "the digests have 1 digits");
@@ -98,8 +95,8 @@ function testCompare(test: Test): void {
   });
 }
 
-function testCollect(test: Test): void {
-  test("drops the oldest tombstones, and nothing else", (store) => {
+function testCollect(testWithStore: StoreTest): void {
+  testWithStore("drops the oldest tombstones, and nothing else", (store) => {
     const kept = [inline("a", { body: bytesOf(1) }), tombstone("d", 5)];
     store.write(kept);
     const [summary, digests] = [store.summary(), store.digests()];
@@ -115,25 +112,28 @@ function testCollect(test: Test): void {
     assertEquals([store.summary(), store.digests()], [summary, digests]);
   });
 
-  test("keeps the highest stamp when its tombstone is dropped", (store) => {
+  testWithStore("keeps the highest stamp when its tombstone is dropped", (store) => {
     store.write([inline("a", { stamp: 3, body: bytesOf(1) }), tombstone("b", 8)]);
     assertEquals(store.collect({ upTo: stampAt(8), limit: 9 }), 1);
     assertEquals(store.load().highestStamp, stampAt(8));
   });
 
-  test("restores a dropped tombstone when an old copy of the deleted file returns", (store) => {
-    const { record } = tombstone("a", 8);
-    store.write([{ record }]);
-    const before = store.summary();
-    store.collect({ upTo: stampAt(8), limit: 9 });
-    const old = inline("a", { stamp: 7, body: bytesOf(1) });
-    assertEquals(store.write([old]), [{ outcome: "superseded", previous: record }]);
-    assertEquals(store.scan({ limit: 9, tombstones: true }), [record]);
-    assertEquals(store.compare({ digests: noDigests, after: "", limit: 9 }), [record]);
-    assertEquals(store.summary(), before);
-  });
+  testWithStore(
+    "restores a dropped tombstone when an old copy of the deleted file returns",
+    (store) => {
+      const { record } = tombstone("a", 8);
+      store.write([{ record }]);
+      const before = store.summary();
+      store.collect({ upTo: stampAt(8), limit: 9 });
+      const old = inline("a", { stamp: 7, body: bytesOf(1) });
+      assertEquals(store.write([old]), [{ outcome: "superseded", previous: record }]);
+      assertEquals(store.scan({ limit: 9, tombstones: true }), [record]);
+      assertEquals(store.compare({ digests: noDigests, after: "", limit: 9 }), [record]);
+      assertEquals(store.summary(), before);
+    },
+  );
 
-  test("stores a file that is newer than its dropped tombstone", (store) => {
+  testWithStore("stores a file that is newer than its dropped tombstone", (store) => {
     store.write([tombstone("a", 8)]);
     store.collect({ upTo: stampAt(8), limit: 9 });
     const write = inline("a", { stamp: 9, body: bytesOf(1) });
@@ -141,14 +141,14 @@ function testCollect(test: Test): void {
     assertEquals(store.scan({ limit: 9, tombstones: true }), [write.record]);
   });
 
-  test("counts tombstones that are dropped during a scrub", async (store) => {
+  testWithStore("counts tombstones that are dropped during a scrub", async (store) => {
     store.write(["a", "b", "c", "d", "e"].map((name) => tombstone(name, 1)));
     const { next } = await store.scrub("", 3);
     store.collect({ upTo: stampAt(1), limit: 4 });
     assertEquals(await store.scrub(next ?? "", 3), { damaged: [], totalsRepaired: false });
   });
 
-  test("drops tombstones even if it is full", (store) => {
+  testWithStore("drops tombstones even if it is full", (store) => {
     for (let n = 0, isFull = false; !isFull; n++) {
       const [answer] = store.write([inline(`${n}`, { body: bytesOf(50_000, n) })]);
       isFull = answer?.outcome === "full";

@@ -23,13 +23,7 @@ import {
   tombstone,
   upload,
 } from "./sample.ts";
-import type { OpenedStore, OpenOptions } from "./store_suite.ts";
-
-type Test = (
-  what: string,
-  body: (store: Store, opened: OpenedStore) => void | Promise<void>,
-  options?: OpenOptions,
-) => void;
+import type { StoreTest } from "./store_suite.ts";
 
 /** More than a store writes to the table in one step. */
 const manyFiles = 300;
@@ -51,30 +45,33 @@ export function changeOf(listed: readonly FileRecord[]): RecordWrite {
   return { record: { ...record, stamp: listed[0]?.stamp ?? record.stamp }, listed };
 }
 
-/** Defines the tests with the function `test`. */
-export function testChanges(test: Test): void {
-  test("keeps staged files for some days, outside all lists and digests", async (store) => {
-    const bodies = [bytesOf(0), bytesOf(100), bytesOf(inlineBytesMax + 1)];
-    const [, , large = bytesOf(0)] = bodies;
-    await upload(store, large);
-    const [summary, digests] = [store.summary(), store.digests()];
-    for (const body of bodies) {
-      const sha256 = putBeside(store, body);
-      assertEquals(store.versions({ name: besideFolder + sha256, limit: 9 }).length, 1);
-      assertEquals(store.look(besideFolder + sha256), undefined);
-    }
-    await store.sync();
-    assertEquals([store.summary(), store.digests()], [summary, digests]);
-    assertEquals(store.scan({ limit: 9, tombstones: true }), []);
-    for (const body of bodies) {
-      assertEquals(await readAll(store.openBody(sha256Of(body))), body);
-    }
-  });
+/** Defines the tests with `testWithStore`. */
+export function testChanges(testWithStore: StoreTest): void {
+  testWithStore(
+    "keeps staged files for some days, outside all lists and digests",
+    async (store) => {
+      const bodies = [bytesOf(0), bytesOf(100), bytesOf(inlineBytesMax + 1)];
+      const [, , large = bytesOf(0)] = bodies;
+      await upload(store, large);
+      const [summary, digests] = [store.summary(), store.digests()];
+      for (const body of bodies) {
+        const sha256 = putBeside(store, body);
+        assertEquals(store.versions({ name: besideFolder + sha256, limit: 9 }).length, 1);
+        assertEquals(store.look(besideFolder + sha256), undefined);
+      }
+      await store.sync();
+      assertEquals([store.summary(), store.digests()], [summary, digests]);
+      assertEquals(store.scan({ limit: 9, tombstones: true }), []);
+      for (const body of bodies) {
+        assertEquals(await readAll(store.openBody(sha256Of(body))), body);
+      }
+    },
+  );
 
   const clock = { now: Date.now() };
   const versions = { date: () => clock.now };
 
-  test("drops a staged file after its time, unless it was staged again", async (store) => {
+  testWithStore("drops a staged file after its time, unless it was staged again", async (store) => {
     const [kept, dropped] = [bytesOf(100, 1), bytesOf(100, 2)];
     for (const body of [kept, dropped]) putBeside(store, body);
     clock.now += besideMs / 2;
@@ -86,29 +83,36 @@ export function testChanges(test: Test): void {
     assertEquals(await readAll(store.openBody(sha256Of(kept))), kept);
   }, { versions });
 
-  test("purges a staged file together with the versions that have its content", (store) => {
-    const body = bytesOf(100);
-    const sha256 = putBeside(store, body);
-    store.write([inline(".env", { stamp: clock.now, body })]);
-    store.write([tombstone(".env", clock.now + 1)]);
-    store.write([inline(`${purgedFolder}.env`, { stamp: clock.now + 2, body: bytesOf(0) })]);
-    assertEquals(store.versions({ name: besideFolder + sha256, limit: 9 }), []);
-    assert(!store.hasBody(sha256));
-  }, { versions });
+  testWithStore(
+    "purges a staged file together with the versions that have its content",
+    (store) => {
+      const body = bytesOf(100);
+      const sha256 = putBeside(store, body);
+      store.write([inline(".env", { stamp: clock.now, body })]);
+      store.write([tombstone(".env", clock.now + 1)]);
+      store.write([inline(`${purgedFolder}.env`, { stamp: clock.now + 2, body: bytesOf(0) })]);
+      assertEquals(store.versions({ name: besideFolder + sha256, limit: 9 }), []);
+      assert(!store.hasBody(sha256));
+    },
+    { versions },
+  );
 
-  test("goes on after a change that has lost all files, and has taken no time", (store) => {
-    using _ = replaceMethod(performance, "now", () => () => 0);
-    store.write([inline("a", { stamp: 9, body: bytesOf(1) })]);
-    for (const listed of [[], [tombstone("a", 10).record]]) {
-      store.write([changeOf(listed)]);
-      assertEquals(store.place(), false);
-    }
-    assertEquals(store.look("a")?.deleted, true);
-  });
+  testWithStore(
+    "goes on after a change that has lost all files, and has taken no time",
+    (store) => {
+      using _ = replaceMethod(performance, "now", () => () => 0);
+      store.write([inline("a", { stamp: 9, body: bytesOf(1) })]);
+      for (const listed of [[], [tombstone("a", 10).record]]) {
+        store.write([changeOf(listed)]);
+        assertEquals(store.place(), false);
+      }
+      assertEquals(store.look("a")?.deleted, true);
+    },
+  );
 
   for (const keepMs of [undefined, 0]) {
     const what = keepMs === 0 ? "without versions" : "with versions";
-    test(`changes many files at one moment, ${what}`, async (store) => {
+    testWithStore(`changes many files at one moment, ${what}`, async (store) => {
       const model = new MemoryStore();
       const before = Array.from({ length: manyFiles }, (_, i) => {
         const name = `${i % 7}/${i}`;
@@ -155,7 +159,7 @@ export function testChanges(test: Test): void {
     }, { versions: { keepMs } });
   }
 
-  test("lists the records of a change in the log, page by page", (store) => {
+  testWithStore("lists the records of a change in the log, page by page", (store) => {
     const body = bytesOf(10);
     putBeside(store, body);
     const now = Date.now();
@@ -174,7 +178,7 @@ export function testChanges(test: Test): void {
     assertEquals(store.history({ limit: 7, before: stampAt(now) }).records, []);
   });
 
-  test("writes all records of a change before it compares or lists versions", (store) => {
+  testWithStore("writes all records of a change before it compares or lists versions", (store) => {
     const names = Array.from({ length: manyFiles }, (_, i) => `${i}`).sort(compareName);
     const empty = store.digests();
     const body = bytesOf(10);

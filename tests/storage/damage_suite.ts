@@ -13,27 +13,21 @@ import {
   tombstone,
   upload,
 } from "./sample.ts";
-import type { OpenedStore, OpenOptions } from "./store_suite.ts";
-
-type Test = (
-  what: string,
-  body: (store: Store, opened: OpenedStore) => void | Promise<void>,
-  options?: OpenOptions,
-) => void;
+import type { OpenOptions, StoreTest } from "./store_suite.ts";
 
 const largeBytes = inlineBytesMax + 1;
 const little: OpenOptions = { isLittle: true };
 const filesMax = 100;
 
-/** Defines the tests with the function `test`. */
-export function testDamage(test: Test): void {
-  testFull(test);
-  testAwaited(test);
-  testScrub(test);
+/** Defines the tests with `testWithStore`. */
+export function testDamage(testWithStore: StoreTest): void {
+  testFull(testWithStore);
+  testAwaited(testWithStore);
+  testScrub(testWithStore);
 }
 
-function testFull(test: Test): void {
-  test("is full after the first write that it refuses", (store) => {
+function testFull(testWithStore: StoreTest): void {
+  testWithStore("is full after the first write that it refuses", (store) => {
     assertEquals(store.isFull, false);
     const count = fill(store);
     assertEquals(store.isFull, true);
@@ -42,7 +36,7 @@ function testFull(test: Test): void {
     assertThrows(() => store.createBody(), StoreFullError, "is full");
   }, little);
 
-  test("stores the tombstones of a batch even if it is full", (store) => {
+  testWithStore("stores the tombstones of a batch even if it is full", (store) => {
     fill(store);
     const first = store.look("0");
     assert(first !== undefined);
@@ -64,20 +58,20 @@ function testFull(test: Test): void {
     assertEquals(store.look("a"), undefined);
   }, little);
 
-  test("saves the list of members even if it is full", (store) => {
+  testWithStore("saves the list of members even if it is full", (store) => {
     fill(store);
     store.save({ incarnation: 9, members: [], stampCeiling: stampAt(9) });
     assertEquals(store.load(), { incarnation: 9, members: [], highestStamp: stampAt(9) });
   }, little);
 
-  test("accepts writes again when there is room", (store) => {
+  testWithStore("accepts writes again when there is room", (store) => {
     fill(store);
     store.write([0, 1, 2, 3].map((n) => tombstone(`${n}`, 2)));
     assertEquals(store.isFull, false);
     assertEquals(store.write([inline("again", { body: bytesOf(1) })]), [{ outcome: "stored" }]);
   }, little);
 
-  test("stops a body that is being written when it becomes full", async (store) => {
+  testWithStore("stops a body that is being written when it becomes full", async (store) => {
     const writer = store.createBody();
     await writer.write(bytesOf(1));
     fill(store);
@@ -86,8 +80,8 @@ function testFull(test: Test): void {
   }, little);
 }
 
-function testAwaited(test: Test): void {
-  test("removes a body that waits too long for its record", async (store, { advance }) => {
+function testAwaited(testWithStore: StoreTest): void {
+  testWithStore("removes a body that waits too long for its record", async (store, { advance }) => {
     const body = bytesOf(largeBytes);
     const sha256 = await upload(store, body);
     advance(awaitedMsMax - 1);
@@ -104,7 +98,7 @@ function testAwaited(test: Test): void {
     assertEquals(store.hasBody(sha256), true);
   });
 
-  test("removes the oldest body when too many wait for their records", async (store) => {
+  testWithStore("removes the oldest body when too many wait for their records", async (store) => {
     const first = await upload(store, bytesOf(4, 0));
     for (let n = 1; n < awaitedBodiesMax; n++) await upload(store, bytesOf(4, n));
     await store.scrub("", 1);
@@ -115,8 +109,8 @@ function testAwaited(test: Test): void {
   });
 }
 
-function testScrub(test: Test): void {
-  test("finds nothing in an undamaged store", async (store) => {
+function testScrub(testWithStore: StoreTest): void {
+  testWithStore("finds nothing in an undamaged store", async (store) => {
     assertEquals(await store.scrub("", 2), { damaged: [], totalsRepaired: false });
     await putFiles(store);
     assertEquals(await scrubAll(store), []);
@@ -125,7 +119,7 @@ function testScrub(test: Test): void {
     assertEquals(await store.scrub("f", 2), { damaged: [], totalsRepaired: false });
   });
 
-  test("counts records that are written during a scrub", async (store) => {
+  testWithStore("counts records that are written during a scrub", async (store) => {
     await putFiles(store);
     const first = await store.scrub("", 3);
     store.write([inline("a", { stamp: 8, body: bytesOf(7) }), tombstone("e", 8)]);
@@ -139,7 +133,7 @@ function testScrub(test: Test): void {
   });
 
   for (const how of ["damaged", "lost"] as const) {
-    test(`finds ${how} bodies, and accepts them again`, async (store, opened) => {
+    testWithStore(`finds ${how} bodies, and accepts them again`, async (store, opened) => {
       const { small, large } = await putFiles(store);
       const harm = how === "lost" ? opened.loseBody : opened.damageBody;
       for (const body of [small, large]) {
@@ -167,29 +161,35 @@ function testScrub(test: Test): void {
     });
   }
 
-  test("does not accept an older record to repair its body", async (store, { loseBody }) => {
-    const body = bytesOf(10);
-    store.write([inline("a", { stamp: 2, body })]);
-    loseBody(sha256Of(body));
-    const older = inline("a", { stamp: 1, body });
-    const previous = store.look("a");
-    assert(previous !== undefined);
-    assertEquals(store.write([older]), [{ outcome: "superseded", previous }]);
-    assertEquals(await scrubAll(store), ["a"]);
-  });
+  testWithStore(
+    "does not accept an older record to repair its body",
+    async (store, { loseBody }) => {
+      const body = bytesOf(10);
+      store.write([inline("a", { stamp: 2, body })]);
+      loseBody(sha256Of(body));
+      const older = inline("a", { stamp: 1, body });
+      const previous = store.look("a");
+      assert(previous !== undefined);
+      assertEquals(store.write([older]), [{ outcome: "superseded", previous }]);
+      assertEquals(await scrubAll(store), ["a"]);
+    },
+  );
 
-  test("does not report a file that was replaced during the scrub", async (store, opened) => {
-    const body = bytesOf(4 * largeBytes);
-    await upload(store, body);
-    store.write([{ record: recordOf("a", { body }) }]);
-    opened.damageBody(sha256Of(body));
-    const scrubbed = store.scrub("", 10);
-    store.write([tombstone("a", 2)]);
-    const { damaged } = await scrubbed;
-    // The memory store reads bodies without waiting, so it may find the damage before the file is deleted.
-    assert(damaged.length === 0 || store.look("a")?.deleted);
-    assertEquals(await scrubAll(store), []);
-  });
+  testWithStore(
+    "does not report a file that was replaced during the scrub",
+    async (store, opened) => {
+      const body = bytesOf(4 * largeBytes);
+      await upload(store, body);
+      store.write([{ record: recordOf("a", { body }) }]);
+      opened.damageBody(sha256Of(body));
+      const scrubbed = store.scrub("", 10);
+      store.write([tombstone("a", 2)]);
+      const { damaged } = await scrubbed;
+      // The memory store reads bodies without waiting, so it may find the damage before the file is deleted.
+      assert(damaged.length === 0 || store.look("a")?.deleted);
+      assertEquals(await scrubAll(store), []);
+    },
+  );
 }
 
 /** Writes the files and the tombstone `a` to `g`, and returns two bodies that several of the files share. */

@@ -1,4 +1,4 @@
-/** Reads databases that SQLite refuses to read. `salvage_test.ts` tests more kinds of damage with whole stores. */
+/** Reads databases that SQLite refuses to read. `salvage_slow_test.ts` tests more kinds of damage with whole stores. */
 import { assert, assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { DatabasePages, type Value } from "../../lib/storage/database_pages.ts";

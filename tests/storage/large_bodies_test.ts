@@ -2,13 +2,9 @@ import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { chunkBytesMax, sha256Of } from "../../lib/storage/body.ts";
-import {
-  flushBytes,
-  Flusher,
-  gatheringMax,
-  LargeBodies,
-  readBytesMax,
-} from "../../lib/storage/large_bodies.ts";
+import { BodyFiles, readBytesMax } from "../../lib/storage/differences/body_files.ts";
+import { flushBytes, Flusher } from "../../lib/storage/file_writer.ts";
+import { gatheringMax } from "../../lib/storage/large_bodies.ts";
 import { needs } from "../permission.ts";
 import { testInDirectory } from "./in_directory.ts";
 
@@ -33,9 +29,9 @@ Deno.test("Flusher ignores a file that was removed", async () => {
   await flusher.finish();
 });
 
-testInDirectory("LargeBodies keeps many uploads apart, gathered or not", async (directory) => {
-  const bodies = new LargeBodies(directory);
-  const options = { onArrival() {}, isFull: () => false, makeRoom: () => false };
+testInDirectory("BodyFiles keeps many uploads apart, gathered or not", async (directory) => {
+  const bodies = new BodyFiles(directory);
+  const options = { onArrival() {}, attempts: () => [undefined].values() };
   const upload = async () => {
     const body = randomBytes(chunkBytesMax + 50_000);
     const writer = bodies.create(options);
@@ -53,20 +49,20 @@ testInDirectory("LargeBodies keeps many uploads apart, gathered or not", async (
   bodies.close();
 });
 
-testInDirectory("LargeBodies reads smaller chunks for many clients", async (directory) => {
-  const bodies = new LargeBodies(directory);
-  const writer = bodies.create({ onArrival() {}, isFull: () => false, makeRoom: () => false });
+testInDirectory("BodyFiles reads smaller chunks for many clients", async (directory) => {
+  const bodies = new BodyFiles(directory);
+  const writer = bodies.create({ onArrival() {}, attempts: () => [undefined].values() });
   await writer.write(new Uint8Array(2 * chunkBytesMax).fill(1));
   const { sha256 } = await writer.commit();
   const readers = Array.from({ length: 500 }, () => bodies.open(sha256));
   const chunks = await Promise.all(readers.map(async (reader) => {
-    const { value } = await reader?.chunks().next() ?? {};
+    const { value } = await reader?.chunks()[Symbol.asyncIterator]().next() ?? {};
     return value?.length ?? 0;
   }));
   const bytes = chunks.reduce((sum, length) => sum + length, 0);
   assert(bytes > readBytesMax / 2 && bytes < readBytesMax + 500, `${bytes} bytes`);
   for (const reader of readers.slice(1)) reader?.close();
-  const { value } = await readers[0]?.chunks().next() ?? {};
+  const { value } = await readers[0]?.chunks()[Symbol.asyncIterator]().next() ?? {};
   assertEquals(value?.length, chunkBytesMax);
   bodies.close();
 });

@@ -8,8 +8,6 @@ import fc from "../property.ts";
 import { alterDigests, bucketOfName, compareHashes } from "./bucket_suite.ts";
 import { bytesOf, inline, recordOf, sha256Of, stampAt, tombstone } from "./sample.ts";
 
-type Test = (what: string, body: (store: Store) => void | Promise<void>) => void;
-
 /** In UTF-16, U+10000 (a surrogate pair) sorts before U+FFFD; in UTF-8, after it. */
 const names = ["a", "a/b", "a/b/c", "a\u{10FFFF}", "b", "é", "\u{FFFD}", "\u{10000}", "\u{10000}a"];
 const prefixes = ["", "a", "a/", "\u{10000}", "\u{10FFFF}", "b", "c"];
@@ -23,10 +21,12 @@ const modelSeeds = [seed, -1292412870];
 /** All runs of a property use the same store, so each run writes to its own folder. */
 let runCount = 0;
 
-/** Defines the tests with the function `test`. */
-export function testModel(test: Test): void {
+/** Defines the tests with `testWithStore`. */
+export function testModel(
+  testWithStore: (what: string, body: (store: Store) => void) => void,
+): void {
   for (const seed of modelSeeds) {
-    test(`behaves like a simple model, seed ${seed}`, (store) => {
+    testWithStore(`behaves like a simple model, seed ${seed}`, (store) => {
       fc.assert(
         fc.property(
           fc.array(fc.tuple(fc.array(arbitraryWrite(), { maxLength: 6 }), arbitraryCollection()), {
@@ -53,7 +53,7 @@ export function testModel(test: Test): void {
     });
   }
 
-  test("lists names in the order of their bytes", (store) => {
+  testWithStore("lists names in the order of their bytes", (store) => {
     const model = new Model(store);
     const batch = names.map((name, i) =>
       i % 4 === 3 ? tombstone(name, 1) : inline(name, { body: bytesOf(i) })
@@ -67,7 +67,7 @@ export function testModel(test: Test): void {
     );
   });
 
-  test("compares in the order of the buckets and of the bytes of the names", (store) => {
+  testWithStore("compares in the order of the buckets and of the bytes of the names", (store) => {
     const folders = Array.from({ length: 99 }, (_, n) => `${n}/`);
     const batch = folders.flatMap((folder) =>
       names.map((name, i) =>
@@ -85,7 +85,7 @@ export function testModel(test: Test): void {
     );
   });
 
-  test("has a digest that does not depend on the order of the writes", (store) => {
+  testWithStore("has a digest that does not depend on the order of the writes", (store) => {
     const empty = store.summary().digest;
     const writes = names.map((name, i) => inline(name, { stamp: i + 1, body: bytesOf(i) }));
     fc.assert(

@@ -4,27 +4,21 @@ import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { bytesOf, inline, recordOf, tombstone, upload } from "./sample.ts";
-import type { OpenedStore, OpenOptions } from "./store_suite.ts";
-
-type Test = (
-  what: string,
-  body: (store: Store, opened: OpenedStore) => void | Promise<void>,
-  options?: OpenOptions,
-) => void;
+import type { OpenOptions, StoreTest } from "./store_suite.ts";
 
 const hundredBytes: OpenOptions = { quota: { bytesMax: 100 } };
 const twoFiles: OpenOptions = { quota: { filesMax: 2 } };
 
-/** Defines the tests with the function `test`. */
-export function testQuota(test: Test): void {
-  test("accepts files up to its quota of bytes", (store) => {
+/** Defines the tests with `testWithStore`. */
+export function testQuota(testWithStore: StoreTest): void {
+  testWithStore("accepts files up to its quota of bytes", (store) => {
     const batch = [file("a", 60), file("b", 40), file("c", 1)];
     assertEquals(outcomes(store, batch), ["stored", "stored", "full"]);
     assertEquals([store.isFull, store.summary().bytes], [true, 100]);
     assertEquals(outcomes(store, [file("c", 1)]), ["full"]);
   }, hundredBytes);
 
-  test("accepts files up to its quota of files", (store) => {
+  testWithStore("accepts files up to its quota of files", (store) => {
     assertEquals(outcomes(store, ["a", "b", "c"].map((name) => file(name, 0))), [
       "stored",
       "stored",
@@ -33,7 +27,7 @@ export function testQuota(test: Test): void {
     assertEquals([store.isFull, store.summary().files], [true, 2]);
   }, twoFiles);
 
-  test("accepts deletions and smaller files when its quota is reached", (store) => {
+  testWithStore("accepts deletions and smaller files when its quota is reached", (store) => {
     store.write([file("a", 60), file("b", 40), file("c", 1)]);
     assertEquals(outcomes(store, [file("a", 60, 2), file("b", 39, 2)]), ["stored", "stored"]);
     assertEquals(outcomes(store, [file("a", 62, 3)]), ["full"]);
@@ -41,13 +35,13 @@ export function testQuota(test: Test): void {
     assertEquals(store.summary().bytes, 100);
   }, hundredBytes);
 
-  test("is not full any more when a refused file would fit into its quota", (store) => {
+  testWithStore("is not full any more when a refused file would fit into its quota", (store) => {
     store.write([file("a", 60), file("b", 40), file("c", 10)]);
     store.write([tombstone("b", 2)]);
     assertEquals([store.isFull, outcomes(store, [file("c", 10)])], [false, ["stored"]]);
   }, hundredBytes);
 
-  test("checks its quota before a file is written", (store) => {
+  testWithStore("checks its quota before a file is written", (store) => {
     store.write([file("a", 60)]);
     assertEquals(store.bytesLeft, 40);
     assertEquals(store.lacksRoomFor("b", 40), undefined);
@@ -58,7 +52,7 @@ export function testQuota(test: Test): void {
     assertEquals(store.lacksRoomFor("a", 101), "quota");
   }, hundredBytes);
 
-  test("removes a large body that exceeds its quota", async (store) => {
+  testWithStore("removes a large body that exceeds its quota", async (store) => {
     const body = bytesOf(inlineBytesMax + 1);
     const sha256 = await upload(store, body);
     assertEquals(outcomes(store, [{ record: recordOf("a", { body }) }]), ["full"]);

@@ -64,7 +64,7 @@ export function tombstone(name: string, stamp: number): RecordWrite {
 
 /** Streams a body into the store, and returns its hash. */
 export async function upload(store: Store, body: Uint8Array): Promise<string> {
-  const writer = store.createBody();
+  const writer = store.createBody({ size: body.length });
   await writer.write(body);
   return (await writer.commit()).sha256;
 }

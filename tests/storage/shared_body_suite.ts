@@ -41,66 +41,85 @@ export function testSharedBodies(name: string, { open, ignore = false }: SuiteOp
     }
   }
 
-  function test(what: string, fn: () => Promise<void>): void {
-    Deno.test({ name: `${name} ${what}`, ignore, fn });
-  }
-
   for (const [content, { length }] of [tiny, small].entries()) {
     const put = (name: string): Step => ({ do: "put", name, content });
     const remove = (name: string): Step => ({ do: "delete", name });
 
-    test(`keeps a file of ${length} bytes when two deleted copies expire together`, () =>
-      play([...["a", "b", "c"].map(put), remove("a"), remove("c"), wait(keepMsDefault)]));
+    Deno.test(`${name} keeps a file of ${length} bytes when two deleted copies expire together`, {
+      ignore,
+    }, () => play([...["a", "b", "c"].map(put), remove("a"), remove("c"), wait(keepMsDefault)]));
 
-    test(`keeps a file of ${length} bytes when two versions with its content are purged`, () =>
-      play([put("a"), put("b"), put("a"), remove("a"), { do: "purge", name: "a" }]));
+    Deno.test(
+      `${name} keeps a file of ${length} bytes when two versions with its content are purged`,
+      { ignore },
+      () => play([put("a"), put("b"), put("a"), remove("a"), { do: "purge", name: "a" }]),
+    );
   }
 
-  /** Defines a test of a change with one file, whose body is stored when the change is committed. */
-  function testChange(what: string, fn: (store: Store, now: number) => Promise<void>): void {
-    test(`keeps the body of a file of a change ${what}`, async () => {
-      const now = Date.UTC(2026, 0);
-      using opened = open({ versions: { evenMs: 0, date: () => now } });
-      await fn(opened.store, now);
-      while (opened.store.place());
-      await opened.store.sync();
-      assertEquals(withoutBody(opened.store), []);
-    });
+  /** Makes a change with one file, and checks that its body is stored when the change is in place. */
+  async function playChange(change: (store: Store, now: number) => Promise<void>): Promise<void> {
+    const now = Date.UTC(2026, 0);
+    using opened = open({ versions: { evenMs: 0, date: () => now } });
+    await change(opened.store, now);
+    while (opened.store.place());
+    await opened.store.sync();
+    assertEquals(withoutBody(opened.store), []);
   }
 
-  testChange("that restores a version which is thinned out by this change", async (store, now) => {
-    const bodyAt = (i: number) => bytesOf(15, i);
-    // The version that lasted for the shortest time is thinned out first.
-    const stampAt = (i: number) => now + 1000 * i + (i === 5 ? 999 : 0);
-    for (let i = 0; i <= versionsMax; i++) {
-      store.write([inline("a", { stamp: stampAt(i), body: bodyAt(i) })]);
-    }
-    await store.sync();
-    store.write([changeOf([recordOf("a", { stamp: stampAt(200), body: bodyAt(5) })])]);
-  });
+  const keepsBody = `${name} keeps the body of a file of a change`;
 
-  testChange("whose source is purged before the change is in place", async (store, now) => {
-    store.write([inline("a", { stamp: now + 1, body: tiny }), tombstone("a", now + 2)]);
-    await store.sync();
-    store.write([changeOf([recordOf("b", { stamp: now + 3, body: tiny })])]);
-    store.write([inline(`${purgedFolder}a`, { stamp: now + 4, body: bytesOf(0) })]);
-  });
+  Deno.test(
+    `${keepsBody} that restores a version which is thinned out by this change`,
+    { ignore },
+    () =>
+      playChange(async (store, now) => {
+        const bodyAt = (i: number) => bytesOf(15, i);
+        // The version that lasted for the shortest time is thinned out first.
+        const stampAt = (i: number) => now + 1000 * i + (i === 5 ? 999 : 0);
+        for (let i = 0; i <= versionsMax; i++) {
+          store.write([inline("a", { stamp: stampAt(i), body: bodyAt(i) })]);
+        }
+        await store.sync();
+        store.write([changeOf([recordOf("a", { stamp: stampAt(200), body: bodyAt(5) })])]);
+      }),
+  );
 
-  testChange("whose large body was released just before", async (store, now) => {
-    const [, , body] = contents;
-    await upload(store, body);
-    store.write([{ record: recordOf("a", { stamp: now + 1, body }) }, tombstone("a", now + 2)]);
-    store.write([inline(`${purgedFolder}a`, { stamp: now + 3, body: bytesOf(0) })]);
-    // A store in memory has removed the body already, so the caller would fetch it.
-    if (!store.hasBody(sha256Of(body))) return;
-    store.write([changeOf([recordOf("b", { stamp: now + 4, body })])]);
-    await store.sync();
-  });
+  Deno.test(
+    `${keepsBody} whose source is purged before the change is in place`,
+    { ignore },
+    () =>
+      playChange(async (store, now) => {
+        store.write([inline("a", { stamp: now + 1, body: tiny }), tombstone("a", now + 2)]);
+        await store.sync();
+        store.write([changeOf([recordOf("b", { stamp: now + 3, body: tiny })])]);
+        store.write([inline(`${purgedFolder}a`, { stamp: now + 4, body: bytesOf(0) })]);
+      }),
+  );
 
-  test("has the body of each record and version in random histories with three contents", () =>
-    fc.assert(fc.asyncProperty(fc.array(arbitraryStep(), { maxLength: 40, size: "max" }), play), {
-      numRuns: 25,
-    }));
+  Deno.test(
+    `${keepsBody} whose large body was released just before`,
+    { ignore },
+    () =>
+      playChange(async (store, now) => {
+        const [, , body] = contents;
+        await upload(store, body);
+        store.write([{ record: recordOf("a", { stamp: now + 1, body }) }, tombstone("a", now + 2)]);
+        store.write([inline(`${purgedFolder}a`, { stamp: now + 3, body: bytesOf(0) })]);
+        // A store in memory has removed the body already, so the caller would fetch it.
+        if (!store.hasBody(sha256Of(body))) return;
+        store.write([changeOf([recordOf("b", { stamp: now + 4, body })])]);
+        await store.sync();
+      }),
+  );
+
+  Deno.test(
+    `${name} has the body of each record and version in random histories with three contents`,
+    { ignore },
+    () =>
+      fc.assert(fc.asyncProperty(fc.array(arbitraryStep(), { maxLength: 40, size: "max" }), play), {
+        numRuns: 25,
+      }),
+  );
 }
 
 function wait(ms: number): Step {

@@ -59,11 +59,18 @@ export interface SuiteOptions {
   readonly ignore?: boolean;
 }
 
+/** Defines a test that gets a new store of the kind that the suite runs for. */
+export type StoreTest = (
+  what: string,
+  body: (store: Store, opened: OpenedStore) => void | Promise<void>,
+  options?: OpenOptions,
+) => void;
+
 const largeBytes = inlineBytesMax + 1;
 
 /** Defines the tests of the suite for the store called `name`. */
 export function testStore(name: string, { open, ignore = false }: SuiteOptions): void {
-  function test(
+  function testWithStore(
     what: string,
     body: (store: Store, opened: OpenedStore) => void | Promise<void>,
     options: OpenOptions = {},
@@ -78,7 +85,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     });
   }
 
-  test("starts empty, with an id of its own", (store) => {
+  testWithStore("starts empty, with an id of its own", (store) => {
     assertMatch(store.id, /^[0-9a-f]{32}$/);
     assertEquals(store.load(), { incarnation: 0, members: [], highestStamp: stampZero });
     assertEquals(store.summary(), { files: 0, bytes: 0, digest: "0".repeat(64) });
@@ -87,7 +94,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.look("a"), undefined);
   });
 
-  test("returns the list of members that was saved last", (store) => {
+  testWithStore("returns the list of members that was saved last", (store) => {
     const members = ["b", "a"].map((id, i): Member => ({
       id: id.repeat(32),
       incarnation: i + 1,
@@ -101,19 +108,22 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.load(), { incarnation: 7, members, highestStamp: stampZero });
   });
 
-  test("returns the ceiling as the highest stamp until a record has a higher one", (store) => {
-    store.write([tombstone("a", 3)]);
-    store.save({ incarnation: 1, members: [], stampCeiling: stampAt(2) });
-    assertEquals(store.load().highestStamp, stampAt(3));
-    store.save({ incarnation: 1, members: [], stampCeiling: stampAt(5) });
-    assertEquals(store.load().highestStamp, stampAt(5));
-    store.write([tombstone("b", 4)]);
-    assertEquals(store.load().highestStamp, stampAt(5));
-    store.write([tombstone("b", 6)]);
-    assertEquals(store.load().highestStamp, stampAt(6));
-  });
+  testWithStore(
+    "returns the ceiling as the highest stamp until a record has a higher one",
+    (store) => {
+      store.write([tombstone("a", 3)]);
+      store.save({ incarnation: 1, members: [], stampCeiling: stampAt(2) });
+      assertEquals(store.load().highestStamp, stampAt(3));
+      store.save({ incarnation: 1, members: [], stampCeiling: stampAt(5) });
+      assertEquals(store.load().highestStamp, stampAt(5));
+      store.write([tombstone("b", 4)]);
+      assertEquals(store.load().highestStamp, stampAt(5));
+      store.write([tombstone("b", 6)]);
+      assertEquals(store.load().highestStamp, stampAt(6));
+    },
+  );
 
-  test("keeps the record with the greater stamp", (store) => {
+  testWithStore("keeps the record with the greater stamp", (store) => {
     const body = bytesOf(10);
     const first = inline("a", { stamp: 5, body });
     const older = inline("a", { stamp: 4, body: bytesOf(3) });
@@ -126,7 +136,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.load().highestStamp, stampAt(6));
   });
 
-  test("applies the writes of a batch in order", (store) => {
+  testWithStore("applies the writes of a batch in order", (store) => {
     const first = inline("a", { stamp: 2, body: bytesOf(10) });
     const second = inline("a", { stamp: 3, body: bytesOf(20) });
     const late = inline("a", { stamp: 1, body: bytesOf(30) });
@@ -140,15 +150,18 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.hasBody(first.record.sha256), false);
   });
 
-  test("keeps a body that one write of a batch releases and the next one needs", async (store) => {
-    const body = bytesOf(10);
-    store.write([inline("a", { body })]);
-    const outcomes = store.write([tombstone("a", 2), { record: recordOf("b", { body }) }]);
-    assertEquals(outcomes.map(({ outcome }) => outcome), ["stored", "stored"]);
-    assertEquals(await readAll(store.openBody(sha256Of(body))), body);
-  });
+  testWithStore(
+    "keeps a body that one write of a batch releases and the next one needs",
+    async (store) => {
+      const body = bytesOf(10);
+      store.write([inline("a", { body })]);
+      const outcomes = store.write([tombstone("a", 2), { record: recordOf("b", { body }) }]);
+      assertEquals(outcomes.map(({ outcome }) => outcome), ["stored", "stored"]);
+      assertEquals(await readAll(store.openBody(sha256Of(body))), body);
+    },
+  );
 
-  test("keeps a tombstone when an older write arrives late", (store) => {
+  testWithStore("keeps a tombstone when an older write arrives late", (store) => {
     const written = inline("a", { stamp: 1, body: bytesOf(10) });
     const deletion = tombstone("a", 3);
     store.write([written]);
@@ -162,7 +175,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.scan({ limit: 9, tombstones: true }), [deletion.record]);
   });
 
-  test("returns a copy of a small body", async (store) => {
+  testWithStore("returns a copy of a small body", async (store) => {
     const write = inline("a", { body: bytesOf(inlineBytesMax) });
     store.write([write]);
     write.body?.fill(0);
@@ -174,7 +187,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(sha256Of(await readAll(again)), write.record.sha256);
   });
 
-  test("refuses a record whose body is missing", (store) => {
+  testWithStore("refuses a record whose body is missing", (store) => {
     const record = recordOf("a", { body: bytesOf(10) });
     assertEquals(store.write([{ record }]), [{ outcome: "bodyMissing" }]);
     assertEquals(store.look("a"), undefined);
@@ -183,7 +196,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.hasBody("../../../../etc/passwd"), false);
   });
 
-  test("refuses a record that states a wrong size", async (store) => {
+  testWithStore("refuses a record that states a wrong size", async (store) => {
     const small = inline("small", { body: bytesOf(10) });
     store.write([small]);
     const sha256 = await upload(store, bytesOf(largeBytes));
@@ -194,7 +207,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.summary().bytes, 10);
   });
 
-  test("asserts that an inline body has the size that its record states", (store) => {
+  testWithStore("asserts that an inline body has the size that its record states", (store) => {
     const record = recordOf("a", { body: bytesOf(10) });
     assertThrows(() => store.write([{ record, body: bytesOf(9) }]), InvariantError, "9 bytes");
     const large = bytesOf(largeBytes);
@@ -203,7 +216,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.summary().files, 0);
   });
 
-  test("always has the empty body", async (store) => {
+  testWithStore("always has the empty body", async (store) => {
     assertEquals(store.write([{ record: recordOf("a", { body: bytesOf(0) }) }]), [
       { outcome: "stored" },
     ]);
@@ -214,7 +227,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.summary().files, 1);
   });
 
-  test("accepts a large body in chunks of any size", async (store) => {
+  testWithStore("accepts a large body in chunks of any size", async (store) => {
     const body = bytesOf(3 * chunkBytesMax + 17);
     const writer = store.createBody();
     let start = 0;
@@ -233,7 +246,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(sha256Of(await readAll(reader)), sha256);
   });
 
-  test("reads a large body while it is being written, and afterwards", async (store) => {
+  testWithStore("reads a large body while it is being written, and afterwards", async (store) => {
     const body = bytesOf(3 * chunkBytesMax + 17);
     const writer = store.createBody();
     await writer.write(body.subarray(0, 1000));
@@ -253,7 +266,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     written.close();
   });
 
-  test("reads any part of a body, small or large", async (store) => {
+  testWithStore("reads any part of a body, small or large", async (store) => {
     for (const size of [1000, 2 * chunkBytesMax + 17]) {
       const body = bytesOf(size);
       const sha256 = await upload(store, body);
@@ -273,7 +286,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     }
   });
 
-  test("accepts a body that it already has", async (store) => {
+  testWithStore("accepts a body that it already has", async (store) => {
     const body = bytesOf(largeBytes);
     const sha256 = await upload(store, body);
     store.write([{ record: recordOf("a", { body }) }]);
@@ -283,7 +296,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(await readAll(store.openBody(sha256)), body);
   });
 
-  test("accepts a small body that is streamed", async (store) => {
+  testWithStore("accepts a small body that is streamed", async (store) => {
     const body = bytesOf(10);
     const sha256 = await upload(store, body);
     assertEquals(store.write([{ record: recordOf("a", { body }) }]), [{ outcome: "stored" }]);
@@ -291,7 +304,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(await readAll(store.openBody(sha256)), body);
   });
 
-  test("removes a body that is aborted", async (store) => {
+  testWithStore("removes a body that is aborted", async (store) => {
     const body = bytesOf(largeBytes);
     const writer = store.createBody();
     await writer.write(body);
@@ -299,7 +312,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.hasBody(sha256Of(body)), false);
   });
 
-  test("lets a reader finish a body that is replaced", async (store) => {
+  testWithStore("lets a reader finish a body that is replaced", async (store) => {
     for (const size of [100, 3 * chunkBytesMax]) {
       const name = `${size}`;
       const body = bytesOf(size);
@@ -317,7 +330,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     }
   });
 
-  test("removes a body with the last record that refers to it", async (store) => {
+  testWithStore("removes a body with the last record that refers to it", async (store) => {
     for (const size of [100, largeBytes]) {
       const body = bytesOf(size);
       const sha256 = await upload(store, body);
@@ -334,7 +347,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     }
   });
 
-  test("keeps a body until its record arrives", async (store) => {
+  testWithStore("keeps a body until its record arrives", async (store) => {
     const body = bytesOf(largeBytes);
     const sha256 = await upload(store, body);
     store.write([{ record: recordOf("a", { body }) }]);
@@ -346,7 +359,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.hasBody(sha256), false);
   });
 
-  test("removes a body whose record was superseded", async (store) => {
+  testWithStore("removes a body whose record was superseded", async (store) => {
     const body = bytesOf(largeBytes);
     const sha256 = await upload(store, body);
     store.write([tombstone("a", 2)]);
@@ -355,11 +368,11 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.hasBody(sha256), false);
   });
 
-  testModel(test);
-  testQuota(test);
-  testBuckets(test);
-  testVersions(test);
+  testModel(testWithStore);
+  testQuota(testWithStore);
+  testBuckets(testWithStore);
+  testVersions(testWithStore);
   testSharedBodies(name, { open, ignore });
-  testChanges(test);
-  testDamage(test);
+  testChanges(testWithStore);
+  testDamage(testWithStore);
 }

@@ -20,37 +20,21 @@ import {
   tombstone,
   upload,
 } from "./sample.ts";
-import type { OpenedStore, OpenOptions } from "./store_suite.ts";
-
-type Test = (
-  what: string,
-  body: (store: Store, opened: OpenedStore) => void | Promise<void>,
-  options?: OpenOptions,
-) => void;
+import type { StoreTest } from "./store_suite.ts";
 
 const largeBytes = inlineBytesMax + 1;
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** Defines the tests with the function `test`. */
-export function testVersions(test: Test): void {
+/** Defines the tests with `testWithStore`. */
+export function testVersions(testWithStore: StoreTest): void {
   /** The time, in milliseconds since 1970. */
   const now = Date.now();
 
-  /** Defines a test of a store that keeps versions. Its clock only changes when the test sets it. */
-  function testKept(
-    what: string,
-    body: (store: Store, clock: { now: number }) => void | Promise<void>,
-    options: OpenOptions = {},
-  ): void {
-    const clock = { now };
-    const versions = { date: () => clock.now };
-    test(what, (store) => {
-      store.keepVersions([], now);
-      return body(store, clock);
-    }, { ...options, versions });
-  }
+  /** The options of a store whose clock stands still. */
+  const still = { versions: { date: () => now } };
 
-  testKept("reads the records and versions of several files together", (store) => {
+  testWithStore("reads the records and versions of several files together", (store) => {
+    store.keepVersions([], now);
     const writes = ["b", "a", "b", "é", "b"].map((name, at) => ({
       record: recordOf(name, { stamp: now + at, body: bytesOf(0) }),
     }));
@@ -62,9 +46,10 @@ export function testVersions(test: Test): void {
       assertEquals(records, [store.look(name) ?? [], versions].flat());
     }
     assertEquals([...found.values()].map(({ length }) => length), [2, 1, 3, 0]);
-  });
+  }, still);
 
-  testKept("finds the writes of one command in the log", (store) => {
+  testWithStore("finds the writes of one command in the log", (store) => {
+    store.keepVersions([], now);
     const moreOf = (command: string) => `{"by":"10.0.0.7","command":"${command}"}`;
     const writes = ["1", "2", undefined, "1", "2"].map((command, at) => {
       const record = recordOf(at === 4 ? "0" : `${at}`, { stamp: now + at, body: bytesOf(0) });
@@ -79,9 +64,10 @@ export function testVersions(test: Test): void {
     const stampsOf = (...places: number[]) => places.map((at) => writes[at]?.record.stamp);
     assertEquals([found('"1"'), found('"2"')], [stampsOf(3, 0), stampsOf(4, 1)]);
     assertEquals(found("").length, 5);
-  });
+  }, still);
 
-  testKept("keeps each record that is replaced as a version", async (store) => {
+  testWithStore("keeps each record that is replaced as a version", async (store) => {
+    store.keepVersions([], now);
     for (const size of [0, 100, largeBytes]) {
       const name = `file ${size}`;
       const [first, second] = [1, 2].map((seed) => bytesOf(size, seed));
@@ -102,24 +88,30 @@ export function testVersions(test: Test): void {
       assertEquals(store.scan({ prefix: name, limit: 9, tombstones: true }).length, 1);
     }
     assertEquals(store.summary().files, 3);
-  });
+  }, still);
 
-  testKept("keeps a write that is older than the stored record as a version", async (store) => {
-    const [current, late] = [bytesOf(10), bytesOf(20)];
-    store.write([inline("a", { stamp: now + 3, body: current })]);
-    const writes = [
-      inline("a", { stamp: now + 1, body: late }),
-      tombstone("a", now + 2),
-    ];
-    for (const write of [...writes, ...writes]) {
-      assertEquals(store.write([write])[0]?.outcome, "superseded");
-    }
-    assertEquals(store.versions({ name: "a", limit: 10 }), recordsOf(writes).toReversed());
-    assertEquals(await readAll(store.openBody(sha256Of(late))), late);
-    assertEquals(await readAll(store.openBody(sha256Of(current))), current);
-  });
+  testWithStore(
+    "keeps a write that is older than the stored record as a version",
+    async (store) => {
+      store.keepVersions([], now);
+      const [current, late] = [bytesOf(10), bytesOf(20)];
+      store.write([inline("a", { stamp: now + 3, body: current })]);
+      const writes = [
+        inline("a", { stamp: now + 1, body: late }),
+        tombstone("a", now + 2),
+      ];
+      for (const write of [...writes, ...writes]) {
+        assertEquals(store.write([write])[0]?.outcome, "superseded");
+      }
+      assertEquals(store.versions({ name: "a", limit: 10 }), recordsOf(writes).toReversed());
+      assertEquals(await readAll(store.openBody(sha256Of(late))), late);
+      assertEquals(await readAll(store.openBody(sha256Of(current))), current);
+    },
+    still,
+  );
 
-  testKept("lists the versions of a folder by name, and never splits a name", (store) => {
+  testWithStore("lists the versions of a folder by name, and never splits a name", (store) => {
+    store.keepVersions([], now);
     const names = ["a", "b/1", "b/2", "b/3", "c"];
     const writes = names.flatMap((name, i) =>
       [1, 2, 3, 4].map((n) => inline(name, { stamp: now + 10 * n + i, body: bytesOf(n) }))
@@ -134,9 +126,10 @@ export function testVersions(test: Test): void {
       ...expected("b/3"),
     ]);
     assertEquals(store.versions({ prefix: "b/", after: "b/3", limit: 4 }), []);
-  });
+  }, still);
 
-  testKept("lists all writes, the newest first", (store) => {
+  testWithStore("lists all writes, the newest first", (store) => {
+    store.keepVersions([], now);
     const writes = [
       inline("a", { stamp: now + 1, body: bytesOf(1) }),
       inline("b", { stamp: now + 3, body: bytesOf(1) }),
@@ -150,9 +143,10 @@ export function testVersions(test: Test): void {
     assertEquals(store.history({ limit: 10 }).records, expected);
     assertEquals(store.history({ limit: 2 }).records, expected.slice(0, 2));
     assertEquals(store.history({ before: stampAt(now + 3), limit: 9 }).records, expected.slice(3));
-  });
+  }, still);
 
-  testKept("keeps the deletion in its log when the tombstone is dropped", (store) => {
+  testWithStore("keeps the deletion in its log when the tombstone is dropped", (store) => {
+    store.keepVersions([], now);
     const writes = [inline("a", { stamp: now + 1, body: bytesOf(1) }), tombstone("a", now + 2)];
     store.write(writes);
     assertEquals(store.collect({ upTo: stampAt(now + 9), limit: 9 }), 1);
@@ -161,9 +155,10 @@ export function testVersions(test: Test): void {
     assertEquals(store.history({ limit: 9 }).records, recordsOf(writes).toReversed());
     assertEquals(store.versions({ name: "a", limit: 9 }), recordsOf(writes).toReversed());
     assertEquals(store.collect({ upTo: stampAt(now + 9), limit: 9 }), 0);
-  });
+  }, still);
 
-  testKept("lists versions for another server in the order of their ends", (store) => {
+  testWithStore("lists versions for another server in the order of their ends", (store) => {
+    store.keepVersions([], now);
     store.write([
       inline("a", { stamp: now + 1, body: bytesOf(1) }),
       inline("a", { stamp: now + 3, body: bytesOf(2) }),
@@ -176,9 +171,10 @@ export function testVersions(test: Test): void {
     assertEquals(endedAfter(store, `${now + 4}`), all.slice(2));
     assertEquals(endedAfter(store, `${now + 5}`), all.slice(2));
     assertEquals(endedAfter(store, `${now + 6}`), []);
-  });
+  }, still);
 
-  testKept("adds the versions that another server has kept", async (store) => {
+  testWithStore("adds the versions that another server has kept", async (store) => {
+    store.keepVersions([], now);
     const [small, large] = [bytesOf(10), bytesOf(largeBytes)];
     await upload(store, large);
     const versions: (EndedVersion & { body?: Uint8Array })[] = [
@@ -199,9 +195,11 @@ export function testVersions(test: Test): void {
     assertEquals(await readAll(store.openBody(sha256Of(large))), large);
     assertEquals(store.versionsFrom, now - 5);
     assertEquals([store.look("a"), store.summary().files], [undefined, 0]);
-  });
+  }, still);
 
-  testKept("drops the versions that ended more than 30 days ago", async (store, clock) => {
+  const clock = { now };
+  testWithStore("drops the versions that ended more than 30 days ago", async (store) => {
+    store.keepVersions([], now);
     const [small, large, last] = [bytesOf(10), bytesOf(largeBytes), bytesOf(3)];
     await upload(store, large);
     store.write([inline("a", { stamp: now + 1, body: small })]);
@@ -219,11 +217,12 @@ export function testVersions(test: Test): void {
     assertEquals(store.hasBody(sha256Of(large)), false);
     assertEquals(store.versions({ limit: 9 }), []);
     assertEquals(store.history({ limit: 9 }).records.length, 1);
-  });
+  }, { versions: { date: () => clock.now } });
 
-  testKept(
+  testWithStore(
     "lets versions take a tenth of its quota, and what files leave free",
     async (store) => {
+      store.keepVersions([], now);
       const folder = [1, 2].map((n) =>
         inline(`b/${n}`, { stamp: now + n, body: bytesOf(45_000, n) })
       );
@@ -245,10 +244,11 @@ export function testVersions(test: Test): void {
       await store.sync();
       assertEquals(store.versions({ limit: 100 }), [...versions, ...recordsOf(folder)]);
     },
-    { quota: { bytesMax: 100_000 } },
+    { ...still, quota: { bytesMax: 100_000 } },
   );
 
-  testKept("drops the versions of a large command before those of others", async (store) => {
+  testWithStore("drops the versions of a large command before those of others", async (store) => {
+    store.keepVersions([], now);
     const write = (name: string, { at, more }: { at: number; more: string }) => {
       const { record, ...body } = inline(name, { stamp: now + at, body: bytesOf(5000, at) });
       return { record: { ...record, more }, ...body };
@@ -264,11 +264,12 @@ export function testVersions(test: Test): void {
       assert(store.versionBytes <= store.versionBytesMax);
       assert(store.versionBytes > 0.7 * store.versionBytesMax, `${store.versionBytes} bytes`);
     }
-  }, { quota: { bytesMax: 100_000 } });
+  }, { ...still, quota: { bytesMax: 100_000 } });
 
-  testKept(
+  testWithStore(
     "keeps older versions when a file is replaced that is too large for a version",
     (store) => {
+      store.keepVersions([], now);
       const [small, large, other] = [bytesOf(100), bytesOf(60_000), bytesOf(60_000, 2)];
       store.write([inline("small", { stamp: now + 1, body: small })]);
       store.write([inline("large", { stamp: now + 2, body: large })]);
@@ -278,10 +279,11 @@ export function testVersions(test: Test): void {
       assertEquals(store.versions({ name: "small", limit: 9 }).length, 1);
       assertEquals(store.versionsFrom, now + 4);
     },
-    { quota: { bytesMax: 100_000 } },
+    { ...still, quota: { bytesMax: 100_000 } },
   );
 
-  testKept("keeps at most 100 versions of one name, and fewer of the older ones", (store) => {
+  testWithStore("keeps at most 100 versions of one name, and fewer of the older ones", (store) => {
+    store.keepVersions([], now);
     const second = 1000;
     const count = 1000;
     for (let n = 0; n <= count; n++) {
@@ -293,9 +295,10 @@ export function testVersions(test: Test): void {
     assertEquals(ages.slice(0, 9), [1, 2, 3, 4, 5, 6, 7, 8, 9]);
     assert((ages.at(-1) ?? 0) > 0.9 * count, `${ages}`);
     assert(store.versionsFrom <= now);
-  });
+  }, still);
 
-  testKept("drops versions before it refuses a write", async (store) => {
+  testWithStore("drops versions before it refuses a write", async (store) => {
+    store.keepVersions([], now);
     const body = (n: number) => bytesOf(inlineBytesMax, n);
     for (let n = 0; n < 40; n++) {
       assertEquals(
@@ -306,9 +309,10 @@ export function testVersions(test: Test): void {
       assertEquals([store.isFull, store.lacksRoomFor("b", 1000)], [false, undefined]);
     }
     assertEquals(await readAll(store.openBody(sha256Of(body(39)))), body(39));
-  }, { isLittle: true });
+  }, { ...still, isLittle: true });
 
-  testKept("keeps no version that is older than the mark of a purge", async (store) => {
+  testWithStore("keeps no version that is older than the mark of a purge", async (store) => {
+    store.keepVersions([], now);
     const secret = bytesOf(100);
     const file = inline("a", { stamp: now + 1, body: secret });
     store.write([file, tombstone("a", now + 2), inline("b", { stamp: now + 1, body: bytesOf(1) })]);
@@ -326,7 +330,7 @@ export function testVersions(test: Test): void {
     assertEquals(store.versions({ name: "a", limit: 9 }), []);
     store.write([inline("a", { stamp: now + 4, body: secret }), tombstone("a", now + 5)]);
     assertEquals(store.versions({ name: "a", limit: 9 }).length, 1);
-  });
+  }, still);
 
   for (
     const { what, order } of [
@@ -334,9 +338,10 @@ export function testVersions(test: Test): void {
       { what: "after", order: ["deletion", "mark"] },
     ]
   ) {
-    testKept(
+    testWithStore(
       `drops staged content of a purged file if the mark comes ${what} the deletion`,
       async (store) => {
+        store.keepVersions([], now);
         const bodies = [bytesOf(100), bytesOf(largeBytes)];
         for (const [n, body] of bodies.entries()) {
           const sha256 = sha256Of(body);
@@ -356,13 +361,14 @@ export function testVersions(test: Test): void {
           assertEquals(store.versions({ name: `${besideFolder}${sha256}`, limit: 1 }), []);
         }
       },
+      still,
     );
   }
 
   const clocks = { date: now, monotonic: 0 };
   const twoClocks = { date: () => clocks.date, now: () => clocks.monotonic, evenMs: evenMsDefault };
 
-  test(
+  testWithStore(
     "keeps versions while the clock is wrong for a while, and drops them when time has passed",
     async (store) => {
       Object.assign(clocks, { date: now, monotonic: 0 });
@@ -399,7 +405,7 @@ export function testVersions(test: Test): void {
     { versions: twoClocks },
   );
 
-  test("keeps no versions if `keepMs` is 0", async (store) => {
+  testWithStore("keeps no versions if `keepMs` is 0", async (store) => {
     const first = inline("a", { stamp: now + 1, body: bytesOf(10) });
     store.write([first, inline("a", { stamp: now + 2, body: bytesOf(20) })]);
     await store.sync();
@@ -408,9 +414,10 @@ export function testVersions(test: Test): void {
     assertEquals(store.versionsExpired, now);
   }, { versions: { keepMs: 0, date: () => now, evenMs: evenMsDefault } });
 
-  testKept(
+  testWithStore(
     "stores the field `more`, but leaves it out of the digests, as older servers drop it",
     (store) => {
+      store.keepVersions([], now);
       const plain = inline("a", { stamp: now + 1, body: bytesOf(10) });
       const full = { ...plain, record: { ...plain.record, more: '{"by":"10.0.0.4"}' } };
       const deletion = { ...tombstone("b", now + 1).record, more: '{"é":1}' };
@@ -424,6 +431,7 @@ export function testVersions(test: Test): void {
       store.write([tombstone("a", now + 2)]);
       assertEquals(store.versions({ limit: 9 }), [full.record]);
     },
+    still,
   );
 }
 

@@ -10,6 +10,7 @@ import { Owner } from "../cli/owner.ts";
 import { sampleBytes, sha256 } from "../e2e/sample.ts";
 import { needs } from "../permission.ts";
 import { Ring, type RingOptions } from "../server/ring.ts";
+import { TempDirectory } from "../temp_directory.ts";
 import { Line } from "./line.ts";
 
 /** A file that is just large enough to travel in pieces. */
@@ -23,8 +24,34 @@ export const edited = new Uint8Array(
 /** More than a small change costs, in bytes. */
 export const fewBytes = 600_000;
 
-/** An owner with large files. */
-export class LargeOwner extends Owner {
+/** The options of a test with a {@linkcode LargeOwner}. */
+export const permissions = needs("net", "read", "write", "env");
+
+/** An owner with large files, who reaches a ring on disk over a line. */
+export class LargeOwner extends Owner implements AsyncDisposable {
+  readonly #stack = new AsyncDisposableStack();
+  readonly line = new Line(this.ring.server().address);
+
+  /** Starts a new ring, and returns its owner. */
+  static async start(
+    { hasSecret = false, size = 1, server = {} }: RingOptions & { readonly hasSecret?: boolean } =
+      {},
+  ): Promise<LargeOwner> {
+    await using stack = new AsyncDisposableStack();
+    const home = stack.use(new TempDirectory()).path;
+    const secret = hasSecret ? new Secret(Secret.generate()) : undefined;
+    const options = { ...server, ...(secret && { secret }) };
+    const ring = stack.use(await Ring.start({ size, onDisk: true, server: options }));
+    const owner = new LargeOwner(ring, home, secret);
+    owner.address = stack.use(owner.line).address;
+    owner.#stack.use(stack.move());
+    return owner;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#stack.disposeAsync();
+  }
+
   /** Saves a local file. */
   write(name: string, bytes: Uint8Array): void {
     Deno.mkdirSync(dirname(this.path(name)), { recursive: true });
@@ -71,24 +98,4 @@ export function damage(path: string): void {
   using file = Deno.openSync(path, { write: true });
   file.seekSync(100, Deno.SeekMode.Start);
   file.writeSync(Uint8Array.of(~(large[100] ?? 0)));
-}
-
-/** Defines a test with a new ring on disk. */
-export function testOverLine(
-  name: string,
-  body: (owner: LargeOwner, line: Line) => Promise<void>,
-  { hasSecret = false, size = 1, server = {} }: RingOptions & { readonly hasSecret?: boolean } = {},
-): void {
-  Deno.test(name, needs("net", "read", "write", "env"), async () => {
-    using stack = new DisposableStack();
-    const home = Deno.makeTempDirSync();
-    stack.defer(() => Deno.removeSync(home, { recursive: true }));
-    const secret = hasSecret ? new Secret(Secret.generate()) : undefined;
-    const options = { ...server, ...(secret && { secret }) };
-    await using ring = await Ring.start({ size, onDisk: true, server: options });
-    await using line = new Line(ring.server().address);
-    const owner = new LargeOwner(ring, home, secret);
-    owner.address = line.address;
-    await body(owner, line);
-  });
 }

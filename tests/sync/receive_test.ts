@@ -11,6 +11,8 @@ import { type Script, withServer } from "../client/fake_server.ts";
 import { fileAnswer, hashOf } from "../client/scripted_client.ts";
 import { needs } from "../permission.ts";
 
+const permissions = needs("net", "read", "write");
+
 /** The files of the folder `docs/`. One of them is too large for a single message. */
 const bodies = new Map(
   ["a", "b", "c", "d"].map((
@@ -18,6 +20,18 @@ const bodies = new Map(
     index,
   ) => [name, new Uint8Array(name === "b" ? 200_000 : 10).fill(index + 1)]),
 );
+
+const status = {
+  type: "STATUS",
+  status: 200,
+  version: "0.1.0",
+  id: "0".repeat(32),
+  address: "127.0.0.1:1",
+  members: [],
+  files: bodies.size,
+  bytes: 0,
+  digest: "0".repeat(64),
+} as const;
 
 /** A server with these files. It ends a connection in the middle of a file if `diesAt` says so. */
 function serving(diesAt: (name: string) => boolean = () => false): Script {
@@ -38,6 +52,10 @@ function serving(diesAt: (name: string) => boolean = () => false): Script {
         const { type, item, prefix } = received.value;
         const name = String(item).slice("docs/".length);
         const body = bodies.get(name);
+        if (type === "STATUS") {
+          await write(encodeAnswer(status));
+          continue;
+        }
         if (type === "LIST" || body === undefined) {
           await write(
             encodeAnswer({
@@ -91,10 +109,6 @@ async function get(addresses: readonly string[], { folders = [] as string[] } = 
   }
 }
 
-function test(name: string, fn: () => Promise<void>): void {
-  Deno.test(`ring get FOLDER/ ${name}`, needs("net", "read", "write"), fn);
-}
-
 /** Runs a server that is killed in the middle of the file `b`. */
 async function withDyingServer(use: (address: string) => Promise<void>): Promise<void> {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
@@ -112,40 +126,63 @@ async function withDyingServer(use: (address: string) => Promise<void>): Promise
   await running;
 }
 
-test("goes on at another server if its server is killed in the middle of a file", () =>
-  withServer(serving(), (other) =>
+Deno.test(
+  "ring get FOLDER/ goes on at another server if its server is killed in the middle of a file",
+  permissions,
+  () =>
+    withServer(serving(), (other) =>
+      withDyingServer(async (address) => {
+        const { exitCode, names } = await get([address, other]);
+        assertEquals([exitCode, names], [0, "a b c d"]);
+      })),
+);
+
+Deno.test(
+  "ring get FOLDER/ leaves no part of a file if its only server is killed, and names the file",
+  permissions,
+  () =>
     withDyingServer(async (address) => {
-      const { exitCode, names } = await get([address, other]);
-      assertEquals([exitCode, names], [0, "a b c d"]);
-    })));
+      const { exitCode, names, output } = await get([address]);
+      assertEquals([exitCode, names], [1, "a"]);
+      assertMatch(
+        output,
+        /Cannot get "docs\/b" .*\nThe connection has ended, and 2 files are missing/,
+      );
+    }),
+);
 
-test("leaves no part of a file if its only server is killed, and names the file", () =>
-  withDyingServer(async (address) => {
-    const { exitCode, names, output } = await get([address]);
-    assertEquals([exitCode, names], [1, "a"]);
-    assertMatch(
-      output,
-      /Cannot get "docs\/b" .*\nThe connection has ended, and 2 files are missing/,
-    );
-  }));
+Deno.test(
+  "ring get FOLDER/ gets the other files if one ends every connection",
+  permissions,
+  () =>
+    withServer(serving((name) => name === "b"), async (address) => {
+      const { exitCode, names, output } = await get([address]);
+      assertEquals([exitCode, names], [1, "a c d"]);
+      assertMatch(
+        output,
+        /Cannot get "docs\/b" .* the connection ended before the end of the file/,
+      );
+    }),
+);
 
-test("gets the other files if one ends every connection", () =>
-  withServer(serving((name) => name === "b"), async (address) => {
-    const { exitCode, names, output } = await get([address]);
-    assertEquals([exitCode, names], [1, "a c d"]);
-    assertMatch(output, /Cannot get "docs\/b" .* the connection ended before the end of the file/);
-  }));
+Deno.test(
+  "ring get FOLDER/ stops if connections end again and again, and says how many files are missing",
+  permissions,
+  () =>
+    withServer(serving((name) => name !== "a"), async (address) => {
+      const { exitCode, names, output } = await get([address]);
+      assertEquals([exitCode, names], [1, "a"]);
+      assertMatch(output, /The connection has ended, and 1 file is missing/);
+    }),
+);
 
-test("stops if connections end again and again, and says how many files are missing", () =>
-  withServer(serving((name) => name !== "a"), async (address) => {
-    const { exitCode, names, output } = await get([address]);
-    assertEquals([exitCode, names], [1, "a"]);
-    assertMatch(output, /The connection has ended, and 1 file is missing/);
-  }));
-
-test("gets the other files if a small and a large one cannot be written", () =>
-  withServer(serving(), async (address) => {
-    const { exitCode, names, output } = await get([address], { folders: ["a", "b"] });
-    assertEquals([exitCode, names], [1, "c d"]);
-    assertMatch(output, /Cannot write ".*\/b": it is a folder/);
-  }));
+Deno.test(
+  "ring get FOLDER/ gets the other files if a small and a large one cannot be written",
+  permissions,
+  () =>
+    withServer(serving(), async (address) => {
+      const { exitCode, names, output } = await get([address], { folders: ["a", "b"] });
+      assertEquals([exitCode, names], [1, "c d"]);
+      assertMatch(output, /Cannot write ".*\/b": it is a folder/);
+    }),
+);

@@ -189,3 +189,21 @@ testWithNet("a purged file is gone in a preview from before, too", async () => {
   site.backend.put("a/.env", "later");
   assertEquals(await get("/a/.env"), "later");
 });
+
+testWithNet("neither a preview nor its origin installs a service worker", async () => {
+  await using site = await openSite({ domains: [{ name: "a.example", folder: "" }] }, {
+    "sw.js": "",
+  });
+  addPreview(site, { "sw.js": "new" });
+  const install = async (headers: Record<string, string>) =>
+    (await site.ask({ target: "/sw.js", headers: { "Service-Worker": "script", ...headers } }))
+      .status;
+  assertEquals(await install({ Host: "a.example" }), 200);
+  assertEquals(await install({ Host: "a.example", Cookie: cookie }), 403);
+  assertEquals(await install({ Host: "a.example.:8443" }), 403);
+
+  const headers = { Host: "a.example.:8443", Cookie: cookie };
+  assertEquals((await site.ask({ target: "/sw.js", headers })).text, "new");
+  const left = await site.ask({ target: "/_ring/preview/", headers });
+  assertEquals(left.header("location"), "//a.example:8443/");
+});

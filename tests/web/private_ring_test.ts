@@ -94,3 +94,15 @@ testWithNet(
     assertEquals((await site.ask(`/_ring/events?ticket=${ticket}`)).status, 401);
   },
 );
+
+testWithNet("a read is checked again if a server has arrived before its answer", async () => {
+  await using site = await openSite({ secret: new Secret(secretText) });
+  const { backend } = site;
+  backend.beforeAnswer = () => {
+    backend.beforeAnswer = undefined;
+    backend.listVersion++;
+    backend.put(privateRingName, "");
+    backend.put("tax.txt", "private");
+  };
+  assertEquals([(await site.ask("/tax.txt")).status, backend.openBodies], [401, 0]);
+});

@@ -141,13 +141,14 @@ testWithNet("a server that catches up refuses a link whose end it has missed", a
   await using _ = site;
   const { guest } = await share("folder=holiday/&kind=read&name=Oma");
   const { backend } = site;
-  const note = { name: linkNoteOf("Oma"), stamp: stampLast, sha256: "", size: 1, contentType: "" };
-  let elsewhere: typeof note[] = [];
-  backend.list = ({ prefix }) => Promise.resolve(elsewhere.filter(({ name }) => name === prefix));
   backend.isCurrent = false;
   const ask = () => site.ask({ target: "/_ring/status.json", headers: guest });
   assertEquals((await ask()).status, 200);
-  elsewhere = [note];
+  const request = backend.request.bind(backend);
+  const note = { type: "GET", item: linkNoteOf("Oma"), status: 200, stamp: stampLast } as const;
+  backend.request = (ask) =>
+    ask.item === note.item ? Promise.resolve({ answer: note }) : request(ask);
+  backend.listVersion++;
   assertEquals((await ask()).status, 503);
 });
 
@@ -324,4 +325,13 @@ Deno.test("a link is told from a key for a deploy, also if an older release has 
   for (const [text, record, isLink] of cases) {
     assertEquals(decodeKey("ada", text, record)?.isLink, isLink, text);
   }
+});
+
+testWithNet("a share without a folder or a file is refused", async () => {
+  const { site } = await openShared();
+  await using _ = site;
+  const statusOf = async (query: string) =>
+    (await site.ask({ method: "POST", target: `/_ring/share?kind=read&${query}`, headers: owner }))
+      .status;
+  assertEquals([await statusOf("foldr=holiday/"), await statusOf("folder=")], [400, 200]);
 });

@@ -5,6 +5,7 @@ import { attemptsMax } from "../../lib/web/auth/authorization.ts";
 import { testWithNet } from "../permission.ts";
 import type { HttpAnswer } from "./exchange.ts";
 import { type OpenSite, openSite } from "./open_site.ts";
+import { signedRequest } from "./s3/s3_client.ts";
 
 // Somebody has made it up, so the server limits how often a client may try.
 const text = "made-up-by-ada-2026";
@@ -195,4 +196,13 @@ testWithNet("with --private a browser that has logged in can read the files, too
   const status = await site.askRing({ target: "/_ring/status.json", headers: cookie });
   assertEquals(status.status, 200);
   assertMatch(status.text, new RegExp(`"web":"http://127.0.0.1:${site.ringPort}/"`));
+});
+
+testWithNet("a program that speaks S3 to the page's port is told the right one", async () => {
+  await using site = await openSite({ ...apart, secret }, files);
+  const answer = await site.askRing(
+    signedRequest({ method: "GET", target: "/docs" }, { secretKey: text }),
+  );
+  assertEquals(answer.status, 400);
+  assertMatch(answer.text, new RegExp(`<Message>.* use http://\\S+:${site.port}/ as the endpoint`));
 });

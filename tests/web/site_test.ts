@@ -221,3 +221,17 @@ testWithNet("paths under /_ring/ are pages of the ring, never files", async () =
   assertEquals(status, 405);
   assertEquals(site.backend.asked, []);
 });
+
+testWithNet("a preflight gets the CORS fields of _headers, and no others", async () => {
+  const _headers =
+    "/api/*\n  Access-Control-Allow-Origin: *\n  Access-Control-Allow-Headers: X-Token\n  X-Other: 1\n";
+  await using site = await openSite({}, { _headers });
+  const fieldsAt = async (target: string) => {
+    const headers = { "Origin": "https://a.org", "Access-Control-Request-Method": "GET" };
+    const answer = await site.ask({ method: "OPTIONS", target, headers });
+    return ["access-control-allow-origin", "access-control-allow-headers", "x-other"]
+      .map((name) => answer.header(name));
+  };
+  assertEquals(await fieldsAt("/api/a.json"), ["*", "X-Token", undefined]);
+  assertEquals(await fieldsAt("/a.json"), [undefined, undefined, undefined]);
+});

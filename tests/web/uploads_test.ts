@@ -1,4 +1,4 @@
-/** Unfinished uploads: their end, their limits, and who lists them. `../server/uploads_test.ts` has all that needs a ring. */
+/** Unfinished uploads: their end, their limits, and who lists them. `../server/uploads_slow_test.ts` has all that needs a ring. */
 import { assertEquals } from "@std/assert";
 import { Key } from "../../lib/files/access/key.ts";
 import { keyFiles } from "../../lib/files/access/key_files.ts";

@@ -1,9 +1,10 @@
 import { assertEquals } from "@std/assert";
 import { expandNames } from "../../../lib/cli/client/list.ts";
 import { answering } from "../../client/fake_server.ts";
-import { test, withClient } from "../../client/scripted_client.ts";
+import { withClient } from "../../client/scripted_client.ts";
+import { testWithNet } from "../../permission.ts";
 
-test("single files of a private folder are noted as private, too", async () => {
+testWithNet("single files of a private folder are noted as private, too", async () => {
   const script = answering(({ prefix }) => ({
     ...{ type: "LIST", status: 200, files: [] },
     private: prefix === "payroll/may" ? ["payroll/"] : ["open/b.txt"],

@@ -57,3 +57,24 @@ for (const [folder, sites, urls] of previews) {
     assertEquals(previewUrls("5f0c", { folder, status: { sites, members: [], id: "a" } }), urls);
   });
 }
+
+Deno.test("the addresses of a site behind a proxy have its path", () => {
+  const sites = [{ url: "https://a.org/", path: "files/", folder: "" }];
+  const status = { sites, members: [], id: "a" };
+  assertEquals(urlOf("docs/a.txt", status), "https://a.org/files/docs/a.txt");
+  assertEquals(previewUrls("5f0c", { folder: "docs/", status }), [
+    "https://a.org/files/_ring/preview/5f0c/docs/",
+  ]);
+});
+
+Deno.test("a site with a service worker is previewed at another origin, if its server has one", () => {
+  const rootOf = (url: string, { hasWorker = true, isCertified = true } = {}) => {
+    const certified = isCertified && { certifiedUntil: 1 };
+    const status = { sites: [{ url, folder: "" }], members: [], id: "a", ...certified };
+    return previewUrls("5f0c", { folder: "", status, hasWorker })[0]?.split("_ring")[0];
+  };
+  assertEquals(rootOf("https://a.org:8443/"), "https://a.org.:8443/");
+  assertEquals(rootOf("https://a.org/", { hasWorker: false }), "https://a.org/");
+  assertEquals(rootOf("https://a.org/", { isCertified: false }), "https://a.org/");
+  assertEquals(rootOf("https://10.0.0.1/"), "https://10.0.0.1/");
+});

@@ -72,17 +72,18 @@ export function openBrowser(): Promise<Browser> {
 
 /**
  * Starts the browser with a new profile, which is removed when the browser is closed. `names` maps host names to IP
- * addresses, in place of DNS. `program` starts Chromium in another way, for example in another network.
+ * addresses, in place of DNS. `program` starts Chromium in another way, for example in another network. `flags` are added to the usual ones.
  */
 export async function launchBrowser(
   names: Readonly<Record<string, string>> = {},
   program = executablePath,
+  flags: readonly string[] = [],
 ): Promise<Browser> {
   const chromium = await importChromium();
   const rules = Object.entries(names).map(([name, ip]) => `MAP ${name} ${ip}`);
   return await chromium.launch({
     executablePath: program,
-    args: [...args, `--host-resolver-rules=${rules.join()}`],
+    args: [...args, ...flags, `--host-resolver-rules=${rules.join()}`],
   });
 }
 

@@ -14,6 +14,7 @@ import {
 } from "../../../lib/build/program_files.ts";
 import { bundleProgram } from "../../../lib/build/run_deno.ts";
 import { needs } from "../../permission.ts";
+import { TempDirectory } from "../../temp_directory.ts";
 import { ringBundle } from "../ring_bundle.ts";
 import { isInstalled } from "../web_front.ts";
 
@@ -68,30 +69,16 @@ interface Run {
   readonly stderr: string;
 }
 
-function testBuild(
-  name: string,
-  body: (directory: string, t: Deno.TestContext) => Promise<void>,
-  { ignore = false }: { ignore?: boolean } = {},
-) {
-  Deno.test({
-    name,
-    ignore: needed.ignore || ignore,
-    fn: async (t) => {
-      const directory = await Deno.makeTempDir({ prefix: "ring build " });
-      try {
-        await body(directory, t);
-      } finally {
-        await Deno.remove(directory, { recursive: true });
-      }
-    },
-  });
-}
-
 function spawn(output: string, args: readonly string[], program = output): Deno.ChildProcess {
   return new Deno.Command(program, {
     args: [...args],
     clearEnv: true,
-    env: { PATH: "/usr/bin:/bin", XDG_CACHE_HOME: join(dirname(output), "cache"), HOME: "/" },
+    env: {
+      PATH: "/usr/bin:/bin",
+      XDG_CACHE_HOME: join(dirname(output), "cache"),
+      HOME: "/",
+      USER: "ann",
+    },
     stdin: "piped",
     stdout: "piped",
     stderr: "piped",
@@ -215,7 +202,9 @@ async function probeFiles(directory: string): Promise<ProgramFiles> {
   return madeFiles = new Map([["start.js", await bundleStart(built)], ["client.js", client]]);
 }
 
-testBuild("with the flags of deno compile, a command", async (directory, t) => {
+Deno.test("with the flags of deno compile, a command", needed, async (t) => {
+  using temporary = new TempDirectory({ prefix: "ring build " });
+  const directory = temporary.path;
   const output = join(directory, "ring");
   await writeProgramFiles(await probeFiles(directory), directory);
   const flags = [...compiledFlags(built), ...isolationFlags];
@@ -225,7 +214,9 @@ testBuild("with the flags of deno compile, a command", async (directory, t) => {
   await checkExecutable(output, t);
 });
 
-testBuild("deno run with these permissions refuses to import modules from URLs", async () => {
+Deno.test("deno run with these permissions refuses to import modules from URLs", {
+  ignore: needed.ignore || needs("net").ignore,
+}, async () => {
   let requests = 0;
   await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, () => {
     requests++;
@@ -248,9 +239,11 @@ testBuild("deno run with these permissions refuses to import modules from URLs",
     { import: "done" },
     "otherwise the refusal above proves nothing",
   );
-}, needs("net"));
+});
 
-testBuild("the self-extracting executable", async (directory, t) => {
+Deno.test("the self-extracting executable", needed, async (t) => {
+  using temporary = new TempDirectory({ prefix: "ring build " });
+  const directory = temporary.path;
   const output = join(directory, "ring");
   await buildSelfExtracting({ files: await probeFiles(directory), output });
   assertEquals(namesIn(directory), ["ring"]);
@@ -266,9 +259,12 @@ testBuild("the self-extracting executable", async (directory, t) => {
   });
 });
 
-testBuild(
+Deno.test(
   "a file of deno compile has the program and its flags, and is kept only if it works",
-  async (directory) => {
+  needed,
+  async () => {
+    using temporary = new TempDirectory({ prefix: "ring build " });
+    const directory = temporary.path;
     const output = join(directory, "ring");
     await Deno.writeTextFile(output, "the earlier program");
     await writeProgramFiles(await probeFiles(directory), join(directory, "files"));

@@ -22,8 +22,8 @@ const attempts: Attempts = {
   "call a foreign function": () => Deno.dlopen("libc.so.6", {}),
   "read the host's name": () => Deno.hostname(),
   "list the network interfaces": () => Deno.networkInterfaces(),
-  "read an unlisted variable": () => Deno.env.get("USER"),
-  "read every variable": () => Deno.env.toObject(),
+  "read an unlisted variable": () => assertSeen(Deno.env.get("USER")),
+  "read every variable": () => assertSeen(Deno.env.toObject().USER),
   "read NO_COLOR": () => Deno.env.get("NO_COLOR"),
   "read a file": () => Deno.statSync("/"),
   "open a database": () => new DatabaseSync(":memory:").close(),
@@ -53,6 +53,11 @@ function fileAttempts(directory: string): Attempts {
     "ask for more": () =>
       assertDenied(Deno.permissions.requestSync({ name: "read", path: "/etc" })),
   };
+}
+
+/** A variable that the program may not read looks as if it were not set. */
+function assertSeen(value: string | undefined): void {
+  if (value === undefined) throw new Deno.errors.NotCapable("hidden");
 }
 
 function assertDenied({ state }: Deno.PermissionStatus): void {

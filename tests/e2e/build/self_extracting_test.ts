@@ -10,6 +10,7 @@ import type { ProgramFiles } from "../../../lib/build/program_files.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../eventually.ts";
 import { needs } from "../../permission.ts";
+import { TempDirectory } from "../../temp_directory.ts";
 
 const needed: { ignore: boolean } = Deno.build.os === "windows"
   ? { ignore: true }
@@ -52,28 +53,16 @@ interface Report {
   readonly environment: ReadonlyMap<string, string>;
 }
 
-function testHead(
-  name: string,
-  body: (setting: Setting) => Promise<void>,
-  { parent }: { parent?: string } = {},
-): void {
-  Deno.test({
-    name: `the self-extracting head ${name}`,
-    ...needed,
-    fn: async () => {
-      const made = await Deno.makeTempDir({ prefix: "ring test ", ...(parent && { dir: parent }) });
-      const directory = await Deno.realPath(made);
-      try {
-        const ring = join(directory, "ring");
-        const runtime = join(directory, "deno");
-        await Deno.writeTextFile(runtime, standIn);
-        await writeSelfExtracting({ files: filesWith(texts), runtime, output: ring });
-        await body({ directory, ring, cache: join(directory, "cache") });
-      } finally {
-        await Deno.remove(directory, { recursive: true });
-      }
-    },
-  });
+/** Builds an executable around the stand-in for Deno, in a new folder below `parent`. */
+async function buildHead({ parent }: { parent?: string } = {}): Promise<Setting & Disposable> {
+  const temporary = new TempDirectory({ prefix: "ring test ", ...(parent && { dir: parent }) });
+  const directory = await Deno.realPath(temporary.path);
+  const ring = join(directory, "ring");
+  const runtime = join(directory, "deno");
+  await Deno.writeTextFile(runtime, standIn);
+  await writeSelfExtracting({ files: filesWith(texts), runtime, output: ring });
+  const cache = join(directory, "cache");
+  return { directory, ring, cache, [Symbol.dispose]: () => temporary[Symbol.dispose]() };
 }
 
 interface StartOptions {
@@ -152,7 +141,9 @@ function assertUnpacked(directory: string): void {
   }
 }
 
-testHead("passes every argument exactly", async ({ ring, cache }) => {
+Deno.test("the self-extracting head passes every argument exactly", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
   const args = [
     "a b",
     "",
@@ -172,9 +163,12 @@ testHead("passes every argument exactly", async ({ ring, cache }) => {
   assertEquals(programArgs(report), args);
 });
 
-testHead(
-  "runs Deno with the permissions that the program names",
-  async ({ directory, ring, cache }) => {
+Deno.test(
+  "the self-extracting head runs Deno with the permissions that the program names",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { directory, ring, cache } = setting;
     // As a pattern, the first flag would match this file.
     await Deno.writeTextFile(join(directory, "--allow-net=2"), "");
     const flags = ["--allow-net=[2001:db8::1]", "--allow-run"];
@@ -184,49 +178,70 @@ testHead(
   },
 );
 
-testHead("runs no command if the program cannot name its permissions", async ({ ring, cache }) => {
-  const { code, args } = await start(ring, { env: { XDG_CACHE_HOME: cache, RING_CODE: "2" } });
-  assertEquals([code, args], [2, []]);
-});
+Deno.test(
+  "the self-extracting head runs no command if the program cannot name its permissions",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { ring, cache } = setting;
+    const { code, args } = await start(ring, { env: { XDG_CACHE_HOME: cache, RING_CODE: "2" } });
+    assertEquals([code, args], [2, []]);
+  },
+);
 
-testHead("removes unpacked versions that were not started for a month", async ({ ring, cache }) => {
-  const longAgo = new Date(Date.now() - 40 * 24 * 3600 * 1000);
-  for (const [name, isUsed] of [["0a", false], ["0b", true], ["notes", false]] as const) {
-    const old = join(cache, "ring", name);
-    await Deno.mkdir(old, { recursive: true });
-    await Deno.writeTextFile(join(old, "used"), "");
-    if (!isUsed) await Deno.utime(join(old, "used"), longAgo, longAgo);
-    await Deno.utime(old, longAgo, longAgo);
-  }
-  assertEquals((await start(ring, { env: { XDG_CACHE_HOME: cache } })).code, 0);
-  const kept = [...Deno.readDirSync(join(cache, "ring"))].map(({ name }) => name);
-  assertEquals(kept.filter((name) => name.length < 10).sort(), ["0b", "notes"]);
-});
+Deno.test(
+  "the self-extracting head removes unpacked versions that were not started for a month",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { ring, cache } = setting;
+    const longAgo = new Date(Date.now() - 40 * 24 * 3600 * 1000);
+    for (const [name, isUsed] of [["0a", false], ["0b", true], ["notes", false]] as const) {
+      const old = join(cache, "ring", name);
+      await Deno.mkdir(old, { recursive: true });
+      await Deno.writeTextFile(join(old, "used"), "");
+      if (!isUsed) await Deno.utime(join(old, "used"), longAgo, longAgo);
+      await Deno.utime(old, longAgo, longAgo);
+    }
+    assertEquals((await start(ring, { env: { XDG_CACHE_HOME: cache } })).code, 0);
+    const kept = [...Deno.readDirSync(join(cache, "ring"))].map(({ name }) => name);
+    assertEquals(kept.filter((name) => name.length < 10).sort(), ["0b", "notes"]);
+  },
+);
 
-testHead("passes only the variables that the program may read", async ({ ring, cache }) => {
-  const { environment } = await start(ring, {
-    env: {
-      XDG_CACHE_HOME: cache,
-      NO_COLOR: "a value with 'quotes'",
-      TZ: "Asia/Tokyo",
-      DENO_DIR: "/nowhere",
-      DENO_V8_FLAGS: "--help",
-      DENO_SERVE_ADDRESS: "tcp:0.0.0.0:1",
-      NODE_OPTIONS: "--help",
-      SECRET: "1",
-    },
-  });
-  assertEquals(environment.get("NO_COLOR"), "a value with 'quotes'");
-  assertEquals(environment.get("TZ"), "Asia/Tokyo");
-  assertEquals(environment.get("DENO_DIR"), `${unpackedDirectory(`${cache}/ring`)}/deno_dir`);
-  for (const name of ["DENO_V8_FLAGS", "DENO_SERVE_ADDRESS", "NODE_OPTIONS", "SECRET", "LANG"]) {
-    assertEquals(environment.has(name), false, name);
-  }
-});
+Deno.test(
+  "the self-extracting head passes only the variables that the program may read",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { ring, cache } = setting;
+    const { environment } = await start(ring, {
+      env: {
+        XDG_CACHE_HOME: cache,
+        NO_COLOR: "a value with 'quotes'",
+        TZ: "Asia/Tokyo",
+        DENO_DIR: "/nowhere",
+        DENO_V8_FLAGS: "--help",
+        DENO_SERVE_ADDRESS: "tcp:0.0.0.0:1",
+        NODE_OPTIONS: "--help",
+        SECRET: "1",
+      },
+    });
+    assertEquals(environment.get("NO_COLOR"), "a value with 'quotes'");
+    assertEquals(environment.get("TZ"), "Asia/Tokyo");
+    assertEquals(environment.get("DENO_DIR"), `${unpackedDirectory(`${cache}/ring`)}/deno_dir`);
+    for (const name of ["DENO_V8_FLAGS", "DENO_SERVE_ADDRESS", "NODE_OPTIONS", "SECRET", "LANG"]) {
+      assertEquals(environment.has(name), false, name);
+    }
+  },
+);
 
-testHead(
-  "passes on the flags in variables, and hides their values from other users",
-  async ({ ring, cache }) => {
+Deno.test(
+  "the self-extracting head passes on the flags in variables, and hides their values from other users",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { ring, cache } = setting;
     const secret = Secret.generate();
     const variables = {
       RING_SECRET: secret,
@@ -242,26 +257,41 @@ testHead(
   },
 );
 
-testHead("keeps the directory and the umask of the user", async ({ directory, ring, cache }) => {
-  const args = ["-c", 'umask 027; exec "$0"', ring];
-  const first = await start("/bin/sh", { args, cwd: directory, env: { XDG_CACHE_HOME: cache } });
-  assertEquals([first.directory, first.umask], [directory, "0027"]);
-});
+Deno.test(
+  "the self-extracting head keeps the directory and the umask of the user",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { directory, ring, cache } = setting;
+    const args = ["-c", 'umask 027; exec "$0"', ring];
+    const first = await start("/bin/sh", { args, cwd: directory, env: { XDG_CACHE_HOME: cache } });
+    assertEquals([first.directory, first.umask], [directory, "0027"]);
+  },
+);
 
-testHead("unpacks once, into a directory that only the user can enter", async ({ ring, cache }) => {
-  const env = { XDG_CACHE_HOME: cache };
-  await start(ring, { env });
-  const unpacked = unpackedDirectory(`${cache}/ring`);
-  assertUnpacked(unpacked);
-  const before = await Deno.stat(`${unpacked}/deno`);
-  assertEquals(await modeOf(unpacked), 0o700);
-  await start(ring, { env });
-  assertEquals((await Deno.stat(`${unpacked}/deno`)).ino, before.ino);
-});
+Deno.test(
+  "the self-extracting head unpacks once, into a directory that only the user can enter",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { ring, cache } = setting;
+    const env = { XDG_CACHE_HOME: cache };
+    await start(ring, { env });
+    const unpacked = unpackedDirectory(`${cache}/ring`);
+    assertUnpacked(unpacked);
+    const before = await Deno.stat(`${unpacked}/deno`);
+    assertEquals(await modeOf(unpacked), 0o700);
+    await start(ring, { env });
+    assertEquals((await Deno.stat(`${unpacked}/deno`)).ino, before.ino);
+  },
+);
 
-testHead(
-  "works if it is started through a symbolic link, the PATH or sh",
-  async ({ directory, ring, cache }) => {
+Deno.test(
+  "the self-extracting head works if it is started through a symbolic link, the PATH or sh",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { directory, ring, cache } = setting;
     const bin = join(directory, "bin");
     await Deno.mkdir(bin);
     await Deno.symlink(ring, join(bin, "linked"));
@@ -317,7 +347,9 @@ const damages: Readonly<Record<string, (unpacked: string) => Promise<void>>> = {
 };
 
 for (const [damage, inflict] of Object.entries(damages)) {
-  testHead(`mends ${damage}`, async ({ ring, cache }) => {
+  Deno.test(`the self-extracting head mends ${damage}`, needed, async () => {
+    using setting = await buildHead();
+    const { ring, cache } = setting;
     const env = { XDG_CACHE_HOME: cache };
     await start(ring, { env });
     const unpacked = unpackedDirectory(`${cache}/ring`);
@@ -329,26 +361,41 @@ for (const [damage, inflict] of Object.entries(damages)) {
   });
 }
 
-testHead("works if its first start happens eight times at once", async ({ ring, cache }) => {
-  const args = ["x"];
-  const starts = Array.from(
-    { length: 8 },
-    () => start(ring, { args, env: { XDG_CACHE_HOME: cache } }),
-  );
-  for (const report of await Promise.all(starts)) {
-    assertEquals([report.code, report.stderr, programArgs(report)], [0, "", ["x"]]);
-  }
-  assertUnpacked(unpackedDirectory(`${cache}/ring`));
-});
+Deno.test(
+  "the self-extracting head works if its first start happens eight times at once",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { ring, cache } = setting;
+    const args = ["x"];
+    const starts = Array.from(
+      { length: 8 },
+      () => start(ring, { args, env: { XDG_CACHE_HOME: cache } }),
+    );
+    for (const report of await Promise.all(starts)) {
+      assertEquals([report.code, report.stderr, programArgs(report)], [0, "", ["x"]]);
+    }
+    assertUnpacked(unpackedDirectory(`${cache}/ring`));
+  },
+);
 
-testHead("unpacks under HOME if XDG_CACHE_HOME is no absolute path", async ({ ring, cache }) => {
-  await start(ring, { env: { XDG_CACHE_HOME: "relative", HOME: cache } });
-  assertUnpacked(unpackedDirectory(`${cache}/.cache/ring`));
-});
+Deno.test(
+  "the self-extracting head unpacks under HOME if XDG_CACHE_HOME is no absolute path",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { ring, cache } = setting;
+    await start(ring, { env: { XDG_CACHE_HOME: "relative", HOME: cache } });
+    assertUnpacked(unpackedDirectory(`${cache}/.cache/ring`));
+  },
+);
 
-testHead(
-  "unpacks under TMPDIR if HOME is unset or not writable",
-  async ({ ring, cache }) => {
+Deno.test(
+  "the self-extracting head unpacks under TMPDIR if HOME is unset or not writable",
+  needed,
+  async () => {
+    using setting = await buildHead();
+    const { ring, cache } = setting;
     await Deno.mkdir(cache);
     const unwritable = join(cache, "unwritable");
     await Deno.mkdir(unwritable, { mode: 0o500 });
@@ -361,7 +408,9 @@ testHead(
   },
 );
 
-testHead("makes its cache private", async ({ ring, cache }) => {
+Deno.test("the self-extracting head makes its cache private", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
   await Deno.mkdir(join(cache, "ring"), { recursive: true });
   await Deno.chmod(join(cache, "ring"), 0o777);
   await start(ring, { env: { XDG_CACHE_HOME: cache } });
@@ -371,7 +420,9 @@ testHead("makes its cache private", async ({ ring, cache }) => {
 
 // Other users may not be allowed to enter the folder of the tests, or TMPDIR: `cwd` and `parent` are
 // folders that they can enter.
-testHead("unpacks only where nobody else can write", async ({ directory, ring, cache }) => {
+Deno.test("the self-extracting head unpacks only where nobody else can write", needed, async () => {
+  using setting = await buildHead({ parent: "/tmp" });
+  const { directory, ring, cache } = setting;
   if (Deno.uid() !== 0) return; // Only the superuser can become two users.
   await Deno.chmod(directory, 0o755);
   await Deno.mkdir(cache);
@@ -393,9 +444,11 @@ testHead("unpacks only where nobody else can write", async ({ directory, ring, c
   const refused = await startAs(3, { env: { TMPDIR: cache } });
   assertEquals(refused.code, 1);
   assertStringIncludes(refused.stderr, "belongs to another user");
-}, { parent: "/tmp" });
+});
 
-testHead("reports a damaged executable in one line", async ({ ring, cache }) => {
+Deno.test("the self-extracting head reports a damaged executable in one line", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
   const whole = await Deno.stat(ring);
   await Deno.truncate(ring, whole.size - 20);
   const env = { XDG_CACHE_HOME: cache, HOME: cache, TMPDIR: cache };
@@ -406,7 +459,9 @@ testHead("reports a damaged executable in one line", async ({ ring, cache }) => 
   assertStringIncludes(report.stderr, "unexpected end of file");
 });
 
-testHead("says if it may be for another processor", async ({ directory, cache }) => {
+Deno.test("the self-extracting head says if it may be for another processor", needed, async () => {
+  using setting = await buildHead();
+  const { directory, cache } = setting;
   const [runtime, output] = [join(directory, "deno"), join(directory, "other")];
   // An ELF file for a processor that does not exist.
   await Deno.writeFile(runtime, new Uint8Array([127, 69, 76, 70, 2, 1, 1, ...Array(11), 254, 254]));

@@ -2,10 +2,10 @@
 import { assertEquals } from "@std/assert";
 import { webOrigin } from "../web_front.ts";
 import { testOnMachine } from "../test_on_machine.ts";
-import { makeFiles, runProgram } from "./program.ts";
+import { denoWithPackages, makeFiles, runProgram } from "./program.ts";
 
 const script = `
-import { createClient } from "npm:webdav@5.11.0";
+import { createClient } from "webdav";
 const [first, second] = Deno.args.map((url) => createClient(url));
 if (await first.exists("/docs")) throw new Error("There is a folder already");
 await first.createDirectory("/docs");
@@ -29,10 +29,9 @@ testOnMachine("npm's webdav can put, list, lock, move, get and delete files", as
   const { directory: cwd } = machine;
   const servers = await machine.startRing(2);
   await makeFiles(cwd, { "use.js": script });
-  const options = ["run", "--quiet", "-A", "--no-lock"];
   const text = await runProgram(
-    [Deno.execPath(), ...options, "use.js", ...servers.map(webOrigin)],
-    // Deno downloads the package with its usual settings.
+    [...denoWithPackages, "use.js", ...servers.map(webOrigin)],
+    // Deno finds its cache by these variables.
     { cwd, env: Deno.env.toObject() },
   );
   assertEquals(text.trim().split("\n"), [

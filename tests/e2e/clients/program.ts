@@ -1,5 +1,18 @@
 /** Runs programs of other projects, as their users do. */
 import { assertEquals } from "@std/assert";
+import { fileURLToPath } from "node:url";
+
+const config = fileURLToPath(new URL("../../../deno.json", import.meta.url));
+
+/** The command that runs a script with the npm packages of this project, in the versions of `deno.lock`. */
+export const denoWithPackages: readonly string[] = [
+  Deno.execPath(),
+  "run",
+  "--quiet",
+  "-A",
+  "--frozen",
+  `--config=${config}`,
+];
 
 /**
  * Runs a program in a folder, without the environment variables of this user, and returns its output.

@@ -1,18 +1,19 @@
 /** TiddlyWiki, a notebook in one HTML file, saves itself to the server from which it was opened. */
 import { assertStringIncludes } from "@std/assert";
+import config from "../../../deno.json" with { type: "json" };
 import { launchBrowser, needsBrowser } from "../browser/browser.ts";
 import { webOrigin } from "../web_front.ts";
 import { testOnMachine } from "../test_on_machine.ts";
-import { makeFiles, putText, runProgram } from "./program.ts";
+import { denoWithPackages, makeFiles, putText, runProgram } from "./program.ts";
 
 testOnMachine("TiddlyWiki 5.3 can save its changes to a ring", async (machine) => {
   const { directory: cwd } = machine;
   const [first = "", second = ""] = (await machine.startRing(2)).map(webOrigin);
   const themes = ["tiddlywiki/vanilla", "tiddlywiki/snowwhite"];
   await makeFiles(cwd, { "notes/tiddlywiki.info": JSON.stringify({ plugins: [], themes }) });
-  const program = [Deno.execPath(), "run", "--quiet", "-A", "--no-lock", "npm:tiddlywiki@5.3.3"];
+  const program = [...denoWithPackages, config.imports.tiddlywiki];
   const render = ["notes", "--render", "$:/core/save/all", "notes.html", "text/plain"];
-  // Deno downloads the package with its usual settings.
+  // Deno finds its cache by these variables.
   await runProgram([...program, ...render], { cwd, env: Deno.env.toObject() });
   await putText(`${first}/notes.html`, await Deno.readTextFile(`${cwd}/notes/output/notes.html`));
   const browser = await launchBrowser();

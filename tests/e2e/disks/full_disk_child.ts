@@ -3,6 +3,7 @@
  * `full_disk_test.ts` runs this program if it may mount file systems.
  */
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { existsSync } from "node:fs";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { openDiskStore } from "../../../lib/storage/disk_store.ts";
 import { checkIntervalMs, reserveBytes } from "../../../lib/storage/disk_space.ts";
@@ -40,7 +41,7 @@ fillDisk(`${directory}/others`);
 assertEquals(store.isFull, false);
 const collection = { upTo: stampAt(0), limit: tombstonesDropped };
 assertEquals(store.collect(collection), tombstonesDropped);
-assertEquals(store.isFull, true);
+assertEquals(existsSync(reserve), false);
 Deno.removeSync(`${directory}/others`);
 time += checkIntervalMs;
 assertEquals(store.isFull, false);

@@ -34,15 +34,21 @@ const tests = [
   { what: "refuses writes on", child: "./full_disk_child.ts" },
   { what: "drops versions instead of refusing writes on", child: "./full_of_versions_child.ts" },
   { what: "keeps the rows of long names from filling", child: "./long_names_child.ts" },
+  {
+    what: "keeps its versions when uploads are too large for",
+    child: "./refused_uploads_child.ts",
+    flags: ["--allow-net=127.0.0.1", "--allow-sys", "--allow-env"],
+  },
 ];
 
 const cases = disks.flatMap((disk) => tests.map((test) => ({ disk, ...test })));
-for (const { disk, what, child: module } of cases) {
+for (const { disk, what, child: module, flags = [] } of cases) {
   testInDirectory(
     `DiskStore ${what} ${disk.what}, and loses nothing`,
     async (directory) => {
       const child = [
         ...[Deno.execPath(), "run", "--quiet", "--no-prompt", "--allow-read", "--allow-write"],
+        ...flags,
         ...[import.meta.resolve(module), `${directory}/disk`],
       ];
       const { success, errors } = await runOn(disk, directory, child);

@@ -105,6 +105,54 @@ testOnRing("on exFAT, names that differ only by case do not replace each other",
   await b.gets({ "Docs/A.txt": "2\n", "Docs/a.txt": undefined, "docs/b.txt": "other" });
 }, await needsMounts(disks.exfat));
 
+testOnRing(
+  "on exFAT, a folder gets another case, and a name with a colon is explained",
+  async (ring) => {
+    const { machine, first } = ring;
+    await using mounts = await OwnMounts.open(machine, disks.exfat);
+    await using b = await MirroredFolder.start(machine, "b", { server: first });
+    b.save({ "Photos/1.jpg": "1", "Old/1.jpg": "2", "12:30.txt": "3" });
+    await using a = await MirroredFolder.start(machine, "a", {
+      server: first,
+      wrapper: mounts.wrapper,
+    });
+    await a.says(/12:30\.txt stays only in the ring: this disk allows no : in a name/);
+    await a.says(/2 got/);
+    await a.run("touch Photos/.DS_Store Old/.DS_Store");
+    await b.run("mv Photos photos; rm -r Old");
+    await a.says(/deleted Old\/1\.jpg/);
+    b.save({ "old/2.jpg": "4" });
+    const listed = "old/.DS_Store\nold/2.jpg\nphotos/.DS_Store\nphotos/1.jpg\n";
+    await a.until(async () => await a.run("find * -type f | LC_ALL=C sort") === listed, listed);
+  },
+  await needsMounts(disks.exfat),
+);
+
+testOnRing("files keep their group, and get that of a folder with the setgid bit", async (ring) => {
+  const { machine, first } = ring;
+  await using a = await MirroredFolder.start(machine, "a", { server: first });
+  await a.run("echo 1 > old.txt; chgrp 1234 old.txt; mkdir team; chgrp 2345 team; chmod g+s team");
+  await a.says(/put old\.txt/);
+  for (const name of ["old.txt", "team/new.txt"]) await putText(first, name, "new");
+  await a.gets({ "old.txt": "new", "team/new.txt": "new" });
+  assertEquals(await a.run("stat -c %g old.txt team/new.txt"), "1234\n2345\n");
+}, await needsMounts(disks.small));
+
+testOnRing("a mirror whose state has no room says so", async (ring) => {
+  const { machine, first } = ring;
+  await using mounts = await OwnMounts.open(machine, disks.small);
+  await using a = await MirroredFolder.start(machine, "a", {
+    server: first,
+    wrapper: mounts.wrapper,
+  });
+  await a.isEqual();
+  await a.run("echo 1 > ../disk/.one; cat /dev/zero > .full || :; mv .one one.txt");
+  await a.says(/its disk is full/);
+  await a.run("rm .full");
+  await a.says(/is full[^]*equal with the ring/);
+  assert(!a.output.includes("internal error"), a.output);
+}, await needsMounts(disks.small));
+
 for (const system of ["btrfs", "xfs"] as const) {
   testOnMachine(`on ${system}, a large file shares its blocks with the server`, async (machine) => {
     await using mounts = await OwnMounts.open(machine, disks[system]);

@@ -1,38 +1,41 @@
 /** Today's program opens the private and public things of a release as they were (`household.ts`). */
 import { assertEquals, assertMatch } from "@std/assert";
-import { runtimeFlags } from "../../../lib/build/permissions.ts";
 import { MirroredFolder } from "../mirror/mirrored_folder.ts";
-import { ringBundle } from "../ring_bundle.ts";
 import type { Machine } from "../ring_process.ts";
-import { testOnMachine } from "../test_on_machine.ts";
 import { type Answers, Household, type Notes } from "./household.ts";
-import { unpack } from "./release.ts";
+import { programAt, type Release, releasesWithHousehold, testReleases, unpack } from "./release.ts";
 
-const release = "b001c4b7";
+const withHousehold = { only: releasesWithHousehold };
 
-testHousehold(
+testReleases(
   "every private file of a release stays private, and every public one public",
-  async (home, notes) => {
+  async (machine, { release }) => {
+    const { home, notes } = await startHousehold(machine, { release });
     assertAnswers(await home.answers(notes), notes.opened);
     await home.server.stop("SIGKILL");
-    const { machine, program } = home;
+    const { program } = home;
     const again = await Household.start(machine, { data: "household/data", program });
     assertAnswers(await again.answers(notes), notes.opened);
     await again.goOn(notes);
-    assertAnswers(await again.answers(notes), withReturnedFileClosed(notes.continued));
+    const { continued } = notes;
+    const expected = release === "b001c4b7" ? withReturnedFileClosed(continued) : continued;
+    assertAnswers(await again.answers(notes), expected);
   },
+  withHousehold,
 );
 
-testHousehold(
+testReleases(
   "a backup of a release is restored into a new ring with the same readers",
-  async (home, notes) => {
+  async (machine, { release }) => {
+    const { home, notes } = await startHousehold(machine, { release, data: "empty" });
     await home.run("restore", "/", "--from", "household/backup");
     assertAnswers(await home.answers(notes), notes.restored);
   },
-  { data: "empty" },
+  withHousehold,
 );
 
-testHousehold("a backup of a release is continued, and restored", async (home, notes) => {
+testReleases("a backup of a release is continued, and restored", async (machine, { release }) => {
+  const { home, notes } = await startHousehold(machine, { release });
   await home.put("photos/a.jpg", "changed");
   assertMatch(await home.run("backup", "household/backup"), /: 1 new or changed .* 0 deleted/);
   await home.put("photos/a.jpg");
@@ -41,11 +44,12 @@ testHousehold("a backup of a release is continued, and restored", async (home, n
   const empty = await Household.start(home.machine, { data: "empty", program: home.program });
   await empty.run("restore", "/", "--from", "household/backup");
   assertAnswers(await empty.answers(notes), notes.restored);
-});
+}, withHousehold);
 
-testHousehold(
+testReleases(
   "an incomplete copy of a release's mirror goes on from its state",
-  async (home, notes) => {
+  async (machine, { release }) => {
+    const { home, notes } = await startHousehold(machine, { release });
     const flags = ["--from", "shared/", "--secret-file", "household/secret"];
     await using mirror = new MirroredFolder(home.machine, "household/mirror", { flags });
     // Without its state, the mirror would bring b.txt back. The unpacked folder is a copy, so a.txt was not deleted.
@@ -70,35 +74,22 @@ testHousehold(
     assertEquals(answers["GET /shared/own/c.txt"], notes.opened["GET /shared/own/c.txt"]);
     assertEquals(answers["GET /shared/own/d.txt"]?.stranger, 401);
   },
+  withHousehold,
 );
 
-/** Declares a test with today's server on the data of the household, or on another data folder. */
-function testHousehold(
-  name: string,
-  body: (home: Household, notes: Notes) => Promise<void>,
-  { data = "household/data" } = {},
-): void {
-  testOnMachine(`${name} (${release})`, async (machine) => {
-    await unpack("household", { directory: machine.directory, release });
-    const notes: Notes = JSON.parse(await Deno.readTextFile(machine.path("household/notes.json")));
-    const program = await programAt(machine, notes.madeAt + 60_000);
-    await body(await Household.start(machine, { data, program }), notes);
-  });
-}
-
-/** Today's program with a clock that is set to `time` now: previews, deleted assets, versions and links expire. */
-async function programAt(machine: Machine, time: number): Promise<readonly string[]> {
-  const clock = machine.path("clock.js");
-  await Deno.writeTextFile(
-    clock,
-    `const { now } = Date; Date.now = () => now() + ${time - Date.now()};`,
-  );
-  const flags = ["--quiet", "--no-config", ...runtimeFlags(), "--preload", clock];
-  return [Deno.execPath(), "run", ...flags, ringBundle("ring")];
+/** Starts today's server on the data of the household, or on another data folder. */
+async function startHousehold(
+  machine: Machine,
+  { release, data = "household/data" }: { readonly release: Release; readonly data?: string },
+): Promise<{ home: Household; notes: Notes }> {
+  await unpack("household", { directory: machine.directory, release });
+  const notes: Notes = JSON.parse(await Deno.readTextFile(machine.path("household/notes.json")));
+  const program = await programAt(machine, notes.madeAt + 60_000);
+  return { home: await Household.start(machine, { data, program }), notes };
 }
 
 /**
- * The one difference from the release: a file that it has moved out of `members/` stays private when it is moved back.
+ * The one difference from b001c4b7: a file that it has moved out of `members/` stays private when it is moved back.
  * Its record does not say which password it had, and a guess could open it to another one.
  */
 function withReturnedFileClosed(answers: Answers): Answers {

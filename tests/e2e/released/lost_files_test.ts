@@ -49,7 +49,10 @@ testReleases(
     assertEquals(await read(now, ["by-lost", "edited"]), ["by-lost", "edited since the backup"]);
     await ring("delete", "site/unsaved");
     assertEquals((await ring("restore", "/", "--lost", "--from", "backup")).code, 0);
-    assertEquals((await ring("verify")).code, 0);
+    // The deleted file has left a version without content. That loss is reported once.
+    const verified = await ring("verify");
+    assertStringIncludes(verified.stdout, '1 older version damaged, 1 lost: "site/unsaved"');
+    assertEquals([verified.code, (await ring("verify")).code], [1, 0]);
     assertMatch((await ring("undo")).stderr, /site\/unsaved.*no version/);
   },
   withBug,

@@ -1,8 +1,8 @@
 /**
  * Makes an archive of this folder from the commit of a release: its program as one file, the data that two of its
- * servers wrote, and a household (`household.ts`).
+ * servers wrote, a household (`household.ts`), and older versions of large files (`older_versions.ts`).
  *
- *     deno run -A tests/e2e/released/make.ts b001c4b7
+ *     deno run -A tests/e2e/released/make.ts a824f753
  *
  * The archive of a release is never made again, as the tests would then run with other data.
  */
@@ -11,6 +11,7 @@ import { Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { webUrl } from "../web_front.ts";
 import { encodeName } from "./asking.ts";
 import { makeHousehold } from "./household.ts";
+import { makeOlderVersions } from "./older_versions.ts";
 import { programIn, releasedIp } from "./release.ts";
 
 /** Returns a text of this size. A body above 64 KiB is stored in a separate file. */
@@ -105,11 +106,12 @@ async function make(commit: string): Promise<void> {
   );
   await writeData(machine);
   await makeHousehold(machine, programIn(machine));
+  await makeOlderVersions(machine, programIn(machine));
   const archive = fileURLToPath(new URL(`${commit}.tar.gz`, import.meta.url));
   // A server without the file `reserve`, which has random bytes, writes a new one.
   await run(
     "tar",
-    ["--exclude=reserve", "-czf", archive, "ring.js", "ring-data", "household"],
+    ["--exclude=reserve", "-czf", archive, "ring.js", "ring-data", "household", "older"],
     machine.directory,
   );
   console.log(`Wrote ${archive}, ${(await Deno.stat(archive)).size} bytes.`);

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { listNames } from "../direct_client.ts";
 import { MirroredFolder } from "../mirror/mirrored_folder.ts";
-import { testReleases } from "./release.ts";
+import { releasesWithHousehold, testReleases } from "./release.ts";
 
 testReleases("a mirror sends only what has changed since", async (machine, { program }) => {
   const server = await machine.startServer([], { program });
@@ -15,4 +15,4 @@ testReleases("a mirror sends only what has changed since", async (machine, { pro
   await folder.isEqual();
   assertEquals(folder.output.match(/^(put|got) \S+/gm), ["put changed.txt"]);
   assertEquals(await listNames(server), ["changed.txt", "same.txt"]);
-}, { only: ["b001c4b7"] });
+}, { only: releasesWithHousehold });

@@ -3,7 +3,7 @@
  *
  * The archive of a release has its program as one file, `ring.js`, and `ring-data/`, which two of its servers wrote.
  * `make.ts` made them, and lists the files in them. From b001c4b7 on, it also has a ring with private and public things
- * (`household.ts`).
+ * (`household.ts`), and from a824f753 on, older versions that are stored as differences (`older_versions.ts`).
  *
  * To run only these tests: `deno test -A tests/e2e/released/`. To run an old program by hand:
  *
@@ -12,17 +12,21 @@
  */
 import { fileURLToPath } from "node:url";
 import { runtimeFlags } from "../../../lib/build/permissions.ts";
+import { ringBundle } from "../ring_bundle.ts";
 import { type Machine, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 
 /** The commits of the releases. */
-export const releases = ["298c1a5", "10f4301", "1cb40d3", "b001c4b7"] as const;
+export const releases = ["298c1a5", "10f4301", "1cb40d3", "b001c4b7", "a824f753"] as const;
+
+/** The releases that have mirrors, and a household in their archive. */
+export const releasesWithHousehold: readonly Release[] = ["b001c4b7", "a824f753"];
 
 /** The releases that change files one by one, so that a ring with one of them cannot undo a command. */
 export const releasesWithoutUndo: readonly Release[] = ["298c1a5", "10f4301", "1cb40d3"];
 
 /** One of {@linkcode releases}. */
-type Release = typeof releases[number];
+export type Release = typeof releases[number];
 
 /** The address of the two servers, at ports 4043 and 4044. No {@linkcode Machine} uses this address. */
 export const releasedIp = "127.15.0.2";
@@ -69,6 +73,17 @@ export async function unpackData(
 /** Returns the command that runs `ring.js` in the directory of a machine. */
 export function programIn(machine: Machine): readonly string[] {
   return commandFor(machine.path("ring.js"));
+}
+
+/** Today's program with a clock that is set to `time` now: previews, deleted assets, versions and links expire. */
+export async function programAt(machine: Machine, time: number): Promise<readonly string[]> {
+  const clock = machine.path("clock.js");
+  await Deno.writeTextFile(
+    clock,
+    `const { now } = Date; Date.now = () => now() + ${time - Date.now()};`,
+  );
+  const flags = ["--quiet", "--no-config", ...runtimeFlags(), "--preload", clock];
+  return [Deno.execPath(), "run", ...flags, ringBundle("ring")];
 }
 
 function commandFor(source: string): readonly string[] {

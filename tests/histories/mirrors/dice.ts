@@ -101,7 +101,9 @@ export class MirrorDice extends Dice {
     const kind = machineKinds.get(name);
     if (kind === undefined) {
       const at = this.setup.servers > 1 && this.chance(0.5) && { at: 1 };
-      return { ...step, ...at, ...kinds.get(name)?.choose(this) };
+      // Nobody tries the doors in these histories, also not at a server that catches up.
+      const { isSlow: _, ...fields } = { isSlow: true, ...kinds.get(name)?.choose(this) };
+      return { ...step, ...at, ...fields };
     }
     const { all } = this.machines;
     const same = all.find(({ name }) => name === this.#last?.on);

@@ -65,6 +65,8 @@ export class Folder {
 
   isIgnored(path: string): boolean {
     const name = path.normalize();
+    const [, database] = /^(.*)-wal$/.exec(name) ?? [];
+    if (database && this.typeOf(database) === "file" && this.isIgnored(database)) return true;
     return this.ignored.some((place) => isWithin(name, place) || isWithin(name, `${place}/`));
   }
 

@@ -9,7 +9,10 @@ import { type Host, MirrorProcess } from "./mirror_process.ts";
 import { type Fate, WatchedDisk } from "./watched_disk.ts";
 
 /** The files of the ring that mirrors have, by their names in the folders. */
-export type RingFiles = ReadonlyMap<string, { readonly content: Content; readonly stamp: string }>;
+export type RingFiles = ReadonlyMap<
+  string,
+  { readonly content: Content; readonly stamp: string; readonly isByMirror: boolean }
+>;
 
 /** The ring, as machines know it. */
 export interface MirroredRing {
@@ -41,6 +44,8 @@ export class Machine implements Host {
   readonly disk: WatchedDisk;
   now = 0;
   isOnline = true;
+  /** How long the transfers take that have at least so many bytes. */
+  slowLine: { readonly ms: number; readonly bytesMin: number } | undefined;
   /** Whether its mirror was equal with the ring after a rest, and the person has changed nothing since. */
   isUntouched = false;
   handleAnswer: (request: ClientRequest) => void = () => {};
@@ -70,6 +75,10 @@ export class Machine implements Host {
     return this.disk.watchFs;
   }
 
+  transferMs(bytes: number): number {
+    return this.slowLine !== undefined && bytes >= this.slowLine.bytesMin ? this.slowLine.ms : 0;
+  }
+
   get hasNews(): boolean {
     return this.#heard !== this.#ring.files;
   }
@@ -82,11 +91,14 @@ export class Machine implements Host {
     return this.#mirror?.hasEnded === false;
   }
 
-  /** Whether its mirror runs, and has not said that it waits: for its disk, or until its folder is private again. */
+  /** Whether its mirror runs, and has not said that it waits: for its disk, or until its folder in the ring is private, or back. */
   get isWorking(): boolean {
     const hasState = this.folder.typeOf(stateFolder) !== undefined;
     const waits = hasState ? /Nothing is uploaded/ : /Nothing is uploaded|is gone/;
-    return this.isRunning && !waits.test(this.output);
+    const hasNoPlace = this.#mirror?.report?.stuck.some(({ reason }) =>
+      /gone in the ring/.test(reason)
+    );
+    return this.isRunning && !waits.test(this.output) && !hasNoPlace;
   }
 
   /** Whether its mirror has reported that nothing is left to do. */
@@ -168,6 +180,7 @@ export class Machine implements Host {
     for (const name of new Set([...here.keys(), ...there.keys()])) {
       const [content, file] = [here.get(name), there.get(name)];
       if (content === file?.content || this.folder.isIgnored(name) || isUnfinished(name)) continue;
+      if (name.endsWith(".DS_Store")) continue;
       const isUntold = this.#untold.has(name.normalize()) ||
         this.#heard.get(name)?.stamp !== file?.stamp;
       if (isUntold && !hasRested) continue;
@@ -203,8 +216,8 @@ export class Machine implements Host {
 
   /** Whether a file has to wait for the person. */
   #mayBeStuck(name: string): boolean {
-    // After the loss of its state, a mirror asks about a file that may have been purged.
-    if (this.output.includes(`${name} is not sent, as it was purged`)) return true;
+    // After a backup, a mirror asks about a file that may have been purged or deleted.
+    if (this.output.includes(`${name} is not sent, as it was `)) return true;
     const here = [...this.folder.files.keys()];
     // A file and a folder of the same name stay apart.
     const clashes = (name: string) =>

@@ -12,6 +12,7 @@
  * (`watched_disk.ts`).
  */
 import { isOwnFile } from "../../../lib/protocol/records/name.ts";
+import { isMirrorCommand, originOf } from "../../../lib/protocol/records/origin.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { type Content, contentOf, isWithin } from "../names.ts";
@@ -55,6 +56,8 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly copies = new Map<number, Copy>();
   /** The names in the ring that have the loser of a conflict among their older versions. */
   readonly withLosers = new Set<string>();
+  /** The stamps of the writes of each command. A mirror sends many files in several batches. */
+  readonly stampsOfCommands = new Map<string, Set<string>>();
   readonly emptyFolders: EmptyFolders;
   readonly #ring: Ring;
   readonly #transcript: string[];
@@ -192,6 +195,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   /** Lets the mirrors run until none of them has anything to do. Yields as {@linkcode run} does. */
   async *rest(): AsyncGenerator<void, void, void> {
     const machines = this.all.filter(({ isOnline }) => isOnline);
+    for (const machine of machines) machine.slowLine = undefined;
     const rested = new Set<Machine>();
     for (let round = 0; rested.size < machines.length; round++) {
       if (round === roundsMax) throw new Error("The mirrors do not stop changing the ring");
@@ -239,6 +243,9 @@ export class Machines implements MirroredRing, AsyncDisposable {
       }
       this.lookAtRing({ isByMirror });
     }
+    for (const [stamp, command] of after.commands) {
+      this.stampsOfCommands.getOrInsert(command, new Set()).add(stamp);
+    }
     // A large loser of a conflict is at first only at the server that has got it.
     const stored = isByMirror ? [...views].flatMap(({ stored }) => stored) : after.stored;
     for (const { name, stamp, content } of stored) {
@@ -277,9 +284,11 @@ export class Machines implements MirroredRing, AsyncDisposable {
     const records = this.#ring.at(0).store.scan({ limit: 1000, tombstones: false })
       .filter(({ name }) => isWithin(name, this.prefix) && !isOwnFile(name));
     return new Map(
-      records.map((
-        { name, sha256, stamp },
-      ) => [name.slice(this.prefix.length), { content: contentOf(sha256), stamp }]),
+      records.map((record) => [record.name.slice(this.prefix.length), {
+        content: contentOf(record.sha256),
+        stamp: record.stamp,
+        isByMirror: isMirrorCommand(originOf(record)),
+      }]),
     );
   }
 

@@ -1,9 +1,10 @@
 /**
  * One run of `ring mirror` in this process, which moves only when it is given a turn.
  *
- * A mirror has two loops: one works and sleeps, and one waits for the changes of the ring (WATCH). Here both wait until
- * {@linkcode MirrorProcess.takeTurn} wakes one of them, and the turn ends when both wait again. Its clock stands still
- * meanwhile. So neither the speed of the computer nor another mirror changes what it does.
+ * A mirror has two loops: one works and sleeps, and one waits for the changes of the ring (WATCH). Each transfer is one
+ * more. Here all wait until {@linkcode MirrorProcess.takeTurn} wakes one of them, and the turn ends when all wait again.
+ * Its clock stands still meanwhile.
+ * So neither the speed of the computer nor another mirror changes what it does.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Buffer } from "node:buffer";
@@ -20,6 +21,7 @@ import { ChangeFeed } from "../../../lib/server/port/change_feed.ts";
 import type { Clock } from "../../../lib/sync/clock.ts";
 import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 import { MirroredRing } from "../../../lib/sync/mirror/mirrored_ring.ts";
+import { type Batch, Transfers } from "../../../lib/sync/mirror/transfers.ts";
 import { replaceMethod } from "../../server/double.ts";
 
 /** The machine on which a mirror runs. */
@@ -27,6 +29,8 @@ export interface Host {
   /** Its monotonic time, in milliseconds. */
   readonly now: number;
   readonly isOnline: boolean;
+  /** How long a transfer takes, in milliseconds. */
+  transferMs(bytes: number): number;
   /** Whether the ring may have changed since the last call of `hear`. */
   readonly hasNews: boolean;
   /** Notes that the mirror knows all changes of the ring. */
@@ -47,6 +51,9 @@ interface Wait {
 
 /** The mirror whose code is running. */
 const current = new AsyncLocalStorage<MirrorProcess>();
+
+/** The transfer whose code is running. One of a single file may wait once more, for the answer to its write. */
+const transfer = new AsyncLocalStorage<{ answerMs: number }>();
 
 const networkDown = "the network is down";
 
@@ -105,6 +112,13 @@ export class MirrorProcess {
             return mirror === undefined ? run() : mirror.#follow(run, signal);
           },
       ),
+    );
+    stack.use(
+      replaceMethod(Transfers.prototype, "run", (run) =>
+        function (this: Transfers, job) {
+          const [mirror, begin] = [current.getStore(), () => run.call(this, job)];
+          return mirror === undefined ? begin() : mirror.#transfer(begin, job);
+        }),
     );
     // A closed feed answers at once. The waiting has happened before the request was sent.
     stack.use(
@@ -199,7 +213,14 @@ export class MirrorProcess {
     const answer = await send();
     if (answer.type === "WATCH" && (answer.files.length === 0 || answer.digest)) host.hear();
     host.handleAnswer(request);
-    if (host.isOnline) return answer;
+    const running = transfer.getStore();
+    const isWrite = request.type === "CHANGE" || (request.type === "PUT" && !request.beside);
+    if (isWrite && running?.answerMs) {
+      const until = host.now + running.answerMs;
+      running.answerMs = 0;
+      await this.#wait({ until });
+    }
+    if (host.isOnline && !this.#end.signal.aborted) return answer;
     pipeline.close(networkDown);
     throw new RingError("unknown", `Cannot get the answer: ${networkDown}`);
   }
@@ -212,6 +233,16 @@ export class MirrorProcess {
       }
     });
     return this.#runLoop(run);
+  }
+
+  /** Runs a transfer in turns of its own. It never begins if the mirror ends first. */
+  #transfer(run: () => Promise<void>, { steps, bytes }: Batch): Promise<void> {
+    const ms = this.#host.transferMs(bytes);
+    return this.#runLoop(async () => {
+      await this.#wait({ until: this.#host.now + ms });
+      if (this.#end.signal.aborted) return;
+      await transfer.run({ answerMs: steps.length === 1 ? ms : 0 }, run);
+    });
   }
 
   async #runLoop(run: () => Promise<void>): Promise<void> {

@@ -121,8 +121,13 @@ export const resume: StepKind<ByGuest & { readonly step: number }> = {
     const { path, content } = begun;
     // Another step may have finished the same upload: the hash of its content decides its ID.
     const writes = writesOf(begun, scene).map((write) => ({ ...write, isOptional: true }));
+    const haveOthersWritten = [...model.steps].some(([id, { by, before, after }]) =>
+      id > step && by !== actor.person.name &&
+      [...after].some(([name, file]) => before.get(name) !== file)
+    );
     return {
       writes,
+      ...(haveOthersWritten && { hasReservedRoom: true }),
       async run() {
         model.uploads.delete(step);
         const sharing = [...model.uploads.values()].some((other) => other.path === path);

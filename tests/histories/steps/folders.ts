@@ -12,7 +12,7 @@ import {
   site,
   usualLeaves,
 } from "../names.ts";
-import { deletionOf, planDeletions } from "../spared_files.ts";
+import { planDeletions } from "../spared_files.ts";
 import { isInPrivateFolder } from "../view.ts";
 import { choosePassword } from "./access.ts";
 import { chooseRoute, copiesOf, deletionsAt, type Route } from "./files.ts";
@@ -61,8 +61,9 @@ function isInDeploy(name: string, to: string): boolean {
 /** The writes of a deploy, and the function that saves its folder and returns the words of its command. */
 function planDeploy(
   { id, to, changed, same, keeps, deletesPrivate }: Deploy & { readonly id: number },
-  { actor, files, setup, model }: Scene,
+  scene: Scene,
 ) {
+  const { actor, files, setup } = scene;
   const paths = new Map([
     ...same.flatMap((name) => files.has(name) ? [[name, files.get(name)?.content] as const] : []),
     ...Object.entries(changed),
@@ -79,11 +80,11 @@ function planDeploy(
     .filter(({ name }) => !keeps && isInDeploy(name, to) && !isOtherSite(name) && !paths.has(name));
   const { deleted, spares } = deletesPrivate
     ? { deleted: missing, spares: [] }
-    : planDeletions(missing, { model, to, names });
+    : planDeletions(missing, { scene, to });
   const stored = [...paths].map(([name, { content }]): Write => ({
     name,
     content,
-    putBy: "deploy",
+    putBy: `deploy ${to}`,
   }))
     .filter(({ name, content }) => files.get(name)?.content !== content);
   const prepare = () => {
@@ -122,8 +123,8 @@ export const preview: StepKind<Deploy> = {
         const [, hash] = /_ring\/preview\/([0-9a-f]+)/.exec(result.text) ?? [];
         if (hash === undefined) return result;
         const writes: readonly Write[] = deploy.writes;
-        const deleted = writes.filter(({ content }) => !content).map(({ name }) => name);
-        model.previews.set(step.id, { hash, lines: model.linesOf(writes), deleted });
+        const deleted = writes.filter(({ content }) => !content);
+        model.previews.set(step.id, { hash, to: step.to, lines: model.linesOf(writes), deleted });
         return result;
       },
     };
@@ -142,13 +143,13 @@ export const publish: StepKind<{ readonly step: number; readonly via: "cli" | "p
     const preview = model.previews.get(step);
     return preview && {
       writes: [
-        ...preview.deleted.map((name) => deletionOf(name, model)),
+        ...preview.deleted,
         ...[...preview.lines.values()].filter(({ isPurged }) => !isPurged)
           .map((source): Write => ({
             name: source.name,
             content: source.content,
             source,
-            putBy: "deploy",
+            putBy: `deploy ${preview.to}`,
           })),
       ],
       run: () =>
@@ -167,7 +168,7 @@ export const download: StepKind<Route> = {
     const writes = copiesOf(files, { place, to }).map((copy): Write => ({
       ...copy,
       isUploaded: true,
-      putBy: "deploy",
+      putBy: `deploy ${to}`,
     }));
     // The disk would need another name for a file with the name of a folder.
     if (writes.length === 0 || writes.some(({ name }) => name.endsWith("sub"))) return undefined;

@@ -4,16 +4,18 @@
  */
 import { close, key, link, open, password, revoke } from "./access.ts";
 import { add, resume, upload } from "./additions.ts";
+import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { download, mirror, preview, privateMirror, publish, sync } from "./folders.ts";
 import { guestPut, promote } from "./guests.ts";
 import { login, logout } from "./logins.ts";
-import { backup, gc, purge, rebuild, recover, restore, revert, undo } from "./past.ts";
+import { backup, gc, purge, rebuild, recover, restore, revert, uncover, undo } from "./past.ts";
 import { lookAt, placelessLink, putFilm } from "./photos.ts";
 import { getLarge, guess, putLarge } from "./pieces.ts";
+import { program } from "./programs.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
-import { comeBack, leave, remount, replace, restart, wait } from "./servers.ts";
+import { comeBack, leave, newServer, remount, replace, restart, wait } from "./servers.ts";
 import type { StepKind } from "./step.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
 
@@ -22,11 +24,16 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(Object.entries<StepK
   ...{ put, add, edit, delete: remove, move, copy, mkdir, rmdir, race, read, listen },
   ...{ private: close, public: open, password, key, link, revoke, guestPut, promote },
   ...{ upload, resume },
+  program,
   ...{ login, logout },
   ...{ lookAt, putFilm, placelessLink },
   ...{ putLarge, getLarge, guess },
   ...{ sync, preview, publish, download, mirror, privateMirror },
-  ...{ undo, restore, revert, purge, gc, backup, recover, rebuild },
+  ...{ undo, restore, revert, uncover, purge, gc, backup, recover, rebuild },
   ...{ wholeRing, startWith },
-  ...{ restart, leave, comeBack, replace, wait, remount },
+  ...{ restart, leave, comeBack, newServer, replace, wait, remount },
+  overfill,
+  squeeze,
+  damage,
+  readRanges,
 }));

@@ -32,7 +32,7 @@ export const undo: StepKind<Undo> = {
     const isLastChange = model.lastChange === step && namesIn(before, after).filter(isInRing)
       .some((name) => before.get(name)?.content !== after.get(name)?.content);
     // Without an ID, `ring undo` takes the last command of this machine that is no undo, and no mirror's.
-    const isLast = isLastChange && past.isByOwner &&
+    const isLast = isLastChange && past.by === "owner" &&
       !["undo", "mirror", "privateMirror"].includes(past.do);
     const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
     const writes = changed.filter(isInRing).flatMap((name) => {
@@ -134,7 +134,11 @@ export const revert: StepKind<Revert> = {
     const source = model.steps.get(step)?.before.get(name);
     if (source?.endedAt === undefined) return undefined;
     const writes = source.isPurged ? [] : [
-      (to ?? name) === name ? comeback(name, source) : { name: to ?? "", ...copyOf(source) },
+      to === undefined
+        ? comeback(name, source)
+        : to === name
+        ? { ...comeback(name, source), putBy: "either" as const }
+        : { name: to, ...copyOf(source) },
     ];
     const stamp = encodeURIComponent(source.stamp);
     if (to === undefined) {
@@ -144,6 +148,23 @@ export const revert: StepKind<Revert> = {
     if (!canUseS3(scene, to) || !name.includes("/")) return undefined;
     const fields = { "x-amz-copy-source": `${encodePath(name)}?versionId=${stamp}` };
     return { writes, run: () => actor.s3("copy-object", { method: "PUT", name: to, fields }) };
+  },
+};
+
+/** Deletes over S3 the version that the last upload has made, by its ID. The version before is the current one again. */
+export const uncover: StepKind<{ readonly name: string } & ByGuest> = {
+  weight: 8,
+  choose: (dice) => ({ name: dice.pickRecent([...dice.model.files.keys()]), ...dice.guest() }),
+  plan({ name }, scene) {
+    const { actor, model, files, setup } = scene;
+    const [file, last] = [files.get(name), model.steps.get(model.lastChange ?? -1)];
+    const before = last?.before.get(name);
+    if (last?.do !== "put" || file === undefined || before === undefined) return undefined;
+    const isKept = before.endedAt !== undefined && !before.isPurged && !setup.hasLittleRoom &&
+      Date.now() - last.time < keepMsDefault / 2;
+    if (!isKept || !isInRing(name) || !canUseS3(scene, name)) return undefined;
+    const request = { method: "DELETE", name, query: { versionId: file.stamp } };
+    return { writes: [comeback(name, before)], run: () => actor.s3("delete-object", request) };
   },
 };
 

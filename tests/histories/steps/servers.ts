@@ -1,7 +1,9 @@
 /** Steps that happen to servers: restarts, absence, new members, mounts, and the passing of time. */
 import type { Result } from "../actor.ts";
 import { hurry, skip, waitUntil } from "../clock.ts";
+import { withHeldPages } from "../../server/held_pages.ts";
 import { mountedFolder } from "../names.ts";
+import type { Server } from "../servers.ts";
 import { storeBucket } from "../view.ts";
 import { followLink } from "./access.ts";
 import type { Scene, StepKind } from "./step.ts";
@@ -50,18 +52,68 @@ export const leave: StepKind<{ readonly via: "cli" | "page" | "signal" }> = {
   },
 };
 
-/** Starts the server that was away. */
-export const comeBack: StepKind = {
+/** Starts the server that was away. With `isSlow`, everybody tries its doors before it has caught up. */
+export const comeBack: StepKind<{ readonly isSlow?: boolean }> = {
   weight: 24,
-  choose: () => ({}),
-  plan(_, { actor, ring }) {
+  choose: (dice) => ({ isSlow: dice.chance(0.5) }),
+  plan({ isSlow }, { actor, ring, tryDoorsEarly }) {
     const server = ring.servers.find(({ isRunning }) => !isRunning);
     return server && {
       affectsAll: true,
       async run() {
-        actor.say(`# start ${server.name} again`);
-        await server.start();
+        actor.say(`# start ${server.name} again${isSlow ? "; it catches up slowly" : ""}`);
+        if (!isSlow) await server.start();
+        else {
+          await withHeldPages(async () => {
+            await server.start();
+            await server.whenCatchingUp(ring.live.length);
+            await tryDoorsEarly(server);
+          });
+        }
         await ring.settle();
+        return done;
+      },
+    };
+  },
+};
+
+/**
+ * Adds a new, empty server, and removes it again. Everybody tries its doors before it has caught up, and all rules are
+ * checked afterwards. With `isFirst` it runs alone at first, as the replacement of a lost rented machine does, and a
+ * member is started again to join it: then no server has every file, as far as they know.
+ */
+export const newServer: StepKind<{ readonly isFirst: boolean }> = {
+  weight: 3,
+  choose: (dice) => ({ isFirst: dice.chance(0.5) }),
+  plan(step, { actor, actor: { server: member }, ring, setup, tryDoorsEarly }) {
+    // While no server has every file, a new one cannot list the mounts, and answers 404 for their files.
+    const isFirst = step.isFirst && !setup.hasMount;
+    let added: Server | undefined;
+    const add = async () => {
+      actor.say(
+        `# start a new server${isFirst ? `, and ${member.name} with --prev-ip of it` : ""}`,
+      );
+      const server = added = await ring.startNewcomer({ isAlone: isFirst });
+      if (isFirst) {
+        await member.stop();
+        await member.start({ hasFlag: false, previous: server.address });
+      }
+      await server.whenCatchingUp(ring.live.length);
+      await tryDoorsEarly(server);
+      if (isFirst) await tryDoorsEarly(member);
+    };
+    return {
+      affectsAll: true,
+      continues: () => added !== undefined,
+      async run() {
+        if (added === undefined) {
+          await withHeldPages(add);
+          await ring.settle();
+        } else {
+          actor.say(`# stop and forget ${added.name}`);
+          await ring.remove(added);
+          added = undefined;
+        }
         return done;
       },
     };

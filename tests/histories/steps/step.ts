@@ -43,6 +43,8 @@ export interface Plan extends Intent {
   readonly reads?: { readonly person: Person; readonly name: string };
   /** Whether mirrors make its changes of the ring, if there are any. */
   readonly isByMirror?: true;
+  /** Whether one of its commands takes another back, so that the files show only one. */
+  readonly hasSeveralCommands?: true;
   run(): Promise<Result>;
   /** Whether it has only done a part. Then the model follows, the rules are checked, and it is run again. */
   continues?(): boolean;
@@ -65,6 +67,8 @@ export interface Scene {
   readonly files: Files;
   readonly view: View;
   readonly actor: Actor;
+  /** Lets everybody try all doors of a server that is catching up. It may refuse them, but must give nothing away. */
+  readonly tryDoorsEarly: (server: Server) => Promise<void>;
 }
 
 /** There is nothing to choose from in this state: another kind of step is chosen. */

@@ -95,6 +95,10 @@ Deno.test("a server that remembers a ring sends MISSED to unknown members", () =
   assertEquals(harness.receive("D", "alive"), "D");
 });
 
+Deno.test("a server that was a ring of its own sends MISSED to the ring that it joins", () => {
+  assertEquals(new ReturnsHarness(joining).receive("D", "alive"), "D");
+});
+
 Deno.test("a newcomer sends no MISSED to unknown members", () => {
   const harness = new ReturnsHarness();
   assertEquals(harness.receive("A", "joining") + harness.receive("D", "alive"), "");

@@ -5,7 +5,8 @@ import {
   lookUpsPerSecond,
   TokenBucket,
 } from "../../../lib/ring/replication/reads.ts";
-import { inRing, last, Server } from "../harness.ts";
+import type { FileAnswer } from "../../../lib/ring/request.ts";
+import { envelope, inRing, last, Server } from "../harness.ts";
 import {
   addressOf,
   idOf,
@@ -44,6 +45,29 @@ Deno.test("GET with asksAll sends a FIND, although this server has the file", ()
   assertEquals(server.answerTo(request), undefined);
   comeBack(server, { visited: everywhere });
   assertEquals(server.answerTo(request)?.status, 200);
+});
+
+Deno.test("a look-up finds the newest tombstone of all servers, and stores nothing", () => {
+  const server = inRing("B", "C");
+  server.disk.add(recordOf("a", "text", { stamp: stampAt(1) }));
+  const request = server.ask({ type: "GET", item: "a", isLookUp: true });
+  const record = tombstoneOf("a", stampAt(2));
+  comeBack(server, { visited: everywhere, found: { record, holder: idOf("C") } });
+  const { status, stamp } = server.answerTo(request) as FileAnswer;
+  assertEquals([status, stamp], [404, record.stamp]);
+  assertEquals(server.answerTo(server.ask({ type: "GET", item: "a" }))?.status, 200);
+});
+
+Deno.test("a server catches up before it takes a file that only a joining member has", () => {
+  for (const status of ["alive", "joining"] as const) {
+    const server = inRing("B", "C");
+    const members = [memberOf("C", { status, incarnation: 2 })];
+    server.hear({ type: "INSERTED", ...envelope("C"), stamp: stampAt(1), members });
+    server.ask({ type: "GET", item: "a" });
+    const found = { record: recordOf("a", "text"), holder: idOf("C") };
+    comeBack(server, { visited: everywhere, found });
+    assertEquals(server.node.isCurrent, status === "alive");
+  }
 });
 
 Deno.test("GET of a file that is deleted here is 404, without asking others", () => {

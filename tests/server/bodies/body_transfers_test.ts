@@ -98,7 +98,7 @@ Deno.test({
       passed.resolve(`${head?.upload} ${sha256Of(await connection.rest())}`);
       await connection.nextHead();
     });
-    const { upload, sha256 } = await started.transfers.receiveFile(inHalves());
+    const { upload, sha256 } = await started.transfers.receiveFile(inHalves(), { name: "a" });
     assertEquals(await passed.promise, `${upload} ${sha256}`);
   },
 });

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
+import { LostBodies } from "../../../lib/server/bodies/lost_bodies.ts";
 import { Scrub } from "../../../lib/server/bodies/scrub.ts";
 import { StoreFailedError, StoreFullError } from "../../../lib/storage/store.ts";
 import type { ScanOptions, ScrubResult } from "../../../lib/storage/store.ts";
@@ -14,7 +15,10 @@ const never = 1_000_000_000;
 const atOnce = 1;
 
 /** No other server has a body. */
-const fetcher = { fetch: () => Promise.resolve({ ok: false }) };
+const fetcher = {
+  fetch: () => Promise.resolve({ ok: false }),
+  isMissingAt: () => Promise.resolve(true),
+};
 
 /** A store in which tests damage records. */
 class FakeStore {
@@ -46,7 +50,19 @@ class FakeStore {
   }
 
   findLost() {
-    return { names: [], versions: [] };
+    return { bodies: [] };
+  }
+
+  checkBody() {
+    return Promise.resolve([]);
+  }
+
+  mayRecover(): boolean {
+    return false;
+  }
+
+  dropLost() {
+    return [];
   }
 
   look(name: string): FileRecord | undefined {
@@ -93,20 +109,18 @@ class Fixture implements AsyncDisposable {
 
   constructor(records: readonly FileRecord[], intervalMs = never) {
     this.store = new FakeStore(records);
-    this.scrub = new Scrub({
-      store: this.store,
-      driver: {
-        repair: (names) => {
-          this.repaired.push(names);
-          return Promise.resolve(names.filter((name) => this.lost.has(name)));
-        },
-        fail: (error) => this.failures.push(error),
-        isCurrent: true,
-        members: [],
+    const { store } = this;
+    const driver = {
+      repair: (names: readonly string[]) => {
+        this.repaired.push(names);
+        return Promise.resolve(names.filter((name) => this.lost.has(name)));
       },
-      fetcher,
-      intervalMs,
-    });
+      fail: (error: unknown) => this.failures.push(error),
+      isCurrent: true,
+      members: [],
+    };
+    const lost = new LostBodies({ store, driver, fetcher });
+    this.scrub = new Scrub({ store, driver, lost, intervalMs });
     this.scrub.start();
   }
 
@@ -155,7 +169,8 @@ testInDirectory("verify() counts every file once, and no versions", async (direc
       isCurrent: true,
       members: [],
     };
-    const scrub = new Scrub({ store, driver, fetcher, intervalMs: never });
+    const lost = new LostBodies({ store, driver, fetcher });
+    const scrub = new Scrub({ store, driver, lost, intervalMs: never });
     const { checked, damagedCount } = await scrub.verify();
     assertEquals([checked, damagedCount], [150, 0]);
     await scrub.close();

@@ -5,9 +5,9 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { markerFolder } from "../../../lib/protocol/records/name.ts";
 import { openDiskStore } from "../../../lib/storage/disk_store.ts";
-import { needs } from "../../permission.ts";
+import { needs, testWithNet } from "../../permission.ts";
 import { bytesOf, inline, tombstone } from "../../storage/sample.ts";
-import { testFolder } from "../../web/dav/folder.ts";
+import { Folder } from "../../web/dav/folder.ts";
 import { Ring } from "../ring.ts";
 
 const restic = { Accept: "application/vnd.x.restic.rest.v2" };
@@ -34,7 +34,8 @@ const refused: readonly (readonly [method: string, path: string, init?: RequestI
   }],
 ];
 
-testFolder("no request makes a file and a folder of one name", async (folder) => {
+testWithNet("no request makes a file and a folder of one name", async () => {
+  await using folder = await Folder.open();
   await folder.ask("PUT", "photos/a.jpg", { body: "1" });
   await folder.ask("PUT", "b", { body: "1" });
   await folder.ask("MKCOL", "empty");
@@ -63,7 +64,8 @@ testFolder("no request makes a file and a folder of one name", async (folder) =>
   assertEquals((await folder.ask("PUT", "empty/b", { body: "1" })).status, 201);
 });
 
-testFolder("a name that was a file can become a folder, at all servers", async (folder) => {
+testWithNet("a name that was a file can become a folder, at all servers", async () => {
+  await using folder = await Folder.open();
   await folder.ask("PUT", "notes", { body: "1" });
   assertEquals((await folder.ask("PUT", "notes", { body: "2" })).status, 204);
   assertEquals((await folder.askAt(1, "DELETE", "notes")).status, 204);

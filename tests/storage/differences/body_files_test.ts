@@ -2,14 +2,14 @@ import { assert, assertEquals } from "@std/assert";
 import { BytesReader } from "../../../lib/storage/body.ts";
 import { BodyFiles } from "../../../lib/storage/differences/body_files.ts";
 import { writeDifference } from "../../../lib/storage/differences/difference_file.ts";
-import { chainMax } from "../../../lib/storage/differences/joined_reader.ts";
+import { chainMax } from "../../../lib/storage/differences/joined_body.ts";
 import { testInDirectory } from "../in_directory.ts";
 import { bytesOf, readAll, sha256Of } from "../sample.ts";
 
 testInDirectory("a chain of differences has a limit, and is never a circle", async (directory) => {
   const bodies = new BodyFiles(directory);
   const store = async (body: Uint8Array) => {
-    const writer = bodies.create({ onArrival() {}, isFull: () => false, makeRoom: () => false });
+    const writer = bodies.create({ onArrival() {}, attempts: () => [undefined].values() });
     await writer.write(body);
     return (await writer.commit()).sha256;
   };

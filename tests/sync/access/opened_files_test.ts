@@ -18,12 +18,13 @@ testAsOwner("ring public lists what it opens, and keeps secrets private", async 
     private: ["docs/.ssh/config", "docs/a.kdbx", "docs/inner/a.txt", "docs/note.txt"],
   });
   assertEquals(context.output.split("\n"), [
-    "public docs/",
-    ...["Everybody can now read 2 files:", "  docs/a.txt", "  docs/sub/b.txt"],
+    ...["public docs/", "public docs/.env"],
+    ...["Everybody can now read 3 files:", "  docs/.env", "  docs/a.txt", "  docs/sub/b.txt"],
+    'No visitor can read 4 files: "docs/.ssh/config", "docs/a.kdbx", "docs/inner/a.txt", "docs/note.txt"',
+    "Not everything is public: open a private file or folder with `ring public NAME`, or remove a password from _headers",
+    "No link or key reaches the closed files",
     "These stay private, as they may be secrets; `ring public NAME` opens one:",
-    ...["  docs/.ssh/", "  docs/a.kdbx", "  docs/note.txt"],
-    'Not everything in "docs/" is public: "docs/inner/". Open each with `ring public NAME`, or remove its password from _headers',
-    ...["public docs/.env", ""],
+    ...["  docs/.ssh/", "  docs/a.kdbx", "  docs/note.txt", ""],
   ]);
 });
 

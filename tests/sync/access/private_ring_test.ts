@@ -40,7 +40,7 @@ testAsOwner("a private ring shows only what is published, until it is closed", a
   await set(owner, "private /");
   assertMatch(
     await set(owner, "public www/ poster.jpg"),
-    /1 file:\n {2}www\/a.txt\n.*\n {2}www\/.env/,
+    /2 files:\n {2}www\/a.txt\n {2}poster.jpg\n[^]*secrets.*\n {2}www\/.env/,
   );
   owner.save({ "site/a.txt": "www/a.txt", "site/b.txt": "b" });
   await owner.run("sync ~/site/ --to www/ --yes");
@@ -60,7 +60,7 @@ testAsOwner("ring public / leaves private what was made so, and lists the rest",
   await move(owner, "docs/tax.txt", "tax.txt");
   const output = await set(owner, "public /");
   assertStringIncludes(output, "public /\nEverybody can now read 1 file:\n  a.txt\n");
-  assertMatch(output, /Not everything in "\/" is public: .*"docs\/"/);
+  assertMatch(output, /No visitor can read 3 files: "docs\/sub\/b.txt"/);
   await owner.assertFiles({
     public: ["a.txt"],
     private: ["docs/sub/b.txt", "notes/.env", "tax.txt"],

@@ -8,7 +8,8 @@ import {
 } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/client/move_command.ts";
 import { setAcl } from "../../../lib/cli/client/private_command.ts";
-import { keyFileOf } from "../../../lib/protocol/own_files/access_key.ts";
+import { withFacts } from "../../../lib/protocol/records/facts.ts";
+import { deployDepthOf } from "../../../lib/protocol/records/origin.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 
 const password = "/club/*\n  Basic-Auth: ada:wonder\n";
@@ -26,72 +27,136 @@ async function putWith(owner: Owner, name: string, login: string): Promise<void>
   assert(await owner.send({ method: "PUT", target: `/${name}`, headers, body: login }) < 300);
 }
 
-/** Runs the command that the line about the spared files names. */
-async function runPrinted(owner: Owner, output: string): Promise<void> {
-  const [, command = ""] = /to delete them: ring (.*)/.exec(output) ?? [];
-  await owner.run(command);
-}
-
 testAsOwner(
-  "a deploy spares private folders, and the files of mirrors and links",
+  "a deploy spares what is private, or from a mirror or a link, and says how many",
   async (owner) => {
     owner.save({ "site/index.html": "1", "site/old.html": "1", "site/members/a.txt": "1" });
     owner.save({ "site/inner/a.txt": "1", "site/inner/old.txt": "1", "site/draft.txt": "1" });
     await owner.run("sync ~/site/");
     for (const folder of ["members/", "inner/", "family/"]) await owner.mark(folder);
-    for (const name of ["family/tax.txt", "family/a.kdbx", "alone.txt", "plain.txt"]) {
-      await putAs(
-        owner,
-        name,
-        "put",
-      );
-    }
+    const put = ["family/tax.txt", "family/a.kdbx", "inner/mine.txt", "alone.txt", "plain.txt"];
+    for (const name of put) await putAs(owner, name, "put");
     await setAcl(owner.context(), ["alone.txt", "draft.txt"], "private");
     await putAs(owner, "-older.txt", "mirror shared");
     const rights = { write: [""], read: [] };
-    await putWith(
-      owner,
-      "album/a.jpg",
-      await owner.addKey({ name: "ada", ...rights, isLink: true }),
-    );
-    await putWith(owner, "album/b.jpg", await owner.addKey({ name: "script", ...rights }));
-    // At an older server, only the name of its key tells that a link has written a file.
-    await putWith(owner, "ended.jpg", await owner.addKey({ name: "ended", ...rights }));
-    await owner.context().ask((client) => client.delete(keyFileOf("ended")));
-    owner.save({ "shared/a.txt": "a", "shared/b.txt": "b" });
+    const link = await owner.addKey({ name: "ada", ...rights, isLink: true });
+    await putWith(owner, "album/a.jpg", link);
+    await putAs(owner, "album/mine.jpg", "put");
+    await putWith(owner, "news/b.jpg", await owner.addKey({ name: "script", ...rights }));
+    owner.save({ "shared/a.txt": "a" });
     await owner.mirrorOnce("~/shared --from docs/");
+    await putAs(owner, "docs/phone.txt", "put");
     owner.save({ "site/old.html": undefined, "site/members": undefined });
     owner.save({ "site/inner/old.txt": undefined, "site/draft.txt": undefined });
 
     const kept = [
-      ...["-older.txt", "album/a.jpg", "alone.txt", "docs/a.txt", "docs/b.txt", "ended.jpg"],
-      ...["family/a.kdbx", "family/tax.txt", "members/a.txt"],
+      ...["-older.txt", "album/a.jpg", "album/mine.jpg", "alone.txt", "docs/a.txt"],
+      ...["docs/phone.txt", "family/a.kdbx", "family/tax.txt", "inner/mine.txt"],
     ];
-    const deleted = ["album/b.jpg", "draft.txt", "inner/old.txt", "old.html", "plain.txt"];
-    let printed = "";
+    const deleted = "draft.txt inner/old.txt members/a.txt news/b.jpg old.html plain.txt";
     for (const flag of [" --dry-run", " --preview", ""]) {
       const { json, output } = await owner.run(`sync ~/site/${flag}`);
-      assertEquals([json.kept, (json.deleted as string[]).toSorted()], [kept, deleted], flag);
-      printed = output;
+      assertEquals([json.kept, (json.deleted as string[]).toSorted().join(" ")], [kept, deleted]);
+      assertMatch(output, /^Kept 9 files that .*; --verbose lists them$/m);
+      assert(!output.includes("family/") && !output.includes("ring delete"), output);
     }
-    assertStringIncludes(
-      printed,
-      "Kept 9 files that are private, or from a mirror or a link; to delete them: " +
-        "ring delete /-older.txt album/a.jpg alone.txt docs/ ended.jpg family/ members/\n",
-    );
-    await runPrinted(owner, printed);
+    const { output } = await owner.run("sync ~/site/ --verbose");
+    assertEquals(output.match(/(?<=^kept ).*/gm)?.slice(), kept);
+    await owner.run("sync ~/site/ --delete-private");
     assertEquals(await owner.names(), ["index.html", "inner/a.txt"]);
   },
 );
 
-testAsOwner("for many spared files, the line names a flag", async (owner) => {
-  const names = Array.from({ length: 30 }, (_, index) => `shared/tax-return-${index}.txt`);
-  owner.save({ ...Object.fromEntries(names.map((name) => [name, name])), "site/index.html": "" });
-  await owner.mirrorOnce("~/shared --from www/");
-  const { output } = await owner.run("sync ~/site/ --to www/");
-  assertMatch(output, /and 25 more; to delete them: ring sync \S+ --to www\/ --delete-private\n/);
-  await runPrinted(owner, output);
-  assertEquals(await owner.names(), ["www/index.html"]);
+/** Ways in which the folder `box/` is made, and whether a deploy then spares a file that was put into it. */
+const folders: readonly [how: string, isSpared: boolean, make: (owner: Owner) => unknown][] = [
+  ["made by a plain PUT", false, () => {}],
+  ["opened", false, (owner) => owner.mark("box/", "public-read")],
+  ["private", true, (owner) => owner.mark("box/")],
+  ["made over WebDAV", true, (owner) => owner.send({ method: "MKCOL", target: "/box/" })],
+  ["made over WebDAV, closed and opened", true, async (owner) => {
+    await owner.send({ method: "MKCOL", target: "/box/" });
+    await owner.mark("box/");
+    await owner.mark("box/", "public-read");
+  }],
+  ["an older repository of restic", true, async (owner) => {
+    owner.save({ [`copy/box/keys/${"a".repeat(64)}`]: "key" });
+    await owner.run("put ~/copy/");
+  }],
+  ["made by a mirror of the whole ring", true, async (owner) => {
+    owner.save({ "shared/box/inner/a.txt": "a" });
+    await owner.mirrorOnce("~/shared");
+  }],
+];
+
+for (const [how, isSpared, make] of folders) {
+  const verb = isSpared ? "only its own files" : "all files";
+  testAsOwner(`a deploy deletes ${verb} in a folder that is ${how}`, async (owner) => {
+    await make(owner);
+    for (const to of ["/", "box/"]) {
+      const site = to === "/" ? "site/box" : "site";
+      await owner.send({ method: "PUT", target: "/box/mine.txt", body: "mine" });
+      owner.save({ [`${site}/banner.jpg`]: "1", [`${site}/old.jpg`]: "2" });
+      await owner.run(`sync ~/site/ --to ${to}`);
+      owner.save({ [`${site}/old.jpg`]: undefined });
+      await owner.run(`sync ~/site/ --to ${to}`);
+      const names = await owner.names();
+      assertEquals(
+        ["banner.jpg", "old.jpg", "mine.txt"].map((name) => names.includes(`box/${name}`)),
+        [true, false, isSpared],
+      );
+      owner.save({ site: undefined });
+    }
+  });
+}
+
+testAsOwner(
+  "a deploy spares what was synced or moved into a private folder",
+  async (owner) => {
+    await owner.mark("photos/");
+    owner.save({ "photos/a.jpg": "a", "site/index.html": "", "site/b.jpg": "b" });
+    await owner.run("sync ~/photos/ --to photos/ --no-delete");
+    await owner.run("sync ~/site/");
+    await moveFiles(owner.context(), { from: "b.jpg", to: "photos/b.jpg" });
+    owner.save({ "site/b.jpg": undefined, "site/photos/banner.jpg": "" });
+    assertEquals((await owner.run("sync ~/site/")).json.kept, ["photos/a.jpg", "photos/b.jpg"]);
+  },
+);
+
+testAsOwner("a deploy spares all of a bare repository to which git has pushed", async (owner) => {
+  owner.save({ "a.git/HEAD": "", "site/index.html": "" });
+  await owner.run("put ~/a.git");
+  await owner.send({ method: "MKCOL", target: "/a.git/objects/" });
+  assertEquals((await owner.run("sync ~/site/")).json.kept, ["a.git/HEAD"]);
+});
+
+Deno.test("the deploy of an older release is known by the text of its command", () => {
+  const depthOf = (what: string) =>
+    deployDepthOf({ more: withFacts(undefined, { putBy: "sync", what }) });
+  assertEquals(
+    ["sync site/", "sync a/b/ --to docs/v1/", "move a/ b/", "sync very/long…"].map(depthOf),
+    [0, 2, undefined, undefined],
+  );
+});
+
+/** The requests with which programs save `a.txt`. `PUT` has a name, and `MOVE` two. */
+const saves: readonly (readonly string[])[] = [
+  ["PUT new.tmp", "MOVE new.tmp a.txt"],
+  ["PUT new.tmp", "MOVE a.txt old.tmp", "MOVE new.tmp a.txt", "DELETE old.tmp"],
+  ["PUT new.tmp", "DELETE a.txt", "MOVE new.tmp a.txt"],
+  ["MOVE a.txt old.tmp", "PUT a.txt", "DELETE old.tmp"],
+];
+
+testAsOwner("a mirror's document stays one when a program saves it by renaming", async (owner) => {
+  owner.save({ "shared/a.txt": "a", "site/index.html": "" });
+  await owner.mirrorOnce("~/shared");
+  for (const requests of saves) {
+    for (const [method = "", name, to] of requests.map((request) => request.split(" "))) {
+      const more = method === "PUT" ? { body: `${requests}` } : {};
+      const headers = to === undefined ? {} : { Destination: `/${to}` };
+      assert(await owner.send({ method, target: `/${name}`, headers, ...more }) < 300);
+    }
+    assertEquals((await owner.run("sync ~/site/")).json.kept, ["a.txt"], `${requests}`);
+  }
 });
 
 /** Things that happen to the file `docs/a.txt` of a mirror, and the files that a deploy leaves afterwards. */
@@ -204,7 +269,7 @@ for (const way of ["sync", "publish"]) {
       const done = await owner.run(way === "sync" ? "sync ~/site/" : `publish ${planned.json.id}`);
       assertStringIncludes(
         done.output,
-        'everybody can now read 2 files: "club/a.txt", "club/new.txt"',
+        "Everybody can now read 2 files:\n  club/a.txt\n  club/new.txt\n",
       );
       assertEquals([planned.json.opened, done.json.opened], [opened, opened]);
       await owner.assertFiles({ public: ["b.txt", ...opened], private: ["club/mine.txt"] });
@@ -234,8 +299,9 @@ testAsOwner(
       const { output } = await owner.run(line);
       assertStringIncludes(
         output,
-        'Everybody can read 1 file outside the private folder photos/: "a.jpg"',
+        'This has put 1 file outside the private folder photos/: "a.jpg"',
       );
+      assertStringIncludes(output, 'Everybody can read 1 file: "a.jpg"');
       const [, undo = "", upload = ""] = /ring (undo \w+), and then ring (.*)/.exec(output) ?? [];
       await owner.run(undo);
       await owner.run(upload);

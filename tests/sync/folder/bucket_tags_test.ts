@@ -1,19 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { BucketTags } from "../../../lib/sync/folder/bucket_tags.ts";
-import { needs } from "../../permission.ts";
+import { testInDirectory } from "../../storage/in_directory.ts";
 
-function testCache(name: string, test: (cache: string) => void): void {
-  Deno.test(`BucketTags: ${name}`, needs("read", "write"), () => {
-    const cache = Deno.makeTempDirSync({ prefix: "ring-known-" });
-    try {
-      test(cache);
-    } finally {
-      Deno.removeSync(cache, { recursive: true });
-    }
-  });
-}
-
-testCache("later commands know a tag, and other users do not", (cache) => {
+testInDirectory("BucketTags: later commands know a tag, and other users do not", (cache) => {
   new BucketTags(cache).noteTag("hash", "tag");
   const tags = new BucketTags(cache);
   assertEquals(["hash", "tag", "other"].map((tag) => tags.hasTag("hash", tag)), [
@@ -25,7 +14,7 @@ testCache("later commands know a tag, and other users do not", (cache) => {
   assertEquals(Deno.statSync(`${cache}/ring/known-files`).mode, 0o100600);
 });
 
-testCache("a cache that cannot be written knows nothing", (folder) => {
+testInDirectory("BucketTags: a cache that cannot be written knows nothing", (folder) => {
   Deno.writeTextFileSync(`${folder}/file`, "");
   for (const cache of [`${folder}/file`, ""]) {
     new BucketTags(cache).noteTag("hash", "tag");
@@ -33,7 +22,7 @@ testCache("a cache that cannot be written knows nothing", (folder) => {
   }
 });
 
-testCache("a cache that has grown too large loses its older half", (cache) => {
+testInDirectory("BucketTags: a cache that has grown too large loses its older half", (cache) => {
   const path = `${cache}/ring/known-files`;
   const others = `${"x".repeat(99)}\n`.repeat(170_000);
   Deno.mkdirSync(`${cache}/ring`);

@@ -2,6 +2,8 @@ import { assertEquals } from "@std/assert";
 import { KnownHashes } from "../../../lib/sync/folder/known_hashes.ts";
 import { needs } from "../../permission.ts";
 
+const permissions = needs("read", "write");
+
 /** Syncs of folders, which share one cache. */
 class Scene implements Disposable {
   readonly root = Deno.makeTempDirSync({ prefix: "ring-known-" });
@@ -53,18 +55,8 @@ class Scene implements Disposable {
   }
 }
 
-function testScene(name: string, test: (scene: Scene) => void | Promise<void>): void {
-  Deno.test({
-    name: `KnownHashes: ${name}`,
-    ...needs("read", "write"),
-    async fn() {
-      using scene = new Scene();
-      await test(scene);
-    },
-  });
-}
-
-testScene("a hash is known until its file changes", (scene) => {
+Deno.test("KnownHashes: a hash is known until its file changes", permissions, () => {
+  using scene = new Scene();
   const file = scene.write("a");
   // The file may still change in the same second.
   scene.sync([file], { laterMs: 0 });
@@ -75,15 +67,21 @@ testScene("a hash is known until its file changes", (scene) => {
   assertEquals(scene.sync([changed]), [undefined]);
 });
 
-testScene("the cache of a folder has only the files that it has now", (scene) => {
-  const [a, b, c] = [scene.write("a"), scene.write("b"), scene.write("c")];
-  scene.sync([a, b]);
-  assertEquals(scene.sync([b, c], { sha256: "2" }), ["1", undefined]);
-  assertEquals(scene.sync([a, b, c]), [undefined, "1", "2"]);
-  assertEquals(scene.cacheFiles.map((path) => Deno.statSync(path).mode), [0o100600]);
-});
+Deno.test(
+  "KnownHashes: the cache of a folder has only the files that it has now",
+  permissions,
+  () => {
+    using scene = new Scene();
+    const [a, b, c] = [scene.write("a"), scene.write("b"), scene.write("c")];
+    scene.sync([a, b]);
+    assertEquals(scene.sync([b, c], { sha256: "2" }), ["1", undefined]);
+    assertEquals(scene.sync([a, b, c]), [undefined, "1", "2"]);
+    assertEquals(scene.cacheFiles.map((path) => Deno.statSync(path).mode), [0o100600]);
+  },
+);
 
-testScene("the 32 newest folders are remembered", (scene) => {
+Deno.test("KnownHashes: the 32 newest folders are remembered", permissions, () => {
+  using scene = new Scene();
   const file = scene.write("a");
   scene.sync([file]);
   for (const path of scene.cacheFiles) Deno.utimeSync(path, 1, 1);
@@ -92,20 +90,27 @@ testScene("the 32 newest folders are remembered", (scene) => {
   assertEquals([scene.sync([file], { folder: "0" }), scene.sync([file])], [["1"], [undefined]]);
 });
 
-testScene("a cache that is cut off, or cannot be written, only costs time", (scene) => {
-  const file = scene.write("a");
-  scene.sync([file], { sha256: "123" });
-  for (const path of scene.cacheFiles) Deno.truncateSync(path, Deno.statSync(path).size - 2);
-  assertEquals(scene.sync([file]), [undefined]);
-  for (const cache of ["/dev/null", `${scene.root}/a`, ""]) {
-    scene.sync([file], { cache });
-    assertEquals(scene.sync([file], { cache }), [undefined], cache);
-  }
-});
+Deno.test(
+  "KnownHashes: a cache that is cut off, or cannot be written, only costs time",
+  permissions,
+  () => {
+    using scene = new Scene();
+    const file = scene.write("a");
+    scene.sync([file], { sha256: "123" });
+    for (const path of scene.cacheFiles) Deno.truncateSync(path, Deno.statSync(path).size - 2);
+    assertEquals(scene.sync([file]), [undefined]);
+    for (const cache of ["/dev/null", `${scene.root}/a`, ""]) {
+      scene.sync([file], { cache });
+      assertEquals(scene.sync([file], { cache }), [undefined], cache);
+    }
+  },
+);
 
-testScene(
-  "a large file is read once, until it changes with the same size and date",
-  async (scene) => {
+Deno.test(
+  "KnownHashes: a large file is read once, until it changes with the same size and date",
+  permissions,
+  async () => {
+    using scene = new Scene();
     const file = scene.write("film");
     assertEquals([await scene.syncLarge("1"), await scene.syncLarge("2")], ["1", "1"]);
     // That hash does not tell that the file has no secrets.
@@ -116,9 +121,11 @@ testScene(
   },
 );
 
-testScene(
-  "a large file that was just written is read again, however long that takes",
-  async (scene) => {
+Deno.test(
+  "KnownHashes: a large file that was just written is read again, however long that takes",
+  permissions,
+  async () => {
+    using scene = new Scene();
     scene.write("film");
     await scene.syncLarge("1", { laterMs: -60_000, readMs: 120_000 });
     assertEquals(await scene.syncLarge("2"), "2");

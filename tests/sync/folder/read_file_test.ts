@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { Buffer } from "node:buffer";
 import { assertNoKey, parseSecret, readSecret } from "../../../lib/cli/credential_files.ts";
 import {
   decodeText,
@@ -8,7 +9,9 @@ import {
   textBytesMax,
 } from "../../../lib/sync/folder/read_file.ts";
 import { LocalError } from "../../../lib/sync/local_error.ts";
+import { sampleBytes } from "../../e2e/sample.ts";
 import { needs } from "../../permission.ts";
+import { TempDirectory } from "../../temp_directory.ts";
 
 const secret = "0123456789-abcdef";
 
@@ -57,6 +60,10 @@ const changes: [string, (path: string) => Promise<void>, { fails: boolean }][] =
   ["is not changed", () => Promise.resolve(), { fails: false }],
   ["grows", (path) => Deno.writeFile(path, new Uint8Array(9), { append: true }), { fails: false }],
   ["is overwritten", overwrite, { fails: true }],
+  ["is overwritten at its start and grows", (path) => rewriteAndGrow(path, 0), { fails: true }],
+  ["is overwritten in the part to come, and grows", (path) => rewriteAndGrow(path, 600_000), {
+    fails: true,
+  }],
   ["is truncated", (path) => Deno.truncate(path, 500_000), { fails: true }],
 ];
 
@@ -94,6 +101,32 @@ async function overwrite(path: string): Promise<void> {
   using file = await Deno.open(path, { write: true });
   await file.write(new Uint8Array(9).fill(1));
 }
+
+async function rewriteAndGrow(path: string, at: number): Promise<void> {
+  using file = await Deno.open(path, { write: true });
+  await file.seek(at, Deno.SeekMode.Start);
+  await file.write(Uint8Array.of(1));
+  await Deno.writeFile(path, new Uint8Array(9), { append: true });
+}
+
+Deno.test(
+  "a log that grows during every read has its first bytes in each range",
+  needs("read", "write"),
+  async () => {
+    using directory = new TempDirectory();
+    const [path, first] = [`${directory.path}/log`, sampleBytes(700_000)];
+    await Deno.writeFile(path, first);
+    using source = await openFile(path);
+    for (const [start, end] of [[1, 300_000], [0, 700_000], [262_144, 262_145]] as const) {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of source.read?.({ start, end }) ?? []) {
+        chunks.push(chunk.slice());
+        await Deno.writeTextFile(path, "a line\n", { append: true });
+      }
+      assert(Buffer.concat(chunks).equals(first.subarray(start, end)), `from ${start} to ${end}`);
+    }
+  },
+);
 
 function utf16(
   text: string,

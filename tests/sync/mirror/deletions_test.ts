@@ -1,11 +1,13 @@
 /** Deletions do not spread from a mirror by accident, and can be taken back. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { manyTexts, testWithMirrors } from "./played_mirrors.ts";
+import { testAsOwner } from "../../cli/owner.ts";
+import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
-testWithMirrors(
+testAsOwner(
   "many deletions are one change, which an undo brings back into every folder",
-  async (mirrors) => {
-    const { owner, a, b } = mirrors;
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const { a, b } = mirrors;
     owner.save({ ...manyTexts("a/stays", 4), ...manyTexts("a/many", 30) });
     await mirrors.pass(1000);
     // A folder that is deleted and written again loses nothing.
@@ -25,32 +27,30 @@ testWithMirrors(
   },
 );
 
-testWithMirrors(
-  "a checkout that deletes and writes with short pauses is one change",
-  async (mirrors) => {
-    const { owner } = mirrors;
-    const countCommands = async () =>
-      (await owner.context().ask((client) => Array.fromAsync(client.log()))).length;
-    owner.save({ ...manyTexts("a/same", 30), ...manyTexts("a/old", 10) });
-    await mirrors.pass(1000);
-    const before = await countCommands();
-    const added = ["a/one", "a/two", "a/three"].map((folder) => manyTexts(folder, 10));
-    for (const texts of [{ "a/old": undefined }, ...added]) {
-      owner.save(texts);
-      // This passes twice for `a`.
-      await mirrors.pass(100);
-    }
-    await mirrors.pass(30_000);
-    mirrors.assertTexts({
-      ...manyTexts("b/old", 10, { isGone: true }),
-      ...manyTexts("b/three", 10),
-    });
-    assertEquals(await countCommands(), before + 1);
-  },
-);
+testAsOwner("a checkout that deletes and writes with short pauses is one change", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const countCommands = async () =>
+    (await owner.context().ask((client) => Array.fromAsync(client.log()))).length;
+  owner.save({ ...manyTexts("a/same", 30), ...manyTexts("a/old", 10) });
+  await mirrors.pass(1000);
+  const before = await countCommands();
+  const added = ["a/one", "a/two", "a/three"].map((folder) => manyTexts(folder, 10));
+  for (const texts of [{ "a/old": undefined }, ...added]) {
+    owner.save(texts);
+    // This passes twice for `a`.
+    await mirrors.pass(100);
+  }
+  await mirrors.pass(30_000);
+  mirrors.assertTexts({
+    ...manyTexts("b/old", 10, { isGone: true }),
+    ...manyTexts("b/three", 10),
+  });
+  assertEquals(await countCommands(), before + 1);
+});
 
-testWithMirrors("a folder that is empty or gone deletes nothing in the ring", async (mirrors) => {
-  const { owner, a, b } = mirrors;
+testAsOwner("a folder that is empty or gone deletes nothing in the ring", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { a, b } = mirrors;
   owner.save(manyTexts("a/many", 20));
   await mirrors.pass(1000);
   // One folder is emptied while its mirror runs, the other while it does not.
@@ -72,8 +72,9 @@ testWithMirrors("a folder that is empty or gone deletes nothing in the ring", as
   assertEquals((await owner.names()).length, 21);
 });
 
-testWithMirrors("a write into a file that the mirror has replaced is kept", async (mirrors) => {
-  const { owner, b } = mirrors;
+testAsOwner("a write into a file that the mirror has replaced is kept", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { b } = mirrors;
   owner.save({ "a/text.txt": "one" });
   await mirrors.pass(1000);
   using late = Deno.openSync(owner.path("b/text.txt"), { append: true });

@@ -6,6 +6,7 @@ import {
   prepareDisk,
 } from "../../../lib/sync/mirror/folder_writer.ts";
 import { LocalTree } from "../../../lib/sync/mirror/local_tree.ts";
+import { TempDirectory } from "../../temp_directory.ts";
 import { needs } from "../../permission.ts";
 
 Deno.test({
@@ -30,4 +31,25 @@ Deno.test({
       Deno.removeSync(root, { recursive: true });
     }
   },
+});
+
+Deno.test("a file that leaves without a proof is kept for 30 days", needs("read", "write"), () => {
+  using directory = new TempDirectory();
+  const root = directory.path;
+  makeOwnFolder(root);
+  let date = Date.parse("2026-12-19T23:00Z");
+  const tree = new LocalTree(root, prepareDisk(root));
+  const writer = new FolderWriter(tree, { ...systemClock, date: () => date });
+  const record = { name: "a", stamp: "1", sha256: "", size: 0, contentType: "" };
+  for (const proof of [undefined, "inRing", undefined] as const) {
+    Deno.writeTextFileSync(`${root}/a`, "abc");
+    const facts = tree.findFacts("a");
+    assertEquals(facts && writer.erase(record, { name: "a", file: { facts, proof } }), true);
+  }
+  const daysAfter = (days: number) => {
+    date += days * 86_400_000;
+    writer.sweepAside();
+    return Array.from(Deno.readDirSync(`${root}/.ring/replaced`), ({ name }) => name).sort();
+  };
+  assertEquals([daysAfter(30), daysAfter(1)], [["2026-12-19", "2026-12-19 2"], []]);
 });

@@ -9,7 +9,7 @@ import { findJoined } from "../../../lib/sync/mirror/known_servers.ts";
 import { Owner, testAsOwner } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, Ring, untilAlive } from "../../server/ring.ts";
-import { testWithMirrors } from "./played_mirrors.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
 
 /** Starts another ring with the same secret, and returns its owner, who has the same local folder. */
 async function startOther({ home, secret }: Owner, stack: AsyncDisposableStack): Promise<Owner> {
@@ -56,8 +56,9 @@ testAsOwner("a state that names no servers recognizes its ring by a version", as
   assertEquals(Deno.readTextFileSync(owner.path("docs/a.txt")), "new");
 });
 
-testWithMirrors("a running mirror goes on at a server that has joined later", async (mirrors) => {
-  const { owner, owner: { ring, secret } } = mirrors;
+testAsOwner("a running mirror goes on at a server that has joined later", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { ring, secret } = owner;
   const first = ring.server();
   const joining = { ip, port: 0, previous: first.address, ...(secret && { secret }) };
   ring.servers.push(await startServer(joining));

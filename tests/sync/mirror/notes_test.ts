@@ -1,7 +1,6 @@
 /** The notes of a mirror. */
 import { assertEquals } from "@std/assert";
-import { apartBytesMin } from "../../../lib/sync/mirror/due_names.ts";
-import { RingChanges } from "../../../lib/sync/mirror/ring_changes.ts";
+import { batchBytesMax, Transfers } from "../../../lib/sync/mirror/transfers.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 
@@ -10,17 +9,18 @@ testAsOwner("a mirror that ends during a large upload reports no failure", async
   const ended = Promise.withResolvers<void>();
   let upload = Promise.resolve();
   using _ = replaceMethod(
-    RingChanges.prototype,
-    "carryOut",
-    (carryOut) =>
-      function (this: RingChanges, steps, ...rest) {
-        if (steps.length === 0) return Promise.resolve();
+    Transfers.prototype,
+    "run",
+    (run) =>
+      function (this: Transfers, job) {
+        const { run: begin } = job;
         begun.resolve();
-        return upload = ended.promise.then(() => carryOut.call(this, steps, ...rest));
+        const late = Object.assign(job, { run: () => ended.promise.then(begin) });
+        return upload = run.call(this, late);
       },
   );
   const mirror = await owner.mirror("~/a");
-  owner.save({ "a/film.mp4": "x".repeat(apartBytesMin + 1) });
+  owner.save({ "a/film.mp4": "x".repeat(batchBytesMax + 1) });
   await begun.promise;
   await mirror[Symbol.asyncDispose]();
   ended.resolve();

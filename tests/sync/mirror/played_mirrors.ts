@@ -1,7 +1,7 @@
 /** Two mirrors of a whole ring in virtual time, with the machines of the histories: a test never waits for them. */
 import { assertEquals } from "@std/assert";
 import { ifFound } from "../../../lib/storage/data_directory.ts";
-import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { type Owner } from "../../cli/owner.ts";
 import { Machine, type MirroredRing, type RingFiles } from "../../histories/mirrors/machine.ts";
 import { MirrorProcess } from "../../histories/mirrors/mirror_process.ts";
 
@@ -9,15 +9,30 @@ import { MirrorProcess } from "../../histories/mirrors/mirror_process.ts";
 type Texts = Readonly<Record<string, string | undefined>>;
 
 /** The mirrors of the folders `a` and `b`. */
-export class PlayedMirrors implements MirroredRing {
+export class PlayedMirrors implements MirroredRing, AsyncDisposable {
   readonly flags = ["--from", "/"];
   readonly a: Machine;
   readonly b: Machine;
   files: RingFiles = new Map();
+  readonly #stack = new AsyncDisposableStack();
 
-  constructor(readonly owner: Owner) {
+  private constructor(readonly owner: Owner) {
     this.a = new Machine(owner.path("a"), this);
     this.b = new Machine(owner.path("b"), this);
+  }
+
+  /** Starts both mirrors, and waits until they are equal with the owner's ring. */
+  static async start(owner: Owner): Promise<PlayedMirrors> {
+    await using stack = new AsyncDisposableStack();
+    stack.use(MirrorProcess.intercept());
+    const mirrors = new PlayedMirrors(owner);
+    for (const machine of [mirrors.a, mirrors.b]) {
+      stack.defer(() => machine.stop());
+      await machine.start(0);
+    }
+    await mirrors.pass(1000);
+    mirrors.#stack.use(stack.move());
+    return mirrors;
   }
 
   get addresses(): readonly string[] {
@@ -41,24 +56,10 @@ export class PlayedMirrors implements MirroredRing {
     const read = (path: string) => ifFound(() => Deno.readTextFileSync(this.owner.path(path)));
     assertEquals(Object.fromEntries(Object.keys(texts).map((path) => [path, read(path)])), texts);
   }
-}
 
-/** Defines a test that gets two mirrors that are equal with an empty ring. */
-export function testWithMirrors(
-  name: string,
-  body: (mirrors: PlayedMirrors) => Promise<void>,
-): void {
-  testAsOwner(name, async (owner) => {
-    await using stack = new AsyncDisposableStack();
-    stack.use(MirrorProcess.intercept());
-    const mirrors = new PlayedMirrors(owner);
-    for (const machine of [mirrors.a, mirrors.b]) {
-      stack.defer(() => machine.stop());
-      await machine.start(0);
-    }
-    await mirrors.pass(1000);
-    await body(mirrors);
-  });
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#stack.disposeAsync();
+  }
 }
 
 /** Some files in a folder, each with another text; or with `isGone`, with none. */

@@ -42,7 +42,7 @@ Deno.test("a database and its logs wait for each other, and a deleted log does n
   const cases = [
     // saved, deleted, waiting; due
     [["db"], ["db-wal", "db-shm", "x"], [], ["db", "db-wal", "db-shm"]],
-    [[], ["db-journal"], ["db"], ["db-journal"]],
+    [[], ["db-journal"], ["db"], []],
     [["x"], ["db", "db-wal"], [], ["x"]],
     [["db", "x"], [], ["db-wal"], ["x"]],
     [["db-wal"], [], ["db"], []],

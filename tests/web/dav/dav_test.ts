@@ -3,16 +3,17 @@ import { markerFolder } from "../../../lib/protocol/records/name.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { FolderCopy } from "../../../lib/web/dav/folder_copy.ts";
 import { ChangedError, ResourceError, Resources } from "../../../lib/web/dav/resources.ts";
-import { needs } from "../../permission.ts";
+import { needs, testWithNet } from "../../permission.ts";
 import fc from "../../property.ts";
 import { bytesOf } from "../../storage/sample.ts";
 import { FakeBackend } from "../fake_backend.ts";
 import { openSite } from "../open_site.ts";
-import { Folder, testFolder } from "./folder.ts";
+import { Folder } from "./folder.ts";
 
-testFolder(
+testWithNet(
   "MKCOL creates folders that stay when they are empty, and are not listed as files",
-  async (folder) => {
+  async () => {
+    await using folder = await Folder.open();
     assertEquals((await folder.ask("MKCOL", "a/b")).status, 409);
     assertEquals((await folder.ask("MKCOL", "a")).status, 201);
     assertEquals((await folder.ask("MKCOL", "a/b/")).status, 201);
@@ -29,9 +30,10 @@ testFolder(
   },
 );
 
-testFolder(
+testWithNet(
   "a PROPFIND returns the entity tag and size of a GET, and the requested properties",
-  async (folder) => {
+  async () => {
+    await using folder = await Folder.open();
     await folder.ask("PUT", "a.txt", { body: "abc" });
     const body =
       `<propfind xmlns="DAV:"><prop><getetag/><getcontentlength/><x xmlns="u:1"/></prop></propfind>`;
@@ -58,45 +60,45 @@ testFolder(
   },
 );
 
-testFolder(
-  "COPY and MOVE of a file include its properties",
-  async (folder) => {
-    const large = new TextDecoder("latin1").decode(bytesOf(200_000));
-    const note =
-      `<propertyupdate xmlns="DAV:"><set><prop><n xmlns="u:1">noted</n></prop></set></propertyupdate>`;
-    for (const [name, body] of [["small", "abc"], ["large", large]] as const) {
-      await folder.ask("PUT", name, { body });
-      assertEquals((await folder.ask("PROPPATCH", name, { body: note })).status, 207);
-      const to = `${folder.ring.server(0).web}${name}-2`;
-      assertEquals(await folder.bring("COPY", name, to), 201);
-      assertEquals(await folder.bring("COPY", name, to, { Overwrite: "F" }), 412);
-      assertEquals(await folder.bring("MOVE", name, `/${name}-3`), 201);
-      assertEquals(await folder.get(name), undefined);
-      for (const copy of [`${name}-2`, `${name}-3`]) {
-        assertEquals(await folder.get(copy), body);
-        const { text } = await folder.ask("PROPFIND", copy, { headers: { Depth: "0" } });
-        assertStringIncludes(text, '<n xmlns="u:1">noted</n>');
-      }
+testWithNet("COPY and MOVE of a file include its properties", async () => {
+  await using folder = await Folder.open();
+  const large = new TextDecoder("latin1").decode(bytesOf(200_000));
+  const note =
+    `<propertyupdate xmlns="DAV:"><set><prop><n xmlns="u:1">noted</n></prop></set></propertyupdate>`;
+  for (const [name, body] of [["small", "abc"], ["large", large]] as const) {
+    await folder.ask("PUT", name, { body });
+    assertEquals((await folder.ask("PROPPATCH", name, { body: note })).status, 207);
+    const to = `${folder.ring.server(0).web}${name}-2`;
+    assertEquals(await folder.bring("COPY", name, to), 201);
+    assertEquals(await folder.bring("COPY", name, to, { Overwrite: "F" }), 412);
+    assertEquals(await folder.bring("MOVE", name, `/${name}-3`), 201);
+    assertEquals(await folder.get(name), undefined);
+    for (const copy of [`${name}-2`, `${name}-3`]) {
+      assertEquals(await folder.get(copy), body);
+      const { text } = await folder.ask("PROPFIND", copy, { headers: { Depth: "0" } });
+      assertStringIncludes(text, '<n xmlns="u:1">noted</n>');
     }
-    assertEquals(await folder.bring("MOVE", "small-2", "/none/small"), 409);
-    assertEquals(await folder.bring("MOVE", "small-2", "/_ring/small"), 403);
-    assertEquals(await folder.bring("MOVE", "small-2", "/small-2"), 403);
-    await folder.ask("PUT", "photos/1", { body: "1" });
-    for (const to of ["/photos/", "/photos"]) {
-      assertEquals(await folder.bring("MOVE", "small-2", to), 409, "the folder stays");
-    }
-    assertEquals(await folder.get("photos/1"), "1");
-  },
-);
+  }
+  assertEquals(await folder.bring("MOVE", "small-2", "/none/small"), 409);
+  assertEquals(await folder.bring("MOVE", "small-2", "/_ring/small"), 403);
+  assertEquals(await folder.bring("MOVE", "small-2", "/small-2"), 403);
+  await folder.ask("PUT", "photos/1", { body: "1" });
+  for (const to of ["/photos/", "/photos"]) {
+    assertEquals(await folder.bring("MOVE", "small-2", to), 409, "the folder stays");
+  }
+  assertEquals(await folder.get("photos/1"), "1");
+});
 
-testFolder("a name that is too long for its properties is refused", async (folder) => {
+testWithNet("a name that is too long for its properties is refused", async () => {
+  await using folder = await Folder.open();
   const name = "n".repeat(1024);
   assertEquals((await folder.ask("PUT", name, { body: "1" })).status, 201);
   assertEquals((await folder.ask("MKCOL", `${"f".repeat(1024)}`)).status, 403);
   assertEquals(await folder.get(name), "1");
 });
 
-testFolder("the properties of a file have a limited size", async (folder) => {
+testWithNet("the properties of a file have a limited size", async () => {
+  await using folder = await Folder.open();
   await folder.ask("PUT", "a", { body: "1" });
   const note = (name: string, length: number) => {
     const property = `<${name} xmlns="u:1">${"x".repeat(length)}</${name}>`;
@@ -110,9 +112,10 @@ testFolder("the properties of a file have a limited size", async (folder) => {
   assertEquals([text.includes("<b xmlns"), text.includes("<c xmlns")], [true, false]);
 });
 
-testFolder(
+testWithNet(
   "MOVE of a folder includes everything in it, and replaces the destination",
-  async (folder) => {
+  async () => {
+    await using folder = await Folder.open();
     await folder.ask("MKCOL", "a");
     await folder.ask("MKCOL", "a/empty");
     for (const name of ["a/1", "a/b/2", "old/3"]) await folder.ask("PUT", name, { body: name });
@@ -132,9 +135,10 @@ testFolder(
   },
 );
 
-testFolder(
+testWithNet(
   "the properties of the RFC cannot be changed, and the root cannot be deleted",
-  async (folder) => {
+  async () => {
+    await using folder = await Folder.open();
     await folder.ask("PUT", "a", { body: "1" });
     const change =
       `<propertyupdate xmlns="DAV:"><set><prop><getetag>"x"</getetag></prop></set></propertyupdate>`;
@@ -161,20 +165,19 @@ Deno.test({
   },
 });
 
-testFolder(
-  "a Mac finds its files, although it sends names in another Unicode form",
-  async (folder) => {
-    const spelt = encodeURIComponent("Menu\u0301s");
-    assertEquals((await folder.ask("MKCOL", spelt)).status, 201);
-    assertEquals((await folder.ask("HEAD", spelt)).status, 200);
-    assertEquals((await folder.ask("PUT", `${spelt}/a.txt`, { body: "a" })).status, 201);
-    assertEquals((await folder.list(`${spelt}/`)).length, 2);
-    assertEquals(await folder.bring("MOVE", `${spelt}/a.txt`, `/${spelt}/b.txt`), 201);
-    assertEquals(await folder.get(`${encodeURIComponent("Men\u00fas")}/b.txt`), "a");
-  },
-);
+testWithNet("a Mac finds its files, although it sends names in another Unicode form", async () => {
+  await using folder = await Folder.open();
+  const spelt = encodeURIComponent("Menu\u0301s");
+  assertEquals((await folder.ask("MKCOL", spelt)).status, 201);
+  assertEquals((await folder.ask("HEAD", spelt)).status, 200);
+  assertEquals((await folder.ask("PUT", `${spelt}/a.txt`, { body: "a" })).status, 201);
+  assertEquals((await folder.list(`${spelt}/`)).length, 2);
+  assertEquals(await folder.bring("MOVE", `${spelt}/a.txt`, `/${spelt}/b.txt`), 201);
+  assertEquals(await folder.get(`${encodeURIComponent("Men\u00fas")}/b.txt`), "a");
+});
 
-testFolder("the ring's own files are not counted", async (folder) => {
+testWithNet("the ring's own files are not counted", async () => {
+  await using folder = await Folder.open();
   await folder.ask("PUT", "a.txt", { body: "abc" });
   await folder.ask("MKCOL", "empty");
   for (const server of [0, 1]) {
@@ -184,7 +187,8 @@ testFolder("the ring's own files are not counted", async (folder) => {
   }
 });
 
-testFolder("a DELETE of a folder works without the slash", async (folder) => {
+testWithNet("a DELETE of a folder works without the slash", async () => {
+  await using folder = await Folder.open();
   await folder.ask("PUT", "a/b/c", { body: "1" });
   await folder.ask("PUT", "ab", { body: "2" });
   assertEquals((await folder.ask("DELETE", "a")).status, 204);
@@ -208,7 +212,8 @@ testFolder("a DELETE of a folder works without the slash", async (folder) => {
   assertEquals(await folder.list(""), ["/", "/ab"]);
 });
 
-testFolder("a PROPFIND returns the available space if the client asks for it", async (folder) => {
+testWithNet("a PROPFIND returns the available space if the client asks for it", async () => {
+  await using folder = await Folder.open();
   const ask = async (names: string) => {
     const body = `<propfind xmlns="DAV:">${names}</propfind>`;
     return (await folder.ask("PROPFIND", "", { body, headers: { Depth: "0" } })).text;
@@ -221,19 +226,17 @@ testFolder("a PROPFIND returns the available space if the client asks for it", a
   assert(!(await ask("<allprop/>")).includes("quota"));
 });
 
-testFolder(
-  "the date that Windows sets becomes the date of the file",
-  async (folder) => {
-    await folder.ask("PUT", "a", { body: "1234" });
-    const date = "Tue, 06 Jan 2026 10:20:30 GMT";
-    const name = "Win32LastModifiedTime";
-    const body = `<propertyupdate xmlns="DAV:"><set><prop>` +
-      `<${name} xmlns="urn:schemas-microsoft-com:">${date}</${name}></prop></set></propertyupdate>`;
-    assertMatch((await folder.ask("PROPPATCH", "a", { body })).text, /200 OK/);
-    const { headers, status } = await folder.askAt(1, "GET", "a");
-    assertEquals([status, headers.get("last-modified")], [200, date]);
-  },
-);
+testWithNet("the date that Windows sets becomes the date of the file", async () => {
+  await using folder = await Folder.open();
+  await folder.ask("PUT", "a", { body: "1234" });
+  const date = "Tue, 06 Jan 2026 10:20:30 GMT";
+  const name = "Win32LastModifiedTime";
+  const body = `<propertyupdate xmlns="DAV:"><set><prop>` +
+    `<${name} xmlns="urn:schemas-microsoft-com:">${date}</${name}></prop></set></propertyupdate>`;
+  assertMatch((await folder.ask("PROPPATCH", "a", { body })).text, /200 OK/);
+  const { headers, status } = await folder.askAt(1, "GET", "a");
+  assertEquals([status, headers.get("last-modified")], [200, date]);
+});
 
 Deno.test({
   name: "with --append-only files can be added, but not changed",
@@ -353,7 +356,8 @@ Deno.test("a MOVE of a folder that fails loses nothing, and can be repeated", as
   );
 });
 
-testFolder("a folder has the date of its first file, or of its creation", async (folder) => {
+testWithNet("a folder has the date of its first file, or of its creation", async () => {
+  await using folder = await Folder.open();
   await folder.ask("PUT", "b/c/d", { body: "1", headers: { "X-OC-MTime": "86400" } });
   await folder.ask("MKCOL", "a b");
   const datesOf = async (path: string) => {
@@ -368,7 +372,8 @@ testFolder("a folder has the date of its first file, or of its creation", async 
   assert(Math.abs(Date.parse(made) - Date.now()) < 60_000);
 });
 
-testFolder("a copy has the content type of its own name", async (folder) => {
+testWithNet("a copy has the content type of its own name", async () => {
+  await using folder = await Folder.open();
   const typeOf = async (path: string) =>
     (await folder.askAt(1, "HEAD", path)).headers.get("content-type");
   await folder.ask("PUT", "a.part", { body: "<p>é" });
@@ -440,4 +445,32 @@ Deno.test({
     const both = await ask("PROPFIND", "/b", { "X-Forwarded-Prefix": "/x, /y" });
     assertStringIncludes(both.text, "<D:href>/x/y/b</D:href>");
   },
+});
+
+testWithNet("MOVE, COPY and DELETE change nothing if If-Match fails", async () => {
+  await using folder = await Folder.open();
+  const put = async (body: string) =>
+    (await folder.ask("PUT", "d/a", { body })).headers.get("etag") ?? "";
+  const [old, current] = [{ "If-Match": await put("old") }, { "If-Match": await put("new") }];
+  for (const method of ["MOVE", "COPY"] as const) {
+    assertEquals(await folder.bring(method, "d/a", "/b", old), 412);
+    assertEquals(await folder.bring(method, "d/", "/e/", current), 412);
+  }
+  const since = { "If-Unmodified-Since": "Thu, 01 Jan 2015 00:00:00 GMT" };
+  assertEquals(await folder.bring("MOVE", "d/a", "/b", since), 412);
+  for (const path of ["d/", "d"]) {
+    assertEquals((await folder.ask("DELETE", path, { headers: old })).status, 412);
+  }
+  assertEquals(await folder.list(""), ["/", "/d/"]);
+  assertEquals(await folder.bring("MOVE", "d/a", "/d/b", current), 201);
+  assertEquals((await folder.ask("DELETE", "d/", { headers: { "If-Match": "*" } })).status, 204);
+});
+
+testWithNet("Overwrite is T or F, in either case", async () => {
+  await using folder = await Folder.open();
+  for (const name of ["a", "b"]) await folder.ask("PUT", name, { body: name });
+  assertEquals(await folder.bring("MOVE", "a", "/b", { Overwrite: "f" }), 412);
+  assertEquals(await folder.bring("MOVE", "a", "/b", { Overwrite: "no" }), 400);
+  assertEquals(await folder.get("b"), "b");
+  assertEquals(await folder.bring("MOVE", "a", "/b", { Overwrite: "t" }), 204);
 });

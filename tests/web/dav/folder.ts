@@ -1,5 +1,4 @@
 /** A ring as a network folder: two real servers, which tests use over WebDAV. */
-import { needs } from "../../permission.ts";
 import { Ring } from "../../server/ring.ts";
 
 /** A ring of two servers. Requests go to the first server, and {@linkcode Folder.get} reads from the second. */
@@ -51,16 +50,4 @@ export class Folder implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.ring[Symbol.asyncDispose]();
   }
-}
-
-/** Declares a test that gets a {@linkcode Folder}. */
-export function testFolder(name: string, body: (folder: Folder) => Promise<void>): void {
-  Deno.test({
-    name,
-    ...needs("net"),
-    fn: async () => {
-      await using folder = await Folder.open();
-      await body(folder);
-    },
-  });
 }

@@ -3,11 +3,11 @@ import type { PlacedLock } from "../../../lib/files/lock_file.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { Locks, parseIf, sharedLocksMax, tokensIn } from "../../../lib/web/dav/locks.ts";
 import { Resources } from "../../../lib/web/dav/resources.ts";
-import { needs } from "../../permission.ts";
+import { needs, testWithNet } from "../../permission.ts";
 import fc from "../../property.ts";
 import { Ring } from "../../server/ring.ts";
 import { FakeBackend } from "../fake_backend.ts";
-import { type Folder, testFolder } from "./folder.ts";
+import { Folder } from "./folder.ts";
 
 /** Asks a server for a lock; returns its token, or the status. */
 async function lock(folder: Folder, server: number, path: string): Promise<string | number> {
@@ -17,31 +17,30 @@ async function lock(folder: Folder, server: number, path: string): Promise<strin
   return answer.headers.get("lock-token") ?? answer.status;
 }
 
-testFolder(
-  "a lock holds at every server until it is released",
-  async (folder) => {
-    await folder.askAt(0, "PUT", "a.txt", { body: "old" });
-    const token = await lock(folder, 0, "a.txt");
-    assert(typeof token === "string");
-    for (const server of [0, 1]) {
-      assertEquals((await folder.askAt(server, "PUT", "a.txt", { body: "no" })).status, 423);
-      assertEquals((await folder.askAt(server, "DELETE", "a.txt")).status, 423);
-      assertEquals(await lock(folder, server, "a.txt"), 423);
-    }
-    const { text } = await folder.askAt(1, "PROPFIND", "a.txt", { headers: { Depth: "0" } });
-    assertMatch(text, /<D:owner>ann &amp; bob<\/D:owner>/);
-    const headers = { If: `(${token})` };
-    assertEquals((await folder.askAt(1, "PUT", "a.txt", { body: "new", headers })).status, 204);
-    assertEquals(
-      (await folder.askAt(1, "UNLOCK", "a.txt", { headers: { "Lock-Token": token } })).status,
-      204,
-    );
-    assertEquals((await folder.askAt(0, "PUT", "a.txt", { body: "free" })).status, 204);
-    assertEquals((await folder.askAt(0, "PUT", "a.txt", { body: "no", headers })).status, 412);
-  },
-);
+testWithNet("a lock holds at every server until it is released", async () => {
+  await using folder = await Folder.open();
+  await folder.askAt(0, "PUT", "a.txt", { body: "old" });
+  const token = await lock(folder, 0, "a.txt");
+  assert(typeof token === "string");
+  for (const server of [0, 1]) {
+    assertEquals((await folder.askAt(server, "PUT", "a.txt", { body: "no" })).status, 423);
+    assertEquals((await folder.askAt(server, "DELETE", "a.txt")).status, 423);
+    assertEquals(await lock(folder, server, "a.txt"), 423);
+  }
+  const { text } = await folder.askAt(1, "PROPFIND", "a.txt", { headers: { Depth: "0" } });
+  assertMatch(text, /<D:owner>ann &amp; bob<\/D:owner>/);
+  const headers = { If: `(${token})` };
+  assertEquals((await folder.askAt(1, "PUT", "a.txt", { body: "new", headers })).status, 204);
+  assertEquals(
+    (await folder.askAt(1, "UNLOCK", "a.txt", { headers: { "Lock-Token": token } })).status,
+    204,
+  );
+  assertEquals((await folder.askAt(0, "PUT", "a.txt", { body: "free" })).status, 204);
+  assertEquals((await folder.askAt(0, "PUT", "a.txt", { body: "no", headers })).status, 412);
+});
 
-testFolder("one of several LOCKs of a file at the same time succeeds", async (folder) => {
+testWithNet("one of several LOCKs of a file at the same time succeeds", async () => {
+  await using folder = await Folder.open();
   for (const name of ["a", "b", "c"]) {
     const tokens = await Promise.all(
       Array.from({ length: 8 }, (_, index) => lock(folder, index % 2, name)),
@@ -50,7 +49,8 @@ testFolder("one of several LOCKs of a file at the same time succeeds", async (fo
   }
 });
 
-testFolder("the lock of a folder includes the files in it, and new ones", async (folder) => {
+testWithNet("the lock of a folder includes the files in it, and new ones", async () => {
+  await using folder = await Folder.open();
   await folder.askAt(0, "MKCOL", "docs");
   const token = await lock(folder, 0, "docs");
   assertEquals((await folder.askAt(1, "PUT", "docs/a.txt", { body: "no" })).status, 423);
@@ -60,7 +60,8 @@ testFolder("the lock of a folder includes the files in it, and new ones", async 
   assertEquals((await folder.askAt(1, "PUT", "docs/a.txt", { body: "yes", headers })).status, 201);
 });
 
-testFolder("the lock of a deleted file ends", async (folder) => {
+testWithNet("the lock of a deleted file ends", async () => {
+  await using folder = await Folder.open();
   await folder.askAt(0, "PUT", "a.txt", { body: "old" });
   const headers = { If: `(${await lock(folder, 0, "a.txt")})` };
   assertEquals((await folder.askAt(1, "DELETE", "a.txt", { headers })).status, 204);

@@ -1,6 +1,7 @@
 /** The requests that Windows Explorer sends. */
 import { assert, assertEquals } from "@std/assert";
-import { testFolder } from "./folder.ts";
+import { testWithNet } from "../../permission.ts";
+import { Folder } from "./folder.ts";
 
 const lockInfo = `<?xml version="1.0" encoding="utf-8" ?><D:lockinfo xmlns:D="DAV:">` +
   "<D:lockscope><D:exclusive/></D:lockscope><D:locktype><D:write/></D:locktype>" +
@@ -13,7 +14,8 @@ const dates = `<?xml version="1.0" encoding="utf-8" ?><D:propertyupdate xmlns:D=
   `<Z:Win32LastModifiedTime>${date}</Z:Win32LastModifiedTime>` +
   "<Z:Win32FileAttributes>00000020</Z:Win32FileAttributes></D:prop></D:set></D:propertyupdate>";
 
-testFolder("Explorer makes a folder, puts a file, changes it, and deletes both", async (folder) => {
+testWithNet("Explorer makes a folder, puts a file, changes it, and deletes both", async () => {
+  await using folder = await Folder.open();
   const statusOf = async (method: string, path: string, init: RequestInit = {}) =>
     (await folder.askAt(0, method, path, init)).status;
   const depth = (Depth: string) => ({ headers: { Depth } });

@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { brotliDecompressSync } from "node:zlib";
 import { sha256Of } from "../../../lib/storage/body.ts";
+import { testAsOwner } from "../../cli/owner.ts";
 import { testWithNet } from "../../permission.ts";
 import type { HttpRequest } from "../exchange.ts";
 import { openSite } from "../open_site.ts";
@@ -16,8 +17,6 @@ testWithNet("a file with a hash in its name is sent for a day after a deploy", a
     { name: script },
     { name: "assets/a-BcD3xQ9Z.css", at: Date.now() - 23 * hour },
     { name: "fonts/a.3f9a2c1b.woff2", what: "publish 5f0c9a41be77" },
-    { name: "a.3f9a2c1b.jpg", what: "undo 2al7ix8z2s" },
-    { name: "b.3f9a2c1b.svg", what: "restore / as of 2026-12-19T10:00:00.000Z" },
   ];
   const gone = [
     { name: "old.3f9a2c1b.js", at: Date.now() - 25 * hour },
@@ -139,3 +138,19 @@ testWithNet("programs do not see a deleted script in its folder", async () => {
   assertEquals((await found("/a/b.3f9a2c1b.js")).status, 404);
   assertEquals((await found("/a/")).text.includes("b.3f9a2c1b.js"), false);
 });
+
+for (const verb of ["undo", "restore / --at"]) {
+  testAsOwner(`ring ${verb} ends a picture at once, unless a deploy has put it`, async (owner) => {
+    const [deployed, mistake] = ["a.3f9a2c1b.jpg", "b.3f9a2c1b.jpg"];
+    owner.save({ [`site/${deployed}`]: "a", [mistake]: "b" });
+    await owner.run(`put ~/${mistake} --as index.html`);
+    const statusAfter = async (command: string, name: string) => {
+      const { json } = await owner.run(command);
+      const { exitCode, output } = await owner.run(`${verb} ${json?.undo}`);
+      assertEquals([exitCode, await owner.names()], [0, ["index.html"]], output);
+      return await owner.send({ target: `/${name}` });
+    };
+    assertEquals(await statusAfter("sync ~/site/ --keep", deployed), 200);
+    assertEquals(await statusAfter(`put ~/${mistake}`, mistake), 404);
+  });
+}

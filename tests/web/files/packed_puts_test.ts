@@ -1,4 +1,4 @@
-/** Many small files in one request. `../access/page_test.ts` shows who may send it. */
+/** Many small files in one request. `../access/page_slow_test.ts` shows who may send it. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { needs } from "../../permission.ts";
 import { type OpenSite, openSite } from "../open_site.ts";

@@ -1,8 +1,10 @@
 /** Large replies share the memory of their chunks. No client may get the bytes of another one. */
 import { assertEquals } from "@std/assert";
 import { hash, randomBytes } from "node:crypto";
-import { LargeBodies } from "../../../lib/storage/large_bodies.ts";
+import { type DiskStore, openDiskStore } from "../../../lib/storage/disk_store.ts";
 import type { Handler } from "../../../lib/web/http/reply.ts";
+import { put } from "../../storage/differences/large_versions.ts";
+import { TempDirectory } from "../../temp_directory.ts";
 import { needsOpenssl } from "../../tls/authority.ts";
 import { encodeRequest } from "../exchange.ts";
 import { Fixture } from "../web_server_fixture.ts";
@@ -10,16 +12,16 @@ import { Fixture } from "../web_server_fixture.ts";
 /** More than the buffers of the system take for a client that does not read. */
 const bodyBytes = 8 * 1024 * 1024;
 
-async function addBody(bodies: LargeBodies): Promise<string> {
-  const writer = bodies.create({ onArrival() {}, isFull: () => false, makeRoom: () => false });
-  await writer.write(randomBytes(bodyBytes));
-  return (await writer.commit()).sha256;
+async function addBody(store: DiskStore, name: string): Promise<string> {
+  const body = randomBytes(bodyBytes);
+  await put(store, name, body);
+  return hash("sha256", body);
 }
 
 /** Answers with the body whose hash is the target. */
-function sendingFrom(bodies: LargeBodies): Handler {
+function sendingFrom(store: DiskStore): Handler {
   return ({ url = "" }) => {
-    const reader = bodies.open(url.slice(1));
+    const reader = store.openBody(url.slice(1));
     if (reader === undefined) return { status: 404, detail: url };
     return {
       headers: { "Content-Length": String(reader.size) },
@@ -34,14 +36,11 @@ for (const isEncrypted of [false, true]) {
     name: `a slow client gets its own bytes while others use the same memory (TLS: ${isEncrypted})`,
     ...needsOpenssl,
     fn: async () => {
+      using directory = new TempDirectory();
       using stack = new DisposableStack();
-      const directory = stack.adopt(
-        Deno.makeTempDirSync(),
-        (path) => Deno.removeSync(path, { recursive: true }),
-      );
-      const bodies = stack.adopt(new LargeBodies(directory), (bodies) => bodies.close());
-      const [first, second] = [await addBody(bodies), await addBody(bodies)];
-      await using fixture = await Fixture.open(sendingFrom(bodies), { isEncrypted });
+      const store = stack.adopt(openDiskStore(directory.path), (store) => store.close());
+      const [first, second] = [await addBody(store, "first"), await addBody(store, "second")];
+      await using fixture = await Fixture.open(sendingFrom(store), { isEncrypted });
       using slow = await fixture.connect();
       using quick = await fixture.connect();
       const get = (sha256: string) => encodeRequest({ target: `/${sha256}` });

@@ -186,3 +186,27 @@ Deno.test("an error after the answer has begun has the same code as one before",
   const text = (await Array.fromAsync(spaced(failed, "1"))).join("");
   assertEquals(textsIn({ text }, "Code"), ["InsufficientStorage"]);
 });
+
+testWithNet("the checksum of the parts' checksums may lack the number of parts", async () => {
+  await using ring = await startS3Ring();
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/b01" });
+  const sumOf = (bytes: string | Uint8Array) => createHash("sha256").update(bytes).digest();
+  const right = sumOf(sumOf("dump")).toString("base64");
+  const wrong = sumOf(sumOf("other")).toString("base64");
+  const cases = [[right, 200], [`${right}-1`, 200], [`${right}-2`, 400], [wrong, 400]] as const;
+  for (const [sum, status] of cases) {
+    const headers = { "x-amz-checksum-algorithm": "SHA256" };
+    const begun = await s3({ method: "POST", target: "/b01/a?uploads", headers });
+    const target = `/b01/a?uploadId=${textsIn(begun, "UploadId")}`;
+    await s3({ method: "PUT", target: `${target}&partNumber=1`, body: "dump" });
+    const body = partList([md5("dump")]);
+    const done = await s3({
+      method: "POST",
+      target,
+      body,
+      headers: { "x-amz-checksum-sha256": sum },
+    });
+    assertEquals(done.status, status, sum);
+  }
+});

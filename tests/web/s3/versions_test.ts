@@ -50,3 +50,60 @@ testWithNet("a list of versions skips the files with a common prefix", async () 
   assertEquals(list.text.match(/<CommonPrefixes>/g)?.length, 2);
   assertEquals(pages, 3);
 });
+
+testWithNet("deleting the newest version by its ID uncovers the one before", async () => {
+  await using ring = await startS3Ring();
+  const s3 = clientOf(ring);
+  const ids = async () => textsIn(await s3("/b01?versions"), "VersionId");
+  const remove = async (id = "") =>
+    (await s3({ method: "DELETE", target: `/b01/a?versionId=${id}` })).status;
+  const shown = async () => {
+    const { status, text } = await s3("/b01/a");
+    return status === 200 ? text : status;
+  };
+  await s3({ method: "PUT", target: "/b01" });
+  for (const body of ["first", "second"]) await s3({ method: "PUT", target: "/b01/a", body });
+  await s3({ method: "DELETE", target: "/b01/a" });
+  const [marker, second, first] = await ids();
+  assertEquals([await remove(second), await shown()], [501, 404]);
+  assertEquals([await remove(marker), await shown(), await ids()], [204, "second", [
+    second,
+    first,
+  ]]);
+  assertEquals([await remove(second), await shown(), await ids()], [204, "first", [first]]);
+  assertEquals([await remove(second), await shown()], [204, "first"], "a repeated request");
+  assertEquals((await s3(`/b01/a?versionId=${second}`)).status, 404);
+
+  await s3({ method: "PUT", target: "/b01/b", headers: { "x-amz-copy-source": "b01/a" } });
+  await s3({ method: "PUT", target: "/b01/a", body: "third" });
+  const [third, below, copy] = await ids();
+  assertEquals([below, await remove(third), await shown()], [first, 204, "first"]);
+  assertEquals([await remove(first), await shown(), await ids()], [204, 404, [copy]]);
+});
+
+for (const size of [1, 2, 1000]) {
+  testWithNet(`a bucket is emptied by deleting its versions, ${size} at a time`, async () => {
+    await using ring = await startS3Ring();
+    const s3 = clientOf(ring);
+    await s3({ method: "PUT", target: "/b01" });
+    for (const body of ["1", "2", "3"]) {
+      for (const key of ["a", "d/b"]) await s3({ method: "PUT", target: `/b01/${key}`, body });
+    }
+    await s3({ method: "DELETE", target: "/b01/a" });
+    for (let query = "", isTruncated = true; isTruncated;) {
+      const page = await s3(`/b01?versions&max-keys=${size}${query}`);
+      const [keys, ids] = [textsIn(page, "Key"), textsIn(page, "VersionId")];
+      const objects = keys.map((key, index) =>
+        `<Object><Key>${key}</Key><VersionId>${ids[index]}</VersionId></Object>`
+      );
+      const body = `<Delete>${objects.join("")}</Delete>`;
+      const deleted = await s3({ method: "POST", target: "/b01?delete", body });
+      assertEquals([deleted.status, textsIn(deleted, "Code")], [200, []]);
+      query = `&key-marker=${encodeURIComponent(keys.at(-1) ?? "")}&version-id-marker=${
+        ids.at(-1)
+      }`;
+      isTruncated = textsIn(page, "IsTruncated")[0] === "true";
+    }
+    assertEquals((await s3({ method: "DELETE", target: "/b01" })).status, 204);
+  });
+}

@@ -4,7 +4,7 @@ import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { parseInvitation } from "../../../lib/protocol/wire/invitation.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { formatLogCursor } from "../../../lib/storage/version_rules.ts";
-import { needs } from "../../permission.ts";
+import { testWithNet } from "../../permission.ts";
 import { firstPutMillis } from "../fake_backend.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 
@@ -24,34 +24,33 @@ async function write(
   return status;
 }
 
-function test(name: string, fn: () => Promise<void>): void {
-  Deno.test({ name, ...needs("net"), fn });
-}
+testWithNet(
+  "POST /_ring/undo takes back a command of the page, and can be taken back itself",
+  async () => {
+    await using site = await openSite({}, { "a/1.txt": "1", "a/2.txt": "2", "b.txt": "b" });
+    const [first, second] = [commandId(firstPutMillis), commandId(firstPutMillis + 10)];
+    await write(site, first, ["DELETE", "/a/1.txt"]);
+    await write(site, first, ["DELETE", "/a/2.txt"]);
+    await write(site, first, ["PUT", "/new.txt", "new"]);
+    const { commands: [logged] } = JSON.parse((await site.ask("/_ring/log.json")).text);
+    assertEquals([logged.id, logged.what, logged.put, logged.deleted], [first, "delete ä/", 1, 2]);
+    const undo = async (id: string, command: string) => {
+      const headers = { "Ring-Command": `${command} undo` };
+      const target = `/_ring/undo?id=${id}`;
+      return JSON.parse((await site.ask({ method: "POST", target, headers })).text);
+    };
+    assertEquals(await undo(first, second), { restored: 2, deleted: 1, kept: 0, names: [] });
+    assertEquals((await site.ask("/a/1.txt")).text, "1");
+    assertEquals((await site.ask("/new.txt")).status, 404);
+    assertEquals(await undo(second, commandId(firstPutMillis + 20)), {
+      ...{ restored: 1, deleted: 2, kept: 0, names: [] },
+    });
+    assertEquals((await site.ask("/a/1.txt")).status, 404);
+    assertEquals((await site.ask("/new.txt")).text, "new");
+  },
+);
 
-test("POST /_ring/undo takes back a command of the page, and can be taken back itself", async () => {
-  await using site = await openSite({}, { "a/1.txt": "1", "a/2.txt": "2", "b.txt": "b" });
-  const [first, second] = [commandId(firstPutMillis), commandId(firstPutMillis + 10)];
-  await write(site, first, ["DELETE", "/a/1.txt"]);
-  await write(site, first, ["DELETE", "/a/2.txt"]);
-  await write(site, first, ["PUT", "/new.txt", "new"]);
-  const { commands: [logged] } = JSON.parse((await site.ask("/_ring/log.json")).text);
-  assertEquals([logged.id, logged.what, logged.put, logged.deleted], [first, "delete ä/", 1, 2]);
-  const undo = async (id: string, command: string) => {
-    const headers = { "Ring-Command": `${command} undo` };
-    const target = `/_ring/undo?id=${id}`;
-    return JSON.parse((await site.ask({ method: "POST", target, headers })).text);
-  };
-  assertEquals(await undo(first, second), { restored: 2, deleted: 1, kept: 0, names: [] });
-  assertEquals((await site.ask("/a/1.txt")).text, "1");
-  assertEquals((await site.ask("/new.txt")).status, 404);
-  assertEquals(await undo(second, commandId(firstPutMillis + 20)), {
-    ...{ restored: 1, deleted: 2, kept: 0, names: [] },
-  });
-  assertEquals((await site.ask("/a/1.txt")).status, 404);
-  assertEquals((await site.ask("/new.txt")).text, "new");
-});
-
-test("POST /_ring/undo goes on after the part that was undone before", async () => {
+testWithNet("POST /_ring/undo goes on after the part that was undone before", async () => {
   await using site = await openSite({}, { "a.txt": "1", "b.txt": "1" });
   const command = commandId(firstPutMillis);
   for (const name of ["a.txt", "b.txt"]) await write(site, command, ["DELETE", `/${name}`]);
@@ -68,28 +67,34 @@ test("POST /_ring/undo goes on after the part that was undone before", async () 
   assertEquals((await site.ask("/b.txt")).status, 404);
 });
 
-test("POST /_ring/undo leaves files alone that were changed again, and names them", async () => {
-  await using site = await openSite({}, { "a.txt": "1", "b.txt": "1" });
-  const command = commandId(firstPutMillis);
-  await write(site, command, ["PUT", "/a.txt", "2"]);
-  await write(site, command, ["PUT", "/b.txt", "2"]);
-  site.backend.put("a.txt", "3");
-  const answer = await site.ask({ method: "POST", target: `/_ring/undo?id=${command}` });
-  assertEquals(JSON.parse(answer.text), { restored: 1, deleted: 0, kept: 1, names: ["a.txt"] });
-  assertEquals((await site.ask("/a.txt")).text, "3");
-});
+testWithNet(
+  "POST /_ring/undo leaves files alone that were changed again, and names them",
+  async () => {
+    await using site = await openSite({}, { "a.txt": "1", "b.txt": "1" });
+    const command = commandId(firstPutMillis);
+    await write(site, command, ["PUT", "/a.txt", "2"]);
+    await write(site, command, ["PUT", "/b.txt", "2"]);
+    site.backend.put("a.txt", "3");
+    const answer = await site.ask({ method: "POST", target: `/_ring/undo?id=${command}` });
+    assertEquals(JSON.parse(answer.text), { restored: 1, deleted: 0, kept: 1, names: ["a.txt"] });
+    assertEquals((await site.ask("/a.txt")).text, "3");
+  },
+);
 
-test("POST /_ring/undo brings back the other files if a name has become a folder", async () => {
-  await using site = await openSite({}, { "a.txt": "1", "latest": "1", "new.txt": "1" });
-  const command = commandId(firstPutMillis);
-  for (const name of ["a.txt", "latest"]) await write(site, command, ["DELETE", `/${name}`]);
-  site.backend.put("latest/notes.txt", "other");
-  const answer = await site.ask({ method: "POST", target: `/_ring/undo?id=${command}` });
-  assertEquals(JSON.parse(answer.text), { restored: 1, deleted: 0, kept: 1, names: ["latest"] });
-  assertEquals((await site.ask("/a.txt")).text, "1");
-});
+testWithNet(
+  "POST /_ring/undo brings back the other files if a name has become a folder",
+  async () => {
+    await using site = await openSite({}, { "a.txt": "1", "latest": "1", "new.txt": "1" });
+    const command = commandId(firstPutMillis);
+    for (const name of ["a.txt", "latest"]) await write(site, command, ["DELETE", `/${name}`]);
+    site.backend.put("latest/notes.txt", "other");
+    const answer = await site.ask({ method: "POST", target: `/_ring/undo?id=${command}` });
+    assertEquals(JSON.parse(answer.text), { restored: 1, deleted: 0, kept: 1, names: ["latest"] });
+    assertEquals((await site.ask("/a.txt")).text, "1");
+  },
+);
 
-test("POST /_ring/restore brings back one version of a file", async () => {
+testWithNet("POST /_ring/restore brings back one version of a file", async () => {
   await using site = await openSite({}, { "a.txt": "1" });
   site.backend.put("a.txt", "2");
   const { versions } = JSON.parse((await site.ask("/_ring/versions.json?name=a.txt")).text);
@@ -101,19 +106,22 @@ test("POST /_ring/restore brings back one version of a file", async () => {
   assertStringIncludes(wrong.text, "versions.json");
 });
 
-test("actions need the right to write, and are refused where files cannot change", async () => {
-  const text = Secret.generate();
-  const target = `/_ring/undo?id=${commandId(0)}`;
-  await using site = await openSite({ secret: new Secret(text) });
-  assertEquals((await site.ask({ method: "POST", target })).status, 401);
-  const other = { "Authorization": `Bearer ${text}`, "Sec-Fetch-Site": "cross-site" };
-  assertEquals((await site.ask({ method: "POST", target, headers: other })).status, 403);
-  assertEquals((await site.ask(target)).status, 405);
-  await using appending = await openSite({ isAppendOnly: true });
-  assertEquals((await appending.ask({ method: "POST", target })).status, 403);
-});
+testWithNet(
+  "actions need the right to write, and are refused where files cannot change",
+  async () => {
+    const text = Secret.generate();
+    const target = `/_ring/undo?id=${commandId(0)}`;
+    await using site = await openSite({ secret: new Secret(text) });
+    assertEquals((await site.ask({ method: "POST", target })).status, 401);
+    const other = { "Authorization": `Bearer ${text}`, "Sec-Fetch-Site": "cross-site" };
+    assertEquals((await site.ask({ method: "POST", target, headers: other })).status, 403);
+    assertEquals((await site.ask(target)).status, 405);
+    await using appending = await openSite({ isAppendOnly: true });
+    assertEquals((await appending.ask({ method: "POST", target })).status, 403);
+  },
+);
 
-test("POST /_ring/restore brings everything back to a time, and has a dry run", async () => {
+testWithNet("POST /_ring/restore brings everything back to a time, and has a dry run", async () => {
   await using site = await openSite({}, { "a.txt": "1", "b.txt": "1" });
   const at = new Date(firstPutMillis + 1500).toISOString();
   site.backend.put("a.txt", "2");
@@ -134,7 +142,7 @@ test("POST /_ring/restore brings everything back to a time, and has a dry run", 
   assertEquals(wrong.status, 400);
 });
 
-test("POST /_ring/forget and /_ring/leave remove a server from the ring", async () => {
+testWithNet("POST /_ring/forget and /_ring/leave remove a server from the ring", async () => {
   await using site = await openSite();
   const post = (target: string) => site.ask({ method: "POST", target });
   assertEquals((await post("/_ring/forget?member=10.0.0.9:4043")).status, 200);
@@ -145,7 +153,7 @@ test("POST /_ring/forget and /_ring/leave remove a server from the ring", async 
   ]);
 });
 
-test("POST /_ring/invite makes an invitation that is valid for an hour", async () => {
+testWithNet("POST /_ring/invite makes an invitation that is valid for an hour", async () => {
   const text = Secret.generate();
   const headers = { "Authorization": `Bearer ${text}` };
   const target = "/_ring/invite";

@@ -2,7 +2,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { stampLast } from "../../../lib/ring/stamp.ts";
-import { needs } from "../../permission.ts";
+import { testWithNet } from "../../permission.ts";
 import { firstPutMillis } from "../fake_backend.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 
@@ -20,11 +20,7 @@ async function openPast(options: Parameters<typeof openSite>[0] = {}): Promise<O
   return site;
 }
 
-function test(name: string, fn: () => Promise<void>): void {
-  Deno.test({ name, ...needs("net"), fn });
-}
-
-test("/_ring/at/TIME/NAME returns a file as it was, in a sandbox", async () => {
+testWithNet("/_ring/at/TIME/NAME returns a file as it was, in a sandbox", async () => {
   await using site = await openPast();
   const path = `page/${encodeURIComponent("ä")}.html`;
   const at = (ms: number) => `/_ring/at/${timeAfter(ms)}/${path}`;
@@ -43,7 +39,7 @@ test("/_ring/at/TIME/NAME returns a file as it was, in a sandbox", async () => {
   assertEquals(site.backend.openBodies, 0);
 });
 
-test("/_ring/at/ returns a large file, and reads a time without a zone as UTC", async () => {
+testWithNet("/_ring/at/ returns a large file, and reads a time without a zone as UTC", async () => {
   await using site = await openSite();
   const large = new Uint8Array(3 * inlineBytesMax).fill(65);
   site.backend.put("large.txt", large);
@@ -52,7 +48,7 @@ test("/_ring/at/ returns a large file, and reads a time without a zone as UTC", 
   assertEquals([answer.status, answer.text.length], [200, large.length]);
 });
 
-test("invalid times and names get 400, the ring's own files 404", async () => {
+testWithNet("invalid times and names get 400, the ring's own files 404", async () => {
   await using site = await openPast();
   for (
     const path of [
@@ -78,7 +74,7 @@ test("invalid times and names get 400, the ring's own files 404", async () => {
   assertEquals((await site.ask("/_ring/log.json?before=b")).status, 400);
 });
 
-test("/_ring/log.json and versions.json say what was done", async () => {
+testWithNet("/_ring/log.json and versions.json say what was done", async () => {
   await using site = await openPast();
   const { commands, keptFrom } = JSON.parse((await site.ask("/_ring/log.json")).text);
   assertEquals(commands.length, 1);
@@ -94,7 +90,7 @@ test("/_ring/log.json and versions.json say what was done", async () => {
   );
 });
 
-test("older versions are only for clients that may write", async () => {
+testWithNet("older versions are only for clients that may write", async () => {
   const secret = new Secret("a-secret-of-tests");
   await using site = await openPast({ secret });
   for (const path of ["log.json", "versions.json?name=a", "at/2030-01-01/page/a.html"]) {
@@ -107,32 +103,35 @@ test("older versions are only for clients that may write", async () => {
   assertEquals((await open.ask("/_ring/log.json")).status, 503);
 });
 
-test("/_ring/at/TIME/FOLDER/ lists a folder as it was, and what has changed since", async () => {
-  await using site = await openPast();
-  for (const name of ["page/a", "page/b", "page/in/1", "page/in/2", "other"]) {
-    site.backend.put(name, "one");
-  }
-  site.backend.put("page/b", "three");
-  site.backend.delete("page/in/1");
-  const list = async (ms: number, folder: string) => {
-    const { status, text } = await site.ask(`/_ring/at/${timeAfter(ms)}/${folder}`);
-    assertEquals(status, 200, text);
-    return JSON.parse(text).entries.map((
-      { name, size, files, bytes, since }: Record<string, unknown>,
-    ) => [name, size ?? bytes, files ?? since]);
-  };
-  assertEquals(await list(1500, "page/"), [["ä.html", 6, "deleted"]]);
-  assertEquals(await list(7500, "page/"), [["a", 3, undefined], ["b", 3, "changed"], [
-    "in/",
-    6,
-    2,
-  ]]);
-  assertEquals(await list(9500, ""), [["other", 3, undefined], ["page/", 11, 3]]);
-  assertEquals((await site.ask(`/_ring/at/${timeAfter(-1)}/page/`)).status, 410);
-  assertEquals((await site.ask("/_ring/at/yesterday/page/")).status, 400);
-});
+testWithNet(
+  "/_ring/at/TIME/FOLDER/ lists a folder as it was, and what has changed since",
+  async () => {
+    await using site = await openPast();
+    for (const name of ["page/a", "page/b", "page/in/1", "page/in/2", "other"]) {
+      site.backend.put(name, "one");
+    }
+    site.backend.put("page/b", "three");
+    site.backend.delete("page/in/1");
+    const list = async (ms: number, folder: string) => {
+      const { status, text } = await site.ask(`/_ring/at/${timeAfter(ms)}/${folder}`);
+      assertEquals(status, 200, text);
+      return JSON.parse(text).entries.map((
+        { name, size, files, bytes, since }: Record<string, unknown>,
+      ) => [name, size ?? bytes, files ?? since]);
+    };
+    assertEquals(await list(1500, "page/"), [["ä.html", 6, "deleted"]]);
+    assertEquals(await list(7500, "page/"), [["a", 3, undefined], ["b", 3, "changed"], [
+      "in/",
+      6,
+      2,
+    ]]);
+    assertEquals(await list(9500, ""), [["other", 3, undefined], ["page/", 11, 3]]);
+    assertEquals((await site.ask(`/_ring/at/${timeAfter(-1)}/page/`)).status, 410);
+    assertEquals((await site.ask("/_ring/at/yesterday/page/")).status, 400);
+  },
+);
 
-test("/_ring/at/TIME/FOLDER/ counts up to 1,000 files in each folder", async () => {
+testWithNet("/_ring/at/TIME/FOLDER/ counts up to 1,000 files in each folder", async () => {
   const names = Array.from({ length: 1001 }, (_, index) => `many/${index}`);
   await using site = await openSite({}, Object.fromEntries(names.map((name) => [name, "1"])));
   site.backend.put("other", "1");

@@ -1,0 +1,82 @@
+# shellcheck shell=bash
+# Runs the checks that `.ci/run` lists, and gives the verdict. A check passes only if it ends in time, with exit code 0.
+
+export NO_COLOR=1 CI=true
+# With it Deno ends every failure in "Stack backtrace: 0: <unknown>", as if it had crashed.
+unset RUST_BACKTRACE
+
+# The names of the checks to run; none means all.
+chosen=("$@")
+
+# Has the output of each check, and the file `results`: a line "passed|failed|skipped COUNT [WHAT]" for each finding.
+logs=${CI_LOGS:-.cache/ci}
+mkdir -p "$logs"
+rm -f "$logs"/*.log
+: >"$logs/results"
+
+# The exit code with which a check says that this machine lacks a program for it. Its last line says which.
+skipped_code=77
+
+trap 'end_processes "$$:.*"' EXIT
+trap 'exit 130' INT TERM
+
+# check NAME MINUTES COMMAND…: runs a check for at most so long, and then ends all processes that it has started.
+check() {
+  local name=$1 seconds=${CI_LIMIT_SECONDS:-$(($2 * 60))} log=$logs/$1.log began=$SECONDS process code
+  shift 2
+  [[ ${#chosen[@]} -eq 0 || " ${chosen[*]} " == *" $name "* ]] || return 0
+  echo "== $name: $*"
+  : >"$log"
+  # `timeout` makes a process group. The variable marks the processes that leave it, as Chromium does.
+  CI_CHECK=$$:$name timeout --kill-after=10 "$seconds" "$@" </dev/null >>"$log" 2>&1 &
+  process=$!
+  tail --lines=+1 --follow --sleep-interval=0.1 --pid="$process" "$log" &
+  wait "$process"
+  code=$?
+  kill -KILL -- "-$process" 2>/dev/null
+  end_processes "$$:$name"
+  wait $!
+  echo "== $name: exit code $code after $((SECONDS - began)) s"
+  if [[ $code -ne 0 && $((SECONDS - began)) -ge $seconds ]]; then
+    echo "failed 1 $name: did not finish in $seconds s"
+  else
+    results_of "$name" "$code"
+  fi >>"$logs/results"
+}
+
+# Kills the processes whose variable CI_CHECK matches the pattern $1.
+end_processes() {
+  grep -lszx "CI_CHECK=$1" /proc/[0-9]*/environ | cut -d / -f 3 | xargs -r kill -KILL 2>/dev/null
+}
+
+# Prints the results of the check $1, which has ended with the exit code $2. Each test of Deno counts; a check without
+# tests counts as one.
+results_of() {
+  local name=$1 code=$2 log=$logs/$1.log passed failed
+  if [[ $code -eq $skipped_code ]]; then
+    echo "skipped 1 $name: $(tail -n 1 "$log")"
+    return
+  fi
+  # Deno's last line is like "ok | 12 passed (3 steps) | 0 failed | 1 ignored".
+  read -r passed failed < <(sed -nE 's/^(ok|FAILED) \| ([0-9]+) passed.* \| ([0-9]+) failed.*/\2 \3/p' "$log" | tail -n 1)
+  echo "passed ${passed:-$((code == 0))}"
+  if [[ $code -ne 0 || $failed -gt 0 ]]; then echo "failed $((failed > 0 ? failed : 1)) $name: exit code $code"; fi
+  sed -nE "s/^ *(.*) \.\.\. ignored \(.*/skipped 1 $name: \1/p" "$log"
+}
+
+# Waits for the checks in the background, names what was skipped or has failed, and prints the sums. Fails if a check has.
+verdict() {
+  local name
+  wait
+  for name in "${chosen[@]}"; do
+    [[ -f $logs/$name.log ]] || echo "failed 1 $name: there is no such check" >>"$logs/results"
+  done
+  # Often only the end of the output is kept, so the errors are repeated, and the reasons for skipping tests.
+  find "$logs" -name '*.log' -exec sed -n '/^ ERRORS/,/^FAILED |/p' {} + | cut -c 1-300 | head -n 100
+  find "$logs" -name '*.log' -exec grep -ahE '^[A-Z].* (is|are) ignored[:.] ' {} + | grep -vF ' ... ' | sort -u
+  sed -n 's/^skipped [0-9]* /SKIPPED /p' "$logs/results"
+  sed -n 's/^failed [0-9]* /FAILED /p' "$logs/results"
+  awk '{ sum[$1] += $2 }
+    END { printf "%d passed, %d failed, %d skipped\n", sum["passed"], sum["failed"], sum["skipped"]; exit sum["failed"] > 0 }' \
+    "$logs/results"
+}

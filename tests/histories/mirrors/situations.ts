@@ -1,0 +1,316 @@
+/** Steps that play a whole situation. Each begins when all mirrors are equal with the ring, and so knows what has to follow. */
+import { cpSync } from "node:fs";
+import { type Content, encodePath, textOf } from "../names.ts";
+import type { Step } from "../script.ts";
+import type { Server } from "../servers.ts";
+import { NoChoice } from "../steps/step.ts";
+import { type MachineName, machineNames } from "./machines.ts";
+import {
+  inTurns,
+  type MachineKind,
+  type MachineScene,
+  type OnMachine,
+  restAll,
+  singleKinds,
+} from "./single_steps.ts";
+
+/** Lets all mirrors rest. Returns whether they are equal with the ring then. */
+async function* comeToRest(scene: MachineScene): AsyncGenerator<void, boolean> {
+  yield* restAll(scene);
+  return scene.machines.all.every(({ isUntouched, isWorking }) => isUntouched && isWorking);
+}
+
+/** Carries out a step of a person. */
+async function act<Fields extends Step & OnMachine>(
+  step: Fields,
+  scene: MachineScene,
+): Promise<void> {
+  const machine = scene.machines.get(step.on);
+  await singleKinds[step.do]?.plan(step, { ...scene, machine })?.run();
+}
+
+/** Lets time pass on one machine. The model of the ring follows later. */
+async function pass(
+  { machines }: MachineScene,
+  { on, ms }: { on: MachineName; ms: number },
+): Promise<void> {
+  await Array.fromAsync(machines.run(machines.get(on), { ms }));
+}
+
+/** Lets the owner save a file in the ring. `name` is that in the folders. */
+async function putInRing(
+  { actor, machines }: MachineScene,
+  { name, content }: { name: string; content: Content },
+): Promise<void> {
+  const path = encodePath(machines.prefix + name);
+  const replaced = machines.files.get(name)?.content;
+  const { isOk } = await actor.http({ method: "PUT", path, body: textOf(content) });
+  if (isOk && replaced !== undefined) machines.release(replaced);
+  if (isOk) machines.noteSaved(content, `${name} in the ring`);
+  machines.lookAtRing({ isByMirror: true });
+}
+
+/** The changes of one person. */
+type Changes = readonly (
+  | { readonly do: "save"; readonly name: string }
+  | { readonly do: "rename" | "unlink"; readonly place: string; readonly to?: string }
+)[];
+
+/**
+ * Lets two servers be apart: each in turn runs alone, and gets the changes of one machine. The model follows when they
+ * have met again. Only the first change of a person may delete a file, as the manual says.
+ */
+const apart: MachineKind<{ readonly laptop: Changes; readonly desktop: Changes }> = {
+  weight: 8,
+  choose(dice, machine) {
+    if (dice.setup.servers < 2) throw new NoChoice();
+    const name = dice.pick(machine.folder.files.keys());
+    const saving = () => ({ do: "save", name, content: dice.content() }) as const;
+    const changes = (): Changes =>
+      dice.pick([
+        [saving()],
+        [saving(), saving()],
+        [{ do: "unlink", place: name } as const],
+        [{ do: "rename", place: name, to: `renamed${dice.id}.txt` } as const],
+      ]);
+    return { laptop: changes(), desktop: changes() };
+  },
+  plan(step, scene) {
+    const { actor, machines, ring } = scene;
+    const [first, second] = ring.live;
+    if (first === undefined || second === undefined) return undefined;
+    const changeAlone = async (on: "laptop" | "desktop") => {
+      await ring.settle();
+      machines.lookAtRing({ isByMirror: true });
+      for (const change of step[on]) {
+        machines.withLosers.add(machines.prefix + ("name" in change ? change.name : change.place));
+        await act({ id: step.id, on, ...change }, scene);
+        await pass(scene, { on, ms: 30_000 });
+      }
+    };
+    async function* turns(first: Server, second: Server) {
+      if (!(yield* comeToRest(scene))) return;
+      actor.say(`# stop ${second.name}`);
+      await second.stop();
+      await changeAlone("laptop");
+      actor.say(`# stop ${first.name}, and start ${second.name}`);
+      await first.stop();
+      await second.start();
+      await changeAlone("desktop");
+      actor.say(`# start ${first.name}`);
+      await first.start();
+      await ring.settle();
+      machines.lookAtRing({ isByMirror: true });
+      yield;
+      yield* restAll(scene);
+    }
+    return inTurns(turns(first, second), scene);
+  },
+};
+
+interface ServerRestore {
+  readonly changes: Changes;
+  /** Whether the other machines have got these changes. */
+  readonly areShared: boolean;
+  /** The file that somebody saves in the restored ring, before a mirror connects. */
+  readonly edit?: { readonly name: string; readonly content: Content };
+}
+
+/** Makes a backup of the only server, lets a person work, and restores the server. */
+const restoreServer: MachineKind<ServerRestore> = {
+  weight: 5,
+  choose(dice, machine) {
+    if (dice.setup.servers > 1) throw new NoChoice();
+    const name = dice.chance(0.8) ? dice.pick(machine.folder.files.keys()) : `new${dice.id}.txt`;
+    const saving = { do: "save", name, content: dice.content() } as const;
+    const changes = dice.pick<Changes>([
+      [saving],
+      [saving],
+      [{ do: "unlink", place: name }],
+      [{ do: "rename", place: name, to: `renamed${dice.id}.txt` }],
+    ]);
+    const edit = dice.chance(0.6) && { edit: { name, content: dice.content() } };
+    return { changes, areShared: dice.chance(0.5), ...edit };
+  },
+  plan(step, scene) {
+    const { id, on, changes, areShared, edit } = step;
+    const { actor, machines, ring } = scene;
+    if (ring.servers.length > 1) return undefined;
+    const copyData = async (from: string, to: string) => {
+      actor.say(`# stop the server; cp -a ${from} ${to}; start it`);
+      const server = ring.at(0);
+      await server.stop();
+      Deno.mkdirSync(to, { recursive: true });
+      Deno.removeSync(to, { recursive: true });
+      cpSync(from, to, { recursive: true });
+      await server.start();
+      await ring.settle();
+      machines.lookAtRing({ isByMirror: true });
+    };
+    const describe = () =>
+      [...machines.files].map(([name, { content }]) => `${name}: ${content}`).sort().join(", ");
+    async function* turns() {
+      if (!(yield* comeToRest(scene))) return;
+      await copyData("data1", `backup${id}`);
+      for (const change of changes) await act({ id, on, ...change }, scene);
+      for (const name of areShared ? [on, ...machineNames] : [on]) {
+        await pass(scene, { on: name, ms: 30_000 });
+      }
+      const wanted = describe();
+      await copyData(`backup${id}`, "data1");
+      if (edit !== undefined) await putInRing(scene, edit);
+      for (const machine of machines.all) machine.isUntouched = false;
+      yield;
+      yield* restAll(scene);
+      if (edit !== undefined || describe() === wanted) return;
+      machines.noteUnequal(`the restored ring has ${describe()}, and not ${wanted}`);
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** The machine that is not this one. */
+function otherThan(on: MachineName): MachineName {
+  return on === "laptop" ? "desktop" : "laptop";
+}
+
+/** Renames a folder with a hidden file. On another machine, it has permissions of its own and a file that takes no part. */
+const renameFolder: MachineKind<
+  { readonly contents: readonly Content[]; readonly isInRing: boolean }
+> = {
+  weight: 3,
+  choose: (dice) => ({ contents: [dice.content(), dice.content()], isInRing: dice.chance(0.3) }),
+  plan(step, scene) {
+    const { id, on, contents: [plain = "", hidden = ""], isInRing } = step;
+    const { actor, machines } = scene;
+    const [from, to] = [`box${id}/`, `crate${id}/`];
+    const other = machines.get(otherThan(on));
+    const { root } = other.folder;
+    async function* turns() {
+      if (!(yield* comeToRest(scene))) return;
+      await putInRing(scene, { name: `${from}a.txt`, content: plain });
+      await putInRing(scene, { name: `${from}.hidden`, content: hidden });
+      yield;
+      if (!(yield* comeToRest(scene)) || other.folder.typeOf(from) !== "folder") return;
+      actor.say(`chmod 700 ${other.name}/${from}; touch ${other.name}/${from}.DS_Store`);
+      Deno.chmodSync(`${root}/${from}`, 0o700);
+      Deno.writeTextFileSync(`${root}/${from}.DS_Store`, "");
+      if (isInRing) await actor.ring("move", machines.prefix + from, machines.prefix + to);
+      else await act({ id, on, do: "rename", place: from, to }, scene);
+      machines.lookAtRing({ isByMirror: true });
+      yield;
+      yield* restAll(scene);
+      // A private mirror uploads nothing while its folder of the ring is public.
+      const isSent = machines.get(on).isWorking;
+      const isKept = other.folder.typeOf(`${to}.DS_Store`) !== undefined &&
+        ((Deno.statSync(`${root}/${to}`).mode ?? 0) & 0o777) === 0o700;
+      if (isSent && !isKept) {
+        machines.noteUnequal(`${other.name} has made ${to} again, and not renamed it`);
+      }
+      if (isSent && !machines.files.has(`${to}.hidden`)) {
+        machines.noteUnequal(`${to} lacks its hidden file`);
+      }
+      // Later steps know no files that stay behind.
+      for (const folder of [from, to]) other.folder.remove(`${folder}.DS_Store`);
+      await act({ id, on, do: "unlink", place: `${to}.hidden` }, scene);
+      yield* restAll(scene);
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Writes the log of a database on one machine, and the database on another. The log must never meet the other database. */
+const database: MachineKind<{ readonly contents: readonly Content[]; readonly isDeaf: boolean }> = {
+  weight: 3,
+  choose: (dice) => ({
+    contents: [dice.content(), dice.content(), dice.content()],
+    isDeaf: dice.chance(0.5),
+  }),
+  plan(step, scene) {
+    const { id, on, contents: [first = "", log = "", second = ""], isDeaf } = step;
+    const { machines } = scene;
+    const name = `notes${id}.db`;
+    async function* turns() {
+      await act({ id, on, do: "save", name, content: first }, scene);
+      if (!(yield* comeToRest(scene)) || machines.files.get(name)?.content !== first) return;
+      await act({ id, on, do: "save", name: `${name}-wal`, content: log }, scene);
+      await act({ id, on: otherThan(on), do: "save", name, content: second }, scene);
+      for (const machine of id % 2 ? machines.all : machines.all.toReversed()) {
+        yield* machines.run(machine, { ms: 3000, ...isDeaf && { isDeaf } });
+      }
+      yield* restAll(scene);
+      for (const { name: machine, folder: { files } } of machines.all) {
+        for (const [path, content] of files) {
+          if (content !== log || files.get(path.slice(0, -"-wal".length)) === first) continue;
+          machines.noteUnequal(`${machine} has ${path} beside another database`);
+        }
+      }
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Saves photos on a slow line. A small save and a small file of the ring must not wait for them. */
+const photos: MachineKind<{ readonly contents: readonly Content[] }> = {
+  weight: 2,
+  choose: (dice) => ({ contents: [dice.shortContent(), dice.shortContent()] }),
+  plan(step, scene) {
+    const { id, on, contents: [saved = "", put = ""] } = step;
+    const { actor, machines, machine } = scene;
+    async function* turns() {
+      if (!(yield* comeToRest(scene))) return;
+      actor.say(`# each large transfer of ${on} takes 30 s`);
+      machine.slowLine = { ms: 30_000, bytesMin: 60_000 };
+      for (const number of [1, 2, 3, 4, 5]) {
+        const content = `large${1000 * number + id}`;
+        await act({ id, on, do: "save", name: `photos${id}/${number}.jpg`, content }, scene);
+      }
+      yield* machines.run(machine, { ms: 3000 });
+      await act({ id, on, do: "save", name: `saved${id}.txt`, content: saved }, scene);
+      await putInRing(scene, { name: `put${id}.txt`, content: put });
+      yield;
+      yield* machines.run(machine, { ms: 3000 });
+      const isDone = machines.files.has(`saved${id}.txt`) && machine.folder.typeOf(`put${id}.txt`);
+      if (!isDone && machine.isWorking) {
+        machines.noteUnequal(`${on} lets small files wait for its photos`);
+      }
+    }
+    return inTurns(turns(), scene);
+  },
+};
+
+/** Renames the mirrored folder in the ring, and back. No machine may lose a file meanwhile. */
+const movePlace: MachineKind = {
+  weight: 2,
+  choose: () => ({}),
+  plan({ id, on }, scene) {
+    const { actor, machines, machine } = scene;
+    if (machines.prefix === "") return undefined;
+    const move = async (from: string, to: string) => {
+      const { isOk } = await actor.ring("move", from, to);
+      machines.lookAtRing({ isByMirror: true });
+      return isOk;
+    };
+    async function* turns() {
+      if (!(yield* comeToRest(scene))) return;
+      const { size } = machine.folder.files;
+      if (!await move(machines.prefix, `moved${id}/`)) return;
+      await pass(scene, { on, ms: 12_000 });
+      if (machine.folder.files.size < size) machines.noteUnequal(`${on} has emptied its folder`);
+      await move(`moved${id}/`, machines.prefix);
+      yield;
+      yield* restAll(scene);
+    }
+    return { ...inTurns(turns(), scene), hasSeveralCommands: true };
+  },
+};
+
+/** The kinds of situations. */
+export const situations: Readonly<Record<string, MachineKind>> = {
+  apart,
+  restoreServer,
+  renameFolder,
+  database,
+  photos,
+  movePlace,
+};

@@ -1,0 +1,71 @@
+/** Steps of programs that keep their data in the ring, beside the site. */
+import type { Actor, Result } from "../actor.ts";
+import { buckets, type Content, encodePath, isWithin, mountedFolder, textOf } from "../names.ts";
+import type { StepKind } from "./step.ts";
+
+/** The first file of a program in a new folder. */
+interface FirstFile {
+  readonly place: string;
+  readonly name: string;
+  readonly content: Content;
+}
+
+const restic = { accept: "application/vnd.x.restic.rest.v2" };
+
+/** How each program begins, the name of its file, and what becomes private. */
+const programs = {
+  webdav: {
+    leaf: "x.txt",
+    closes: undefined,
+    async begin(actor: Actor, { place, name, content }: FirstFile): Promise<Result> {
+      const made = await actor.http({ method: "MKCOL", path: place });
+      return made.isOk ? actor.http({ method: "PUT", path: name, body: textOf(content) }) : made;
+    },
+  },
+  restic: {
+    leaf: "config",
+    closes: "place",
+    async begin(actor: Actor, { place, name, content }: FirstFile): Promise<Result> {
+      await actor.http({ method: "POST", path: `${place}?create=true`, fields: restic });
+      return actor.http({ method: "POST", path: name, fields: restic, body: textOf(content) });
+    },
+  },
+  terraform: {
+    leaf: "state",
+    closes: "name",
+    begin: (actor: Actor, { name, content }: FirstFile): Promise<Result> =>
+      actor.http({
+        method: "POST",
+        path: `${encodePath(name)}?ID=1`,
+        fields: { "content-type": "application/json" },
+        body: textOf(content),
+      }),
+  },
+} as const;
+
+/** Lets a program store its first file, in a folder without files. */
+export const program: StepKind<
+  { readonly via: keyof typeof programs; readonly place: string; readonly content: Content }
+> = {
+  weight: 6,
+  choose: (dice) => ({
+    via: dice.oneOf("webdav", "restic", "terraform"),
+    place: dice.pick([...buckets, "ddd/"]),
+    content: dice.content(),
+  }),
+  plan({ id, via, place, content }, { actor, files, model, setup }) {
+    const isUsed = files.keys().some((name) => isWithin(`${name}/`, place));
+    if (isUsed || place === mountedFolder || setup.hasLittleRoom) return undefined;
+    const { leaf, closes, begin } = programs[via];
+    const file = { place, name: place + leaf, content };
+    return {
+      writes: [{ name: file.name, content }],
+      ...(closes && { closes: file[closes] }),
+      async run() {
+        const result = await begin(actor, file);
+        if (result.isOk) model.madeFolders.set(id, closes === "name" ? file.name : place);
+        return result;
+      },
+    };
+  },
+};

@@ -1,0 +1,48 @@
+/** Planted bugs with which a server gives up a content that it could have kept, or sends damage. */
+import type { PlantedBug } from "./planted_bugs.ts";
+
+/** The bugs about room and damage. */
+export const storageBugs: readonly PlantedBug[] = [
+  {
+    name: "an upload that can never fit drops the versions before it is refused",
+    rule: "kept",
+    file: "lib/storage/room.ts",
+    find: "return sumOf(missing) + writer.following + writeBytesMin;",
+    replace: "return 0;",
+  },
+  {
+    name: "versions make room before the part of a cancelled upload does",
+    rule: "kept",
+    file: "lib/storage/room.ts",
+    find: "    if (this.#dropLeftovers() && !space.isFull) yield;",
+    replace: "while (this.#dropVersions(writeBytesMin)) yield; if (this.#dropLeftovers()) yield;",
+  },
+  {
+    name: "a new server trims the versions that it fetches before it makes differences",
+    rule: "kept",
+    file: "lib/storage/version_table.ts",
+    find: "return Math.min(size, next?.size ?? size) >= piecedBytesMin",
+    replace: "return Math.min(size, next?.size ?? 0) >= piecedBytesMin",
+  },
+  {
+    name: "a damaged version is dropped although another server has it",
+    rule: "kept",
+    file: "lib/server/bodies/lost_bodies.ts",
+    find: "const sources = this.#others.filter(isLive)",
+    replace: "store.dropLost(record.sha256); const sources = this.#others.filter(isLive)",
+  },
+  {
+    name: "a read that finds damage starts no repair",
+    rule: "kept",
+    file: "lib/server/server.ts",
+    find: "store.onDamage = (sha256) => lost.report(sha256);",
+    replace: "",
+  },
+  {
+    name: "a range is sent without a check",
+    rule: "bytes",
+    file: "lib/storage/checked_reader.ts",
+    find: "const isRight = checksums?.match(chunk, position) ??",
+    replace: "const isRight = (end - start < this.size || checksums?.match(chunk, position)) ??",
+  },
+];

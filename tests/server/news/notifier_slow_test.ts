@@ -1,0 +1,266 @@
+/** News of a ring: only one server sends each message, and only once. */
+import { assertEquals, assertMatch } from "@std/assert";
+import { configureLog } from "../../../lib/log.ts";
+import type { Credentials } from "../../../lib/protocol/wire/credentials.ts";
+import type { ListedMember } from "../../../lib/ring/request.ts";
+import { Notifier } from "../../../lib/server/news/notifier.ts";
+import { eventually } from "../../eventually.ts";
+import { freePort } from "../../free_port.ts";
+import { needs, testWithNet } from "../../permission.ts";
+import { FakeBackend } from "../../web/fake_backend.ts";
+import { ServerChild } from "../child.ts";
+import { FakeWebhook } from "../fake_webhook.ts";
+import { ip, Ring } from "../ring.ts";
+
+const timing = { lookMs: 2, settleMs: 10, pausesMs: [1, 1] };
+
+/** Servers a, b, c and d, which all have the same files. */
+class Servers implements AsyncDisposable {
+  readonly webhook = new FakeWebhook();
+  readonly backend = new FakeBackend();
+  readonly #notifiers = new Map<string, Notifier>();
+  members: readonly ListedMember[] = ["a", "b", "c", "d"].map((id) => ({
+    ...{ id, incarnation: 1, status: "alive", address: `${id}:4043`, position: id },
+  }));
+
+  /** Starts the notifier of one server. */
+  start(
+    self: string,
+    { hasFlag = true, credentials, url = this.webhook.url }: {
+      hasFlag?: boolean;
+      credentials?: Credentials;
+      url?: string;
+    } = {},
+  ): void {
+    const notifier = new Notifier({
+      ...{ self, address: `${self}:4043`, page: undefined, backend: this.backend },
+      members: () => this.members,
+      dialler: { ask: () => Promise.resolve(undefined) },
+      dropped: () => undefined,
+      credentials: () => credentials,
+      notify: hasFlag ? { url, ...timing } : undefined,
+    });
+    notifier.start();
+    this.#notifiers.set(self, notifier);
+  }
+
+  /** Stops the notifier of one server, and starts it again. */
+  async restart(self: string, options?: { url: string }): Promise<void> {
+    await this.#notifiers.get(self)?.close();
+    this.start(self, options);
+  }
+
+  /** Changes the status of some servers. Dead servers send nothing. */
+  async change(ids: string, status: ListedMember["status"]): Promise<void> {
+    this.members = this.members.map((member) =>
+      ids.includes(member.id) ? { ...member, status } : member
+    );
+    if (status !== "dead") return;
+    for (const id of ids) await this.#notifiers.get(id)?.close();
+  }
+
+  /** Waits for the next message; returns its sentence and who has sent it. */
+  async next(count: number): Promise<readonly [string, string]> {
+    await eventually(() => this.webhook.texts.length >= count, { what: `message ${count}` });
+    const lines = this.webhook.texts[count - 1]?.split("\n") ?? [];
+    return [lines[0] ?? "", lines.at(-1)?.slice(8, 9) ?? ""];
+  }
+
+  /** Waits until the notices in the ring contain `part`. */
+  async untilStored(part: string): Promise<void> {
+    await eventually(() => {
+      const record = this.backend.look("_ring/notices/told.json");
+      const body = record && this.backend.openBody(record.sha256);
+      const text = new TextDecoder().decode(body?.bytes);
+      body?.close();
+      return text.includes(part);
+    }, { what: part });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#notifiers.values()].map((notifier) => notifier.close()));
+    await this.webhook[Symbol.asyncDispose]();
+  }
+}
+
+testWithNet(
+  "the first live server with --notify sends each message, and the next one replaces it",
+  async () => {
+    await using servers = new Servers();
+    servers.start("a", { hasFlag: false });
+    for (const id of ["b", "c"]) {
+      servers.start(id);
+      await servers.untilStored(`"${id}"`);
+    }
+    await servers.change("d", "dead");
+    const [first, sender] = await servers.next(1);
+    assertMatch(first, /^d:4043 has not answered since \d\d:\d\d$/);
+    assertEquals(sender, "b");
+    await servers.untilStored('"d":"gone"');
+    await servers.change("b", "dead");
+    assertEquals(await servers.next(2), ["2 of 4 servers do not answer", "c"]);
+    await servers.untilStored('"b":"gone"');
+    await servers.change("d", "alive");
+    const [back] = await servers.next(3);
+    assertMatch(back, /^d:4043 is back since/);
+    await servers.untilStored('"told":{"b":"gone"}');
+    assertEquals(servers.webhook.requests, 3);
+  },
+);
+
+testWithNet(
+  "a failed message is sent again a few times, and a sent one is not repeated if the ring cannot store a notice",
+  async () => {
+    await using servers = new Servers();
+    servers.webhook.answers.push(500, 302);
+    servers.backend.answer = { status: 507, error: "There is no room left" };
+    servers.start("a");
+    await servers.change("d", "dead");
+    assertEquals((await servers.next(1))[1], "a");
+    await servers.change("c", "dead");
+    assertEquals((await servers.next(2))[0], "2 of 4 servers do not answer");
+    await servers.change("c", "alive");
+    assertMatch((await servers.next(3))[0], /^c:4043 is back/);
+    assertEquals(servers.webhook.requests, 5);
+  },
+);
+
+testWithNet("the server gives up on a message that the webhook does not accept", async () => {
+  await using servers = new Servers();
+  servers.webhook.answers.push(500, 500, 500);
+  servers.start("a");
+  await servers.change("d", "dead");
+  await servers.untilStored('"d":"gone"');
+  assertEquals([servers.webhook.requests, servers.webhook.texts], [3, []]);
+});
+
+testWithNet(
+  "the log says that a message was not sent, without the address, which may be secret",
+  async () => {
+    const lines: string[] = [];
+    const original = console.error;
+    console.error = (line: string) => lines.push(line);
+    configureLog({ verbose: true, format: "text" });
+    try {
+      await using servers = new Servers();
+      servers.start("a", { url: `http://127.0.0.1:${freePort("127.0.0.1")}/services/token` });
+      await servers.change("d", "dead");
+      await servers.untilStored('"d":"gone"');
+    } finally {
+      console.error = original;
+      configureLog({ verbose: false, format: "text", quiet: true });
+    }
+    const log = lines.join("\n");
+    assertMatch(log, /Cannot send to 127\.0\.0\.1:\d+ \(--notify\): .*d:4043 does not answer/);
+    assertEquals(log.includes("token"), false, log);
+  },
+);
+
+testWithNet(
+  "each server sends a test message to a new webhook, and no second one after it has arrived",
+  async () => {
+    await using servers = new Servers();
+    const { webhook } = servers;
+    servers.start("a", { hasFlag: false });
+    for (const id of ["b", "c"]) {
+      servers.start(id);
+      await servers.untilStored(`"${id}":"`);
+    }
+    assertEquals(webhook.tests.map((text) => text.split("\n").at(-1)?.slice(0, 9)), [
+      "Sent by b",
+      "Sent by c",
+    ]);
+    await servers.restart("b");
+    await servers.change("d", "dead");
+    await servers.next(1);
+    assertEquals(webhook.tests.length, 2);
+    await using other = new FakeWebhook();
+    await servers.restart("b", { url: other.url });
+    await eventually(() => other.tests.length === 1, { what: "a test of the other webhook" });
+  },
+);
+
+testWithNet(
+  "a webhook that refuses the test message is in the log at once, and is tested again at the next start",
+  async () => {
+    const lines: string[] = [];
+    const original = console.error;
+    console.error = (line: string) => lines.push(line);
+    configureLog({ verbose: false, format: "text" });
+    try {
+      await using servers = new Servers();
+      const { webhook } = servers;
+      webhook.refusesTests = true;
+      servers.start("a");
+      await eventually(() => lines.length === 2, { what: "two lines in the log" });
+      assertMatch(lines[0] ?? "", /Cannot send to .* it answered with status 400. Trying again/);
+      assertMatch(lines[1] ?? "", /Cannot send to .* The message was: This is a test/);
+      webhook.refusesTests = false;
+      await servers.restart("a");
+      await eventually(() => webhook.tests.length === 1, { what: "the test message" });
+    } finally {
+      console.error = original;
+      configureLog({ verbose: false, format: "text", quiet: true });
+    }
+  },
+);
+
+testWithNet("the expiry of a certificate that all servers share is reported once", async () => {
+  await using servers = new Servers();
+  const day = 86_400_000;
+  const credentials = {
+    hosts: "DNS:example.org, DNS:www.example.org",
+    validFrom: new Date(Date.now() - 81 * day),
+    validTo: new Date(Date.now() + 9 * day),
+  } as Credentials;
+  for (const id of ["a", "b"]) servers.start(id, { credentials });
+  assertMatch((await servers.next(1))[0], /^The certificate of example.org, www.example.org ends/);
+  await servers.untilStored("www.example.org");
+  await servers.change("d", "dead");
+  assertMatch((await servers.next(2))[0], /^d:4043/);
+});
+
+Deno.test({
+  name: "one message reports several servers that stop at the same moment, and one their return",
+  ...needs("read", "write", "net", "env", "run", "sys"),
+  fn: async () => {
+    await using webhook = new FakeWebhook();
+    // The notifier's clock runs only after both servers have changed, however long that takes.
+    let [nowMs, isTimePassing] = [0, false];
+    const notify = { url: webhook.url, lookMs: 50, now: () => nowMs += isTimePassing ? 5000 : 0 };
+    const untilMessage = async (count: number) => {
+      isTimePassing = true;
+      await eventually(() => webhook.texts.length >= count, { what: `message ${count}` });
+      isTimePassing = false;
+    };
+    await using ring = await Ring.start({ server: { notify, checkIntervalMs: 200 } });
+    const { address: previous } = ring.server();
+    await using first = await ServerChild.start({ previous });
+    await using second = await ServerChild.start({ previous });
+    using wire = await ring.connect();
+    const untilAll = (status: string) =>
+      eventually(async () => {
+        const answer = await wire.ask({ type: "STATUS" });
+        return answer.type === "STATUS" && answer.members.length === 3 &&
+          answer.members.slice(1).every((member) => member.status === status);
+      }, { what: `two servers that are ${status}` });
+    await untilAll("alive");
+    const children = [first, second];
+    for (const { pid } of children) Deno.kill(pid, "SIGSTOP");
+    try {
+      await untilAll("dead");
+      await untilMessage(1);
+    } finally {
+      for (const { pid } of children) Deno.kill(pid, "SIGCONT");
+    }
+    await untilAll("alive");
+    await untilMessage(2);
+    const [gone = "", back = ""] = webhook.texts;
+    assertMatch(gone, /^2 of 3 servers do not answer\n/);
+    for (const { address } of children) {
+      assertEquals([gone.includes(address), back.includes(address)], [true, true]);
+    }
+    assertMatch(back, new RegExp(`are back since .*\\n[^]*Sent by ${ip}`));
+    assertEquals(webhook.texts.length, 2);
+  },
+});

@@ -1,0 +1,196 @@
+/** A command that closes, opens, moves or deploys says who can read the files now, as the server has answered. */
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { moveFiles } from "../../../lib/cli/client/move_command.ts";
+import { setAcl } from "../../../lib/cli/client/private_command.ts";
+import { ReaderMap } from "../../../lib/client/reader_map.ts";
+import type { Acl } from "../../../lib/protocol/records/facts.ts";
+import { findMeantAmong } from "../../../lib/sync/access/meant_place.ts";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+
+const password = "/members/*\n  Basic-Auth: ada:wonder\n";
+
+/** The lines that `ring private` or `ring public` prints. */
+async function linesOf(owner: Owner, acl: Acl, name: string): Promise<readonly string[]> {
+  const context = owner.context();
+  await setAcl(context, [name], acl);
+  return context.output.trimEnd().split("\n");
+}
+
+/** Answers the questions of a terminal, and collects them. */
+function useTerminal(answer: boolean): Disposable & { readonly questions: string[] } {
+  const [{ confirm }, { isTerminal }, questions] = [globalThis, Deno.stdin, [] as string[]];
+  globalThis.confirm = (question = "") => questions.push(question) > 0 && answer;
+  Deno.stdin.isTerminal = () => true;
+  return {
+    questions,
+    [Symbol.dispose]() {
+      globalThis.confirm = confirm;
+      Deno.stdin.isTerminal = isTerminal;
+    },
+  };
+}
+
+testAsOwner("ring private counts what it closes, and names links and keys", async (owner) => {
+  owner.save({ "site/hr/a.txt": "a", "site/hr/b.txt": "b", "site/c.txt": "c" });
+  await owner.run("sync ~/site/");
+  await owner.addKey({ name: "ada", read: ["hr/"], write: [] });
+  await owner.addKey({ name: "oma", label: "Oma", read: [], write: ["hr/"], isLink: true });
+  await owner.addKey({ name: "other", read: ["hr/other/", "www/"], write: [] });
+  await owner.addKey({ name: "over", read: ["hr/"], write: [], until: 1 });
+  assertEquals(await linesOf(owner, "private", "hr/"), [
+    "private hr/",
+    "Closed 2 files",
+    'No visitor can read 2 files: "hr/a.txt", "hr/b.txt"',
+    'The closed files are open to the link "Oma", the key "ada"',
+  ]);
+  const context = owner.context();
+  const { keys, links, closed } = await moveFiles(context, { from: "c.txt", to: "hr/c.txt" });
+  assertEquals([closed, keys, links], [1, ["ada"], ["Oma"]]);
+  await moveFiles(context, { from: "hr/a.txt", to: "a.txt" });
+  assertStringIncludes(
+    context.output,
+    'still private: a.txt\nNo visitor can read 1 file: "a.txt"\nNo link or key reaches',
+  );
+});
+
+testAsOwner("a key is not told of other keys, nor that there are none", async (owner) => {
+  owner.save({ "hr/a.txt": "a" });
+  await owner.run("put ~/hr");
+  owner.logIn(await owner.addKey({ name: "ada", read: [], write: ["hr/"] }));
+  assertEquals((await linesOf(owner, "private", "hr/")).slice(1), [
+    "Closed 1 file",
+    'No visitor can read 1 file: "hr/a.txt"',
+  ]);
+});
+
+testAsOwner("a name without files is closed, and the probable one is named", async (owner) => {
+  owner.save({ "site/Payroll/a.txt": "a", "site/members/b.txt": "b" });
+  await owner.run("sync ~/site/");
+  for (const [given, meant] of [["payroll/", "Payroll/"], ["site/members/", "members/"]] as const) {
+    assertEquals(await linesOf(owner, "private", given), [
+      `private ${given}`,
+      `"${given}" has no files yet, so none was closed. Did you mean "${meant}"? Then type: ring private ${meant}`,
+    ]);
+  }
+  await assertRejects(() => linesOf(owner, "private", "payroll/A.txt"), Error, '"Payroll/a.txt"?');
+  assertEquals(
+    (await linesOf(owner, "private", "new/")).at(-1),
+    '"new/" has no files yet, so none was closed',
+  );
+  await owner.run("put ~/site/members/b.txt --to new/");
+  await owner.assertFiles({ public: ["Payroll/a.txt", "members/b.txt"], private: ["new/b.txt"] });
+});
+
+Deno.test("the place that was meant has most parts in common", () => {
+  const names = ["Löhne/a.txt", "old/www/members/a.txt", "www/members/a.txt", "x/y.txt"];
+  assertEquals(
+    ["lohne/", "members/", "/home/ada/www/Members/", "z/", "y.txt"]
+      .map((given) => findMeantAmong(given, names)),
+    ["Löhne/", "www/members/", "www/members/", undefined, "x/y.txt"],
+  );
+});
+
+testAsOwner(
+  "ring public names neither _headers nor files with a password as open",
+  async (owner) => {
+    await owner.mark("b/");
+    owner.save({ "b/_headers": password, "b/members/a.txt": "a", "b/b.txt": "b" });
+    await owner.run("sync ~/b/ --to b/");
+    assertEquals(await linesOf(owner, "public-read", "b/"), [
+      "public b/",
+      ...["Everybody can now read 1 file:", "  b/b.txt"],
+      'A password in _headers opens 1 file: "b/members/a.txt"',
+      "Not everything is public: open a private file or folder with `ring public NAME`, or remove a password from _headers",
+      "No link or key reaches the closed files",
+    ]);
+  },
+);
+
+for (const line of ["payroll/", "Payroll", "site/payroll/", "~/site/payroll/"]) {
+  testAsOwner(`the line ${line} in .ringprivate closes files that are uploaded`, async (owner) => {
+    owner.save({ "site/index.html": "", "site/payroll/a.txt": "a", "site/payroll/b.txt": "b" });
+    await owner.run("sync ~/site/");
+    owner.save({ "site/.ringprivate": line.replace("~", owner.home) });
+    assertEquals((await owner.run("sync ~/site/")).json.closed, 2);
+    await owner.assertFiles({
+      public: ["index.html"],
+      private: ["payroll/a.txt", "payroll/b.txt"],
+    });
+    assertStringIncludes((await owner.run("sync ~/site/")).output, "0 put");
+  });
+}
+
+testAsOwner("a sync says what a line of .ringprivate leaves open", async (owner) => {
+  owner.save({ "site/club/members/a.txt": "a", "site/hr/a.txt": "a", "other.txt": "other" });
+  await owner.run("put ~/other.txt --to hr/");
+  owner.save({ "site/.ringprivate": "members/\nhr/\n/later/\n" });
+  const { output, json, exitCode } = await owner.run("sync ~/site/ --no-delete");
+  assertStringIncludes(output, 'matches no file of this upload; did you mean "club/members/"?');
+  assertStringIncludes(output, '"later/" is in .ringprivate, but matches no file of this upload\n');
+  assertEquals([exitCode, json.stillPublic], [0, ["hr/other.txt"]]);
+  owner.save({ "site/.ringprivate": "../hr/" });
+  await assertRejects(() => owner.run("sync ~/site/"), Error, "inside the folder of that list");
+});
+
+/** Deploys a site with a password and a private folder, and renames both folders on the disk. */
+async function renameClosed(owner: Owner): Promise<void> {
+  await owner.mark("board/");
+  owner.save({ "site/_headers": password, "site/members/a.txt": "a", "site/board/b.txt": "b" });
+  await owner.run("sync ~/site/");
+  owner.save({ "site/members": undefined, "site/board": undefined });
+  owner.save({ "site/Members/a.txt": "a", "site/board-2026/b.txt": "edited", "site/c.txt": "c" });
+}
+
+for (const way of ["sync", "publish"]) {
+  testAsOwner(`ring ${way} asks before it publishes a renamed folder, or warns`, async (owner) => {
+    await renameClosed(owner);
+    const planned = await owner.run(`sync ~/site/ ${way === "sync" ? "--dry-run" : "--preview"}`);
+    const opened = ["Members/a.txt", "board-2026/b.txt"];
+    assertEquals((planned.json.opened as string[]).toSorted(), opened);
+    const command = way === "sync" ? "sync ~/site/" : `publish ${planned.json.id}`;
+    {
+      using terminal = useTerminal(false);
+      await assertRejects(() => owner.run(command), Error, "Nothing was");
+      assertStringIncludes(terminal.questions.join(), "members/a.txt → Members/a.txt");
+    }
+    await owner.assertFiles({ private: ["_headers", "board/b.txt", "members/a.txt"] });
+    const { output, json } = await owner.run(`${command} --yes`);
+    assertStringIncludes(output, "\n  Members/a.txt, which was closed as members/a.txt\n");
+    assertEquals((json.opened as string[]).toSorted(), opened);
+  });
+}
+
+testAsOwner("a renamed folder that stays closed causes no question", async (owner) => {
+  await renameClosed(owner);
+  await owner.mark("board-2026/");
+  owner.save({ "site/_headers": password.replace("members", "Members") });
+  using terminal = useTerminal(false);
+  assertEquals((await owner.run("sync ~/site/")).json.opened, undefined);
+  assertEquals(terminal.questions, []);
+});
+
+testAsOwner("ring delete of a _headers names the files that it opens", async (owner) => {
+  owner.save({ "site/_headers": password, "site/members/a.txt": "a" });
+  await owner.run("sync ~/site/");
+  assertEquals((await owner.run("delete _headers")).json.opened, ["members/a.txt"]);
+  assertEquals((await owner.run("undo")).json.closed, 1);
+});
+
+testAsOwner("a download from a private ring stays private", async (owner) => {
+  owner.save({ "all/www/index.html": "", "all/docs/a.txt": "a", "all/b.txt": "b" });
+  await owner.run("put ~/all/");
+  await setAcl(owner.context(), ["www/"], "public-read");
+  await owner.run("get / -o ~/copy");
+  assertStringIncludes((await owner.run("get b.txt -o ~/b.txt")).output, "not everybody can read");
+  await owner.run("sync ~/copy/ --to www/copy/");
+  await owner.assertFiles({
+    public: ["www/copy/www/index.html", "www/index.html"],
+    private: ["b.txt", "docs/a.txt", "www/copy/b.txt", "www/copy/docs/a.txt"],
+  });
+}, { web: { isPrivate: true } });
+
+Deno.test("the list of an older server tells nothing about readers", () => {
+  const readers = new ReaderMap();
+  readers.add("", { type: "LIST", status: 200, files: [] });
+  assert(!readers.isKnown);
+});

@@ -1,0 +1,52 @@
+/** A database and its logs are one thing, also in a conflict. */
+import { assertEquals } from "@std/assert";
+import { testAsOwner } from "../../cli/owner.ts";
+import { folderTexts } from "./folder_texts.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
+
+// deno-fmt-ignore
+const cases = [
+  // the common files; the change that is sent first; the other change; the folder of that one afterwards
+  [{}, { "x.db": "a" }, { "x.db-wal": "b" }, { "x.db": "a", "x (conflict).db": "old", "x (conflict).db-wal": "b" }],
+  [{}, { "x.db-wal": "a" }, { "x.db": "b" }, { "x.db": "old", "x.db-wal": "a", "x (conflict).db": "b" }],
+  [{}, { "x.db": "a" }, { "x.db-journal": "b" }, { "x.db": "a", "x (conflict).db": "old", "x (conflict).db-journal": "b" }],
+  [
+    { "x.db-wal": "log" }, { "x.db": "a", "x.db-wal": undefined }, { "x.db-wal": "b" },
+    { "x.db": "a", "x (conflict).db": "old", "x (conflict).db-wal": "b" },
+  ],
+  // A program that only reads makes an empty log.
+  [{}, { "x.db": "a" }, { "x.db-wal": "" }, { "x.db": "a", "x.db-wal": "" }],
+] as const;
+
+for (const [common, first, second, expected] of cases) {
+  const inFolder = (folder: string, texts: Readonly<Record<string, string | undefined>>) =>
+    Object.fromEntries(Object.entries(texts).map(([name, text]) => [`${folder}/${name}`, text]));
+  testAsOwner(`${JSON.stringify(first)} meets ${JSON.stringify(second)}`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const { a, b } = mirrors;
+    owner.save(inFolder("a", { "x.db": "old", ...common }));
+    await mirrors.pass(1000);
+    owner.save({ ...inFolder("a", first), ...inFolder("b", second) });
+    // The second mirror tries to send its change before it hears of the first.
+    for (const machine of [a, b]) {
+      machine.disk.report({ now: machine.now, fate: undefined });
+      await Array.fromAsync(machine.run({ ms: 1000, isDeaf: true }));
+    }
+    await mirrors.pass(30_000);
+    assertEquals(folderTexts(owner, "b"), expected);
+  });
+}
+
+testAsOwner("the log of an ignored database neither leaves nor arrives", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "b/.ringignore": "*.db\n", "b/x.db": "b", "b/y.db": "b", "b/y.db-wal": "b" });
+  owner.save({ "a/x.db": "a", "a/x.db-wal": "a" });
+  await mirrors.pass(30_000);
+  assertEquals(folderTexts(owner, "a"), { "x.db": "a", "x.db-wal": "a" });
+  assertEquals(Object.keys(folderTexts(owner, "b")).sort(), [
+    ".ringignore",
+    "x.db",
+    "y.db",
+    "y.db-wal",
+  ]);
+});

@@ -1,0 +1,19 @@
+import type { Owner } from "../../cli/owner.ts";
+
+/** The texts of all files below a folder of the owner, without its state. The name of a conflict copy has only "(conflict)". */
+export function folderTexts(owner: Owner, folder: string): Record<string, string> {
+  const files = [...Deno.readDirSync(owner.path(folder))].flatMap(({ name, isDirectory }) => {
+    if (name === ".ring") return [];
+    const path = `${folder}/${name}`;
+    if (isDirectory) {
+      return Object.entries(folderTexts(owner, path)).map((
+        [inner, text],
+      ) => [`${name}/${inner}`, text]);
+    }
+    return [[
+      name.replace(/\(conflict .*\)/, "(conflict)"),
+      Deno.readTextFileSync(owner.path(path)),
+    ]];
+  });
+  return Object.fromEntries(files);
+}

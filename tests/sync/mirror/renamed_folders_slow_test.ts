@@ -1,0 +1,96 @@
+/** Folders that are renamed, swapped, or gone in the ring. */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { type Owner, testAsOwner } from "../../cli/owner.ts";
+import { folderTexts } from "./folder_texts.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
+
+function move(owner: Owner, from: string, to: string): Promise<number> {
+  return owner.send({ method: "MOVE", target: `/${from}`, headers: { Destination: `/${to}` } });
+}
+
+for (const where of ["on a machine", "while the mirrors are off", "in the ring"]) {
+  testAsOwner(
+    `a folder that is renamed ${where} keeps its mode and its hidden files`,
+    async (owner) => {
+      await using mirrors = await PlayedMirrors.start(owner);
+      const { a, b } = mirrors;
+      owner.save({ "a/old/a.txt": "a", "a/old/sub/b.txt": "b" });
+      Deno.mkdirSync(owner.path("a/old/empty"));
+      await owner.send({ method: "PUT", target: "/old/.config/c.txt", body: "c" });
+      await mirrors.pass(3000);
+      await owner.mark("old/");
+      owner.save({ "b/old/.env": "only here" });
+      Deno.chmodSync(owner.path("b/old"), 0o700);
+      await mirrors.pass(3000);
+      const isOff = where.includes("off");
+      for (const machine of isOff ? [a, b] : []) await machine.stop();
+      if (where === "in the ring") await move(owner, "old/", "new/");
+      else Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
+      for (const machine of isOff ? [a, b] : []) await machine.start(0);
+      await mirrors.pass(30_000);
+      const texts = { "new/a.txt": "a", "new/sub/b.txt": "b", "new/.config/c.txt": "c" };
+      assertEquals(folderTexts(owner, "b"), { ...texts, "new/.env": "only here" });
+      assertEquals((Deno.statSync(owner.path("b/new")).mode ?? 0) & 0o777, 0o700);
+      assertEquals(["new/empty", "old"].map((name) => b.folder.typeOf(name)), [
+        "folder",
+        undefined,
+      ]);
+      await owner.assertFiles({ private: Object.keys(texts).sort() });
+    },
+  );
+}
+
+testAsOwner(
+  "a folder is not renamed if it stays, or if an ignored file would be sent",
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    owner.save({ "a/old/a.txt": "a", "a/stays/b.txt": "b", "a/stays/.git/HEAD": "" });
+    owner.save({ "b/.ringignore": "/old/diary.txt", "b/old/diary.txt": "x", "b/stays/.env": "y" });
+    await mirrors.pass(3000);
+    Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
+    Deno.mkdirSync(owner.path("a/other"));
+    Deno.renameSync(owner.path("a/stays/b.txt"), owner.path("a/other/b.txt"));
+    await mirrors.pass(30_000);
+    mirrors.assertTexts({ "b/old/diary.txt": "x", "b/stays/.env": "y", "b/other/b.txt": "b" });
+    assertEquals(await owner.names(), ["new/a.txt", "other/b.txt"]);
+  },
+);
+
+testAsOwner(
+  "two folders that swap names are noticed, also with equal sizes and dates",
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const texts = { "a/blue/sub/v.txt": "1", "a/green/sub/v.txt": "2" };
+    owner.save(texts);
+    for (const name in texts) Deno.utimeSync(owner.path(name), 1e9 + 0.5, 1e9 + 0.5);
+    await mirrors.pass(3000);
+    for (const [from, to] of [["blue", "x"], ["green", "blue"], ["x", "green"]]) {
+      Deno.renameSync(owner.path(`a/${from}`), owner.path(`a/${to}`));
+    }
+    await mirrors.pass(3000);
+    assertEquals(folderTexts(owner, "b"), { "blue/sub/v.txt": "2", "green/sub/v.txt": "1" });
+  },
+);
+
+testAsOwner("a folder that gets the name of a temporary file is named", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/#archive#/a.txt": "a" });
+  await mirrors.pass(1000);
+  assertMatch(mirrors.a.output, /Left out #archive#\/: .* add !#archive#\/ to \.ringignore/);
+});
+
+for (const fate of ["moved", "deleted"]) {
+  testAsOwner(`a mirror whose folder is ${fate} in the ring waits, and says so`, async (owner) => {
+    owner.save({ "docs/a.txt": "a", "docs/sub/b.txt": "b" });
+    await using mirror = await owner.mirror("~/docs --private");
+    await (fate === "moved" ? move(owner, "docs/", "papers/") : owner.run("delete docs/ --yes"));
+    await mirror.says(/the folder docs\/ is gone in the ring/);
+    owner.save({ "docs/c.txt": "c" });
+    assertEquals(folderTexts(owner, "docs"), { "a.txt": "a", "sub/b.txt": "b", "c.txt": "c" });
+    const [, id] = /To bring it back: ring undo (\w+)/.exec(mirror.output) ?? [];
+    await owner.run(`undo ${id} --yes`);
+    await mirror.says(/put c\.txt[^]*equal with the ring/);
+    await owner.assertFiles({ private: ["docs/a.txt", "docs/c.txt", "docs/sub/b.txt"] });
+    assert(!/^deleted/m.test(mirror.output), mirror.output);
+  });
+}
