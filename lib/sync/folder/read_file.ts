@@ -24,7 +24,7 @@ export interface UploadSource extends Disposable {
   /** In bytes. */
   readonly size: number;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
-  /** Reads a range of a large file, in place of `body`. Only one call may be under way. */
+  /** Reads a range of a large file, in place of `body`. */
   readonly read?: ReadRange;
   /** The modification date, in milliseconds since 1970; absent for a stream. */
   readonly modified?: number;

@@ -29,6 +29,8 @@ export class SteadyFile {
   readonly #sums = new Map<number, number>();
   /** Whether all blocks are noted, and the file has had them at one moment. */
   #isProven = false;
+  /** The last read of a block. The file has one position, so reads wait for each other. */
+  #reading: Promise<unknown> = Promise.resolve();
 
   private constructor(file: Deno.FsFile, { path, info }: OpenedFile) {
     this.#file = file;
@@ -47,7 +49,7 @@ export class SteadyFile {
   }
 
   /**
-   * Reads a range. All chunks use the same buffer. Only one call may be under way.
+   * Reads a range. All chunks use the same buffer.
    *
    * @throws {LocalError} at the latest instead of the last chunk, if the bytes have changed.
    */
@@ -79,7 +81,12 @@ export class SteadyFile {
   }
 
   /** Reads a block, and notes its checksum or compares it. */
-  async #readBlock(block: number, buffer: Uint8Array): Promise<Uint8Array> {
+  #readBlock(block: number, buffer: Uint8Array): Promise<Uint8Array> {
+    const read = () => this.#readBlockNow(block, buffer);
+    return this.#reading = this.#reading.then(read, read);
+  }
+
+  async #readBlockNow(block: number, buffer: Uint8Array): Promise<Uint8Array> {
     const offset = block * blockBytes;
     const bytes = buffer.subarray(0, Math.max(0, this.#opened.size - offset));
     await this.#file.seek(offset, Deno.SeekMode.Start);

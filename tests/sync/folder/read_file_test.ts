@@ -128,6 +128,24 @@ Deno.test(
   },
 );
 
+Deno.test(
+  "ranges that are read at the same time have their own bytes",
+  needs("read", "write"),
+  async () => {
+    using directory = new TempDirectory();
+    const [path, bytes] = [`${directory.path}/film`, sampleBytes(1_500_000)];
+    await Deno.writeFile(path, bytes);
+    using source = await openFile(path);
+    await Promise.all([0, 300_000, 600_000, 900_000].map(async (start) => {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of source.read?.({ start, end: bytes.length }) ?? []) {
+        chunks.push(chunk.slice());
+      }
+      assert(Buffer.concat(chunks).equals(bytes.subarray(start)), `from ${start}`);
+    }));
+  },
+);
+
 function utf16(
   text: string,
   { isLittleEndian }: { isLittleEndian: boolean },
