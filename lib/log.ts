@@ -76,11 +76,7 @@ export function configureLog({ verbose, format, quiet = false }: LogOptions): vo
     reset: true,
     sinks: { stderr: (record) => console.error(formatter(record).trimEnd()) },
     loggers: [
-      {
-        category: root,
-        sinks: ["stderr"],
-        lowestLevel: verbose ? "debug" : quiet ? "warning" : "info",
-      },
+      { category: root, sinks: ["stderr"], lowestLevel: verbose ? "debug" : quiet ? "warning" : "info" },
       { category: ["logtape", "meta"], sinks: ["stderr"], lowestLevel: "warning" },
     ],
   });
@@ -133,9 +129,7 @@ function textFormatter(): TextFormatter {
     // Text as it is, without quotes, and with control characters and line ends escaped.
     value: "bare",
   };
-  return Deno.stderr.isTerminal() && !Deno.noColor
-    ? getAnsiColorFormatter(options)
-    : getTextFormatter(options);
+  return Deno.stderr.isTerminal() && !Deno.noColor ? getAnsiColorFormatter(options) : getTextFormatter(options);
 }
 
 function categoryOf(category: readonly string[]): string {

@@ -29,10 +29,7 @@ export class Turns {
 }
 
 /** Calls `handle` with each item, and lets other work have its turn in between. */
-export async function forEachInTurns<Item>(
-  items: Iterable<Item>,
-  handle: (item: Item) => void,
-): Promise<void> {
+export async function forEachInTurns<Item>(items: Iterable<Item>, handle: (item: Item) => void): Promise<void> {
   const turns = new Turns();
   for (const item of items) {
     handle(item);

@@ -94,9 +94,7 @@ async function shell(
   script: string,
   args: readonly string[],
 ): Promise<{ success: boolean; stdout: string; stderr: string }> {
-  const { success, stdout, stderr } = await new Deno.Command("sh", {
-    args: ["-c", script, "sh", ...args],
-  }).output();
+  const { success, stdout, stderr } = await new Deno.Command("sh", { args: ["-c", script, "sh", ...args] }).output();
   const decoder = new TextDecoder();
   return { success, stdout: decoder.decode(stdout), stderr: decoder.decode(stderr) };
 }

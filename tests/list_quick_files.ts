@@ -7,11 +7,10 @@ import { fileURLToPath } from "node:url";
 import config from "../deno.json" with { type: "json" };
 
 const cwd = fileURLToPath(new URL("./", import.meta.url));
-const paths = globSync("**/*_test.ts", { cwd, exclude: ["e2e/**", "**/*_slow_test.ts"] })
-  .map((path) => path.replaceAll("\\", "/"))
-  // The files that `deno.json` names have processes of their own.
-  .filter((path) => !config.test.include.includes(`tests/${path}`))
-  .sort();
+const paths = globSync("**/*_test.ts", { cwd, exclude: ["e2e/**", "**/*_slow_test.ts"] }).map((path) =>
+  path.replaceAll("\\", "/")
+) // The files that `deno.json` names have processes of their own.
+  .filter((path) => !config.test.include.includes(`tests/${path}`)).sort();
 const text = `\
 // deno-fmt-ignore-file
 /** The quick test files that \`parts/\` loads. Do not edit: \`deno task test:list\` writes this file. */

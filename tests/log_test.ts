@@ -15,9 +15,7 @@ for (
   const [format, verbose, expected] of [
     ["text", false, ["[WRN] test: {curly} \\x1b[2J\\nbraces"]],
     ["text", true, ["[DBG] test: later", "[WRN] test: {curly} \\x1b[2J\\nbraces"]],
-    ["json", false, [
-      '"level":"warning","category":"test","message":"{curly} \\u001b[2J\\nbraces"}',
-    ]],
+    ["json", false, ['"level":"warning","category":"test","message":"{curly} \\u001b[2J\\nbraces"}']],
   ] as const
 ) {
   Deno.test(`logs as ${format}${verbose ? ", all," : ""} are one line each, without control characters`, () => {
@@ -56,11 +54,7 @@ Deno.test("the fields of a message are in the JSON log but not in the text log, 
       configureLog({ verbose, format });
       logger("test").debug("b {a}", fields);
     });
-    assertEquals(
-      lines.map((line) => line.endsWith(expected ?? "")),
-      verbose ? [true] : [],
-      `${lines}`,
-    );
+    assertEquals(lines.map((line) => line.endsWith(expected ?? "")), verbose ? [true] : [], `${lines}`);
   }
   assert(made <= 2);
 });
@@ -74,10 +68,7 @@ Deno.test("formatJson() escapes control characters that JSON allows but terminal
     timestamp: 0,
     properties: {},
   });
-  assertEquals(
-    line,
-    '{"time":"1970-01-01T00:00:00.000Z","level":"info","category":"test","message":"a\\u009b2J"}',
-  );
+  assertEquals(line, '{"time":"1970-01-01T00:00:00.000Z","level":"info","category":"test","message":"a\\u009b2J"}');
 });
 
 /** Captures the lines that `body` writes to stderr, without colours. */

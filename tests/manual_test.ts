@@ -11,10 +11,7 @@ import { type Owner, testAsOwner } from "./cli/owner.ts";
 import { needs } from "./permission.ts";
 
 const root = new URL("../", import.meta.url);
-const invitation = formatInvitation(new Secret(Secret.generate()), {
-  address: "10.0.0.1:4043",
-  end: 1_800_000_000,
-});
+const invitation = formatInvitation(new Secret(Secret.generate()), { address: "10.0.0.1:4043", end: 1_800_000_000 });
 
 /** The words after `ring` in a line for the shell, up to a comment, a pipe or a redirection. */
 const commandLine =
@@ -38,10 +35,7 @@ testAsOwner("the commands of the page about files do what it says", async (owner
     await type(owner, words);
     if (words[0] === "list" || words[0] === "undo") lists.push((await owner.names()).join(" "));
   }
-  assertEquals(lists, [
-    "css/a.css index.html notes.txt",
-    "css/a.css index.html notes.txt photos/a.jpg",
-  ]);
+  assertEquals(lists, ["css/a.css index.html notes.txt", "css/a.css index.html notes.txt photos/a.jpg"]);
   assertEquals(await owner.names(), ["css/a.css", "index.html", "photos/a.jpg"]);
   for (const path of ["copy/a.css", "backup/css/a.css"]) {
     assertEquals(Deno.readTextFileSync(owner.path(path)), "a");
@@ -66,13 +60,13 @@ testAsOwner("the commands of the page about undo work after a sync", async (owne
 /** The commands in the code blocks of a page, each as its words after `ring`. */
 function commandsIn(page: string): string[][] {
   const text = Deno.readTextFileSync(new URL(page, root)).replaceAll("\\\n", "");
-  return [...text.matchAll(/^ *```(\w*)\n(.*?)^ *```$/gms)]
-    .filter(([, language = ""]) => ["", "sh", "console", "yaml"].includes(language))
-    .flatMap(([, , block = ""]) => [...block.matchAll(commandLine)])
-    .map(([, line = ""]) =>
-      [...line.replace(/INVITATION|10\.0\.0\.1\/\w{36}/, invitation).matchAll(/"([^"]*)"|\S+/g)]
-        .map(([word, quoted]) => quoted ?? word)
-    );
+  return [...text.matchAll(/^ *```(\w*)\n(.*?)^ *```$/gms)].filter(([, language = ""]) =>
+    ["", "sh", "console", "yaml"].includes(language)
+  ).flatMap(([, , block = ""]) => [...block.matchAll(commandLine)]).map(([, line = ""]) =>
+    [...line.replace(/INVITATION|10\.0\.0\.1\/\w{36}/, invitation).matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) =>
+      quoted ?? word
+    )
+  );
 }
 
 /** Throws if the command or one of its arguments is not valid. */
@@ -82,8 +76,7 @@ async function parse([name = "", ...args]: readonly string[]): Promise<void> {
   assert(typeof table === "object", "There is no such command");
   if (name === "server") parseServerCommand(args);
   else if (name === "client" || shortCommandFlags(name)) parseClientCommand(args, undefined, table);
-  else {parseFlags(args.slice(table.subcommands?.includes(args[0] ?? "") ? 1 : 0), table, () =>
-      undefined);}
+  else parseFlags(args.slice(table.subcommands?.includes(args[0] ?? "") ? 1 : 0), table, () => undefined);
 }
 
 /** Runs a command in the owner's folder. A new ring has no yesterday, so each time becomes the present. */

@@ -5,8 +5,7 @@
 import { needs } from "./permission.ts";
 
 /** A shell script that gives the loopback interface only the address $0, and then runs the command in its arguments. */
-const script =
-  'ip link set lo up && ip addr flush dev lo && ip addr add "$0/32" dev lo && exec "$@"';
+const script = 'ip link set lo up && ip addr flush dev lo && ip addr add "$0/32" dev lo && exec "$@"';
 
 /** Returns the command prefix that runs a program in a network namespace whose only address is `ip`. */
 export function withOneAddress(ip: string): readonly string[] {
@@ -22,8 +21,7 @@ export function needsOneAddress(): { ignore: boolean } {
   if (ignore || Deno.build.os !== "linux") return { ignore: true };
   const [command = "", ...args] = withOneAddress("127.0.0.1");
   try {
-    const isAllowed = new Deno.Command(command, { args: [...args, "true"], stderr: "null" })
-      .outputSync().success;
+    const isAllowed = new Deno.Command(command, { args: [...args, "true"], stderr: "null" }).outputSync().success;
     if (!isAllowed) {
       console.info("Tests of missing addresses are ignored: no network namespace can be made.");
     }

@@ -2,8 +2,7 @@
 import { needs } from "./permission.ts";
 
 /** A shell script that gives the loopback interface the addresses in $0, and waits until its stdin is closed. */
-const script =
-  'ip link set lo up && for ip in $0; do ip addr add "$ip/32" dev lo || exit 1; done && echo ready && cat';
+const script = 'ip link set lo up && for ip in $0; do ip addr add "$ip/32" dev lo || exit 1; done && echo ready && cat';
 
 /** A network namespace, which is removed when it is disposed of. */
 export class OwnNetwork implements AsyncDisposable {
@@ -27,23 +26,13 @@ export class OwnNetwork implements AsyncDisposable {
     const network = new OwnNetwork(child);
     if (!done) return network;
     await network[Symbol.asyncDispose]();
-    throw new Error(
-      "Cannot make a network namespace: this needs unshare, ip and the permission to use them",
-    );
+    throw new Error("Cannot make a network namespace: this needs unshare, ip and the permission to use them");
   }
 
   /** Wraps a command so that it runs in this network. */
   within(command: readonly string[]): readonly string[] {
     const { pid } = this.#child;
-    return [
-      "nsenter",
-      "--target",
-      `${pid}`,
-      "--user",
-      "--preserve-credentials",
-      "--net",
-      ...command,
-    ];
+    return ["nsenter", "--target", `${pid}`, "--user", "--preserve-credentials", "--net", ...command];
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

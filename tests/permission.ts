@@ -30,16 +30,11 @@ export function hasNoPermission(): boolean {
 }
 
 function isGranted(name: Deno.PermissionName): boolean {
-  const descriptor: Deno.PermissionDescriptor = name === "net"
-    ? { name, host: "127.0.0.1" }
-    : { name };
+  const descriptor: Deno.PermissionDescriptor = name === "net" ? { name, host: "127.0.0.1" } : { name };
   return Deno.permissions.querySync(descriptor).state === "granted";
 }
 
 /** Declares a test that needs the permission to listen and connect. */
-export function testWithNet(
-  name: string,
-  fn: (context: Deno.TestContext) => void | Promise<void>,
-): void {
+export function testWithNet(name: string, fn: (context: Deno.TestContext) => void | Promise<void>): void {
   Deno.test({ name, ...needs("net"), fn });
 }

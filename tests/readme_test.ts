@@ -24,10 +24,7 @@ Deno.test({
     const known = flagsIn((await Promise.all(commands.map(helpOn))).join("\n"));
     for (const page of pages) {
       const text = await Deno.readTextFile(new URL(page, root));
-      const shown = [
-        ...text.matchAll(/^.*\bring [a-z]+ .*$/gm),
-        ...text.matchAll(/`--[^`]+`/g),
-      ];
+      const shown = [...text.matchAll(/^.*\bring [a-z]+ .*$/gm), ...text.matchAll(/`--[^`]+`/g)];
       for (const [line] of shown) {
         for (const flag of flagsIn(line)) assert(known.has(flag), `${page} names ${flag}`);
       }
@@ -75,8 +72,7 @@ Deno.test({
     await using second = stopping(await startServer(others));
     await using third = stopping(await startServer(others));
     const webs = [first, second, third].map(({ web = "" }) => web);
-    const session = codeBlocks(await readPage("http"), "console")
-      .find((block) => block.startsWith("$ curl")) ?? "";
+    const session = codeBlocks(await readPage("http"), "console").find((block) => block.startsWith("$ curl")) ?? "";
     const examples = session.split(/^\$ /m).slice(1);
     assertEquals(examples.length, 3);
     for (const example of examples) {
@@ -90,8 +86,7 @@ Deno.test({
   name: "a ring accepts certificates that are made with the commands in the manual",
   ...needsOpenssl,
   async fn() {
-    const block = codeBlocks(await readPage("security"), "sh")
-      .find((block) => block.includes("openssl")) ?? "";
+    const block = codeBlocks(await readPage("security"), "sh").find((block) => block.includes("openssl")) ?? "";
     const [commands = ""] = block.split("./ring");
     const directory = await Deno.makeTempDir({ prefix: "ring-readme-" });
     try {
@@ -138,9 +133,7 @@ for (const page of [...pages, ...notes]) {
       const linked = [...text.matchAll(/\]\((?!https?:|#)([^)#]+)\)/g)].map(([, path]) =>
         new URL(path ?? "", new URL(page, root))
       );
-      const named = [...text.matchAll(/`((?:lib|tests)\/[\w./]+)`/g)].map(([, path]) =>
-        new URL(path ?? "", root)
-      );
+      const named = [...text.matchAll(/`((?:lib|tests)\/[\w./]+)`/g)].map(([, path]) => new URL(path ?? "", root));
       for (const file of [...linked, ...named]) await Deno.stat(file);
       for (const [link, path, anchor = ""] of text.matchAll(/\]\((?!https?:)([^)#]*)#([^)]+)\)/g)) {
         const target = await Deno.readTextFile(new URL(path ?? "", new URL(page, root)));
@@ -195,10 +188,7 @@ function withAddresses(program: string, addresses: readonly string[]): string {
 
 /** Replaces the web addresses in an example command in the same way. */
 function withWebs(command: string, webs: readonly string[]): string {
-  return webs.reduce(
-    (text, web, index) => text.replaceAll(`http://127.0.1.1:${8043 + index}/`, web),
-    command,
-  );
+  return webs.reduce((text, web, index) => text.replaceAll(`http://127.0.1.1:${8043 + index}/`, web), command);
 }
 
 async function runShell(command: string, cwd = fileURLToPath(root)): Promise<string> {

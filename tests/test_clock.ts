@@ -36,9 +36,7 @@ export class TestClock implements Disposable {
   #aheadMs = 0;
 
   constructor() {
-    this.#replaced.use(
-      replaceMethod(performance, "now", (now) => () => now.call(performance) + this.#aheadMs),
-    );
+    this.#replaced.use(replaceMethod(performance, "now", (now) => () => now.call(performance) + this.#aheadMs));
     for (const name of ["setTimeout", "setInterval"] as const) {
       this.#replaced.use(replaceMethod(globalThis, name, (start) => {
         const noted = (call: (...args: unknown[]) => void, ms = 0, ...args: unknown[]) => {
@@ -83,10 +81,7 @@ export class TestClock implements Disposable {
    * Advances second by second until `probe` returns true, by a minute at most. All other timeouts run as fast: use it
    * only while nothing else has to be done in time.
    */
-  async advanceUntil(
-    probe: () => boolean | Promise<boolean>,
-    options: { readonly what: string },
-  ): Promise<void> {
+  async advanceUntil(probe: () => boolean | Promise<boolean>, options: { readonly what: string }): Promise<void> {
     const endMs = this.#aheadMs + advancedMsMax;
     await eventually(async () => {
       if (await probe()) return true;

@@ -34,9 +34,7 @@ const [files, stepsMax] = [250, 50];
 const names = Array.from({ length: files }, (_, i) => `folder/${i}`);
 
 /** Tasks that call `step` for each file. */
-const tasks: Readonly<
-  Record<string, (backend: FakeBackend, step: () => void) => Promise<unknown>>
-> = {
+const tasks: Readonly<Record<string, (backend: FakeBackend, step: () => void) => Promise<unknown>>> = {
   "a list for a client that may not read every file": (backend, step) =>
     visibleFiles(backend, () => (step(), true)).list({ limit: 2 * files }),
   "a search among the files that everybody may read": (backend, step) => {

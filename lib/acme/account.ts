@@ -106,14 +106,16 @@ export class Account implements Disposable {
   async post(url: string, content?: unknown): Promise<Answer> {
     const { signal } = this.#options;
     for (let count = 1;; count++) {
-      this.#nonce ??=
-        (await request(this.#client, this.#directory.newNonce, { method: "HEAD", signal })).nonce;
+      this.#nonce ??= (await request(this.#client, this.#directory.newNonce, { method: "HEAD", signal })).nonce;
       const body = this.#sign(url, content);
       this.#nonce = undefined;
       const headers = { "Content-Type": "application/jose+json" };
-      const answer = await request(this.#client, url, { method: "POST", body, headers, signal }, {
-        isNonceRefused: count < triesMax,
-      });
+      const answer = await request(
+        this.#client,
+        url,
+        { method: "POST", body, headers, signal },
+        { isNonceRefused: count < triesMax },
+      );
       this.#nonce = answer.nonce;
       if (!answer.isNonceRefused) return answer;
     }
@@ -129,10 +131,7 @@ export class Account implements Disposable {
     const signer = this.#id === undefined ? { jwk } : { kid: this.#id };
     const head = encode({ alg: "ES256", nonce: this.#nonce, url, ...signer });
     const payload = content === undefined ? "" : encode(content);
-    const signature = sign("sha256", Buffer.from(`${head}.${payload}`), {
-      key,
-      dsaEncoding: "ieee-p1363",
-    });
+    const signature = sign("sha256", Buffer.from(`${head}.${payload}`), { key, dsaEncoding: "ieee-p1363" });
     return JSON.stringify({ protected: head, payload, signature: signature.toString("base64url") });
   }
 }
@@ -184,9 +183,7 @@ export async function request(
 ): Promise<RawAnswer> {
   const response = await fetch(url, { ...init, client, redirect: "error" }).catch((cause) => {
     if (cause instanceof Deno.errors.NotCapable) throw cause;
-    throw new AcmeError(`Cannot reach ${new URL(url).host}: ${fetchFailureText(cause)}`, {}, {
-      cause,
-    });
+    throw new AcmeError(`Cannot reach ${new URL(url).host}: ${fetchFailureText(cause)}`, {}, { cause });
   });
   const text = await readText(response, url);
   const retryAfterMs = parseRetryAfter(response.headers.get("Retry-After"));

@@ -27,12 +27,7 @@ const pollMsMax = 60_000;
 const limitedMs = 3_600_000;
 
 /** The final states of an order or an authorization that has failed (RFC 8555, section 7.1.6). */
-const failedStates: ReadonlySet<unknown> = new Set([
-  "invalid",
-  "expired",
-  "deactivated",
-  "revoked",
-]);
+const failedStates: ReadonlySet<unknown> = new Set(["invalid", "expired", "deactivated", "revoked"]);
 
 /** The certificate to order. */
 export interface OrderOptions extends AccountOptions {
@@ -61,10 +56,7 @@ export async function orderCertificate(options: OrderOptions): Promise<string> {
   const csr = request.toBase64({ alphabet: "base64url", omitPadding: true });
   await waitUntil(account, location, { ...polling, isReady: ({ status }) => status !== "pending" });
   await account.post(String(order.finalize), { csr });
-  const done = await waitUntil(account, location, {
-    ...polling,
-    isReady: ({ status }) => status === "valid",
-  });
+  const done = await waitUntil(account, location, { ...polling, isReady: ({ status }) => status === "valid" });
   return (await account.post(String(done.certificate))).text;
 }
 
@@ -126,27 +118,18 @@ function failureOf(resource: Resource): AcmeError {
   const host = hostOf(resource);
   const errors = [resource, ...objectsIn(resource.challenges)].map(({ error }) => error);
   const problem: AcmeProblem | undefined = objectsIn(errors)[0];
-  const reason = problem === undefined
-    ? `its state is "${String(resource.status)}"`
-    : describeProblem(problem);
+  const reason = problem === undefined ? `its state is "${String(resource.status)}"` : describeProblem(problem);
   const retry = problem?.type === `${errorPrefix}rateLimited` ? { retryAfterMs: limitedMs } : {};
   if (host === "") {
     return new AcmeError(`The certificate authority rejected the order: ${reason}`, retry);
   }
   const isUnreachable = unreachableTypes.has(String(problem?.type).replace(errorPrefix, ""));
-  const what = isUnreachable
-    ? `did not find this ring at http://${host}/`
-    : `did not accept ${host}`;
+  const what = isUnreachable ? `did not find this ring at http://${host}/` : `did not accept ${host}`;
   return new AcmeError(`The certificate authority ${what}: ${reason}`, { host, ...retry });
 }
 
 /** The types of errors that mean that the authority did not reach this ring at the host name. */
-const unreachableTypes: ReadonlySet<string> = new Set([
-  "connection",
-  "dns",
-  "incorrectResponse",
-  "unauthorized",
-]);
+const unreachableTypes: ReadonlySet<string> = new Set(["connection", "dns", "incorrectResponse", "unauthorized"]);
 
 function hostOf({ identifier }: Resource): string {
   const [{ value = "" } = {}] = objectsIn([identifier]);

@@ -169,7 +169,8 @@ export class Bucket {
   /** Uploads to a key whose parts come from elsewhere. */
   uploadsTo(key: string): PartUploads {
     return new PartUploads(this.#client, {
-      ...{ key: this.#keyOf(key), headersOf },
+      key: this.#keyOf(key),
+      headersOf,
       writeIf: async (condition, write) => {
         await this.#check(key, condition);
         return await this.#writeIf(key, condition, write);
@@ -219,13 +220,12 @@ export class Bucket {
     }
   }
 
-  #open(
-    key: string,
-    { range, ifMatch, signal }: GetOptions,
-    repeatMs?: number,
-  ): Promise<StoreAnswer> {
+  #open(key: string, { range, ifMatch, signal }: GetOptions, repeatMs?: number): Promise<StoreAnswer> {
     return this.#client.ask({
-      ...{ method: "GET", key: this.#keyOf(key), signal, repeatMs },
+      method: "GET",
+      key: this.#keyOf(key),
+      signal,
+      repeatMs,
       headers: {
         ...range && { "range": `bytes=${range.start}-${range.end - 1}` },
         ...ifMatch !== undefined && { "if-match": `"${ifMatch}"` },
@@ -267,11 +267,7 @@ export class Bucket {
    * @throws {BucketError} `conflict` if a condition does not hold.
    * @throws {RangeError} If the body has not `size` bytes.
    */
-  async put(
-    key: string,
-    chunks: AsyncIterable<Uint8Array>,
-    options: PutOptions = {},
-  ): Promise<BucketObject> {
+  async put(key: string, chunks: AsyncIterable<Uint8Array>, options: PutOptions = {}): Promise<BucketObject> {
     const { size } = options;
     const partBytes = partBytesOf(size ?? 0, this.#partBytes);
     const parts = partsOf(chunks, { size, partBytes });
@@ -292,19 +288,24 @@ export class Bucket {
 
   async #putWhole(key: string, body: Body, options: PutOptions): Promise<BucketObject> {
     const call = { method: "PUT", key: this.#keyOf(key), body, answerMs: storeMs } as const;
-    return await this.#writeIf(key, options, (conditions) =>
-      this.#client.ask({
-        ...{ ...call, signal: options.signal },
-        headers: { ...headersOf(options), ...conditions },
-        findWritten: async () => {
-          const found = await this.head(key);
-          return found?.etag === hash("md5", body.bytes, "hex") ? found : undefined;
-        },
-      }, async (answer) => {
-        await skip(answer);
-        const { etag, date } = answer.headers;
-        return writtenObject(key, { size: body.bytes.length, etag: etagIn(etag), date }, options);
-      }));
+    return await this.#writeIf(
+      key,
+      options,
+      (conditions) =>
+        this.#client.ask({
+          ...call,
+          signal: options.signal,
+          headers: { ...headersOf(options), ...conditions },
+          findWritten: async () => {
+            const found = await this.head(key);
+            return found?.etag === hash("md5", body.bytes, "hex") ? found : undefined;
+          },
+        }, async (answer) => {
+          await skip(answer);
+          const { etag, date } = answer.headers;
+          return writtenObject(key, { size: body.bytes.length, etag: etagIn(etag), date }, options);
+        }),
+    );
   }
 
   /**
@@ -356,23 +357,17 @@ export class Bucket {
   }
 
   /** Makes an object from the parts that `send` sends. It returns their size. */
-  async #join(
-    key: string,
-    options: PutOptions,
-    send: (upload: Upload) => Promise<number>,
-  ): Promise<BucketObject> {
+  async #join(key: string, options: PutOptions, send: (upload: Upload) => Promise<number>): Promise<BucketObject> {
     const upload = await Upload.begin(this.#client, {
-      ...{ key: this.#keyOf(key), headers: headersOf(options), signal: options.signal },
+      key: this.#keyOf(key),
+      headers: headersOf(options),
+      signal: options.signal,
     });
     try {
       const size = await send(upload);
       await this.#check(key, options);
       const isWritten = async (etag: string) => (await this.head(key))?.etag === etag;
-      const etag = await this.#writeIf(
-        key,
-        options,
-        (conditions) => upload.complete(conditions, isWritten),
-      );
+      const etag = await this.#writeIf(key, options, (conditions) => upload.complete(conditions, isWritten));
       return writtenObject(key, { size, etag }, options);
     } catch (error) {
       await upload.abort();
@@ -400,19 +395,23 @@ export class Bucket {
    *
    * @throws {BucketError} `conflict` if `ifMatch` is given, and there is no object with this ETag.
    */
-  async delete(
-    key: string,
-    options: Pick<PutOptions, "ifMatch" | "signal"> = {},
-  ): Promise<void> {
+  async delete(key: string, options: Pick<PutOptions, "ifMatch" | "signal"> = {}): Promise<void> {
     await this.#check(key, options);
-    await this.#writeIf(key, options, (headers) =>
-      this.#client.ask({
-        ...{ method: "DELETE", key: this.#keyOf(key), signal: options.signal, headers },
-        findWritten: async () => await this.head(key) === undefined ? true : undefined,
-      }, async (answer) => {
-        await skip(answer);
-        return true;
-      }));
+    await this.#writeIf(
+      key,
+      options,
+      (headers) =>
+        this.#client.ask({
+          method: "DELETE",
+          key: this.#keyOf(key),
+          signal: options.signal,
+          headers,
+          findWritten: async () => await this.head(key) === undefined ? true : undefined,
+        }, async (answer) => {
+          await skip(answer);
+          return true;
+        }),
+    );
   }
 
   /**
@@ -423,20 +422,14 @@ export class Bucket {
   async copy(
     from: string,
     to: string,
-    { signal, fields }: {
-      readonly fields?: ObjectFields | undefined;
-      readonly signal?: AbortSignal | undefined;
-    } = {},
+    { signal, fields }: { readonly fields?: ObjectFields | undefined; readonly signal?: AbortSignal | undefined } = {},
   ): Promise<BucketObject | undefined> {
     const source = await this.head(from, { signal });
     if (source === undefined) return undefined;
     const { size, etag } = source;
     const stored = fields ?? source;
     const path = [this.place.bucket, ...this.#keyOf(from).split("/")].map(encodeText).join("/");
-    const headers = {
-      "x-amz-copy-source": `/${path}`,
-      "x-amz-copy-source-if-match": `"${etag}"`,
-    };
+    const headers = { "x-amz-copy-source": `/${path}`, "x-amz-copy-source-if-match": `"${etag}"` };
     if (size > this.#copyBytesMax) {
       return await this.#join(to, { ...stored, signal }, async (upload) => {
         for (let start = 0; start < size; start += this.#copyBytesMax) {
@@ -447,26 +440,24 @@ export class Bucket {
       });
     }
     const root = await this.#client.askXml({
-      ...{ method: "PUT", key: this.#keyOf(to), signal, answerMs: joinMs },
-      headers: {
-        ...headers,
-        ...fields && { "x-amz-metadata-directive": "REPLACE", ...headersOf(fields) },
-      },
+      method: "PUT",
+      key: this.#keyOf(to),
+      signal,
+      answerMs: joinMs,
+      headers: { ...headers, ...fields && { "x-amz-metadata-directive": "REPLACE", ...headersOf(fields) } },
     });
     const result = fieldsOf(root);
-    return writtenObject(to, {
-      ...{ size, etag: etagIn(result.get("ETag")), date: result.get("LastModified") },
-    }, stored);
+    return writtenObject(to, { size, etag: etagIn(result.get("ETag")), date: result.get("LastModified") }, stored);
   }
 
   /** Lists objects. Most stores have them in the order of the bytes of their keys. */
   async list(options: ListOptions = {}): Promise<ListPage> {
     const { prefix = "", delimiter, after, next, max = pageMax, signal } = options;
     // An object can have the name of the folder that is listed.
-    const skipsFolder = after !== undefined && after !== prefix && delimiter !== undefined &&
-      after.endsWith(delimiter);
+    const skipsFolder = after !== undefined && after !== prefix && delimiter !== undefined && after.endsWith(delimiter);
     const root = await this.#client.askXml({
-      ...{ method: "GET", signal },
+      method: "GET",
+      signal,
       query: {
         "list-type": "2",
         // XML cannot have all characters.
@@ -475,9 +466,7 @@ export class Bucket {
         "max-keys": String(Math.min(max, pageMax)),
         "prefix": this.#keyOf(prefix),
         ...delimiter !== undefined && { delimiter },
-        ...after !== undefined && {
-          "start-after": this.#keyOf(skipsFolder ? after + lastCharacter : after),
-        },
+        ...after !== undefined && { "start-after": this.#keyOf(skipsFolder ? after + lastCharacter : after) },
         ...next !== undefined && { "continuation-token": next },
       },
     });
@@ -495,8 +484,7 @@ export class Bucket {
         etag: etagIn(object.get("ETag")),
         modifiedMs: Date.parse(object.get("LastModified") ?? ""),
       })),
-      folders: children.filter(([name]) => name === "CommonPrefixes")
-        .map(([, folder]) => keyIn(folder.get("Prefix"))),
+      folders: children.filter(([name]) => name === "CommonPrefixes").map(([, folder]) => keyIn(folder.get("Prefix"))),
       ...fields.get("IsTruncated") === "true" && token !== undefined && { next: token },
     };
   }
@@ -519,20 +507,13 @@ function decodeKey(text: string): string {
 /** The header fields that store the fields of an object. */
 function headersOf({ type, headers, meta = {} }: ObjectFields): Record<string, string> {
   const named = Object.entries(meta).map(([name, value]) => [metaPrefix + name, value]);
-  return {
-    ...type !== undefined && { "content-type": type },
-    ...headers,
-    ...Object.fromEntries(named),
-  };
+  return { ...type !== undefined && { "content-type": type }, ...headers, ...Object.fromEntries(named) };
 }
 
 /** How a store expects the ETag in a condition: without quotes, with them, or not at all. */
 type ConditionForm = "bare" | "quoted" | "none";
 
-function conditionsOf(
-  { ifMatch, ifNoneMatch }: WriteCondition,
-  form: ConditionForm,
-): Record<string, string> {
+function conditionsOf({ ifMatch, ifNoneMatch }: WriteCondition, form: ConditionForm): Record<string, string> {
   if (form === "none") return {};
   return {
     ...ifMatch !== undefined && { "if-match": form === "quoted" ? `"${ifMatch}"` : ifMatch },
@@ -549,8 +530,9 @@ function isFolder({ headers }: StoreAnswer): boolean {
 function objectOf(key: string, headers: StoreAnswer["headers"]): BucketObject {
   const fields = Object.entries(headers);
   const stored = fields.filter(([name]) => storedFieldNames.has(name));
-  const meta = fields.filter(([name]) => name.startsWith(metaPrefix))
-    .map(([name, value]) => [name.slice(metaPrefix.length), value]);
+  const meta = fields.filter(([name]) => name.startsWith(metaPrefix)).map((
+    [name, value],
+  ) => [name.slice(metaPrefix.length), value]);
   const [, whole] = /\/(\d+)$/.exec(headers["content-range"] ?? "") ?? [];
   return {
     key,
@@ -576,8 +558,5 @@ function writtenObject(
   { type, headers = {}, meta = {} }: ObjectFields,
 ): BucketObject {
   const modifiedMs = Date.parse(date ?? "");
-  return {
-    ...{ key, size, etag, type, headers, meta },
-    modifiedMs: Number.isNaN(modifiedMs) ? Date.now() : modifiedMs,
-  };
+  return { key, size, etag, type, headers, meta, modifiedMs: Number.isNaN(modifiedMs) ? Date.now() : modifiedMs };
 }

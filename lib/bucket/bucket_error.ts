@@ -85,32 +85,29 @@ const kinds: ReadonlyMap<string, BucketErrorKind> = new Map([
 ]);
 
 /** The codes for a key that a store cannot have. */
-const invalidKeyCodes: ReadonlySet<string> = new Set(
-  ["KeyTooLongError", "XMinioInvalidObjectName", "XMinioInvalidResourceName"],
-);
+const invalidKeyCodes: ReadonlySet<string> = new Set([
+  "KeyTooLongError",
+  "XMinioInvalidObjectName",
+  "XMinioInvalidResourceName",
+]);
 
 /** The kinds of answers without a known code. */
 function kindOfStatus(status: number): BucketErrorKind {
   if (status === 401 || status === 403) return "refused";
   if (status === 409 || status === 412) return "conflict";
-  return status === 429 || (status >= 500 && status !== 501 && status !== 507)
-    ? "unavailable"
-    : "failed";
+  return status === 429 || (status >= 500 && status !== 501 && status !== 507) ? "unavailable" : "failed";
 }
 
 /** The message if a condition does not hold. */
 export const changedMeanwhile = "Somebody else has changed the object in the meantime";
 
 /** The error for an answer without success. */
-export function errorOfAnswer(
-  reason: StoreReason,
-  { place, accessKey, now }: {
-    readonly place: BucketPlace;
-    readonly accessKey: string;
-    /** Milliseconds since 1970. */
-    readonly now: number;
-  },
-): BucketError {
+export function errorOfAnswer(reason: StoreReason, { place, accessKey, now }: {
+  readonly place: BucketPlace;
+  readonly accessKey: string;
+  /** Milliseconds since 1970. */
+  readonly now: number;
+}): BucketError {
   const { code, status } = reason;
   const kind = kinds.get(code ?? "") ?? kindOfStatus(status);
   const { host } = place.endpoint;
@@ -119,18 +116,14 @@ export function errorOfAnswer(
   const describe = (): string => {
     switch (kind) {
       case "noBucket":
-        return `There is no bucket ${
-          quoteText(place.bucket)
-        } at ${host}: make it, or correct the name`;
+        return `There is no bucket ${quoteText(place.bucket)} at ${host}: make it, or correct the name`;
       case "refused":
         if (code === "InvalidAccessKeyId") return `The store at ${host} has no access key ${key}`;
         if (code === "SignatureDoesNotMatch") {
           return `The secret key does not belong to the access key ${key} of the store at ${host}`;
         }
         if (code === "ExpiredToken") return `The access key ${key} has expired at ${host}`;
-        return `The access key ${key} may not do this in the bucket ${
-          quoteText(place.bucket)
-        } at ${host} (${said})`;
+        return `The access key ${key} may not do this in the bucket ${quoteText(place.bucket)} at ${host} (${said})`;
       case "clock":
         return `The clock of this computer and that of the store at ${host} differ${
           describeDifference(reason.date, now)

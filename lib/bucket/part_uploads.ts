@@ -45,7 +45,9 @@ export class PartUploads {
   /** Begins an upload, and returns its ID. */
   async begin(fields: ObjectFields): Promise<string> {
     const root = await this.#client.askXml({
-      ...{ method: "POST", key: this.#key, query: { uploads: "" } },
+      method: "POST",
+      key: this.#key,
+      query: { uploads: "" },
       headers: this.#options.headersOf(fields),
     });
     return fieldsOf(root).get("UploadId") ?? "";
@@ -57,8 +59,11 @@ export class PartUploads {
     { number, bytes }: { readonly number: number; readonly bytes: Uint8Array },
   ): Promise<string> {
     return await this.#client.ask({
-      ...{ method: "PUT", key: this.#key, query: { partNumber: String(number), uploadId } },
-      ...{ body: bodyOf(bytes), answerMs: storeMs },
+      method: "PUT",
+      key: this.#key,
+      query: { partNumber: String(number), uploadId },
+      body: bodyOf(bytes),
+      answerMs: storeMs,
     }, async (answer) => {
       await skip(answer);
       return etagIn(answer.headers.etag);
@@ -98,11 +103,18 @@ export class PartUploads {
     const text = `<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${
       listed.join("")
     }</CompleteMultipartUpload>`;
-    const root = await this.#options.writeIf(condition, (headers) =>
-      this.#client.askXml({
-        ...{ method: "POST", key: this.#key, query: { uploadId }, headers },
-        ...{ body: bodyOf(new TextEncoder().encode(text)), answerMs: joinMs },
-      }));
+    const root = await this.#options.writeIf(
+      condition,
+      (headers) =>
+        this.#client.askXml({
+          method: "POST",
+          key: this.#key,
+          query: { uploadId },
+          headers,
+          body: bodyOf(new TextEncoder().encode(text)),
+          answerMs: joinMs,
+        }),
+    );
     return etagIn(fieldsOf(root).get("ETag"));
   }
 

@@ -178,9 +178,7 @@ function parseHead(text: string): ResponseHead {
     headers[key] = key in headers ? `${headers[key]}, ${value}` : value;
   }
   const connection = headers["connection"]?.toLowerCase() ?? "";
-  const isLasting = version === "1"
-    ? !/\bclose\b/.test(connection)
-    : /\bkeep-alive\b/.test(connection);
+  const isLasting = version === "1" ? !/\bclose\b/.test(connection) : /\bkeep-alive\b/.test(connection);
   return { status: Number(digits), headers, isLasting };
 }
 

@@ -7,21 +7,11 @@
 import { hash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { quoteText } from "../protocol/records/name.ts";
-import {
-  emptyBodySha256,
-  encodeText,
-  signatureDate,
-  signContent,
-} from "../protocol/s3/aws_signature.ts";
+import { emptyBodySha256, encodeText, signatureDate, signContent } from "../protocol/s3/aws_signature.ts";
 import { childElements, readXml, textIn, type XmlElement, XmlError } from "../protocol/xml.ts";
 import type { BucketPlace, Credentials } from "./bucket.ts";
 import { BucketError, errorOfAnswer } from "./bucket_error.ts";
-import {
-  type Patience,
-  patienceDefault,
-  type StoreAnswer,
-  StoreConnection,
-} from "./store_connection.ts";
+import { type Patience, patienceDefault, type StoreAnswer, StoreConnection } from "./store_connection.ts";
 
 /** The region of stores that have none, and the first that is tried. */
 const regionDefault = "us-east-1";
@@ -91,10 +81,7 @@ export class StoreClient {
    *
    * @throws {BucketError}
    */
-  async ask<Result>(
-    call: Call<Result>,
-    read: (answer: StoreAnswer) => Promise<Result> | Result,
-  ): Promise<Result> {
+  async ask<Result>(call: Call<Result>, read: (answer: StoreAnswer) => Promise<Result> | Result): Promise<Result> {
     const begun = performance.now();
     /** When the first of the tries began that the store has not answered. */
     let silentSince = begun;
@@ -123,10 +110,7 @@ export class StoreClient {
   }
 
   /** Sends a request once, and again if the answer names another region, or wants a checksum. */
-  async #try<Result>(
-    call: Call<Result>,
-    read: (answer: StoreAnswer) => Promise<Result> | Result,
-  ): Promise<Result> {
+  async #try<Result>(call: Call<Result>, read: (answer: StoreAnswer) => Promise<Result> | Result): Promise<Result> {
     for (let isNews = false;;) {
       const [region, wantsMd5] = [this.#region, this.#wantsMd5];
       const answer = await this.#send(call);
@@ -181,18 +165,17 @@ export class StoreClient {
       throw new BucketError("failed", message);
     }
     const scope = [date.slice(0, 8), this.#region, "s3", "aws4_request"];
-    const signature = signContent(secretKey, {
-      ...{ method, path, parameters, fields, payload, date, scope },
-    });
+    const signature = signContent(secretKey, { method, path, parameters, fields, payload, date, scope });
     const encoded = parameters.map(([name, value]) => `${encodeText(name)}=${encodeText(value)}`);
     return await this.#connection.send({
-      ...{ method, body: body?.bytes, answerMs, signal },
+      method,
+      body: body?.bytes,
+      answerMs,
+      signal,
       target: encoded.length === 0 ? path : `${path}?${encoded.join("&")}`,
       headers: {
         ...headers,
-        ...(method === "PUT" || method === "POST") && {
-          "content-length": String(body?.bytes.length ?? 0),
-        },
+        ...(method === "PUT" || method === "POST") && { "content-length": String(body?.bytes.length ?? 0) },
         "authorization": `AWS4-HMAC-SHA256 Credential=${accessKey}/${scope.join("/")}, ` +
           `SignedHeaders=${fields.map(([name]) => name).join(";")}, Signature=${signature}`,
       },
@@ -223,13 +206,10 @@ export class StoreClient {
 
   #errorOf({ status, headers }: StoreAnswer, root: XmlElement | undefined): BucketError {
     const fields = root?.name === "Error" ? fieldsOf(root) : new Map<string, string>();
-    return errorOfAnswer({
-      ...{ status, code: fields.get("Code"), message: fields.get("Message"), date: headers.date },
-    }, {
-      place: { ...this.#place, endpoint: this.#endpoint },
-      accessKey: this.#credentials.accessKey,
-      now: Date.now(),
-    });
+    return errorOfAnswer(
+      { status, code: fields.get("Code"), message: fields.get("Message"), date: headers.date },
+      { place: { ...this.#place, endpoint: this.#endpoint }, accessKey: this.#credentials.accessKey, now: Date.now() },
+    );
   }
 }
 
@@ -246,10 +226,7 @@ async function pause(milliseconds: number, signal: AbortSignal | undefined): Pro
 /** The address of a store in another region. Only that of Amazon has a name for each region. */
 export function endpointIn(region: string, endpoint: URL): URL {
   const moved = new URL(endpoint);
-  moved.hostname = endpoint.hostname.replace(
-    /^s3(?:[.-][a-z\d-]+)?\.(amazonaws\.com(?:\.cn)?)$/,
-    `s3.${region}.$1`,
-  );
+  moved.hostname = endpoint.hostname.replace(/^s3(?:[.-][a-z\d-]+)?\.(amazonaws\.com(?:\.cn)?)$/, `s3.${region}.$1`);
   return moved;
 }
 

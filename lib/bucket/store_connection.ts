@@ -7,12 +7,7 @@
 import { Buffer } from "node:buffer";
 import { connectTcp } from "../protocol/wire/opening.ts";
 import { BucketError } from "./bucket_error.ts";
-import {
-  type BodyLength,
-  bodyLengthOf,
-  type ResponseHead,
-  ResponseReader,
-} from "./response_reader.ts";
+import { type BodyLength, bodyLengthOf, type ResponseHead, ResponseReader } from "./response_reader.ts";
 
 /** How long to wait for a store, in milliseconds. */
 export interface Patience {
@@ -34,7 +29,11 @@ export interface Patience {
 }
 
 export const patienceDefault: Patience = {
-  ...{ connectMs: 3000, idleMs: 6000, silentMs: 5000, busyMs: 20_000, keepMs: 30_000 },
+  connectMs: 3000,
+  idleMs: 6000,
+  silentMs: 5000,
+  busyMs: 20_000,
+  keepMs: 30_000,
   pauseMs: 100,
 };
 
@@ -128,11 +127,11 @@ export class StoreConnection {
       const tcp = await connectTcp({ ...address, signal: signals });
       tcp.setNoDelay(true);
       const authority = this.#authority;
-      const stream = isEncrypted
-        ? await encrypt(tcp, { hostname, authority, signal: signals })
-        : tcp;
+      const stream = isEncrypted ? await encrypt(tcp, { hostname, authority, signal: signals }) : tcp;
       const connection = new OpenConnection(stream, {
-        ...{ idleMs, keepMs, endpoint: this.#endpoint },
+        idleMs,
+        keepMs,
+        endpoint: this.#endpoint,
         onIdle: () => this.#keep(connection),
       });
       return connection;
@@ -265,10 +264,7 @@ class OpenConnection {
     }
   }
 
-  async *#readBody(
-    length: BodyLength,
-    finish: (isWhole: boolean) => void,
-  ): AsyncGenerator<Uint8Array, void, void> {
+  async *#readBody(length: BodyLength, finish: (isWhole: boolean) => void): AsyncGenerator<Uint8Array, void, void> {
     // The connection may already have another request, whose timeout must go on.
     if (length === 0) return;
     const pieces = this.#reader.readBody(length);
@@ -324,10 +320,7 @@ class OpenConnection {
 /** Why a connection fails, by the messages of Deno. */
 const reasons: readonly (readonly [RegExp, string])[] = [
   [/^Connection refused/, "nobody listens there"],
-  [
-    /^(Connection reset|Broken pipe|Connection aborted|unexpected eof)/i,
-    "it has closed the connection",
-  ],
+  [/^(Connection reset|Broken pipe|Connection aborted|unexpected eof)/i, "it has closed the connection"],
   [/Temporary failure in name resolution/, "the name server does not answer"],
   [/^failed to lookup address|^No address/, "no host of this name is known"],
   [/^(No route to host|Network is unreachable)/, "there is no route to it"],

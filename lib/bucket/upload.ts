@@ -8,15 +8,7 @@ import { createHash, hash } from "node:crypto";
 import { partsMax } from "../protocol/own_files/mount.ts";
 import { escapeXml } from "../protocol/xml.ts";
 import { BucketError } from "./bucket_error.ts";
-import {
-  type Body,
-  bodyOf,
-  type Call,
-  etagIn,
-  fieldsOf,
-  skip,
-  type StoreClient,
-} from "./store_client.ts";
+import { type Body, bodyOf, type Call, etagIn, fieldsOf, skip, type StoreClient } from "./store_client.ts";
 
 /** How many parts are sent at a time. One more is being read. */
 const partsAtOnce = 2;
@@ -60,15 +52,9 @@ export class Upload {
   }
 
   /** Begins an upload. It has to be completed or aborted: otherwise the store keeps its parts. */
-  static async begin(
-    client: StoreClient,
-    { key, headers, signal }: UploadTarget,
-  ): Promise<Upload> {
+  static async begin(client: StoreClient, { key, headers, signal }: UploadTarget): Promise<Upload> {
     const stop = new AbortController();
-    const common = {
-      ...{ key, repeatMs: transferMsMax },
-      signal: AbortSignal.any([stop.signal, ...signal ? [signal] : []]),
-    };
+    const common = { key, repeatMs: transferMsMax, signal: AbortSignal.any([stop.signal, ...signal ? [signal] : []]) };
     const call = { ...common, method: "POST", query: { uploads: "" }, headers } as const;
     const id = fieldsOf(await client.askXml(call)).get("UploadId");
     if (id === undefined) throw new BucketError("failed", "The store gives no ID for an upload");
@@ -93,16 +79,12 @@ export class Upload {
     });
   }
 
-  async #add(
-    send: (call: UploadCall & Pick<Call, "method" | "query">) => Promise<string>,
-  ): Promise<void> {
+  async #add(send: (call: UploadCall & Pick<Call, "method" | "query">) => Promise<string>): Promise<void> {
     const partNumber = String(this.#sent.length + 1);
     if (this.#sent.length === partsMax) {
       throw new BucketError("failed", `The object is too large for ${partsMax} parts`);
     }
-    const part = send({
-      ...{ ...this.#common, method: "PUT", query: { partNumber, uploadId: this.#id } },
-    });
+    const part = send({ ...this.#common, method: "PUT", query: { partNumber, uploadId: this.#id } });
     // Avoids an unhandled rejection: `complete` waits for all parts.
     part.catch(() => {});
     this.#sent.push(part);
@@ -129,8 +111,12 @@ export class Upload {
     const joined = hash("md5", Buffer.from(etags.join(""), "hex"), "hex");
     const expected = `${joined}-${etags.length}`;
     return await this.#client.ask({
-      ...{ ...this.#common, method: "POST", query: { uploadId: this.#id }, headers },
-      ...{ body: bodyOf(Buffer.from(body)), answerMs: joinMs },
+      ...this.#common,
+      method: "POST",
+      query: { uploadId: this.#id },
+      headers,
+      body: bodyOf(Buffer.from(body)),
+      answerMs: joinMs,
       findWritten: async () => await isWritten(expected) ? expected : undefined,
     }, async (answer) => {
       const etag = etagIn(fieldsOf(await this.#client.readXml(answer)).get("ETag"));
@@ -162,10 +148,7 @@ export class Upload {
  */
 export async function* partsOf(
   chunks: AsyncIterable<Uint8Array>,
-  { size = Infinity, partBytes }: {
-    readonly size?: number | undefined;
-    readonly partBytes: number;
-  },
+  { size = Infinity, partBytes }: { readonly size?: number | undefined; readonly partBytes: number },
 ): AsyncGenerator<Body, void, void> {
   let [left, used, count] = [size, 0, 0];
   let part = new Uint8Array(Math.min(left, partBytes));

@@ -53,9 +53,7 @@ export default function browserFile(name: BrowserFile): Promise<string> {
 }
 
 /** Calls `build` with the path of an import map for a program that contains the files for browsers. */
-export async function withBrowserFiles<Result>(
-  build: (importMap: string) => Promise<Result>,
-): Promise<Result> {
+export async function withBrowserFiles<Result>(build: (importMap: string) => Promise<Result>): Promise<Result> {
   const files: Partial<Record<BrowserFile, string>> = {};
   // One after the other: the first `deno bundle` downloads a program, and two at the same time disturb each other.
   for (const name of names) files[name] = await browserFile(name);
@@ -93,10 +91,7 @@ async function bundleForBrowsers(main: string, format: "esm" | "iife"): Promise<
 }
 
 /** Writes the imports of `deno.json`, with some of them replaced. */
-async function writeImportMap(
-  directory: string,
-  replaced: Readonly<Record<string, string>>,
-): Promise<string> {
+async function writeImportMap(directory: string, replaced: Readonly<Record<string, string>>): Promise<string> {
   const path = join(directory, "import_map.json");
   const own = Object.entries(config.imports).map(([name, target]) =>
     [name, target.startsWith("./") ? new URL(target, pathToFileURL(root)).href : target] as const

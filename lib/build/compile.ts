@@ -20,10 +20,7 @@ const flags = ["--self-extracting", "--fixed"];
  *
  * @throws {BuildError} if the arguments or `RING_NET` are not valid, or the program has errors.
  */
-export async function compileRing(
-  print: (line: string) => void,
-  args: readonly string[] = [],
-): Promise<void> {
+export async function compileRing(print: (line: string) => void, args: readonly string[] = []): Promise<void> {
   const unknown = args.find((arg) => !flags.includes(arg));
   if (unknown !== undefined) {
     throw new BuildError(`There is no flag ${unknown}: use ${flags.join(" or ")}.`);
@@ -34,9 +31,7 @@ export async function compileRing(
   const printBuilt = async (form: string) =>
     print(`Built ./ring ${form}, ${Math.round((await Deno.stat(output)).size / 1e6)} MB.`);
   if (!args.includes("--self-extracting")) {
-    print(
-      "Running deno compile, which downloads Deno's runtime once (--self-extracting does not).",
-    );
+    print("Running deno compile, which downloads Deno's runtime once (--self-extracting does not).");
     const reason = await buildCompiled({ files, output, flags: compiledFlags(built), tryRing });
     if (reason === undefined) return await printBuilt("with deno compile");
     print(`${reason}.`);

@@ -78,9 +78,7 @@ async function showRing(demo: Demo): Promise<void> {
   await getSame(demo, first, "images/ring.png");
   await getSame(demo, third, "index.html");
   if (Deno.stdin.isTerminal() && Deno.stdout.isTerminal()) {
-    say(
-      "The demo is over. The ring runs until you press Ctrl-C. Open its status page in a browser:",
-    );
+    say("The demo is over. The ring runs until you press Ctrl-C. Open its status page in a browser:");
     indent(`${first.web}_ring/`);
     demo.isOver = true;
     return await demo.interrupted;
@@ -93,9 +91,7 @@ async function showRing(demo: Demo): Promise<void> {
       throw new BuildError(`A server did not stop normally: its exit code is ${code}.`);
     }
   }
-  say(
-    "The demo is over. Try it yourself: run ./ring server, and open its status page in a browser:",
-  );
+  say("The demo is over. Try it yourself: run ./ring server, and open its status page in a browser:");
   indent(`${first.web}_ring/`);
 }
 
@@ -133,9 +129,7 @@ async function compare(
 ): Promise<void> {
   const original = await Deno.readFile(sampleFiles + name);
   if (got.length !== original.length || got.some((byte, index) => byte !== original[index])) {
-    throw new BuildError(
-      `The file "${name}" at the server on port ${port} differs from the original.`,
-    );
+    throw new BuildError(`The file "${name}" at the server on port ${port} differs from the original.`);
   }
   indent(`(the same ${original.length} bytes)`);
 }
@@ -217,12 +211,8 @@ class DemoServer {
   #wake: () => void = () => {};
 
   constructor(command: string, args: readonly string[]) {
-    this.#child = new Deno.Command(command, {
-      args: [...args],
-      stdin: "null",
-      stdout: "piped",
-      stderr: "piped",
-    }).spawn();
+    this.#child = new Deno.Command(command, { args: [...args], stdin: "null", stdout: "piped", stderr: "piped" })
+      .spawn();
     this.#ended = Promise.all([
       this.#read(this.#child.stdout, (text) => this.#stdout = keep(this.#stdout + text)),
       this.#read(this.#child.stderr, (text) => this.#stderr = keep(this.#stderr + text)),
@@ -249,14 +239,10 @@ class DemoServer {
       if (line !== undefined) return line;
       const left = deadline - performance.now();
       if (this.#status !== undefined) {
-        throw new BuildError(
-          `A server has stopped with exit code ${this.#status.code}.\n${this.#stderr}`,
-        );
+        throw new BuildError(`A server has stopped with exit code ${this.#status.code}.\n${this.#stderr}`);
       }
       if (left <= 0) {
-        throw new BuildError(
-          `A server has not printed ${pattern} within ${msMax} ms.\n${this.#stderr}`,
-        );
+        throw new BuildError(`A server has not printed ${pattern} within ${msMax} ms.\n${this.#stderr}`);
       }
       await this.#waitForNews(left);
     }

@@ -58,22 +58,22 @@ export async function buildCompiled(options: CompiledOptions): Promise<string | 
   }
 }
 
-async function compile(
-  { files, output, flags }: CompiledOptions,
-  signal: AbortSignal,
-): Promise<void> {
+async function compile({ files, output, flags }: CompiledOptions, signal: AbortSignal): Promise<void> {
   const directory = `${output}-files`;
   await writeProgramFiles(files, directory);
   const included = [...files.keys()].map((name) => `--include=${name}`);
-  const { success, error } = await runDeno(
-    ["compile", ...flags, ...isolationFlags, ...included, `--output=${output}`, "start.js"],
-    { directory, signal },
-  );
+  const { success, error } = await runDeno([
+    "compile",
+    ...flags,
+    ...isolationFlags,
+    ...included,
+    `--output=${output}`,
+    "start.js",
+  ], { directory, signal });
   if (success) return;
   // The causes of the error come before its stack.
   const [causes = ""] = error.split(/^Stack backtrace:/m);
-  const [, reason] = /Setting up base binary[\s\S]*^\s*(?:\d+: )?(\S.*)$/m.exec(causes.trimEnd()) ??
-    [];
+  const [, reason] = /Setting up base binary[\s\S]*^\s*(?:\d+: )?(\S.*)$/m.exec(causes.trimEnd()) ?? [];
   if (reason !== undefined) throw new NotCompiledError(`Cannot download Deno's runtime: ${reason}`);
   throw new BuildError(`deno compile has failed.\n${error.trimEnd()}`);
 }
@@ -125,8 +125,9 @@ export async function writeSelfExtracting(options: SelfExtractingOptions): Promi
   });
   await Deno.writeFile(output, padHead(script), { createNew: true, mode: 0o755 });
   await Deno.writeFile(output, packed, { append: true });
-  const packedRuntime = (await Deno.open(runtime)).readable
-    .pipeThrough(new CompressionStream("gzip"), { ...(signal && { signal }) });
+  const packedRuntime = (await Deno.open(runtime)).readable.pipeThrough(new CompressionStream("gzip"), {
+    ...(signal && { signal }),
+  });
   await Deno.writeFile(output, packedRuntime, { append: true });
 }
 
@@ -166,10 +167,7 @@ async function writeInPlace(
   const interruption = new AbortController();
   const interrupt = () => interruption.abort(new BuildError("The build was interrupted."));
   Deno.addSignalListener("SIGINT", interrupt);
-  const directory = await Deno.makeTempDir({
-    dir: resolve(dirname(output)),
-    prefix: ".ring-build-",
-  });
+  const directory = await Deno.makeTempDir({ dir: resolve(dirname(output)), prefix: ".ring-build-" });
   try {
     const path = join(directory, basename(output));
     await write(path, interruption.signal);

@@ -22,8 +22,7 @@ export const imageArchitectures: ReadonlyMap<string, string> = new Map([
 const systemPackages = ["libgcc-s1", "busybox-static"];
 
 /** The files of these packages that the image contains: the libraries of Deno, the shell, and the licences. */
-const systemFiles =
-  /\/(ld-linux[^/]*|lib(c|m|dl|rt|pthread|gcc_s)\.so\.\d+|busybox|doc\/[^/]+\/copyright)$/;
+const systemFiles = /\/(ld-linux[^/]*|lib(c|m|dl|rt|pthread|gcc_s)\.so\.\d+|busybox|doc\/[^/]+\/copyright)$/;
 
 /** The commands that the start script uses. They are links to busybox. */
 const commands = ["sh", "env", "sed", "readlink", "dirname"];
@@ -55,9 +54,7 @@ export async function writeImage(output: string, options: ImageOptions): Promise
     await makeLayer(system.entries, `Debian: ${system.packages.join(", ")}`),
     await makeLayer([file("usr/lib/ring/node_modules/@deno/linux/deno", runtime, 0o755)], "Deno"),
     await makeLayer([
-      ...[...program].map(([name, data]) =>
-        file(`usr/lib/ring/${name}`, data, name === "dist/ring" ? 0o755 : 0o644)
-      ),
+      ...[...program].map(([name, data]) => file(`usr/lib/ring/${name}`, data, name === "dist/ring" ? 0o755 : 0o644)),
       link("usr/bin/ring", "../lib/ring/dist/ring"),
     ], `ring ${metadata.version}`),
   ];
@@ -135,10 +132,7 @@ function imageConfig(architecture: string, layers: readonly Layer[]): unknown {
       },
     },
     rootfs: { type: "layers", diff_ids: layers.map(({ diffId }) => diffId) },
-    history: layers.map(({ content }) => ({
-      created: new Date(0).toISOString(),
-      created_by: content,
-    })),
+    history: layers.map(({ content }) => ({ created: new Date(0).toISOString(), created_by: content })),
   };
 }
 
@@ -174,8 +168,9 @@ async function readSystem(
     ...[...apt, "install", "--yes", "--no-install-recommends", "--download-only"],
     ...systemPackages,
   ]);
-  const packages = [...Deno.readDirSync(archives)].map(({ name }) => name)
-    .filter((name) => name.endsWith(`_${architecture}.deb`)).sort();
+  const packages = [...Deno.readDirSync(archives)].map(({ name }) => name).filter((name) =>
+    name.endsWith(`_${architecture}.deb`)
+  ).sort();
   const entries: TarEntry[] = [
     directoryEntry("data/", { mode: 0o755, uid: userId }),
     directoryEntry("tmp/", { mode: 0o1777 }),
@@ -191,9 +186,7 @@ async function readSystem(
       if (!systemFiles.test(header.name)) continue;
       // Newer versions of Debian have all files in /usr.
       const path = header.name.replace(/^\.\/(usr\/)?/, "usr/");
-      entries.push(
-        data === undefined ? link(path, header.linkname ?? "") : file(path, data, header.mode),
-      );
+      entries.push(data === undefined ? link(path, header.linkname ?? "") : file(path, data, header.mode));
     }
   }
   return { entries, packages };
@@ -226,10 +219,7 @@ function link(name: string, linkname: string): TarEntry {
   return { header: { ...owned, name, linkname, mode: 0o777, size: 0, type: "symlink" } };
 }
 
-function directoryEntry(
-  name: string,
-  { mode, uid = 0 }: { readonly mode: number; readonly uid?: number },
-): TarEntry {
+function directoryEntry(name: string, { mode, uid = 0 }: { readonly mode: number; readonly uid?: number }): TarEntry {
   return { header: { ...owned, name, mode, uid, gid: uid, size: 0, type: "directory" } };
 }
 

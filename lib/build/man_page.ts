@@ -21,18 +21,14 @@ export async function makeManPage(): Promise<string> {
   ];
   for (const name of Object.values(commandGroups).flat()) {
     const manual = await manualOf(name) ?? "";
-    lines.push(
-      `.SS ring ${name}`,
-      typeof manual === "string" ? verbatim(manual) : describe(manual),
-    );
+    lines.push(`.SS ring ${name}`, typeof manual === "string" ? verbatim(manual) : describe(manual));
   }
   return `${lines.join("\n")}\n`;
 }
 
 function describe({ introduction, groups, notes }: FlagTable): string {
   const own = groups.flatMap(({ flags }) => flags).filter((flag) => !commonFlags.includes(flag));
-  return [verbatim(introduction), ...own.map(describeFlag), ...notes ? [verbatim(notes)] : []]
-    .join("\n");
+  return [verbatim(introduction), ...own.map(describeFlag), ...notes ? [verbatim(notes)] : []].join("\n");
 }
 
 function describeFlag(flag: Flag): string {
@@ -45,13 +41,17 @@ function verbatim(text: string): string {
 }
 
 const escapes: Readonly<Record<string, string>> = {
-  ...{ "\\": "\\e", "-": "\\-", "'": "\\(aq", "`": "\\(ga", "~": "\\(ti", "^": "\\(ha" },
+  "\\": "\\e",
+  "-": "\\-",
+  "'": "\\(aq",
+  "`": "\\(ga",
+  "~": "\\(ti",
+  "^": "\\(ha",
 };
 
 /** Escapes the characters that roff would replace, and a dot that would begin a request. */
 function escape(text: string): string {
   const unicode = (character: string) =>
     `\\[u${character.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}]`;
-  return text.replace(/[\\\-'`~^]|\P{ASCII}/gu, (found) => escapes[found] ?? unicode(found))
-    .replace(/^\./gm, "\\&.");
+  return text.replace(/[\\\-'`~^]|\P{ASCII}/gu, (found) => escapes[found] ?? unicode(found)).replace(/^\./gm, "\\&.");
 }

@@ -30,10 +30,7 @@ export async function makePackage(output: string, program?: ProgramFiles): Promi
 /** The same for Windows. */
 export async function makeWindowsPackage(output: string, program: ProgramFiles): Promise<string> {
   const files = await withWindowsCommand(program);
-  return await pack(output, {
-    fields: windowsFields,
-    write: (dist) => writeProgramFiles(files, dist),
-  });
+  return await pack(output, { fields: windowsFields, write: (dist) => writeProgramFiles(files, dist) });
 }
 
 /** Makes a package with these `fields` in its `package.json`. `write` fills its folder `dist`. */

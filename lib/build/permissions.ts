@@ -74,10 +74,7 @@ export function runtimeFlags(extraHosts: readonly string[] = []): readonly strin
  * The flags that `deno compile` stores. They allow all that any command may need, and `start.js` takes away the rest. They
  * also suit `deno run start.js` on a system without a start script.
  */
-export function compiledFlags(
-  { hosts, isFixed }: BuiltReach,
-  target: System = system,
-): readonly string[] {
+export function compiledFlags({ hosts, isFixed }: BuiltReach, target: System = system): readonly string[] {
   if (isFixed) return runtimeFlags(hosts);
   const widest = flagsFor({ hosts: "all", runsPrograms: true });
   return [...widest, ...commonFlagsOn(target), "--unstable-worker-options"];

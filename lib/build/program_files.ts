@@ -18,8 +18,7 @@ const main = fileURLToPath(new URL("../../main.ts", import.meta.url));
  */
 export function makeProgramFiles(built: BuiltReach): Promise<ProgramFiles> {
   return withBrowserFiles(async (importMap) => {
-    const bundle = (isClient: boolean) =>
-      readOutput((output) => bundleProgram({ main, output, isClient, importMap }));
+    const bundle = (isClient: boolean) => readOutput((output) => bundleProgram({ main, output, isClient, importMap }));
     return new Map([
       ["start.js", await bundleStart(built)],
       ["ring.js", await bundle(false)],
@@ -61,9 +60,7 @@ export async function writeProgramFiles(files: ProgramFiles, folder: string): Pr
 }
 
 /** Calls `write` with a temporary path, and returns the file that it has written there. */
-async function readOutput(
-  write: (path: string) => Promise<void>,
-): Promise<Uint8Array<ArrayBuffer>> {
+async function readOutput(write: (path: string) => Promise<void>): Promise<Uint8Array<ArrayBuffer>> {
   const directory = await Deno.makeTempDir({ prefix: "ring-build-" });
   try {
     const path = join(directory, "output.js");

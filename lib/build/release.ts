@@ -32,10 +32,7 @@ const windowsPlatform = "windows-x64";
 /** The npm packages with Deno, by the names of their platforms, such as `macos-arm64`. */
 const runtimes: ReadonlyMap<string, string> = new Map([
   ...Object.entries(metadata.optionalDependencies).map(([name, version]) =>
-    [
-      name.replace("@deno/", "").replace("-glibc", "").replace("darwin", "macos"),
-      `${name}@${version}`,
-    ] as const
+    [name.replace("@deno/", "").replace("-glibc", "").replace("darwin", "macos"), `${name}@${version}`] as const
   ),
   [windowsPlatform, windowsRuntime],
 ]);
@@ -52,18 +49,14 @@ export async function makeRelease(
 ): Promise<void> {
   const unknown = chosen.find((name) => !runtimes.has(name));
   if (unknown !== undefined) {
-    throw new BuildError(
-      `There is no platform "${unknown}": use ${[...runtimes.keys()].join(", ")}.`,
-    );
+    throw new BuildError(`There is no platform "${unknown}": use ${[...runtimes.keys()].join(", ")}.`);
   }
   await Deno.mkdir(output, { recursive: true });
   const directory = await Deno.makeTempDir({ dir: output, prefix: ".release-" });
   try {
     const files = join(directory, "files");
     await Deno.mkdir(files);
-    const platforms = [...runtimes].filter(([name]) =>
-      chosen.length === 0 || chosen.includes(name)
-    );
+    const platforms = [...runtimes].filter(([name]) => chosen.length === 0 || chosen.includes(name));
     await writeFiles(files, { directory, platforms, print });
     const names = [...Deno.readDirSync(files)].map(({ name }) => name).sort();
     const sums: string[] = [];
@@ -95,10 +88,9 @@ async function writeFiles(
   // The executables and the images contain the same programs as the npm package.
   const program = await readPackage(join(files, await makePackage(files)));
   const programFiles = new Map(
-    [...program].filter(([path]) =>
-      path.startsWith("dist/") && ![metadata.bin.ring, metadata.man].includes(path)
-    )
-      .map(([path, bytes]) => [basename(path), bytes]),
+    [...program].filter(([path]) => path.startsWith("dist/") && ![metadata.bin.ring, metadata.man].includes(path)).map((
+      [path, bytes],
+    ) => [basename(path), bytes]),
   );
   const runtime = join(directory, "deno");
   for (const [platform, runtimePackage] of platforms) {
@@ -107,10 +99,7 @@ async function writeFiles(
     const unpacked = await readPackage(join(directory, name));
     if (platform === windowsPlatform) {
       const archive = join(files, `ring-${platform}.tar.gz`);
-      await writeWindowsArchive(archive, {
-        files: programFiles,
-        runtime: fileIn(unpacked, "deno.exe"),
-      });
+      await writeWindowsArchive(archive, { files: programFiles, runtime: fileIn(unpacked, "deno.exe") });
       await makeWindowsPackage(files, programFiles);
       continue;
     }
@@ -136,10 +125,7 @@ async function readPackage(path: string): Promise<ReadonlyMap<string, Uint8Array
 }
 
 /** @throws {BuildError} If the package has no such file. */
-function fileIn(
-  files: ReadonlyMap<string, Uint8Array<ArrayBuffer>>,
-  name: string,
-): Uint8Array<ArrayBuffer> {
+function fileIn(files: ReadonlyMap<string, Uint8Array<ArrayBuffer>>, name: string): Uint8Array<ArrayBuffer> {
   const file = files.get(name);
   if (file === undefined) throw new BuildError(`Cannot make the release: a package lacks ${name}.`);
   return file;

@@ -55,8 +55,9 @@ export interface BundleOptions {
 }
 
 /** The commands that a client leaves out, as `lib/cli/commands.ts` imports them. */
-const serverModules = ["server/server", "server/lab", "server/upgrade", "grade/grade"]
-  .map((command) => `./${command}_command.ts`);
+const serverModules = ["server/server", "server/lab", "server/upgrade", "grade/grade"].map((command) =>
+  `./${command}_command.ts`
+);
 
 /**
  * The folder of a module outside the project, such as `../../home/ada/.cache/deno/npm/registry.npmjs.org/`. A bundle names
@@ -72,15 +73,17 @@ const outerFolder = /(?:\.\.\/)+(?:[^\s"]*?\/)?(?:npm\/[^\s"/]+|ring-build-[0-9a
  *
  * @throws {BuildError} if the program has errors.
  */
-export async function bundleProgram(
-  { main, output, isClient = false, importMap }: BundleOptions,
-): Promise<void> {
+export async function bundleProgram({ main, output, isClient = false, importMap }: BundleOptions): Promise<void> {
   const map = importMap === undefined ? [] : [`--import-map=${importMap}`];
   const external = isClient ? serverModules.map((module) => `--external=${module}`) : [];
-  const { success, error } = await runDeno(
-    ["bundle", "--platform=deno", ...map, ...external, `--output=${output}`, main],
-    { directory: dirname(main) },
-  );
+  const { success, error } = await runDeno([
+    "bundle",
+    "--platform=deno",
+    ...map,
+    ...external,
+    `--output=${output}`,
+    main,
+  ], { directory: dirname(main) });
   if (!success) {
     throw new BuildError(`Cannot bundle ${main}: deno bundle failed.\n${error.trimEnd()}`);
   }

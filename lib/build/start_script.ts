@@ -14,10 +14,7 @@ const runValues: Readonly<Record<string, string>> = {
 };
 
 /** Reads a script in this folder, and replaces each `@NAME@` by its value. */
-export async function fillScript(
-  script: string,
-  values: Readonly<Record<string, string>> = {},
-): Promise<string> {
+export async function fillScript(script: string, values: Readonly<Record<string, string>> = {}): Promise<string> {
   const template = await readScript(script);
   const whole = template.replace("@RUN@\n", await readScript("run.sh"));
   return whole.replaceAll(/@([A-Z_]+)@/g, (_, name: string) => {

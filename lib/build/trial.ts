@@ -24,10 +24,7 @@ interface Trial {
  *
  * @throws {BuildError} if it hangs.
  */
-export async function tryRing(
-  command: readonly string[],
-  interruption?: AbortSignal,
-): Promise<string | undefined> {
+export async function tryRing(command: readonly string[], interruption?: AbortSignal): Promise<string | undefined> {
   const timeout = AbortSignal.timeout(trialMsMax);
   const signal = AbortSignal.any([timeout, ...(interruption === undefined ? [] : [interruption])]);
   const directory = await Deno.makeTempDir({ prefix: "ring-trial-" });
@@ -79,10 +76,7 @@ async function tryServer(trial: Trial): Promise<void> {
 function spawn(args: readonly string[], { command, directory, signal }: Trial): Deno.ChildProcess {
   const [program = "", ...words] = command;
   const names = Object.keys(Deno.env.toObject()).filter((name) => name.startsWith("RING_"));
-  const env = {
-    ...Object.fromEntries(names.map((name) => [name, ""])),
-    XDG_CONFIG_HOME: directory,
-  };
+  const env = { ...Object.fromEntries(names.map((name) => [name, ""])), XDG_CONFIG_HOME: directory };
   const streams = { stdin: "null", stdout: "piped", stderr: "piped" } as const;
   const options = { args: [...words, ...args], cwd: directory, env, signal, ...streams };
   try {
@@ -93,10 +87,7 @@ function spawn(args: readonly string[], { command, directory, signal }: Trial): 
 }
 
 /** Reads a stream until its text matches, or it ends. Then closes it. */
-async function readUntil(
-  stream: ReadableStream<Uint8Array<ArrayBuffer>>,
-  pattern: RegExp,
-): Promise<string> {
+async function readUntil(stream: ReadableStream<Uint8Array<ArrayBuffer>>, pattern: RegExp): Promise<string> {
   let text = "";
   for await (const more of stream.pipeThrough(new TextDecoderStream())) {
     if (pattern.test(text += more)) break;

@@ -71,9 +71,7 @@ export interface DerivedKey {
 /** Makes a new key, and a self-signed certificate for it that never expires (RFC 5280, 4.1.2.5). */
 export function makeSelfSignedCertificate(): SelfSignedCertificate {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  const name = der.sequence(
-    der.set(der.sequence(commonName, der.utf8String(selfSignedName))),
-  );
+  const name = der.sequence(der.set(der.sequence(commonName, der.utf8String(selfSignedName))));
   const content = der.sequence(
     der.tagged(0, der.integer(certificateVersion)),
     der.integer(randomBytes(serialNumberBytes)),
@@ -92,9 +90,7 @@ export function makeSelfSignedCertificate(): SelfSignedCertificate {
 /** Makes a request for a certificate for `key` and these host names, in DER (PKCS #10, RFC 2986). */
 export function makeSigningRequest(key: KeyObject, hostNames: readonly string[]): Uint8Array {
   const encoder = new TextEncoder();
-  const names = hostNames.map((name) =>
-    der.tagged(dnsNameTag, encoder.encode(name), { isPrimitive: true })
-  );
+  const names = hostNames.map((name) => der.tagged(dnsNameTag, encoder.encode(name), { isPrimitive: true }));
   const extension = der.sequence(subjectAltName, der.octetString(der.sequence(...names)));
   const content = der.sequence(
     der.integer(requestVersion),
@@ -124,8 +120,7 @@ export function deriveKey(seed: Uint8Array): DerivedKey {
 
 /** The identifier of a certificate in requests for its renewal information (RFC 9773, section 4.1). */
 export function renewalIdOf({ raw }: X509Certificate): string | undefined {
-  const inside = (value: der.Value | undefined) =>
-    value === undefined ? [] : der.read(value.content);
+  const inside = (value: der.Value | undefined) => value === undefined ? [] : der.read(value.content);
   const fields = inside(inside(der.read(raw)[0])[0]);
   const serialNumber = fields.find(({ tag }) => tag === integerTag)?.content;
   const extensions = inside(inside(fields.find(({ tag }) => tag === extensionsTag))[0]).map(inside);
@@ -134,16 +129,11 @@ export function renewalIdOf({ raw }: X509Certificate): string | undefined {
   });
   const keyId = inside(inside(issuer?.at(-1))[0]).find(({ tag }) => tag === keyIdentifierTag);
   if (serialNumber === undefined || keyId === undefined) return undefined;
-  return [keyId.content, serialNumber].map((bytes) =>
-    bytes.toBase64({ alphabet: "base64url", omitPadding: true })
-  ).join(".");
+  return [keyId.content, serialNumber].map((bytes) => bytes.toBase64({ alphabet: "base64url", omitPadding: true }))
+    .join(".");
 }
 
 /** Appends the signature algorithm and the signature: the form that certificates and requests share. */
 function signed(content: Uint8Array, key: KeyObject): Uint8Array {
-  return der.sequence(
-    content,
-    signatureAlgorithm,
-    der.bitString(sign("sha256", content, key)),
-  );
+  return der.sequence(content, signatureAlgorithm, der.bitString(sign("sha256", content, key)));
 }

@@ -14,11 +14,7 @@ export function set(...values: readonly Uint8Array[]): Uint8Array {
 }
 
 /** A value with a tag that its context defines; `isPrimitive` if it is plain bytes and holds no other DER values. */
-export function tagged(
-  number: number,
-  value: Uint8Array,
-  { isPrimitive = false } = {},
-): Uint8Array {
+export function tagged(number: number, value: Uint8Array, { isPrimitive = false } = {}): Uint8Array {
   return encode((isPrimitive ? 0x80 : 0xa0) + number, value);
 }
 

@@ -3,11 +3,7 @@
  */
 import { optional } from "../protocol/field.ts";
 import { clientSecretIn } from "../protocol/own_files/access_key.ts";
-import {
-  Credentials,
-  CredentialsError,
-  type CredentialTexts,
-} from "../protocol/wire/credentials.ts";
+import { Credentials, CredentialsError, type CredentialTexts } from "../protocol/wire/credentials.ts";
 import { Secret, SecretError } from "../protocol/wire/secret.ts";
 import { readTextFile } from "../sync/folder/read_file.ts";
 import { LocalError } from "../sync/local_error.ts";
@@ -29,8 +25,7 @@ export const secretFileFlag: Flag = {
 /** The same flag for clients, which can do without a file. */
 export const clientSecretFlag: Flag = {
   ...secretFileFlag,
-  help:
-    `${secretFileFlag.help}; or put the secret, or the password of a key, into $${secretVariable}`,
+  help: `${secretFileFlag.help}; or put the secret, or the password of a key, into $${secretVariable}`,
 };
 
 /** Settings from environment variables. */
@@ -100,15 +95,13 @@ export async function readSecret(path: string): Promise<Secret> {
  * @throws {LocalError} if there is no valid secret.
  */
 export function parseSecret(text: string, path: string): Secret {
-  const [first = "", ...others] = text.split(/[\r\n]/).map((line) => line.trim())
-    .filter((line) => line !== "");
+  const [first = "", ...others] = text.split(/[\r\n]/).map((line) => line.trim()).filter((line) => line !== "");
   try {
     return clientSecretIn(first, others.map((other) => new Secret(other)));
   } catch (error) {
     if (!(error instanceof SecretError)) throw error;
     throw new LocalError(
-      `Cannot use the secret in ${JSON.stringify(path)}: it ${error.message}; ` +
-        "`ring secret` prints a good one",
+      `Cannot use the secret in ${JSON.stringify(path)}: it ${error.message}; ` + "`ring secret` prints a good one",
       { cause: error },
     );
   }

@@ -56,9 +56,7 @@ export function describeFailure(error: unknown): Failure {
   if (error instanceof RingError || error instanceof ServerError) {
     return { kind: error.kind, message: error.message, exitCode: exitCodes[error.kind] };
   }
-  const isExpected = [LocalError, StoreFullError, StoreOpenError].some((expected) =>
-    error instanceof expected
-  );
+  const isExpected = [LocalError, StoreFullError, StoreOpenError].some((expected) => error instanceof expected);
   if (error instanceof Error && isExpected) {
     return { kind: "failed", message: error.message, exitCode: exitCode.failed };
   }
@@ -75,8 +73,7 @@ export function describeFailure(error: unknown): Failure {
 export function exitCodeOf(failures: readonly Failure[], count: number): ExitCode {
   const [first] = failures;
   if (first === undefined) return exitCode.done;
-  const isAlike = failures.length === count &&
-    failures.every((other) => other.exitCode === first.exitCode);
+  const isAlike = failures.length === count && failures.every((other) => other.exitCode === first.exitCode);
   return isAlike ? first.exitCode : exitCode.failed;
 }
 
@@ -129,8 +126,7 @@ export function refusedHostText(host: string): string {
   const variable = "RING_PUBLIC";
   // Without the permission, reading the variable would throw another error.
   const isReadable = Deno.permissions.querySync({ name: "env", variable }).state === "granted";
-  const isPublic = Deno.args.includes("--public") ||
-    (isReadable && isOn(Deno.env.get(variable)));
+  const isPublic = Deno.args.includes("--public") || (isReadable && isOn(Deno.env.get(variable)));
   if (!isPublic) {
     return `Cannot use ${host}: it is not in a private network; add --public to allow public addresses`;
   }
@@ -138,10 +134,7 @@ export function refusedHostText(host: string): string {
     `RING_NET=${host.replace(/:\d+$/, "")} npx -y deno@${Deno.version.deno} task compile`;
 }
 
-function findCause<T extends Error>(
-  error: unknown,
-  errorClass: new (...args: never[]) => T,
-): T | undefined {
+function findCause<T extends Error>(error: unknown, errorClass: new (...args: never[]) => T): T | undefined {
   for (let count = 0; count < causesMax && error instanceof Error; count++) {
     if (error instanceof errorClass) return error;
     error = error.cause;

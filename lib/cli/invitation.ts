@@ -2,12 +2,7 @@
 import { RingError } from "../client/ring_error.ts";
 import { ConnectionError } from "../protocol/wire/byte_stream.ts";
 import { HandshakeError } from "../protocol/wire/handshake.ts";
-import {
-  formatInvitation,
-  type Invitation,
-  redeem,
-  type Redeemed,
-} from "../protocol/wire/invitation.ts";
+import { formatInvitation, type Invitation, redeem, type Redeemed } from "../protocol/wire/invitation.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import type { Address } from "../ring/address.ts";
 
@@ -42,8 +37,7 @@ export async function acceptInvitation(
 
 function reasonOf(cause: unknown): string {
   if (cause instanceof HandshakeError) return cause.message;
-  const isTimeout = cause instanceof Error && cause.name === "TimeoutError" ||
-    cause instanceof ConnectionError;
+  const isTimeout = cause instanceof Error && cause.name === "TimeoutError" || cause instanceof ConnectionError;
   const reason = isTimeout ? "no answer" : cause instanceof Error ? cause.message : String(cause);
   return `${reason}; check that the server is running, and that no firewall blocks this port`;
 }

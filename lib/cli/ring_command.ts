@@ -6,13 +6,7 @@ import { reportFailure } from "./failure.ts";
 import { actionFlags } from "./flags/client_actions.ts";
 import { shortCommandFlags } from "./flags/client_flags.ts";
 import { helpText } from "./flags/help.ts";
-import {
-  assertNoLongDashes,
-  type Flag,
-  type FlagTable,
-  helpFlag,
-  nearestFlag,
-} from "./flags/parse_flags.ts";
+import { assertNoLongDashes, type Flag, type FlagTable, helpFlag, nearestFlag } from "./flags/parse_flags.ts";
 import { printLine, printText } from "./output.ts";
 import { overview } from "./overview.ts";
 
@@ -45,8 +39,7 @@ export async function runRing(args: readonly string[]): Promise<ExitCode> {
 
 /** The flags of a command, or the text of its help; `undefined` if there is no such command. Imports only that command. */
 export async function manualOf(command: string): Promise<FlagTable | string | undefined> {
-  return await commands.find(({ name }) => name === command)?.manual() ??
-    shortCommandFlags(command);
+  return await commands.find(({ name }) => name === command)?.manual() ?? shortCommandFlags(command);
 }
 
 /** The help on a command; that of `ring` itself for any other word. */
@@ -64,9 +57,7 @@ const versionWords = ["--version", "-version", "-V", "version"];
  *
  * @throws {UsageError} if they are not valid.
  */
-export function parseRingCommand(
-  args: readonly string[],
-): "help" | "version" | "nothing" {
+export function parseRingCommand(args: readonly string[]): "help" | "version" | "nothing" {
   const [word, extra] = args;
   if (word === undefined) return "nothing";
   if (helpWords.includes(word)) return "help";

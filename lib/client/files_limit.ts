@@ -23,10 +23,7 @@ export function assertFewEnough(count: number, max = commandFilesMax): void {
  *
  * @throws {RingError} `failed` as soon as there are too many for one command.
  */
-export function collectFiles<File>(
-  files: AsyncIterable<File>,
-  max = commandFilesMax,
-): Promise<File[]> {
+export function collectFiles<File>(files: AsyncIterable<File>, max = commandFilesMax): Promise<File[]> {
   return Array.fromAsync(files, (file, index) => {
     assertFewEnough(index + 1, max);
     return file;

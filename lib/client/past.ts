@@ -2,22 +2,18 @@
 import { commandTime } from "../protocol/records/command_id.ts";
 import { logNamesMax } from "../protocol/wire/history_messages.ts";
 import { type FileRecord, tombstoneOf } from "../ring/file_record.ts";
-import type {
-  ClientAnswer,
-  ClientRequest,
-  LoggedCommand,
-  PlanAnswer,
-  PlannedStep,
-} from "../ring/request.ts";
+import type { ClientAnswer, ClientRequest, LoggedCommand, PlanAnswer, PlannedStep } from "../ring/request.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import { refusal } from "./answer.ts";
 import { assertFewEnough } from "./files_limit.ts";
 import type { Pipeline } from "./pipeline.ts";
 
 /** The undo of a command, or the state of a file or a folder at some time. */
-export type Planned =
-  | { readonly undo: string; readonly lost?: true; readonly ageMs?: number }
-  | { readonly prefix: string; readonly at: number; readonly partial?: true };
+export type Planned = { readonly undo: string; readonly lost?: true; readonly ageMs?: number } | {
+  readonly prefix: string;
+  readonly at: number;
+  readonly partial?: true;
+};
 
 /** How long to look for files that an undo could not bring back, in milliseconds. */
 const lostMsMax = 2000;
@@ -35,11 +31,7 @@ export interface Plan {
 export async function* readLog(
   pipeline: Pipeline,
   { limit = Infinity }: { readonly limit?: number } = {},
-): AsyncGenerator<
-  LoggedCommand,
-  void,
-  void
-> {
+): AsyncGenerator<LoggedCommand, void, void> {
   const seen = new Set<string>();
   let before: Stamp | undefined;
   do {
@@ -61,17 +53,10 @@ export async function* readLog(
 }
 
 /** See `RingClient.versions`. */
-export async function* readVersions(
-  pipeline: Pipeline,
-  name: string,
-): AsyncGenerator<FileRecord, void, void> {
+export async function* readVersions(pipeline: Pipeline, name: string): AsyncGenerator<FileRecord, void, void> {
   let before: Stamp | undefined;
   do {
-    const request: ClientRequest = {
-      type: "VERSIONS",
-      item: name,
-      ...(before === undefined ? {} : { before }),
-    };
+    const request: ClientRequest = { type: "VERSIONS", item: name, ...(before === undefined ? {} : { before }) };
     const answer = await pipeline.ask(request);
     if (answer.type !== "VERSIONS") throw refusal(answer, request);
     yield* answer.records;
@@ -80,10 +65,7 @@ export async function* readVersions(
 }
 
 /** See `RingClient.newestVersion`. */
-export async function readNewestVersion(
-  pipeline: Pipeline,
-  name: string,
-): Promise<FileRecord | undefined> {
+export async function readNewestVersion(pipeline: Pipeline, name: string): Promise<FileRecord | undefined> {
   const request: ClientRequest = { type: "VERSIONS", item: name };
   const answer = await pipeline.ask(request);
   if (answer.type !== "VERSIONS") throw refusal(answer, request);

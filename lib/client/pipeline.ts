@@ -108,9 +108,7 @@ export class Pipeline {
       complete = true;
     } catch (cause) {
       const isIncomplete = cause instanceof ProtocolError;
-      const reason = isIncomplete
-        ? "the connection ended before the end of the file"
-        : reasonOf(cause);
+      const reason = isIncomplete ? "the connection ended before the end of the file" : reasonOf(cause);
       throw this.abandon(request, reason, { cause });
     } finally {
       if (complete) this.#endTurn();
@@ -173,10 +171,7 @@ export class Pipeline {
   }
 
   /** The error for a request whose connection was closed before the answer. */
-  #failed(
-    request: ClientRequest,
-    { unsent = false, ...options }: ErrorOptions & { unsent?: boolean } = {},
-  ): RingError {
+  #failed(request: ClientRequest, { unsent = false, ...options }: ErrorOptions & { unsent?: boolean } = {}): RingError {
     const reason = this.#reason ?? "the connection is closed";
     const outcome = changesFiles(request) && !unsent ? "unknown" : "unavailable";
     const text = `Cannot ${describe(request)} at ${this.#address}: ${reason}`;

@@ -120,10 +120,7 @@ export class Remote {
   followServers(): Disposable {
     const learn = (status: StatusAnswer) => {
       this.noteServers(status);
-      this.useServers([
-        this.#answering ?? status.address,
-        ...status.members.map(({ address }) => address),
-      ]);
+      this.useServers([this.#answering ?? status.address, ...status.members.map(({ address }) => address)]);
     };
     // If no server answers, the next request of the command reports it.
     const ask = () => this.#options.isJoined && this.status().then(learn, () => {});
@@ -204,7 +201,8 @@ export class Remote {
           RingClient.connect(address, {
             ...options,
             ...optional("command", this.#command),
-            ...{ madePrivate: this.madePrivate, signal },
+            madePrivate: this.madePrivate,
+            signal,
           }),
         delayMs: isJoined ? nextServerMs : nextRingMs,
         prefersNearby: performance.now() - this.#openedAt > stayMs,

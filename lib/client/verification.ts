@@ -29,15 +29,13 @@ export type Verdict =
   | { readonly outcome: "failed"; readonly member: Member; readonly reason: string };
 
 /** The state of a server, or a sentence that explains why it is unknown. */
-export type Standing =
-  | { readonly member: Member; readonly status: StatusAnswer }
-  | { readonly member: Member; readonly reason: string };
+export type Standing = { readonly member: Member; readonly status: StatusAnswer } | {
+  readonly member: Member;
+  readonly reason: string;
+};
 
 /** Asks a member to verify all its files. */
-export async function verifyMember(
-  member: Member,
-  options: ConnectOptions,
-): Promise<Verdict> {
+export async function verifyMember(member: Member, options: ConnectOptions): Promise<Verdict> {
   if (!isLive(member)) return { outcome: "gone", member };
   try {
     return { outcome: "verified", member, found: await askToVerify(member, options) };
@@ -115,8 +113,7 @@ async function open(
 
 /** Whether a server lacks files because its disk is full. It gets them when there is room again. */
 export function lacksRoom(standing: Standing): boolean {
-  return "status" in standing && standing.status.readOnly === true &&
-    standing.status.compared !== undefined;
+  return "status" in standing && standing.status.readOnly === true && standing.status.compared !== undefined;
 }
 
 /**
@@ -127,8 +124,6 @@ function isChanging(all: readonly Standing[]): boolean {
   const statuses = standings.flatMap((standing) => "status" in standing ? [standing.status] : []);
   if (statuses.length < standings.length) return false;
   const ids = new Set(statuses.map(({ id }) => id));
-  const doubts = statuses.some(({ members }) =>
-    members.some(({ id, status }) => ids.has(id) && status !== "alive")
-  );
+  const doubts = statuses.some(({ members }) => members.some(({ id, status }) => ids.has(id) && status !== "alive"));
   return doubts || !areEqual(standings);
 }

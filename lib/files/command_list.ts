@@ -34,16 +34,16 @@ export class CommandList {
   add(record: FileRecord): boolean {
     const { command: id = "", by, what } = originOf(record);
     const time = stampMillis(record.stamp);
-    const index = this.list.findIndex((command) =>
-      command.id === id && (id !== "" || mayHaveWritten(command, time))
-    );
+    const index = this.list.findIndex((command) => command.id === id && (id !== "" || mayHaveWritten(command, time)));
     const known = this.list[index];
     if (known === undefined && this.list.length >= this.#max) return false;
     const folder = folderWith(record.name, known === undefined ? record.name : known.folder ?? "");
     const isPicture = !record.deleted && record.contentType.startsWith("image/");
     const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
     this.list[known === undefined ? this.list.length : index] = {
-      ...{ id, from: time, until: known?.until ?? time },
+      id,
+      from: time,
+      until: known?.until ?? time,
       ...(by === undefined ? {} : { by }),
       ...(what === undefined ? {} : { what }),
       put: (known?.put ?? 0) + (record.deleted ? 0 : 1),
@@ -62,10 +62,7 @@ export class CommandList {
 }
 
 /** Whether a command may have made a write at this time. `from` is the time of its earliest write so far. */
-export function mayHaveWritten(
-  { id, from }: Pick<LoggedCommand, "id" | "from">,
-  time: number,
-): boolean {
+export function mayHaveWritten({ id, from }: Pick<LoggedCommand, "id" | "from">, time: number): boolean {
   if (id === "") return time >= from - unnamedPauseMs;
   return time >= from - commandPauseMs || time >= commandTime(id) - clockSkewMs;
 }

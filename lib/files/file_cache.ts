@@ -10,13 +10,7 @@ import { nameError } from "../protocol/records/name.ts";
 import { type FileRecord, inlineBytesMax } from "../ring/file_record.ts";
 import type { FileRequest } from "../ring/step.ts";
 import { BodyDamagedError, type BodyReader } from "../storage/store.ts";
-import {
-  askRing,
-  type ClientFile,
-  lookHere,
-  type LookOptions,
-  type NameOptions,
-} from "./backend.ts";
+import { askRing, type ClientFile, lookHere, type LookOptions, type NameOptions } from "./backend.ts";
 import { ByteCache } from "./byte_cache.ts";
 import { type Folder, folderOf } from "./folder.ts";
 import type { Problem } from "./problem.ts";
@@ -81,9 +75,7 @@ export class FileCache<Form> {
   /** Names that are not on this disk, each with the `filesVersion` at which this was checked. */
   readonly #absent = new Map<string, number>();
   /** The last result of {@linkcode recordOf}: the search for the same file follows. */
-  #looked:
-    | { readonly name: string; readonly version: number; readonly record?: FileRecord }
-    | undefined;
+  #looked: { readonly name: string; readonly version: number; readonly record?: FileRecord } | undefined;
 
   constructor(
     backend: Backend,
@@ -110,10 +102,7 @@ export class FileCache<Form> {
     return found === "missing" || "detail" in found ? undefined : found;
   }
 
-  #find(
-    name: string,
-    options?: LookOptions & NameOptions,
-  ): FoundFile<Form> | Promise<FoundFile<Form>> {
+  #find(name: string, options?: LookOptions & NameOptions): FoundFile<Form> | Promise<FoundFile<Form>> {
     const entry = this.#getNewest(name, options);
     if (entry === "missing") return "missing";
     if (entry === "unknown") return this.#ask({ type: "GET", item: name }, options);
@@ -159,9 +148,7 @@ export class FileCache<Form> {
     if (valid !== undefined) return valid.record;
     const { filesVersion: version } = this.#backend;
     const record = this.#backend.look(name);
-    this.#looked = version === undefined
-      ? undefined
-      : { name, version, ...(record !== undefined && { record }) };
+    this.#looked = version === undefined ? undefined : { name, version, ...(record !== undefined && { record }) };
     return record;
   }
 
@@ -253,10 +240,7 @@ export class FileCache<Form> {
     }
   }
 
-  async #ask(
-    ask: Extract<FileRequest, { type: "GET" }>,
-    options?: NameOptions,
-  ): Promise<FoundFile<Form>> {
+  async #ask(ask: Extract<FileRequest, { type: "GET" }>, options?: NameOptions): Promise<FoundFile<Form>> {
     const found = await askRing(this.#backend, ask, options);
     if (found.outcome === "missing") return "missing";
     if (found.outcome === "unknown") return { status: found.status, detail: found.error };
@@ -267,10 +251,7 @@ export class FileCache<Form> {
 }
 
 /** Reads a body; `undefined` if it is missing or damaged. */
-export async function readWhole(
-  size: number,
-  open: () => BodyReader | undefined,
-): Promise<Uint8Array | undefined> {
+export async function readWhole(size: number, open: () => BodyReader | undefined): Promise<Uint8Array | undefined> {
   const reader = open();
   if (reader === undefined) return undefined;
   try {

@@ -37,10 +37,7 @@ export function folderOf(backend: HasFolders, name: string): Folder {
 }
 
 /** Whether this server's disk has the newest record of a file, as far as it knows. */
-export function isOnDisk(
-  backend: HasFolders & { readonly isCurrent: boolean },
-  name: string,
-): boolean {
+export function isOnDisk(backend: HasFolders & { readonly isCurrent: boolean }, name: string): boolean {
   return backend.isCurrent && folderOf(backend, name).hasRecords;
 }
 

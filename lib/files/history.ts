@@ -11,12 +11,7 @@
 import { commandTime } from "../protocol/records/command_id.ts";
 import { commandKindOf, undoneBy } from "../protocol/records/command_kind.ts";
 import { factOf } from "../protocol/records/facts.ts";
-import {
-  isMirrorCommand,
-  mirrorSaveText,
-  type Origin,
-  originOf,
-} from "../protocol/records/origin.ts";
+import { isMirrorCommand, mirrorSaveText, type Origin, originOf } from "../protocol/records/origin.ts";
 import { logCommandsMax, logRecordsMax } from "../protocol/wire/history_messages.ts";
 import { isLoopback } from "../ring/address.ts";
 import { type FileRecord, pageOf, pageRecordsMax } from "../ring/file_record.ts";
@@ -32,25 +27,13 @@ import { type Stamp, stampMillis } from "../ring/stamp.ts";
 import { utcText } from "../ring/utc_text.ts";
 import type { LogPage, Store } from "../storage/store.ts";
 import { compareName } from "../storage/store_rules.ts";
-import {
-  compareStamps,
-  formatLogCursor,
-  hasVersions,
-  readLogCursor,
-} from "../storage/version_rules.ts";
+import { compareStamps, formatLogCursor, hasVersions, readLogCursor } from "../storage/version_rules.ts";
 import { Turns } from "../turn.ts";
 import { findRecord } from "./backend.ts";
 import { clockSkewMs, CommandList, mayHaveWritten } from "./command_list.ts";
 import { nameForms } from "./file_request.ts";
 import { folderOf } from "./folder.ts";
-import {
-  fileAt,
-  haveSameContent,
-  type PastFile,
-  restoreStep,
-  stepTo,
-  undoStep,
-} from "./past_steps.ts";
+import { fileAt, haveSameContent, type PastFile, restoreStep, stepTo, undoStep } from "./past_steps.ts";
 import { PlanPage } from "./plan_page.ts";
 
 /** Finds files, also those in buckets. */
@@ -183,7 +166,10 @@ export class History {
       break;
     }
     return {
-      ...{ type: "LOG", status: 200, commands: commands.list, keptFrom: this.keptFrom },
+      type: "LOG",
+      status: 200,
+      commands: commands.list,
+      keptFrom: this.keptFrom,
       ...(next === undefined ? {} : { next }),
     };
   }
@@ -220,16 +206,16 @@ export class History {
 
   /** Answers a request for the versions of a file. */
   listVersions({ item, before }: VersionsRequest): VersionsAnswer {
-    const versions = this.versions(item).filter(({ stamp }) =>
-      before === undefined || stamp < before
-    );
+    const versions = this.versions(item).filter(({ stamp }) => before === undefined || stamp < before);
     const records = pageOf(versions);
     const next = records.length < versions.length ? records.at(-1)?.stamp : undefined;
     const dropped = this.#read((store) =>
       nameForms(item).flatMap((form) => store.droppedStamp(form) ?? []).sort().at(-1)
     );
     return {
-      ...{ type: "VERSIONS", status: 200, records },
+      type: "VERSIONS",
+      status: 200,
+      records,
       ...(dropped === undefined ? {} : { dropped }),
       ...(next === undefined ? {} : { next }),
     };
@@ -291,10 +277,7 @@ export class History {
       }
       if (plan.steps.length === 0 && plan.status === 200) continue;
       if (lastSave === undefined || lastSave.time - command.time <= skippedSavesMs) return plan;
-      return refused(
-        409,
-        `${mirrorSaveText(lastSave.id)}; for "${what}", \`ring undo ${command.id}\``,
-      );
+      return refused(409, `${mirrorSaveText(lastSave.id)}; for "${what}", \`ring undo ${command.id}\``);
     }
     if (lastSave !== undefined) {
       return refused(409, `${mirrorSaveText(lastSave.id)}; \`ring log\` shows the others`);
@@ -311,9 +294,7 @@ export class History {
   /** Whether a client asks for the lost files of a command, and no version has been dropped since that began. */
   isNoneLost({ undo, after, lost, ageMs }: UndoRequest): boolean {
     if (!lost || undo === "" || after !== "") return false;
-    const begunAt = ageMs === undefined
-      ? commandTime(undo) - clockSkewMs
-      : Date.now() - ageMs - transitMsMax;
+    const begunAt = ageMs === undefined ? commandTime(undo) - clockSkewMs : Date.now() - ageMs - transitMsMax;
     return this.keptFrom < begunAt;
   }
 
@@ -367,12 +348,7 @@ export class History {
       );
       await turns.share();
     }
-    const keep = ({ item, replaces }: PlannedStep): PlannedStep => ({
-      item,
-      replaces,
-      changed: true,
-      moved: true,
-    });
+    const keep = ({ item, replaces }: PlannedStep): PlannedStep => ({ item, replaces, changed: true, moved: true });
     return { ...answer, steps: steps.map((step) => onlyCopies.has(step.item) ? keep(step) : step) };
   }
 
@@ -474,18 +450,13 @@ export class History {
    */
   async *#pages(
     before: string | undefined,
-    { isBrief = false, ...options }: { readonly moreWith?: string; readonly isBrief?: boolean } =
-      {},
+    { isBrief = false, ...options }: { readonly moreWith?: string; readonly isBrief?: boolean } = {},
   ): AsyncGenerator<LogPage> {
     const turns = new Turns();
     for (let start = before;;) {
       await this.whenReady();
       const page = this.#read((store) =>
-        store.history({
-          ...options,
-          ...(start === undefined ? {} : { before: start }),
-          limit: readEntriesMax,
-        })
+        store.history({ ...options, ...(start === undefined ? {} : { before: start }), limit: readEntriesMax })
       );
       yield page;
       if (page.next === undefined) return;
@@ -578,14 +549,14 @@ export function readFiles(
   const options = { prefix, after, limit: readRecordsMax };
   const lists = [store.scan({ ...options, tombstones: true }), store.versions(options)];
   // If a page is full, it may end before the other one. Only the names up to its end are complete.
-  const ends = lists.filter(({ length }) => length >= readRecordsMax)
-    .map((list) => list.at(-1)?.name ?? "").sort(compareName);
-  const [next] = ends;
-  const names = lists.flat().map(({ name }) => name)
-    .filter((name) => hasVersions(name) && (next === undefined || compareName(name, next) <= 0));
-  const files = new Map<string, FileRecord[]>(
-    [...new Set(names)].sort(compareName).map((name) => [name, []]),
+  const ends = lists.filter(({ length }) => length >= readRecordsMax).map((list) => list.at(-1)?.name ?? "").sort(
+    compareName,
   );
+  const [next] = ends;
+  const names = lists.flat().map(({ name }) => name).filter((name) =>
+    hasVersions(name) && (next === undefined || compareName(name, next) <= 0)
+  );
+  const files = new Map<string, FileRecord[]>([...new Set(names)].sort(compareName).map((name) => [name, []]));
   for (const record of lists.flat()) files.get(record.name)?.push(record);
   for (const records of files.values()) records.sort(compareStamps);
   return { files, ...(next === undefined ? {} : { next }) };

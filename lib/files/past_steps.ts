@@ -42,11 +42,7 @@ export function fileAt(store: KeptVersions, records: readonly FileRecord[], at: 
 }
 
 /** The step that brings a file back to a time. `records` are all of its records, the newest first. */
-export function restoreStep(
-  store: KeptVersions,
-  records: readonly FileRecord[],
-  at: number,
-): PlannedStep | undefined {
+export function restoreStep(store: KeptVersions, records: readonly FileRecord[], at: number): PlannedStep | undefined {
   const then = fileAt(store, records, at);
   const [now] = records;
   if (then !== "forgotten") return stepTo(then === "missing" ? undefined : then, now);
@@ -81,11 +77,7 @@ export function stepTo(
   if (to !== undefined) {
     return { item, replaces, to: { ...to, more: factsToRestore(to, restores) } };
   }
-  return {
-    item,
-    replaces,
-    ...(undoes !== undefined && { more: withFacts(undefined, { restores }) }),
-  };
+  return { item, replaces, ...(undoes !== undefined && { more: withFacts(undefined, { restores }) }) };
 }
 
 /**
@@ -95,11 +87,7 @@ export function stepTo(
  * - A file that a user has made private stays private.
  * - A file that a user has made public gets its old permission back with an undo, but not with a restore.
  */
-function isSameState(
-  then: FileRecord | undefined,
-  now: FileRecord | undefined,
-  undoes: string | undefined,
-): boolean {
+function isSameState(then: FileRecord | undefined, now: FileRecord | undefined, undoes: string | undefined): boolean {
   const [before, after] = [fileIn(then), fileIn(now)];
   if (!haveSameContent(before, after)) return false;
   if (before === undefined || after === undefined) return true;
@@ -125,10 +113,7 @@ export function factsToRestore(version: FileRecord, restores: Facts["restores"])
 export function undoStep(
   store: KeptVersions,
   record: FileRecord,
-  { command, past }: {
-    readonly command: string;
-    readonly past: ReturnType<Store["recordsOf"]>;
-  },
+  { command, past }: { readonly command: string; readonly past: ReturnType<Store["recordsOf"]> },
 ): PlannedStep | undefined {
   const isOwn = (other: FileRecord) => originOf(other).command === command;
   const records = past.get(record.name) ?? [];

@@ -51,18 +51,14 @@ export function effectOf(
 /** Whether a folder has a file from before `since`, so that {@linkcode findEnd} need not read all its records. */
 export function hasOldFile(store: Store, { place, since }: KnownPlace): boolean {
   return place.endsWith("/") &&
-    store.scan({ prefix: place, limit: provingFilesMax, tombstones: false })
-      .some(({ stamp }) => stamp <= since);
+    store.scan({ prefix: place, limit: provingFilesMax, tombstones: false }).some(({ stamp }) => stamp <= since);
 }
 
 /**
  * Finds the stamp of the first deletion that has ended a place. Without such an `end`, the place has lasted up to the
  * stamp `newest` at least.
  */
-export function findEnd(
-  store: Store,
-  known: KnownPlace,
-): { readonly end: Stamp | undefined; readonly newest: Stamp } {
+export function findEnd(store: Store, known: KnownPlace): { readonly end: Stamp | undefined; readonly newest: Stamp } {
   const lives: Life[] = [];
   const deletions: FileRecord[] = [];
   for (const records of recordsAt(store, known.place)) {

@@ -54,7 +54,12 @@ export async function restoreVersion(
   // The current version is only written again, with its permission.
   const more = record === versions[0] ? record?.more : record && factsToRestore(record, { stamp });
   const { answer } = await backend.request({
-    ...{ type: "PUT", item, sha256, size, contentType, replaces },
+    type: "PUT",
+    item,
+    sha256,
+    size,
+    contentType,
+    replaces,
     ...(modified === undefined ? {} : { modified }),
     ...(more === undefined ? {} : { more }),
     ...(bytes === undefined ? {} : { body: bytes }),
@@ -96,9 +101,7 @@ async function markPurged(backend: PastBackend, item: string): Promise<FileAnswe
   let answer: FileAnswer = { type: "PUT", item, status: 200 };
   for (const form of nameForms(item)) {
     const mark = { name: purgedFolder + form, size: 0 };
-    ({ answer } = await backend.request(
-      await receiveFile(backend, mark, sourceOf(new Uint8Array(0))),
-    ));
+    ({ answer } = await backend.request(await receiveFile(backend, mark, sourceOf(new Uint8Array(0)))));
     if (answer.status >= 400) break;
   }
   return answer;
@@ -108,9 +111,6 @@ async function markPurged(backend: PastBackend, item: string): Promise<FileAnswe
  * Whether a file was purged since a time, in milliseconds since 1970: its content from before must not come back.
  * `mark` is the record of its name in `purgedFolder`.
  */
-export function isPurgedSince(
-  since: number,
-  mark: Pick<FileRecord, "stamp" | "deleted"> | undefined,
-): boolean {
+export function isPurgedSince(since: number, mark: Pick<FileRecord, "stamp" | "deleted"> | undefined): boolean {
   return mark !== undefined && mark.deleted !== true && stampMillis(mark.stamp) >= since;
 }

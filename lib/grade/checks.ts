@@ -8,15 +8,7 @@ import { answerMsMax } from "./run.ts";
 export const idleMessagesMax = 10;
 
 /** The names of the rules. Scripts read them in the output of `--json`. */
-export type Rule =
-  | "protocol"
-  | "answers"
-  | "reads"
-  | "kept"
-  | "agree"
-  | "circle"
-  | "order"
-  | "quiet";
+export type Rule = "protocol" | "answers" | "reads" | "kept" | "agree" | "circle" | "order" | "quiet";
 
 /** A broken rule. */
 export interface Violation {
@@ -41,10 +33,7 @@ type Asked<Type> = Exchange & { readonly request: Extract<Request, { type: Type 
 type Answered<Type> = Asked<Type> & Required<Pick<Exchange, "answer">>;
 
 /** Finds the first violation of these checks, or of the two rules that apply to every run. */
-export function findViolation(
-  recording: Recording,
-  checks: readonly Check[],
-): Violation | undefined {
+export function findViolation(recording: Recording, checks: readonly Check[]): Violation | undefined {
   const early = findEarlyEnd(recording);
   if (early !== undefined) return early;
   for (const check of checks) {
@@ -79,9 +68,7 @@ export function checkReads(recording: Recording): Violation | undefined {
     const confirmed = puts.filter((put) => isBefore(put, get));
     const allowed = puts.filter((put) => !confirmed.some((later) => isBefore(put, later)));
     const { text } = get.answer;
-    const isAllowed = text === null
-      ? confirmed.length === 0
-      : allowed.some(({ request }) => request.text === text);
+    const isAllowed = text === null ? confirmed.length === 0 : allowed.some(({ request }) => request.text === text);
     if (!isAllowed) return wrongRead("reads", { get, puts });
   }
   return undefined;
@@ -100,17 +87,11 @@ export function checkKept(recording: Recording): Violation | undefined {
   return undefined;
 }
 
-function wrongRead(
-  rule: Rule,
-  { get, puts }: { get: Answered<"GET">; puts: readonly Asked<"PUT">[] },
-): Violation {
+function wrongRead(rule: Rule, { get, puts }: { get: Answered<"GET">; puts: readonly Asked<"PUT">[] }): Violation {
   const { server, request: { name }, answer } = get;
-  const isWritten = answer.text === null ||
-    puts.some(({ request }) => request.text === answer.text);
+  const isWritten = answer.text === null || puts.some(({ request }) => request.text === answer.text);
   const last = puts.findLast((put) => isBefore(put, get));
-  const got = answer.text === null
-    ? `says that there is no ${name}`
-    : `returns ${quote(answer.text)} for ${name}`;
+  const got = answer.text === null ? `says that there is no ${name}` : `returns ${quote(answer.text)} for ${name}`;
   const expected = isWritten && last?.answer !== undefined
     ? `${last.server} had confirmed ${quote(last.request.text)} at ${timeText(last.answer.at)}`
     : "no client has written that in this run";
@@ -178,8 +159,9 @@ export function checkQuiet({ events, exchanges }: Recording): Violation | undefi
   );
   for (const [server, sent] of Map.groupBy(messages, ({ from }) => from)) {
     if (sent.length <= idleMessagesMax) continue;
-    const types = [...Map.groupBy(sent, ({ body }) => typeText(body["type"]))]
-      .map(([type, { length }]) => `${length} × ${type}`);
+    const types = [...Map.groupBy(sent, ({ body }) => typeText(body["type"]))].map(([type, { length }]) =>
+      `${length} × ${type}`
+    );
     const text = `Long after the last request, ${server} still sends ${sent.length} messages ` +
       `in a second (${shorten(types.join(", "))}). At most ${idleMessagesMax} are allowed.`;
     return { rule: "quiet", moment: end, text, evidence: [] };
@@ -190,9 +172,7 @@ export function checkQuiet({ events, exchanges }: Recording): Violation | undefi
 /** Formats a request: `PUT cat.txt "red"`. */
 export function requestText(request: Request): string {
   if (request.type === "NEXT") return "NEXT";
-  return request.type === "GET"
-    ? `GET ${request.name}`
-    : `PUT ${request.name} ${quote(request.text)}`;
+  return request.type === "GET" ? `GET ${request.name}` : `PUT ${request.name} ${quote(request.text)}`;
 }
 
 /** Formats the text of a file. */
@@ -200,10 +180,7 @@ export function quote(text: string): string {
   return JSON.stringify(shorten(text, 40));
 }
 
-function answered<Type extends Request["type"]>(
-  { exchanges }: Recording,
-  type: Type,
-): Answered<Type>[] {
+function answered<Type extends Request["type"]>({ exchanges }: Recording, type: Type): Answered<Type>[] {
   return exchanges.filter((exchange): exchange is Answered<Type> =>
     exchange.request.type === type && exchange.answer !== undefined
   );
@@ -212,8 +189,7 @@ function answered<Type extends Request["type"]>(
 /** The PUTs of the same file that began before a GET was answered. */
 function putsBefore({ exchanges }: Recording, get: Answered<"GET">): readonly Asked<"PUT">[] {
   return exchanges.filter((put): put is Asked<"PUT"> =>
-    put.request.type === "PUT" && put.request.name === get.request.name &&
-    put.asked.index < get.answer.index
+    put.request.type === "PUT" && put.request.name === get.request.name && put.asked.index < get.answer.index
   );
 }
 

@@ -44,9 +44,7 @@ export class Child {
       if (!(error instanceof Error)) throw error;
       const isMissing = error instanceof Deno.errors.NotFound;
       throw new SetupError(
-        `${command.words[0]} ${
-          isMissing ? "is not installed" : `does not start: ${error.message}`
-        }.`,
+        `${command.words[0]} ${isMissing ? "is not installed" : `does not start: ${error.message}`}.`,
       );
     }
     this.#stdin = this.#process.stdin.getWriter();

@@ -33,15 +33,17 @@ export interface Film {
   readonly cuts: readonly (readonly [startsAt: number, endsAt: number, servers: string])[];
   /** `topic` is empty unless the line is about a message or a note. */
   readonly lines: readonly (readonly [at: number, text: string, topic: string])[];
-  readonly messages:
-    readonly (readonly [from: string, to: string, type: string, sentAt: number, endsAt: number])[];
+  readonly messages: readonly (readonly [from: string, to: string, type: string, sentAt: number, endsAt: number])[];
   /** `next` is empty if the server names none. */
   readonly states: readonly (readonly [at: number, server: string, next: string, files: string])[];
 }
 
 /** The types of the fields of a film, and of the columns of its lists. */
 const shape: Readonly<Record<keyof Film, string | readonly string[]>> = {
-  ...{ title: "string", goal: "string", verdict: "string", endsAt: "number" },
+  title: "string",
+  goal: "string",
+  verdict: "string",
+  endsAt: "number",
   servers: ["string", "number", "number"],
   cuts: ["number", "number", "string"],
   lines: ["number", "string", "string"],
@@ -63,21 +65,23 @@ export function filmOf(failure: Failure & { readonly task: Task }): Film {
   const timeOf = (kind: "start" | "kill", name: string) =>
     events.find((event) => event.kind === kind && event.server === name)?.at ?? endsAt + 1;
   const messages = events.flatMap((event) => event.kind === "send" ? [event.message] : []);
-  const states = failure.states.filter((event) => event.kind === "state")
-    .filter(({ at }) => at <= endsAt);
+  const states = failure.states.filter((event) => event.kind === "state").filter(({ at }) => at <= endsAt);
   return {
     title: `Task ${task.number}: ${task.title}`,
     goal: task.goal.replaceAll("`", ""),
     verdict: violation.text,
     endsAt,
     servers: circleOf(starts).map((name) => [name, timeOf("start", name), timeOf("kill", name)]),
-    cuts: events.filter((event) => event.kind === "cut")
-      .map(({ at, ms, servers }) => [at, at + ms, servers.join(", ")]),
+    cuts: events.filter((event) => event.kind === "cut").map((
+      { at, ms, servers },
+    ) => [at, at + ms, servers.join(", ")]),
     lines: clip(linesOf(failure)).map(({ at, text, topic = "" }) => [at, text, topic]),
     messages: clip(messages).map((
       { from, to, body, sentAt, arrivesAt },
     ) => [from, to, typeText(body["type"]), sentAt, arrivesAt]),
-    states: clip(states).map(({ at, server, state }) => [
+    states: clip(states).map((
+      { at, server, state },
+    ) => [
       at,
       server,
       shorten(state.next ?? ""),

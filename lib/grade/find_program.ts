@@ -32,8 +32,7 @@ export function findProgram(folder: string, languages: readonly SourceFiles[], d
   const { files, folders } = listFolder(folder);
   const sources = files.filter((name) => languageOf(name, languages) !== undefined);
   const isMain = (name: string) =>
-    languageOf(name, languages)?.mainPattern?.test(Deno.readTextFileSync(join(folder, name))) ??
-      true;
+    languageOf(name, languages)?.mainPattern?.test(Deno.readTextFileSync(join(folder, name))) ?? true;
   const rules: readonly (() => readonly string[])[] = [
     () => files.filter((name) => name === `node${programs.ending}`),
     () => languages.map(({ file }) => file).filter((file) => files.includes(file)),
@@ -73,8 +72,9 @@ export function endingsOf(languages: readonly SourceFiles[]): string {
 
 /** The names in a folder in alphabetical order, without hidden ones: a ZIP file of a Mac has `._main.py`. */
 export function listFolder(folder: string): Record<"files" | "folders", readonly string[]> {
-  const names = Array.from(Deno.readDirSync(folder), ({ name }) => name)
-    .filter((name) => !name.startsWith(".") && !toolFolders.includes(name)).sort();
+  const names = Array.from(Deno.readDirSync(folder), ({ name }) => name).filter((name) =>
+    !name.startsWith(".") && !toolFolders.includes(name)
+  ).sort();
   const { files = [], folders = [] } = Object.groupBy(names, (name) => {
     try {
       const { isFile, isDirectory } = Deno.statSync(join(folder, name));

@@ -7,13 +7,7 @@
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { programs } from "../system/processes.ts";
 import { Child, type Command, SetupError } from "./child.ts";
-import {
-  endingsOf,
-  findProgram,
-  languageOf,
-  listFolder,
-  type SourceFiles,
-} from "./find_program.ts";
+import { endingsOf, findProgram, languageOf, listFolder, type SourceFiles } from "./find_program.ts";
 import pythonRunner from "./run_python.py" with { type: "text" };
 import goTemplate from "./templates/node.go" with { type: "text" };
 import javaTemplate from "./templates/Node.java" with { type: "text" };
@@ -44,10 +38,7 @@ export interface Language extends SourceFiles {
   readonly name: string;
   readonly template: string;
   /** Compiles the file at an absolute path if necessary, and returns the command line that runs it. */
-  prepare(
-    path: string,
-    workplace: Workplace & { readonly ownsFolder: boolean },
-  ): Promise<readonly string[]>;
+  prepare(path: string, workplace: Workplace & { readonly ownsFolder: boolean }): Promise<readonly string[]>;
 }
 
 /** Lets the JVM start quickly, and use little memory. */
@@ -92,8 +83,9 @@ export const languages: readonly Language[] = [
         const words = ["javac", ...javaFlags.map((flag) => `-J${flag}`), ...flags, copy];
         return runTool({ words, directory: output }, signal);
       };
-      if (ownsFolder && siblingsOf(path).length > 0) await compile(dirname(path));
-      else {
+      if (ownsFolder && siblingsOf(path).length > 0) {
+        await compile(dirname(path));
+      } else {
         // The other files of the folder count only if the program does not compile without them.
         await compile(".").catch((error) => {
           if (!(error instanceof SetupError)) throw error;
@@ -148,8 +140,7 @@ async function prepareFile(given: string, workplace: Workplace): Promise<Command
   if (!isDirectory && !isFile) throw new SetupError("It is neither a file nor a folder.");
   const path = resolve(isDirectory ? findProgram(given, languages) : given);
   const directory = dirname(path);
-  const words = await languageOf(path, languages)
-    ?.prepare(path, { ...workplace, ownsFolder: isDirectory });
+  const words = await languageOf(path, languages)?.prepare(path, { ...workplace, ownsFolder: isDirectory });
   if (words !== undefined) return { words, directory };
   if (programs.isExecutable(path)) return { words: [`./${basename(path)}`], directory };
   const endings = endingsOf(languages);
@@ -178,9 +169,9 @@ async function findPython(signal: AbortSignal): Promise<string> {
 
 /** The paths of the other files with the same ending in the folder of a file. */
 function siblingsOf(path: string): readonly string[] {
-  return listFolder(dirname(path)).files
-    .filter((name) => name !== basename(path) && extname(name) === extname(path).toLowerCase())
-    .map((name) => join(dirname(path), name));
+  return listFolder(dirname(path)).files.filter((name) =>
+    name !== basename(path) && extname(name) === extname(path).toLowerCase()
+  ).map((name) => join(dirname(path), name));
 }
 
 /** The full name of the last top-level class that begins before `main`. Nested classes are indented. */

@@ -177,9 +177,7 @@ class ServerProcess implements Instance {
       this.#unread = this.#unread.trimStart();
       const end = this.#unread.indexOf("\n");
       if ((end === -1 ? this.#unread.length : end) > lineLengthMax) {
-        throw new ProgramError(
-          `printed a line of more than ${lineLengthMax} characters. Does a message keep growing?`,
-        );
+        throw new ProgramError(`printed a line of more than ${lineLengthMax} characters. Does a message keep growing?`);
       }
       if (end !== -1) {
         const line = this.#unread.slice(0, end).trimEnd();
@@ -200,9 +198,7 @@ class ServerProcess implements Instance {
       return new ProgramError("exited without an answer. The program has to keep reading lines.");
     }
     const stderr = this.#child.takeStderr();
-    const cause = stderr.findLast((line) =>
-      /^\S.*(Error|Exception)|^(Error|panic|fatal)/.test(line)
-    );
+    const cause = stderr.findLast((line) => /^\S.*(Error|Exception)|^(Error|panic|fatal)/.test(line));
     const how = signal === null ? `exit code ${code}` : signal;
     return new ProgramError(
       cause === undefined ? `crashed with ${how}.` : `crashed: ${shorten(cause, 160)}`,

@@ -6,10 +6,10 @@
  */
 
 /** A request of a client. */
-export type Request =
-  | { readonly type: "PUT"; readonly name: string; readonly text: string }
-  | { readonly type: "GET"; readonly name: string }
-  | { readonly type: "NEXT" };
+export type Request = { readonly type: "PUT"; readonly name: string; readonly text: string } | {
+  readonly type: "GET";
+  readonly name: string;
+} | { readonly type: "NEXT" };
 
 /** The fields of a message. Between servers, the student chooses them. */
 export type Body = Readonly<Record<string, unknown>>;
@@ -62,9 +62,7 @@ export function decodeAnswer(line: string): readonly Output[] {
   }
   // `JSON.stringify` would overflow the stack. Each level takes at least two characters.
   if (line.length > 2 * depthMax && isDeeper(answer, depthMax)) {
-    throw new ProgramError(
-      "printed JSON that is nested too deeply. Does a message contain the last one?",
-    );
+    throw new ProgramError("printed JSON that is nested too deeply. Does a message contain the last one?");
   }
   if (Array.isArray(answer)) return answer.map(decodeOutput);
   throw new ProgramError(
@@ -74,8 +72,7 @@ export function decodeAnswer(line: string): readonly Output[] {
 }
 
 function decodeOutput(message: unknown): Output {
-  const wrong = (advice: string) =>
-    new ProgramError(`sent \`${shorten(JSON.stringify(message))}\`. ${advice}`);
+  const wrong = (advice: string) => new ProgramError(`sent \`${shorten(JSON.stringify(message))}\`. ${advice}`);
   if (!isBody(message)) throw wrong('A message is an object, such as {"to":"A","type":"HELLO"}.');
   const { to, after, from: _, ...body } = message;
   if (typeof to !== "string") throw wrong('A message needs the name of its receiver in "to".');

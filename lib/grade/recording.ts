@@ -50,12 +50,7 @@ export type Event =
       | { readonly kind: "note"; readonly server: string; readonly text: string }
       | { readonly kind: "state"; readonly server: string; readonly state: ServerState }
       /** The server failed while it handled the line `input`. */
-      | {
-        readonly kind: "error";
-        readonly server: string;
-        readonly input: string;
-        readonly error: ProgramError;
-      }
+      | { readonly kind: "error"; readonly server: string; readonly input: string; readonly error: ProgramError }
     );
 
 /** Everything that happened in one run. */

@@ -106,10 +106,7 @@ class Run {
   #cutOff: readonly string[] = [];
   #now = 0;
 
-  constructor(
-    plan: Plan,
-    { program, records }: { program: Program; records: "notes" | "states" | undefined },
-  ) {
+  constructor(plan: Plan, { program, records }: { program: Program; records: "notes" | "states" | undefined }) {
     this.#plan = plan;
     this.#program = program;
     this.#records = records;
@@ -295,9 +292,7 @@ class Run {
     const { to, afterMs, body } = output;
     if (to === observer && this.#records === "states") return;
     if (to !== server.name && afterMs > 0) {
-      throw new ProgramError(
-        `sent a message to ${shorten(to)} with "after". Only a message to itself can wait.`,
-      );
+      throw new ProgramError(`sent a message to ${shorten(to)} with "after". Only a message to itself can wait.`);
     }
     const line = JSON.stringify({ from: server.name, ...body });
     this.#count(server, { ...output, line });
@@ -342,9 +337,7 @@ class Run {
         ? `The last was the timer ${typeText(body["type"])}, after ${afterMs} ms. ` +
           'A timer that repeats needs a longer "after", in milliseconds, such as 500.'
         : `The last was ${typeText(body["type"])}. Does it multiply, or go round without end?`;
-      throw new ProgramError(
-        `sent more than ${messagesPerSecondMax} messages in one second. ${advice}`,
-      );
+      throw new ProgramError(`sent more than ${messagesPerSecondMax} messages in one second. ${advice}`);
     }
     this.#totals.characters += line.length;
     if (++this.#totals.messages > messagesMax || this.#totals.characters > charactersMax) {

@@ -39,10 +39,7 @@ export function linesOf({ recording, violation }: Told): readonly Line[] {
       const line = tellEvent(event, violation);
       return line === undefined ? [] : [{ at: event.at, ...line }];
     }),
-    ...late.map((message) => ({
-      at: violation.moment.at,
-      ...tellMessage(message, "still on its way"),
-    })),
+    ...late.map((message) => ({ at: violation.moment.at, ...tellMessage(message, "still on its way") })),
   ];
 }
 
@@ -72,10 +69,7 @@ function withoutRepeats(lines: readonly Line[]): readonly Line[] {
 
 /** Keeps only the first and the last line of a topic, beginning with the most frequent topic, until the story fits. */
 function foldTopics(lines: readonly Line[]): readonly Line[] {
-  const topics = Map.groupBy(
-    lines.filter(({ topic }) => topic !== undefined),
-    ({ topic }) => topic,
-  );
+  const topics = Map.groupBy(lines.filter(({ topic }) => topic !== undefined), ({ topic }) => topic);
   const kept = new Set(lines);
   for (const group of [...topics.values()].sort((a, b) => b.length - a.length)) {
     if (kept.size < storyLinesMax) break;

@@ -99,7 +99,9 @@ export const tasks: readonly Task[] = [
     draw(random, size) {
       const ring = drawRing(random, serverCount(size));
       const puts = fileNames.slice(0, Math.ceil(size / 4)).map((name, index): Ask => ({
-        ...{ kind: "ask", at: formedAt(ring), client: "client1" },
+        kind: "ask",
+        at: formedAt(ring),
+        client: "client1",
         server: pick(random, ring).server,
         request: drawPut(random, { name, number: index + 1 }),
       }));
@@ -125,8 +127,7 @@ export const tasks: readonly Task[] = [
     title: "Confirm only what all servers have",
     goal: "A client writes and reads at different servers, without a pause. As soon as a PUT is " +
       "confirmed, every server returns that text, or a newer one.",
-    hint: "You may answer a client later. When does the first server know that all others have " +
-      "the file?",
+    hint: "You may answer a client later. When does the first server know that all others have " + "the file?",
     checks: [checkReads],
     calmMs: 1_000,
     finalRequests: ["GET"],
@@ -152,10 +153,9 @@ export const tasks: readonly Task[] = [
       const asks = drawAsks(random, { ring, count: 1 + size, withinMs: 1_000 });
       const at = drawTimeNear(random, asks);
       const request = { type: "GET", name: fileNames[0] } as const;
-      const newcomer = starts.slice(-1).flatMap((start): Step[] => [
-        { ...start, at },
-        { kind: "ask", at: at + 1, client: "client2", server: start.server, request },
-      ]);
+      const newcomer = starts.slice(-1).flatMap((
+        start,
+      ): Step[] => [{ ...start, at }, { kind: "ask", at: at + 1, client: "client2", server: start.server, request }]);
       return [...ring, ...asks, ...newcomer];
     },
   },
@@ -196,7 +196,10 @@ export const tasks: readonly Task[] = [
       // Only the last writes decide whether the servers agree. So most runs end with two that overlap.
       const at = formedAt(ring) + pick(random, [0, 2 * pauseMs, 2 * pauseMs]);
       const rivals = random.shuffle(ring).slice(0, 2).map(({ server }, index): Ask => ({
-        ...{ kind: "ask", at: at + random.integer(20), client: `client${index + 1}`, server },
+        kind: "ask",
+        at: at + random.integer(20),
+        client: `client${index + 1}`,
+        server,
         request: drawPut(random, { name: fileNames[0], number: asks.length + index + 1 }),
       }));
       return [...ring, ...asks, ...rivals];
@@ -216,8 +219,7 @@ export const tasks: readonly Task[] = [
     finalRequests: ["NEXT", "GET"],
     draw(random, size) {
       const ring = drawRing(random, serverCount(size));
-      const servers = random.shuffle(ring).slice(random.between(1, ring.length - 1))
-        .map(({ server }) => server).sort();
+      const servers = random.shuffle(ring).slice(random.between(1, ring.length - 1)).map(({ server }) => server).sort();
       return [
         ...ring,
         { kind: "cut", at: formedAt(ring), servers, ms: 10_000 },
@@ -242,7 +244,9 @@ function serverCount(size: number): number {
 /** Servers that start one after the other, each behind any earlier one. */
 function drawRing(random: Random, count: number): readonly Start[] {
   return serverNames.slice(0, count).map((server, index) => ({
-    ...{ kind: "start", at: index * pauseMs, server },
+    kind: "start",
+    at: index * pauseMs,
+    server,
     ...(index > 0 && { previous: pick(random, serverNames.slice(0, index)) }),
   }));
 }
@@ -255,12 +259,7 @@ function formedAt(ring: readonly Start[]): number {
 /** Requests to any servers of a ring that has formed. The first is a PUT. */
 function drawAsks(
   random: Random,
-  { ring, count, withinMs, clients = 1 }: {
-    ring: readonly Start[];
-    count: number;
-    withinMs: number;
-    clients?: number;
-  },
+  { ring, count, withinMs, clients = 1 }: { ring: readonly Start[]; count: number; withinMs: number; clients?: number },
 ): readonly Ask[] {
   const names = fileNames.slice(0, random.between(1, Math.ceil(count / 4)));
   const times = Array.from({ length: count }, () => formedAt(ring) + random.integer(withinMs));
@@ -268,7 +267,9 @@ function drawAsks(
     const name = pick(random, names);
     const isPut = index === 0 || random.chance(0.5);
     return {
-      ...{ kind: "ask", at, client: `client${random.between(1, clients)}` },
+      kind: "ask",
+      at,
+      client: `client${random.between(1, clients)}`,
       server: pick(random, ring).server,
       request: isPut ? drawPut(random, { name, number: index + 1 }) : { type: "GET", name },
     };
@@ -279,12 +280,15 @@ function drawAsks(
 function drawRewrites(random: Random, ring: readonly Start[]): readonly Ask[] {
   const [name] = fileNames;
   const ask = (request: Request): Ask => ({
-    ...{ kind: "ask", at: formedAt(ring), client: "client1" },
+    kind: "ask",
+    at: formedAt(ring),
+    client: "client1",
     server: pick(random, ring).server,
     request,
   });
-  return Array.from({ length: 12 }, (_, index) => drawPut(random, { name, number: index + 1 }))
-    .flatMap((put) => [ask(put), ask({ type: "GET", name })]);
+  return Array.from({ length: 12 }, (_, index) => drawPut(random, { name, number: index + 1 })).flatMap((
+    put,
+  ) => [ask(put), ask({ type: "GET", name })]);
 }
 
 /** A time soon after one of these requests, when its messages may still be on their way. */

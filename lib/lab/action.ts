@@ -6,11 +6,7 @@ import type { FileRequest } from "../ring/step.ts";
 import { expectDetours, expectGone, expectMerged } from "../simulator/checks/deadline.ts";
 import { assertSettled } from "../simulator/checks/final_checks.ts";
 import { sha256 } from "../simulator/disk.ts";
-import {
-  killNoticeMsMax,
-  leaveMsMax,
-  pauseNoticeMsMax,
-} from "../simulator/faults/process_faults.ts";
+import { killNoticeMsMax, leaveMsMax, pauseNoticeMsMax } from "../simulator/faults/process_faults.ts";
 import type { Server } from "../simulator/server.ts";
 import type { World } from "../simulator/world.ts";
 
@@ -143,9 +139,7 @@ function actOnServer(world: World, server: Server, type: ServerAction): string |
       if (disk.isFull === (type === "fill")) return undefined;
       world.disturb({ stalls: true });
       disk.isFull = type === "fill";
-      return type === "fill"
-        ? `You fill the disk of ${name}.`
-        : `You make room on the disk of ${name}.`;
+      return type === "fill" ? `You fill the disk of ${name}.` : `You make room on the disk of ${name}.`;
     case "clock":
       world.disturb({ mistimes: true });
       server.wall.step(world.now, clockMs);

@@ -26,10 +26,7 @@ const put = { at: 1000, action: action("put", "A", item) };
 const kill = { at: 2000, action: action("kill", "C") };
 const start = { at: 6000, action: action("start", "C") };
 const settle = { at: 12_000, action: action("settle") };
-const reads = Array.from({ length: 5 }, (_, index) => ({
-  at: 2500 + 500 * index,
-  action: action("get", "C", item),
-}));
+const reads = Array.from({ length: 5 }, (_, index) => ({ at: 2500 + 500 * index, action: action("get", "C", item) }));
 
 /** One server misses the deletion, and brings the file back. */
 const resurrection = [
@@ -40,15 +37,9 @@ const resurrection = [
 ];
 
 /** The lab's data on each bug, by the name of the bug in the simulator. */
-const shown: Readonly<
-  Record<string, Pick<Bug, "key" | "shownBy"> & Partial<Pick<Bug, "createCore">>>
-> = {
+const shown: Readonly<Record<string, Pick<Bug, "key" | "shownBy"> & Partial<Pick<Bug, "createCore">>>> = {
   "a write is acknowledged before it is on disk": { key: "hasty", shownBy: [put] },
-  "tombstones are not stored": {
-    key: "tombstones",
-    shownBy: resurrection,
-    createCore: loseTombstones,
-  },
+  "tombstones are not stored": { key: "tombstones", shownBy: resurrection, createCore: loseTombstones },
   "a file is not found now and then": { key: "blind", shownBy: [put, ...reads] },
   "an answer is given twice": { key: "twice", shownBy: [put] },
   "nobody is ever checked": { key: "unchecked", shownBy: [kill, settle] },

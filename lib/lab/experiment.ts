@@ -19,19 +19,17 @@ export interface TimedAction {
 }
 
 /** A ring that the user controls, or a seed, which the simulator plays with its own random faults. */
-export type Subject =
-  | {
-    readonly type: "ring";
-    readonly servers: number;
-    /** How many servers have to store a write. */
-    readonly minCopies: number;
-  }
-  | {
-    readonly type: "seed";
-    readonly kind: SeedKind;
-    /** Which of its faults are injected, by their numbers; all if absent. */
-    readonly faults?: readonly number[];
-  };
+export type Subject = {
+  readonly type: "ring";
+  readonly servers: number;
+  /** How many servers have to store a write. */
+  readonly minCopies: number;
+} | {
+  readonly type: "seed";
+  readonly kind: SeedKind;
+  /** Which of its faults are injected, by their numbers; all if absent. */
+  readonly faults?: readonly number[];
+};
 
 /** One experiment. */
 export interface Experiment {
@@ -65,10 +63,7 @@ export function writeLink({ experiment, at }: Moment): string {
   const { subject, seed, bug, actions } = experiment;
   const parts = subject.type === "ring"
     ? [`ring=${subject.servers}`, ...(subject.minCopies > 1 ? [`copies=${subject.minCopies}`] : [])]
-    : [
-      `sim=${subject.kind}`,
-      ...(subject.faults === undefined ? [] : [`faults=${subject.faults.join() || "none"}`]),
-    ];
+    : [`sim=${subject.kind}`, ...(subject.faults === undefined ? [] : [`faults=${subject.faults.join() || "none"}`])];
   const words = actions.map(({ at, action: { type, server, object } }) => {
     // `~` separates actions, and a name typed by a person may contain it.
     const ending = object === "" ? [] : [encodeURIComponent(object).replaceAll("~", "%7E")];
@@ -99,16 +94,12 @@ export function readLink(text: string): Moment {
     readNumber(name, fields.get(name) ?? absent, { least, most });
   const bug = fields.get("bug") ?? "";
   if (bug !== "" && findBug(bug) === undefined) {
-    throw new LinkError(
-      `There is no planted bug "${bug}"; the hidden ones are 1 to ${hiddenBugs.length}`,
-    );
+    throw new LinkError(`There is no planted bug "${bug}"; the hidden ones are 1 to ${hiddenBugs.length}`);
   }
   const servers = number("ring", { least: 1, most: serversMax, absent: "4" });
-  const subject: Subject = fields.has("sim") ? readSeed(fields) : {
-    type: "ring",
-    servers,
-    minCopies: number("copies", { least: 1, most: servers, absent: "1" }),
-  };
+  const subject: Subject = fields.has("sim")
+    ? readSeed(fields)
+    : { type: "ring", servers, minCopies: number("copies", { least: 1, most: servers, absent: "1" }) };
   const seed = number("seed", { most: Number.MAX_SAFE_INTEGER, absent: "1" });
   const words = fields.get("do")?.split("~") ?? [];
   if (words.length > actionsMax) {
@@ -134,11 +125,7 @@ function readSeed(fields: ReadonlyMap<string, string>): Subject {
   const faults = fields.get("faults");
   if (faults === undefined) return { type: "seed", kind };
   const numbers = faults === "none" ? [] : faults.split(",");
-  return {
-    type: "seed",
-    kind,
-    faults: numbers.map((text) => readNumber("faults", text, { least: 0, most: 1000 })),
-  };
+  return { type: "seed", kind, faults: numbers.map((text) => readNumber("faults", text, { least: 0, most: 1000 })) };
 }
 
 /**
@@ -146,11 +133,7 @@ function readSeed(fields: ReadonlyMap<string, string>): Subject {
  *
  * @throws {LinkError} if it is none, or out of bounds.
  */
-export function readNumber(
-  name: string,
-  text: string,
-  { least, most }: { least: number; most: number },
-): number {
+export function readNumber(name: string, text: string, { least, most }: { least: number; most: number }): number {
   const number = /^\d{1,16}$/.test(text) ? Number(text) : NaN;
   if (number >= least && number <= most) return number;
   throw new LinkError(`"${name}" must be a number from ${least} to ${most}, not "${text}"`);
@@ -163,10 +146,7 @@ function readAction(word: string): TimedAction {
   const isValid = type !== undefined && /^[A-G]{0,7}$/.test(server) &&
     object !== undefined && object.length <= itemLengthMax;
   if (!isValid) throw new LinkError(`"${word}" is not an action of the lab`);
-  return {
-    at: readNumber("do", at, { least: 0, most: timeMsMax }),
-    action: { type, server, object },
-  };
+  return { at: readNumber("do", at, { least: 0, most: timeMsMax }), action: { type, server, object } };
 }
 
 function decode(text: string): string | undefined {

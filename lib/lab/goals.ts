@@ -14,12 +14,10 @@ const goals: Readonly<Record<string, (count: number) => Goal>> = {
   "a write fails": () => (run, since) => !answersTo(run, "PUT", since).every(isSuccess),
   "a deletion is confirmed": () => (run, since) => answersTo(run, "DELETE", since).some(isSuccess),
   "a read finds the file": () => (run, since) => answersTo(run, "GET", since).some(isSuccess),
-  "a read finds no file": () => (run, since) =>
-    answersTo(run, "GET", since).some(({ status }) => status === 404),
+  "a read finds no file": () => (run, since) => answersTo(run, "GET", since).some(({ status }) => status === 404),
   "N servers run": (count) => (run) => up(run).length === count,
   "there are N rings": (count) => (run) => ringsOf(run).length === count,
-  "a server is considered dead": () => (run) =>
-    run.world.servers.some((server) => isHeldGone(run, server)),
+  "a server is considered dead": () => (run) => run.world.servers.some((server) => isHeldGone(run, server)),
   "the servers have the same files": () => haveSameFiles,
   "the servers have different files": () => (run) => up(run).length > 1 && !haveSameFiles(run),
   "a guarantee is broken": () => (run) => run.broken !== undefined,
@@ -29,11 +27,7 @@ const goals: Readonly<Record<string, (count: number) => Goal>> = {
 export const goalSentences: readonly string[] = Object.keys(goals);
 
 /** The words that go with the number 1, and those of the sentences. */
-const plurals = [
-  ["N copy", "N copies"],
-  ["N server runs", "N servers run"],
-  ["is N ring", "are N rings"],
-] as const;
+const plurals = [["N copy", "N copies"], ["N server runs", "N servers run"], ["is N ring", "are N rings"]] as const;
 
 /** Reads a goal, in any case and with or without a full stop; `undefined` if there is no such goal. */
 export function decodeGoal(text: string): Goal | undefined {

@@ -9,10 +9,7 @@ import type { Run } from "./run.ts";
  * Controls that a lesson can show. With `kill`, stopped servers can also be started. `time` also shows the journal and
  * the chosen server; without it, time passes only while a request waits for its answer.
  */
-export type Control =
-  | ("put" | "get" | "delete" | "kill" | "freeze" | "links")
-  | ("part" | "mend")
-  | ("time" | "all");
+export type Control = ("put" | "get" | "delete" | "kill" | "freeze" | "links") | ("part" | "mend") | ("time" | "all");
 
 /** A possible answer to the question of a lesson. */
 export interface Choice {

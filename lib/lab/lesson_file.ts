@@ -205,10 +205,7 @@ function decodeGoals(section: Section, start: Moment): Lesson["isDone"] {
   const goals = fields.map((field) => {
     const goal = decodeGoal(oneSpaced(field.text));
     if (goal !== undefined) return goal;
-    throw mistake(
-      field,
-      `${quote(field.text)} is not a goal; choose from: ${goalSentences.join("; ")} (N is 1 to 7)`,
-    );
+    throw mistake(field, `${quote(field.text)} is not a goal; choose from: ${goalSentences.join("; ")} (N is 1 to 7)`);
   });
   const isDone = (run: Run) => goals.every((goal) => goal(run, start.at));
   const run = new Run(start.experiment);
@@ -245,7 +242,5 @@ function oneSpaced(text: string): string {
 }
 
 function quote(text: string): string {
-  return JSON.stringify(
-    text.length > quotedLengthMax ? `${text.slice(0, quotedLengthMax)}…` : text,
-  );
+  return JSON.stringify(text.length > quotedLengthMax ? `${text.slice(0, quotedLengthMax)}…` : text);
 }

@@ -28,8 +28,7 @@ export const lessons: readonly Lesson[] = [
       { text: "Two or three, to be safe", holds: (run) => hasFewerCopies(firstWrite(run)) },
       { text: "All four", holds: (run) => hasAllCopies(firstWrite(run)) },
     ],
-    task: "Put the file at a server, and wait for the answer. Then click another server, and get " +
-      "the file there.",
+    task: "Put the file at a server, and wait for the answer. Then click another server, and get " + "the file there.",
     controls: ["put", "get"],
     speed: slowly,
     ...begin(freshRing()),
@@ -38,14 +37,12 @@ export const lessons: readonly Lesson[] = [
       return write !== undefined &&
         answersTo(run, "GET").some((read) => isSuccess(read) && read.server !== write.server);
     },
-    insight:
-      "The server answered you only after every other server had reported that the file is on its " +
+    insight: "The server answered you only after every other server had reported that the file is on its " +
       "disk. So a confirmed write is safe, and you can read it anywhere.",
   },
   {
     title: "The circle closes",
-    text:
-      "Every second each server asks the next one whether it is alive. This message is called CHECK.",
+    text: "Every second each server asks the next one whether it is alive. This message is called CHECK.",
     question: "You kill the process of a server. When will the others consider it dead?",
     choices: noticeChoices((run) => lastKillOf(run, "B")),
     task: "A checks B now. Kill servers until A checks D.",
@@ -56,15 +53,12 @@ export const lessons: readonly Lesson[] = [
       const [first] = run.world.servers;
       return first !== undefined && run.successorOf(first)?.name === "D";
     },
-    insight:
-      "Only the processes died. Their machines still run and refuse connections at once, so the " +
+    insight: "Only the processes died. Their machines still run and refuse connections at once, so the " +
       "others need not wait for a timeout. The circle closes, and the places of the dead are kept.",
   },
   {
     title: "A connection is not an answer",
-    text:
-      "A process can hang. Its machine still accepts connections and data, but the process reads " +
-      "nothing.",
+    text: "A process can hang. Its machine still accepts connections and data, but the process reads " + "nothing.",
     question: "You freeze a server. When will the others consider it dead?",
     choices: noticeChoices(lastingFreeze),
     task: "Freeze a server, and put a file at another one. Wait until the frozen server is " +
@@ -76,8 +70,7 @@ export const lessons: readonly Lesson[] = [
       const freeze = lastingFreeze(run);
       return freeze !== undefined && answersTo(run, "PUT", freeze.at).some(isSuccess);
     },
-    insight:
-      "This took longer than after a kill, because a silent server may be dead or just slow. Before " +
+    insight: "This took longer than after a kill, because a silent server may be dead or just slow. Before " +
       "the servers gave up, they asked each other to try. Only an answer proves that a server lives.",
   },
   {
@@ -85,31 +78,26 @@ export const lessons: readonly Lesson[] = [
     text: "A write takes a moment to reach all servers. One of them may die in that moment.",
     question: "A server dies before the file reaches it. What happens to the write?",
     choices: writeChoices(interruptedWrite),
-    task: "Put a file, and kill another server before the file reaches it. Pause, or go step by " +
-      "step.",
+    task: "Put a file, and kill another server before the file reaches it. Pause, or go step by " + "step.",
     controls: ["put", "kill", "time"],
     speed: slowly,
     ...begin(freshRing()),
     isDone: (run) => interruptedWrite(run) !== undefined,
-    insight:
-      "The file went past the dead server. The answer counts only servers that have reported the " +
+    insight: "The file went past the dead server. The answer counts only servers that have reported the " +
       "file on their disks. One of them may have died since.",
   },
   {
     title: "A split network",
-    text:
-      "A network can break in the middle. Then no server can tell whether the others are dead or " +
+    text: "A network can break in the middle. Then no server can tell whether the others are dead or " +
       "only unreachable.",
     question: "Two servers cannot reach the other two. What happens to a write on one side?",
     choices: writeChoices(writeAfterSplit),
-    task: "Cut the network in two, put a file, and wait until there are two rings. The button " +
-      "+5 s helps.",
+    task: "Cut the network in two, put a file, and wait until there are two rings. The button " + "+5 s helps.",
     controls: ["part", "put", "time"],
     speed: calmly,
     ...begin(freshRing()),
     isDone: (run) => ringsOf(run).length > 1,
-    insight:
-      "Both sides still accept writes: this ring prefers availability to consistency. For the " +
+    insight: "Both sides still accept writes: this ring prefers availability to consistency. For the " +
       "opposite, require more than half of all servers as copies of each write. Then at most one " +
       "side accepts writes, and with two against two neither does.",
   },
@@ -130,11 +118,9 @@ export const lessons: readonly Lesson[] = [
     ...begin(freshRing(), [[500, action("part", "AB")], [9000, action("put", "A", item)]], 14_000),
     isDone: (run) => {
       const [first, ...later] = readsAtC(run);
-      return first !== undefined && first.at < mendedAt(run) && later.some(isSuccess) &&
-        isWhole(run);
+      return first !== undefined && first.at < mendedAt(run) && later.some(isSuccess) && isWhole(run);
     },
-    insight:
-      "C asked every server that it could reach, and answered with what they knew: a stale read. " +
+    insight: "C asked every server that it could reach, and answered with what they knew: a stale read. " +
       "Each server keeps trying those that it considers dead. When one of them answers, they merge " +
       "their lists, and fetch what they have missed.",
   },
@@ -144,15 +130,9 @@ export const lessons: readonly Lesson[] = [
       "confirmed. The letter and the colour of a file say which server wrote it.",
     question: "Which version will the servers have when the split has ended?",
     choices: [
-      {
-        text: "The one that was written first",
-        holds: (run) => isCurrent(run, writesInOrder(run)[0]),
-      },
+      { text: "The one that was written first", holds: (run) => isCurrent(run, writesInOrder(run)[0]) },
       { text: "Each side keeps its own" },
-      {
-        text: "The one that was written last",
-        holds: (run) => isCurrent(run, writesInOrder(run).at(-1)),
-      },
+      { text: "The one that was written last", holds: (run) => isCurrent(run, writesInOrder(run).at(-1)) },
       { text: "Neither, until somebody decides" },
     ],
     task: `Put ${item} on both sides, and wait for the answers. Then end all faults.`,
@@ -160,20 +140,18 @@ export const lessons: readonly Lesson[] = [
     speed: calmly,
     ...begin(freshRing(), [[500, action("part", "AB")]], 12_000),
     isDone: (run) => {
-      const sides = answersTo(run, "PUT")
-        .filter((write) => isSuccess(write) && write.item === item && write.at < mendedAt(run))
-        .map(({ server }) => "AB".includes(server));
+      const sides = answersTo(run, "PUT").filter((write) =>
+        isSuccess(write) && write.item === item && write.at < mendedAt(run)
+      ).map(({ server }) => "AB".includes(server));
       return new Set(sides).size === 2 && isWhole(run) && haveSameFiles(run);
     },
-    insight:
-      "Each write has a timestamp. The later one wins on every server, in whatever order they " +
+    insight: "Each write has a timestamp. The later one wins on every server, in whatever order they " +
       "arrive, so all agree without a vote. The other write is replaced, although it was " +
       "confirmed. Its servers keep it as an older version, which “ring versions” lists.",
   },
   {
     title: "A server misses a deletion",
-    text:
-      `All four servers have ${item}. A server that is away while the file is deleted still has it ` +
+    text: `All four servers have ${item}. A server that is away while the file is deleted still has it ` +
       "when it returns.",
     question: "What happens to the file when that server returns?",
     choices: [
@@ -181,19 +159,16 @@ export const lessons: readonly Lesson[] = [
       { text: "It stays on that server only", holds: (run) => holders(run) === 1 },
       { text: "It comes back on all servers", holds: (run) => holders(run) === up(run).length },
     ],
-    task: `Kill a server, and delete ${item} at another one. Wait for the answer, then start the ` +
-      "first one again.",
+    task: `Kill a server, and delete ${item} at another one. Wait for the answer, then start the ` + "first one again.",
     controls: ["kill", "delete", "time"],
     speed: calmly,
     ...begin(freshRing(), [[500, action("put", "A", item)]], 2_500),
     isDone: (run) => {
       const deletion = answersTo(run, "DELETE").findLast(isSuccess);
-      const isLastChange = deletion !== undefined &&
-        answersTo(run, "PUT", deletion.at).length === 0;
+      const isLastChange = deletion !== undefined && answersTo(run, "PUT", deletion.at).length === 0;
       return isLastChange && hasFewerCopies(deletion) && isWhole(run) && haveSameFiles(run);
     },
-    insight:
-      "A deletion is a write, too. It leaves a tombstone, which has a later timestamp than the old " +
+    insight: "A deletion is a write, too. It leaves a tombstone, which has a later timestamp than the old " +
       "file and wins. Click a server: its disk still lists the file as deleted.",
   },
   {
@@ -212,22 +187,18 @@ export const lessons: readonly Lesson[] = [
     ...begin(freshRing(3), [[500, action("part", "B")]], 12_000),
     isDone: (run) => {
       const killedAt = lastKillOf(run, "B")?.at ?? 0;
-      const isOnlyCopy = ({ server, copies, at }: TimedAnswer) =>
-        server === "B" && copies === 1 && at < killedAt;
+      const isOnlyCopy = ({ server, copies, at }: TimedAnswer) => server === "B" && copies === 1 && at < killedAt;
       return answersTo(run, "PUT").some(isOnlyCopy) && isWhole(run) && haveSameFiles(run);
     },
-    insight:
-      "B confirmed the write with one copy. A file on disk survives the death of its server: " +
+    insight: "B confirmed the write with one copy. A file on disk survives the death of its server: " +
       "once B is back and the others can reach it, they all fetch the file.",
   },
   {
     title: "A link that fails in one direction",
     text: "Sometimes only one connection between two servers fails, and only in one direction.",
-    question:
-      "A server cannot send to the next one. All other links work. What happens to a write?",
+    question: "A server cannot send to the next one. All other links work. What happens to a write?",
     choices: writeChoices(writeAfterCut),
-    task:
-      "Click a server. Below the picture, under “It can send to”, click the next server on the " +
+    task: "Click a server. Below the picture, under “It can send to”, click the next server on the " +
       "circle to cut that link. Go 5 s ahead, put a file, and wait for the answer.",
     controls: ["links", "put", "time"],
     speed: calmly,
@@ -235,24 +206,18 @@ export const lessons: readonly Lesson[] = [
     isDone: (run) => {
       const { servers, network } = run.world;
       const ways = servers.flatMap((from) =>
-        servers.filter((to) => network.isCutFrom(from.address, to.address))
-          .map((to) => ({ from, to }))
+        servers.filter((to) => network.isCutFrom(from.address, to.address)).map((to) => ({ from, to }))
       );
       const [way] = ways;
       return way !== undefined && ways.length === 1 && run.successorOf(way.from) === way.to &&
         ringsOf(run).length === 1 && up(run).length === servers.length;
     },
-    insight:
-      "The server that got no answer asked a third one to try, which reached it. So the server was " +
+    insight: "The server that got no answer asked a third one to try, which reached it. So the server was " +
       "not declared dead, and the file took a detour.",
   },
 ];
 
-function begin(
-  ring: Experiment,
-  actions: readonly (readonly [number, Action])[] = [],
-  at = 0,
-): Moment {
+function begin(ring: Experiment, actions: readonly (readonly [number, Action])[] = [], at = 0): Moment {
   return { experiment: { ...ring, actions: actions.map(([at, action]) => ({ at, action })) }, at };
 }
 
@@ -295,20 +260,18 @@ function firstWrite(run: Run): TimedAnswer | undefined {
 
 /** The confirmed writes of the file, in the order in which they began. Their answers may come in another order. */
 function writesInOrder(run: Run): readonly TimedAnswer[] {
-  return answersTo(run, "PUT").filter((write) => isSuccess(write) && write.item === item)
-    .sort((a, b) => run.writtenAt(a.stamp ?? "") - run.writtenAt(b.stamp ?? ""));
+  return answersTo(run, "PUT").filter((write) => isSuccess(write) && write.item === item).sort((a, b) =>
+    run.writtenAt(a.stamp ?? "") - run.writtenAt(b.stamp ?? "")
+  );
 }
 
 /** A write that has not reached a server, because that server was killed between the request and its answer. */
 function interruptedWrite(run: Run): TimedAnswer | undefined {
   return answersTo(run, "PUT").find((write) => {
-    const put = actionsOf(run, "put").findLast(({ at, action }) =>
-      action.server === write.server && at < write.at
-    );
+    const put = actionsOf(run, "put").findLast(({ at, action }) => action.server === write.server && at < write.at);
     return put !== undefined && run.world.servers.some(({ name, disk }) => {
       const killedAt = lastKillOf(run, name)?.at ?? -1;
-      return killedAt >= put.at && killedAt < write.at &&
-        disk.look(write.item)?.stamp !== write.stamp;
+      return killedAt >= put.at && killedAt < write.at && disk.look(write.item)?.stamp !== write.stamp;
     });
   });
 }
@@ -334,9 +297,7 @@ function lastKillOf(run: Run, server: string): TimedAction | undefined {
 
 /** The freeze of a server that is still frozen, and that the others consider dead. */
 function lastingFreeze(run: Run): TimedAction | undefined {
-  const frozen = run.world.servers.find((server) =>
-    server.process?.state === "paused" && isHeldGone(run, server)
-  );
+  const frozen = run.world.servers.find((server) => server.process?.state === "paused" && isHeldGone(run, server));
   return actionsOf(run, "stop").findLast(({ action }) => action.server === frozen?.name);
 }
 
@@ -355,6 +316,5 @@ function isCurrent(run: Run, write: TimedAnswer | undefined): boolean {
 
 /** How many running servers have the file. */
 function holders(run: Run): number {
-  return up(run).flatMap(({ disk }) => disk.look(item) ?? []).filter(({ deleted }) => !deleted)
-    .length;
+  return up(run).flatMap(({ disk }) => disk.look(item) ?? []).filter(({ deleted }) => !deleted).length;
 }

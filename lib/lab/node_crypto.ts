@@ -6,11 +6,7 @@ const encoder = new TextEncoder();
 
 /** SHA-256 at once. */
 export function hash(_algorithm: "sha256", data: string | Uint8Array): string;
-export function hash(
-  _algorithm: "sha256",
-  data: string | Uint8Array,
-  encoding: "buffer",
-): Uint8Array;
+export function hash(_algorithm: "sha256", data: string | Uint8Array, encoding: "buffer"): Uint8Array;
 export function hash(
   _algorithm: "sha256",
   data: string | Uint8Array,

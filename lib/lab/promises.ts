@@ -9,38 +9,17 @@ export interface Promised {
 
 /** All promises; `docs/guarantees.md` says when each of them holds. */
 export const promises: readonly Promised[] = [
-  {
-    text: "A confirmed write is on every live disk",
-    checks: ["durable", "regress"],
-  },
+  { text: "A confirmed write is on every live disk", checks: ["durable", "regress"] },
   { text: "Every server returns the confirmed version, or a newer one", checks: ["reads"] },
   { text: "Every request gets one answer in time", checks: ["answers", "service"] },
-  {
-    text: "No write is refused without a reason",
-    checks: ["refusals"],
-  },
+  { text: "No write is refused without a reason", checks: ["refusals"] },
   { text: "Deleted files stay deleted", checks: ["deleted"] },
-  {
-    text: "Replaced and deleted files stay as older versions until they are purged",
-    checks: ["versions", "purged"],
-  },
-  {
-    text: "All servers know within seconds who is alive",
-    checks: ["deadlines", "lists", "leaving", "suspicion"],
-  },
-  {
-    text: "A server that returns gets its place back",
-    checks: ["members", "incarnations", "places", "returns"],
-  },
-  {
-    text: "After all faults all servers have the same files",
-    checks: ["files", "pulls", "digests"],
-  },
+  { text: "Replaced and deleted files stay as older versions until they are purged", checks: ["versions", "purged"] },
+  { text: "All servers know within seconds who is alive", checks: ["deadlines", "lists", "leaving", "suspicion"] },
+  { text: "A server that returns gets its place back", checks: ["members", "incarnations", "places", "returns"] },
+  { text: "After all faults all servers have the same files", checks: ["files", "pulls", "digests"] },
   { text: "No message circulates forever", checks: ["circles", "quiet", "bounded", "bytes"] },
-  {
-    text: "Of two clients that replace the same version, one succeeds",
-    checks: ["conditions", "locks"],
-  },
+  { text: "Of two clients that replace the same version, one succeeds", checks: ["conditions", "locks"] },
   { text: "Files that change together change at one moment", checks: ["whole"] },
   { text: "All servers apply writes in the same order", checks: ["order", "stamps"] },
   { text: "The servers follow their own rules", checks: ["sealed", "throws"] },

@@ -16,13 +16,7 @@ import { Trace } from "../simulator/trace.ts";
 import { World } from "../simulator/world.ts";
 import { findBug } from "./bugs.ts";
 import { perform } from "./action.ts";
-import {
-  actionsMax,
-  type Experiment,
-  type Moment,
-  type TimedAction,
-  timeMsMax,
-} from "./experiment.ts";
+import { actionsMax, type Experiment, type Moment, type TimedAction, timeMsMax } from "./experiment.ts";
 import { type Answered, type Death, type Happening, Watcher } from "./watcher.ts";
 
 /**
@@ -30,8 +24,14 @@ import { type Answered, type Death, type Happening, Watcher } from "./watcher.ts
  * promise about time to hold (`lib/simulator/checks/deadline.ts`).
  */
 const quality: NetworkQuality = {
-  ...{ delayMsMin: 45, delayMsMax: 60, slowChance: 0, lossChance: 0, breakChance: 0 },
-  ...{ repeatChance: 0, resends: 4, tellsIdleBreaks: true },
+  delayMsMin: 45,
+  delayMsMax: 60,
+  slowChance: 0,
+  lossChance: 0,
+  breakChance: 0,
+  repeatChance: 0,
+  resends: 4,
+  tellsIdleBreaks: true,
 };
 
 /** The longest time of a disk sync, in milliseconds: long enough to see which servers wait for it. */
@@ -72,17 +72,15 @@ export class Run {
     this.actions = actions;
     const planted = findBug(bug);
     const createCore = (options: NodeOptions): Core =>
-      this.#watcher.watch(
-        planted?.createCore(options, () => this.world) ?? new Node(options),
-        options.id,
-      );
+      this.#watcher.watch(planted?.createCore(options, () => this.world) ?? new Node(options), options.id);
     const onTravel = (travel: Travel) => this.travels.push(travel);
     this.#watcher = new Watcher(() => this.world, { tellsReads: subject.type === "ring" });
     if (subject.type === "seed") {
       const { kind, faults } = subject;
       const stage = prepare(seed, {
         ...optionsOf(kind),
-        ...{ createCore, onTravel },
+        createCore,
+        onTravel,
         ...(faults === undefined ? {} : { faults }),
       });
       this.world = stage.world;
@@ -90,8 +88,15 @@ export class Run {
       this.#endsAt = this.#try(() => begin(stage)) ?? 0;
     } else {
       this.world = new World({
-        ...{ seed: `${seed}`, trace: new Trace(), quality, createCore, onTravel, syncMsMax },
-        ...{ skewMsMax: 0, minCopies: subject.minCopies, items: [] },
+        seed: `${seed}`,
+        trace: new Trace(),
+        quality,
+        createCore,
+        onTravel,
+        syncMsMax,
+        skewMsMax: 0,
+        minCopies: subject.minCopies,
+        items: [],
       });
       this.#beganAt = this.#try(() => form(this.world, subject.servers)) ?? this.world.now;
       this.#endsAt = Infinity;
@@ -263,8 +268,6 @@ function form(world: World, count: number): number {
 
 function untilAllAlive(world: World): void {
   const isDone = () =>
-    world.servers.every(({ process }) =>
-      process?.isAlive && process.members.length === world.servers.length
-    );
+    world.servers.every(({ process }) => process?.isAlive && process.members.length === world.servers.length);
   while (!isDone() && world.now < formMsMax) world.runUntil(world.now + 100);
 }

@@ -117,13 +117,8 @@ export class Timeline {
   tend(): boolean {
     if (this.#nextSnapshot === undefined) {
       const apart = Math.max(snapshotGapMsMin, this.#end / snapshotsMax);
-      const places = Array.from(
-        { length: Math.floor(this.#end / apart) },
-        (_, at) => (at + 1) * apart,
-      );
-      const to = places.find((place) =>
-        !this.#snapshots.some(({ now }) => now <= place && now > place - apart)
-      );
+      const places = Array.from({ length: Math.floor(this.#end / apart) }, (_, at) => (at + 1) * apart);
+      const to = places.find((place) => !this.#snapshots.some(({ now }) => now <= place && now > place - apart));
       if (to === undefined) return false;
       this.#nextSnapshot = { run: new Run(this.#experiment), to: Math.floor(to) };
     }
@@ -152,9 +147,7 @@ export class Timeline {
   #keep(run: Run): void {
     this.#snapshots = [...this.#snapshots, run].sort((a, b) => a.now - b.now);
     if (this.#snapshots.length <= 2 * snapshotsMax) return;
-    const gaps = this.#snapshots.map(({ now }, index) =>
-      now - (this.#snapshots[index - 1]?.now ?? 0)
-    );
+    const gaps = this.#snapshots.map(({ now }, index) => now - (this.#snapshots[index - 1]?.now ?? 0));
     this.#snapshots.splice(gaps.indexOf(Math.min(...gaps)), 1);
   }
 }

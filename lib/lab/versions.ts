@@ -49,8 +49,7 @@ export function versionsOf(run: Run): readonly Version[] {
     deleted,
     at: run.writtenAt(stamp),
     holders: holders.filter(({ record }) => record.stamp === stamp).map(({ name }) => name),
-    keepers: run.world.servers
-      .filter(({ disk }) => disk.versions(item).some(({ record }) => record.stamp === stamp))
+    keepers: run.world.servers.filter(({ disk }) => disk.versions(item).some(({ record }) => record.stamp === stamp))
       .map(({ name }) => name),
   }));
 }

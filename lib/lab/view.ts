@@ -26,9 +26,7 @@ export function filesOf({ disk }: Server): readonly FileRecord[] {
  */
 export function ringsOf(run: Run): readonly string[] {
   const up = run.world.servers.filter(({ running }) => running !== undefined);
-  const rings = new Set(
-    up.map((server) => run.listOf(server).filter(isLive).map(({ id }) => id).sort().join()),
-  );
+  const rings = new Set(up.map((server) => run.listOf(server).filter(isLive).map(({ id }) => id).sort().join()));
   const inAll = [...rings].reduce((sum, ring) => sum + ring.split(",").length, 0);
   return inAll === up.length ? [...rings] : [];
 }
@@ -45,17 +43,14 @@ export function viewOf(run: Run, chosen: string): View {
   });
   const cuts = network.isCut
     ? servers.flatMap((from) =>
-      servers.filter((to) => to !== from && network.isCutFrom(from.address, to.address))
-        .map((to) => [from.disk.id, to.disk.id] as const)
+      servers.filter((to) => to !== from && network.isCutFrom(from.address, to.address)).map((to) =>
+        [from.disk.id, to.disk.id] as const
+      )
     )
     : [];
   const running = sorted.filter(({ running }) => running !== undefined);
   const first = running.find(({ name }) => name === chosen) ?? running[0];
-  return {
-    servers: sorted.map((server) => serverView(run, server, { chosen, first })),
-    ways: new Map(ways),
-    cuts,
-  };
+  return { servers: sorted.map((server) => serverView(run, server, { chosen, first })), ways: new Map(ways), cuts };
 }
 
 /** The status that the picture shows: dead only if no running server lists it as live. */
@@ -63,9 +58,7 @@ function statusOf(run: Run, server: Server): Member["status"] {
   const own = run.listOf(server).find(({ id }) => id === server.disk.id);
   if (server.running !== undefined) return own?.status === "alive" ? "alive" : "joining";
   const others = run.world.servers.filter((other) => other !== server && other.running);
-  const listed = others.flatMap((other) =>
-    run.listOf(other).find(({ id }) => id === server.disk.id) ?? []
-  );
+  const listed = others.flatMap((other) => run.listOf(other).find(({ id }) => id === server.disk.id) ?? []);
   if (listed.some(isLive)) return "suspect";
   return listed.some(({ status }) => status === "left") ? "left" : "dead";
 }
@@ -91,17 +84,14 @@ function serverView(
     forgotten: "",
   };
   return {
-    member: {
-      ...{ id: disk.id, incarnation: 0, status, address, position },
-      ...(isFull ? { full: true } : {}),
-    },
+    member: { id: disk.id, incarnation: 0, status, address, position, ...(isFull ? { full: true } : {}) },
     name,
     isChosen: name === chosen,
     state: words[status],
     files: count === 0 ? "" : count === 1 ? "1 file" : `${count} files`,
-    ...(writer === undefined ? {} : {
-      version: { writer, colour: colourOf(run, writer), deleted: record?.deleted === true },
-    }),
+    ...(writer === undefined
+      ? {}
+      : { version: { writer, colour: colourOf(run, writer), deleted: record?.deleted === true } }),
     equality: first === undefined || server.running === undefined || first === server
       ? "unknown"
       : disk.digest === first.disk.digest

@@ -158,9 +158,7 @@ export class Watcher {
   #noteEffect(effect: Effect, name: string): void {
     if (effect.type === "send" && effect.message.type === "ASK") {
       const suspect = this.#nameOf(effect.message.suspect);
-      const text = `${suspect} does not answer ${name}. ${name} asks ${
-        this.#nameAt(effect.address)
-      } to check it.`;
+      const text = `${suspect} does not answer ${name}. ${name} asks ${this.#nameAt(effect.address)} to check it.`;
       return this.note({ text, tone: "bad", kind: "list" });
     }
     if (effect.type === "stop" && effect.reason !== "left") {
@@ -170,9 +168,7 @@ export class Watcher {
     const { type, item, status, copies, error } = effect.answer;
     this.answers.push({ at: this.#world().now, server: name, answer: effect.answer });
     const outcome = answers[status] ?? `${status}`;
-    const count = type !== "GET" && copies !== undefined
-      ? `, ${copies} ${copies === 1 ? "copy" : "copies"}`
-      : "";
+    const count = type !== "GET" && copies !== undefined ? `, ${copies} ${copies === 1 ? "copy" : "copies"}` : "";
     const verb = type === "GET" ? "the read" : type === "PUT" ? "the write" : "the deletion";
     const reason = status >= 500 && error !== undefined ? `: ${error}` : "";
     const text = `${name} answers ${verb} of ${item}: ${outcome}${count} (${status})${reason}.`;

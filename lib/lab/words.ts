@@ -16,9 +16,7 @@ export function describeMessage(message: MemberMessage, to: string, nameOf: Name
         ? `${from} answers ${to}: I am alive.`
         : `${from} answers ${to}: I am alive, and my list of servers differs.`;
     case "ASK":
-      return `${from} asks ${to} to check ${
-        nameOf(message.suspect)
-      }, which does not answer ${from}.`;
+      return `${from} asks ${to} to check ${nameOf(message.suspect)}, which does not answer ${from}.`;
     case "VOUCH":
       return `${from} tells ${to} that ${nameOf(message.suspect)} is alive.`;
     case "INSERT":
@@ -54,9 +52,7 @@ function describeCommand(
 ): string {
   switch (errand.type) {
     case "WRITE": {
-      const what = errand.records.map(({ name, deleted }) =>
-        deleted ? `the deletion of ${name}` : name
-      );
+      const what = errand.records.map(({ name, deleted }) => deleted ? `the deletion of ${name}` : name);
       if (to === creator) return `${what.join(", ")} is back at ${to}: every server has seen it.`;
       return `${to} receives ${what.join(", ")} from ${from} and starts to store it.`;
     }

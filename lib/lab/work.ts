@@ -47,8 +47,7 @@ const format = 1;
 /** Adds an attempt at a lesson. Earlier answers stay first, and a solution replaces only a longer one. */
 export function mergeLesson(work: Work, { title, answers, link }: LessonWork): Work {
   const known = work.lessons.find((lesson) => lesson.title === title);
-  const lengthOf = (link: string) =>
-    link === "" ? Infinity : readLink(link).experiment.actions.length;
+  const lengthOf = (link: string) => link === "" ? Infinity : readLink(link).experiment.actions.length;
   const merged = {
     title,
     answers: [...new Set([...known?.answers ?? [], ...answers])],

@@ -82,8 +82,7 @@ export class Activity {
   noteSent(message: MemberMessage, now: number): void {
     increment(this.sent, message.type);
     const isCircle = message.type === "FORWARD" || message.type === "UPDATE";
-    const isFirst = isCircle && message.circle.creator === message.from &&
-      message.circle.attempt === 0;
+    const isFirst = isCircle && message.circle.creator === message.from && message.circle.attempt === 0;
     if (isFirst) increment(this.circles, subjectOf(message));
     if (message.type === "CHECK") this.#noteCheck(`${message.to} ${message.sequence}`, now);
     this.#emitHop("sent", message);
@@ -137,10 +136,9 @@ export class Activity {
       to,
       ...(errand === undefined ? {} : { errand: errand.type }),
       ...(item === undefined ? {} : { item }),
-      ...(circle === undefined ? {} : {
-        circle: `${circle.creator}-${circle.boot}-${circle.sequence}`,
-        creator: circle.creator,
-      }),
+      ...(circle === undefined
+        ? {}
+        : { circle: `${circle.creator}-${circle.boot}-${circle.sequence}`, creator: circle.creator }),
     });
   }
 
@@ -201,10 +199,15 @@ export class Traffic {
 }
 
 /** The upper bounds of a histogram's buckets, in seconds. One more bucket has no bound. */
-export const bucketSeconds: readonly number[] = [
-  ...[0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05],
-  ...[0.1, 0.25, 0.5, 1, 2.5, 5, 10],
-];
+export const bucketSeconds: readonly number[] = [...[0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05], ...[
+  0.1,
+  0.25,
+  0.5,
+  1,
+  2.5,
+  5,
+  10,
+]];
 
 /** A histogram of durations, as Prometheus expects it. */
 export class Histogram {
@@ -252,9 +255,7 @@ export class RecentSeconds {
     this.#turn(now);
     this.#count++;
     // Reservoir sampling (Vitter 1985, algorithm R).
-    const place = this.#current.length < keptMax
-      ? this.#current.length
-      : Math.floor(this.#random() * this.#count);
+    const place = this.#current.length < keptMax ? this.#current.length : Math.floor(this.#random() * this.#count);
     if (place < keptMax) this.#current[place] = measured;
   }
 

@@ -37,12 +37,8 @@ export class Admission {
   #connections = 0;
 
   constructor(
-    {
-      connectionsMax = connectionsDefault,
-      perAddressMax,
-      isMember = () => false,
-      now = () => performance.now(),
-    }: AdmissionOptions = {},
+    { connectionsMax = connectionsDefault, perAddressMax, isMember = () => false, now = () => performance.now() }:
+      AdmissionOptions = {},
   ) {
     this.#connectionsMax = connectionsMax;
     this.#perAddressMax = (perAddressMax ?? Math.ceil(connectionsMax / 2)) || Infinity;

@@ -111,10 +111,7 @@ export class ChangeCounter {
     if (client === undefined || first === undefined) return changed.length;
     const { replaced = 0, deleted = 0, name = first.name } = this.#clients.get(client) ?? {};
     const { length: gone } = changed.filter(({ sha256 }) => sha256 === undefined);
-    this.#clients.set(client, {
-      ...{ client, name },
-      ...{ replaced: replaced + changed.length - gone, deleted: deleted + gone },
-    });
+    this.#clients.set(client, { client, name, replaced: replaced + changed.length - gone, deleted: deleted + gone });
     if (this.#clients.size >= clientsMax) this.flush();
     else this.#timer ??= setTimeout(() => this.flush(), gatherMs);
     return changed.length;

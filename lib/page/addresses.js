@@ -48,9 +48,7 @@ export function keepLink({ isLink, user } = {}) {
 export function publicUrl(name, status = {}) {
   const { sites = [] } = status;
   const path = name.replace(/(^|\/)index\.html$/, "$1");
-  const domain = sites.find(({ url, folder }) =>
-    !isIp(new URL(url).hostname) && name.startsWith(folder)
-  );
+  const domain = sites.find(({ url, folder }) => !isIp(new URL(url).hostname) && name.startsWith(folder));
   if (domain !== undefined) {
     return domain.url + (domain.path ?? "") + encodeName(path.slice(domain.folder.length));
   }

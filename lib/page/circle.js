@@ -114,9 +114,7 @@ export class Circle {
     const shown = JSON.stringify([
       this.#width,
       chosen,
-      ...servers.map((
-        server,
-      ) => [server.id, server.address, server.name, server.isOwn, describeServer(server)]),
+      ...servers.map((server) => [server.id, server.address, server.name, server.isOwn, describeServer(server)]),
     ]);
     if (shown === this.#shown) return;
     this.#shown = shown;
@@ -182,10 +180,9 @@ export class Circle {
       const way = live.length === 1 ? turn * 0.999 : clockwise(mark.angle, next.angle);
       if (way - 2 * gap < 0.02) return [];
       const isAlone = live.length === 1 && this.#marks.size > 1;
-      return [shape("path", {
-        class: isAlone ? "arc alone" : "arc",
-        d: arcPath(radius, mark.angle + gap, way - 2 * gap),
-      })];
+      return [
+        shape("path", { class: isAlone ? "arc alone" : "arc", d: arcPath(radius, mark.angle + gap, way - 2 * gap) }),
+      ];
     });
     this.#arcs.replaceChildren(...paths);
   }
@@ -214,8 +211,9 @@ export class Circle {
       const { facts } = mark;
       const { x, y } = pointOf(mark);
       setAttributes(root, {
-        class: ["server", facts.state, facts.isOwn && "own", facts.address === chosen && "chosen"]
-          .filter(Boolean).join(" ") + (mark.size < 7 ? " tiny" : ""),
+        class: ["server", facts.state, facts.isOwn && "own", facts.address === chosen && "chosen"].filter(Boolean).join(
+          " ",
+        ) + (mark.size < 7 ? " tiny" : ""),
         ...(isSmall ? {} : {
           href: serverRoute(facts.address),
           "aria-label": `${facts.name} ${describeServer(facts)}`,
@@ -247,21 +245,23 @@ export class Circle {
     // A dead server is inside the circle. Its label must not cover the line.
     const far = isMiddle && !isLive ? 0.2 * radius + 4 : size;
     const lines = isUp ? [-far - 25, -far - 9] : [far + 17, far + 33];
-    const reach = Math.max(
-      ...lines.map((line) => Math.sqrt(Math.max(0, radius ** 2 - (y + line - 4) ** 2))),
-    ) + 9;
+    const reach = Math.max(...lines.map((line) => Math.sqrt(Math.max(0, radius ** 2 - (y + line - 4) ** 2)))) + 9;
     const from = isMiddle ? 0 : Math.sign(sine) * Math.max(reach - Math.abs(x), -size);
     const anchor = isMiddle ? "middle" : sine > 0 ? "start" : "end";
-    const isQuiet = this.#options.isTerse && facts.state === "alive" &&
-      facts.equality !== "differs";
+    const isQuiet = this.#options.isTerse && facts.state === "alive" && facts.equality !== "differs";
     const texts = [shorten(facts.name), ...isQuiet ? [] : [describeServer(facts, formatBriefly)]];
     // A label with only the name is next to the disc.
     if (isQuiet && isUp) lines.shift();
     // The spaces separate the texts for screen readers.
-    return texts.flatMap((text, index) => [
+    return texts.flatMap((
+      text,
+      index,
+    ) => [
       " ",
       shape("text", {
-        ...{ x: round(from), y: round(lines[index] ?? 0), "text-anchor": anchor },
+        x: round(from),
+        y: round(lines[index] ?? 0),
+        "text-anchor": anchor,
         ...(index === 0 ? {} : { class: "said" }),
       }, text),
     ]);
@@ -315,9 +315,7 @@ export class Circle {
     const [start, length] = [from.size / radius, clockwise(from.angle, to.angle)];
     const angle = from.angle + start + (length - start - to.size / radius) * eased;
     const [a, b] = [pointOf(from), pointOf(to)];
-    const point = isNext
-      ? pointOf({ angle, radius })
-      : { x: a.x + (b.x - a.x) * eased, y: a.y + (b.y - a.y) * eased };
+    const point = isNext ? pointOf({ angle, radius }) : { x: a.x + (b.x - a.x) * eased, y: a.y + (b.y - a.y) * eased };
     setAttributes(dot, { cx: round(point.x), cy: round(point.y) });
     const back = Math.min(0.34, angle - from.angle - start);
     setAttributes(tail, { d: isNext && back > 0.01 ? arcPath(radius, angle - back, back) : "" });
@@ -325,10 +323,10 @@ export class Circle {
 
   /** @param {string} id the id of a server that has just stored a file */
   #flash(id) {
-    this.#elements.get(id)?.querySelector(".halo")?.animate(
-      [{ opacity: 0.9, transform: "scale(1)" }, { opacity: 0, transform: "scale(1.7)" }],
-      { duration: 900, easing: "ease-out" },
-    );
+    this.#elements.get(id)?.querySelector(".halo")?.animate([
+      { opacity: 0.9, transform: "scale(1)" },
+      { opacity: 0, transform: "scale(1.7)" },
+    ], { duration: 900, easing: "ease-out" });
   }
 }
 
@@ -361,10 +359,15 @@ function discOf({ facts, size }, { isTouched, isCrowded }) {
     shape("circle", { class: "halo", r: round(size) }),
     shape("circle", { class: "disc", r: round(size) }),
     ...(state === "joining"
-      ? [shape("circle", {
-        ...{ class: "part", r: round(size), pathLength: 1, transform: "rotate(-90)" },
-        "stroke-dasharray": `${round(Math.max(0.05, share))} 1`,
-      })]
+      ? [
+        shape("circle", {
+          class: "part",
+          r: round(size),
+          pathLength: 1,
+          transform: "rotate(-90)",
+          "stroke-dasharray": `${round(Math.max(0.05, share))} 1`,
+        }),
+      ]
       : []),
     ...(size >= 7 ? [shape("path", { class: "sign", d: sign, transform: `scale(${scale})` })] : []),
   ];

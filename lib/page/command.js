@@ -49,11 +49,7 @@ export function undoCommand(id, { isDryRun = false } = {}) {
  */
 export function restoreAll(at, { folder, isDryRun }) {
   const query = { at: new Date(at).toISOString(), ...(folder === "" ? {} : { folder }) };
-  return changeBack(
-    "restore",
-    { ...query, ...(isDryRun ? { "dry-run": "" } : {}) },
-    `restore ${folder || "/"}`,
-  );
+  return changeBack("restore", { ...query, ...(isDryRun ? { "dry-run": "" } : {}) }, `restore ${folder || "/"}`);
 }
 
 /**
@@ -94,9 +90,7 @@ export async function send(url, init) {
   try {
     const reply = await fetch(url, init);
     if (reply.status === 401) {
-      return await logIn()
-        ? await send(url, init)
-        : { error: "you are not logged in", status: 401 };
+      return await logIn() ? await send(url, init) : { error: "you are not logged in", status: 401 };
     }
     if (reply.ok) return { reply };
     return { error: reasonIn(reply.status, await reply.text()), status: reply.status };

@@ -69,11 +69,7 @@ export class Deploys {
     this.#previews.replaceChildren(
       ...(previews.length === 0
         ? [
-          element(
-            "p",
-            { class: "soft" },
-            "Look at a site before it is live. This makes a preview:",
-          ),
+          element("p", { class: "soft" }, "Look at a site before it is live. This makes a preview:"),
           copyLine("ring sync site/ --preview"),
         ]
         : [element("ol", {}, ...previews.map((preview) => this.#item(preview)))]),
@@ -87,9 +83,7 @@ export class Deploys {
     const items = deeds.map((deed) => deedItem(deed, { onUndo, when: formatMoment(deed.at) }));
     replaceContent(
       this.#live,
-      ...(items.length === 0
-        ? []
-        : [element("h2", { class: "sub" }, "Made live"), element("ol", {}, ...items)]),
+      ...(items.length === 0 ? [] : [element("h2", { class: "sub" }, "Made live"), element("ol", {}, ...items)]),
     );
   }
 

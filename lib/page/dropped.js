@@ -91,18 +91,13 @@ export function chooseFiles(files) {
   const excluded = new Set();
   const wanted = files.filter(({ name }) => {
     const parts = name.split("/");
-    const index = parts.findIndex((part, index) =>
-      index > 0 && exclusionReason(part) !== undefined
-    );
+    const index = parts.findIndex((part, index) => index > 0 && exclusionReason(part) !== undefined);
     if (index < 0) return true;
     excluded.add(parts[index] + (index < parts.length - 1 ? "/" : ""));
     return false;
   });
   const names = [...excluded].map((name) => ({ name }));
-  return {
-    wanted,
-    note: names.length === 0 ? "" : `Left out, as not meant for the web: ${nameAll(names)}.`,
-  };
+  return { wanted, note: names.length === 0 ? "" : `Left out, as not meant for the web: ${nameAll(names)}.` };
 }
 
 /**

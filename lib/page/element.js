@@ -76,14 +76,10 @@ export function setText(target, text) {
  * @param {...(Node | string)} children
  */
 export function replaceContent(root, ...children) {
-  const focused = root.contains(document.activeElement)
-    ? signOf(document.activeElement)
-    : undefined;
+  const focused = root.contains(document.activeElement) ? signOf(document.activeElement) : undefined;
   root.replaceChildren(...children);
   if (focused === undefined) return;
-  const same = [...root.querySelectorAll("a, button")].find((control) =>
-    signOf(control) === focused
-  );
+  const same = [...root.querySelectorAll("a, button")].find((control) => signOf(control) === focused);
   if (same === undefined) setAttributes(root, { tabindex: -1 });
   const next = same instanceof HTMLElement ? same : root;
   next.focus({ preventScroll: true });

@@ -52,7 +52,10 @@ export function factsOf(ring, { uploads = 0, past, now = Date.now() } = {}) {
       : { joinCommand: joinCommand(first, ring) }),
     alerts: ring.alerts,
     ...(past === undefined ? {} : { past }),
-    ...{ uploads, now, isReader: status?.needsLogin === true, isGuest: isGuest(status) },
+    uploads,
+    now,
+    isReader: status?.needsLogin === true,
+    isGuest: isGuest(status),
     lacksStatus: status === undefined,
   };
 }
@@ -90,7 +93,11 @@ function serversOf(ring, silentSince) {
     const isCounted = state === "joining" && numbers !== undefined && most > 0;
     return {
       ...shownNumbers(numbers),
-      ...{ id, address, name: names.get(id) ?? address, isOwn, state },
+      id,
+      address,
+      name: names.get(id) ?? address,
+      isOwn,
+      state,
       equality: ring.equality(id),
       ...(way && { way }),
       ...(since === undefined ? {} : { since }),
@@ -98,9 +105,7 @@ function serversOf(ring, silentSince) {
       ...(isCounted ? { share: Math.min(1, numbers.files / most) } : {}),
       ...(answerMs === undefined ? {} : { answerMs }),
       ...(aheadMs === undefined ? {} : { aheadMs: aheadMs - ownAheadMs }),
-      ...(isOwn && status?.certifiedUntil !== undefined
-        ? { certifiedUntil: status.certifiedUntil }
-        : {}),
+      ...(isOwn && status?.certifiedUntil !== undefined ? { certifiedUntil: status.certifiedUntil } : {}),
     };
   });
 }
@@ -148,11 +153,6 @@ export function describeServer(server, format = formatMoment) {
       return share === undefined ? "catching up" : `catching up, ${Math.floor(share * 100)} %`;
     case "alive":
       if (isOwn) return "shows this page";
-      return {
-        equal: "equal",
-        differs: "not equal yet",
-        changing: "storing",
-        unknown: "answers",
-      }[equality];
+      return { equal: "equal", differs: "not equal yet", changing: "storing", unknown: "answers" }[equality];
   }
 }

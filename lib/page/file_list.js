@@ -134,9 +134,7 @@ export class FileList {
     addEventListener("scroll", () => this.#handleScroll(), { passive: true });
     addEventListener("resize", () => this.#renderRows());
     // A panel can make the list narrower.
-    new ResizeObserver(() => setTimeout(() => this.#renderRows())).observe(
-      find("files-foot", HTMLElement),
-    );
+    new ResizeObserver(() => setTimeout(() => this.#renderRows())).observe(find("files-foot", HTMLElement));
     setInterval(() => this.#renderRows(), ageMs);
   }
 
@@ -365,11 +363,7 @@ export class FileList {
     const rows = entries.map((entry, index) => this.#rowOf(entry, first + index));
     // Keeps only these, as each photo has a thumbnail in its row.
     this.#rows = new Map(rows.map((row) => [row.entry, row]));
-    replaceRows(this.#body, [
-      ...this.#gap(0, first),
-      ...rows.map(({ row }) => row),
-      ...this.#gap(end, length),
-    ]);
+    replaceRows(this.#body, [...this.#gap(0, first), ...rows.map(({ row }) => row), ...this.#gap(end, length)]);
     setAttributes(this.#table, { "aria-rowcount": `${length + 1}` });
     if (focused === undefined) this.#regainFocus();
     else this.#restoreFocus(focused);
@@ -416,16 +410,21 @@ export class FileList {
     const { isTiled } = this.#layout;
     const isPicked = this.#selection.has(name);
     return fileRow(entry, {
-      ...{ at, isSearch: search !== "", url: this.#photoOf(entry).url },
+      at,
+      isSearch: search !== "",
+      url: this.#photoOf(entry).url,
       attributes: {
-        ...{ "data-name": name, "data-index": index, "aria-rowindex": index + 2 },
+        "data-name": name,
+        "data-index": index,
+        "aria-rowindex": index + 2,
         class: [isPicked && "picked", name === this.#open && "open"].filter(Boolean).join(" "),
       },
       pick: at === undefined ? [this.#selection.checkbox(entry)] : [],
       isTile: isTiled,
       thumbnail: isTiled && (isPicture(entry) || isFilm(entry)) ? [this.#thumbnail(entry)] : [],
       lock: this.locks.of(name.replace(/\/$/, "")),
-      ...{ onDelete: this.#onDelete, onBringBack: this.#onBringBack },
+      onDelete: this.#onDelete,
+      onBringBack: this.#onBringBack,
     });
   }
 
@@ -452,22 +451,13 @@ export class FileList {
 
   #showSummary() {
     const { isLoaded, isPartial, search } = this.#folder;
-    const files = this.#shown.reduce(
-      (sum, entry) => sum + (isFolder(entry) ? entry.files ?? 0 : 1),
-      0,
-    );
+    const files = this.#shown.reduce((sum, entry) => sum + (isFolder(entry) ? entry.files ?? 0 : 1), 0);
     const size = this.#shown.reduce((sum, { size = 0 }) => sum + size, 0);
-    const isMore = this.#shown.some((entry) =>
-      isFolder(entry) && (entry.isMore || entry.files === undefined)
-    );
+    const isMore = this.#shown.some((entry) => isFolder(entry) && (entry.isMore || entry.files === undefined));
     const count = isPartial
       ? `The first ${formatCount(entriesMax, "file")}; search for the others`
       : `${isMore ? "more than " : ""}${formatCount(files, "file")}`;
-    const text = search !== ""
-      ? `${count} found`
-      : isMore
-      ? count
-      : `${count}, ${formatSize(size)}`;
+    const text = search !== "" ? `${count} found` : isMore ? count : `${count}, ${formatSize(size)}`;
     setText(this.#summary, !isLoaded || this.#shown.length === 0 ? "" : text);
   }
 
@@ -513,10 +503,7 @@ export class FileList {
   #handleClick(event) {
     const { target, ctrlKey, metaKey, shiftKey } = event;
     const link = target instanceof Element ? target.closest("td.name a") : null;
-    if (
-      this.#viewer === undefined || !this.#layout.isTiled || link === null || ctrlKey || metaKey ||
-      shiftKey
-    ) return;
+    if (this.#viewer === undefined || !this.#layout.isTiled || link === null || ctrlKey || metaKey || shiftKey) return;
     const name = link.closest("tr")?.dataset.name ?? "";
     const files = this.#shown.filter((entry) => isPicture(entry) || isFilm(entry));
     if (!files.some((file) => file.name === name)) return;

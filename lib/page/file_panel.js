@@ -77,7 +77,8 @@ export class FilePanel {
     const { status } = this.#ring;
     const title = lastPart(name);
     this.#panel.open({
-      ...{ title, closeTo: fileRoute(parentOf(name)) },
+      title,
+      closeTo: fileRoute(parentOf(name)),
       content: [
         ...(this.#seen === undefined ? this.#present() : this.#past(this.#seen)),
         ...(this.#file === undefined ? [] : [copyLine(publicUrl(name, status))]),
@@ -122,12 +123,7 @@ export class FilePanel {
    * @param {Version} version
    */
   #past(version) {
-    const back = element(
-      "button",
-      { type: "button", class: "primary" },
-      icon("back"),
-      "Bring this one back",
-    );
+    const back = element("button", { type: "button", class: "primary" }, icon("back"), "Bring this one back");
     back.addEventListener("click", () => this.#actions.onBringBack(this.#name, version));
     return [
       previewOf({ ...version, name: this.#name, url: versionUrl(this.#name, version) }),
@@ -140,11 +136,13 @@ export class FilePanel {
       ? this.#file ?? { size: undefined, modified: 0 }
       : { ...this.#seen, modified: Date.parse(this.#seen.written) };
     if (size === undefined) return [];
-    return [facts([
-      ["Size", formatSize(size)],
-      ["Changed", formatMoment(modified)],
-      ["Type", contentType.replace(/;.*/, "")],
-    ])];
+    return [
+      facts([
+        ["Size", formatSize(size)],
+        ["Changed", formatMoment(modified)],
+        ["Type", contentType.replace(/;.*/, "")],
+      ]),
+    ];
   }
 
   /** @param {Entry} file */
@@ -158,10 +156,7 @@ export class FilePanel {
       { class: "buttons" },
       element("a", open, icon("out"), "Open"),
       element("a", { class: "button", ...downloadAttributes(name) }, icon("down"), "Download"),
-      actionButton(
-        { label: "Share this file", name: "share", users: "owners" },
-        () => this.#actions.onShare(file),
-      ),
+      actionButton({ label: "Share this file", name: "share", users: "owners" }, () => this.#actions.onShare(file)),
       actionButton({ label: "Rename or move", name: "pen" }, () => this.#actions.onRename(name)),
       actionButton({ label: "Delete", name: "bin" }, () => this.#actions.onDelete([name])),
     );

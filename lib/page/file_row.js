@@ -55,8 +55,7 @@ export function fileRow(entry, options) {
       element(
         "span",
         { class: "meta" },
-        [count, sizeText, age, isFolder(entry) && entry.isPrivate && "private"].filter(Boolean)
-          .join(" · "),
+        [count, sizeText, age, isFolder(entry) && entry.isPrivate && "private"].filter(Boolean).join(" · "),
       ),
     ),
     ...(place === "" ? [] : [element("span", { class: "path" }, place)]),
@@ -66,9 +65,7 @@ export function fileRow(entry, options) {
     element("td", { class: "name" }, link, ...(lock === undefined ? [] : [padlock(lock)])),
   ];
   if (isTile) return element("tr", attributes, ...cells);
-  const actions = at === undefined
-    ? presentActions(entry, text, options)
-    : pastActions(entry, text, options);
+  const actions = at === undefined ? presentActions(entry, text, options) : pastActions(entry, text, options);
   return element(
     "tr",
     attributes,
@@ -86,11 +83,12 @@ export function fileRow(entry, options) {
  */
 function presentActions(entry, text, { onDelete }) {
   const { name } = entry;
-  const remove = element(
-    "button",
-    { type: "button", class: "quiet icon", "aria-label": `Delete ${text}`, title: "Delete" },
-    icon("bin"),
-  );
+  const remove = element("button", {
+    type: "button",
+    class: "quiet icon",
+    "aria-label": `Delete ${text}`,
+    title: "Delete",
+  }, icon("bin"));
   remove.addEventListener("click", () => onDelete([name]));
   if (isFolder(entry)) return [remove];
   const attributes = { "aria-label": `Download ${text}`, title: "Download" };
@@ -111,11 +109,7 @@ function pastActions({ name, stamp, since }, text, { onBringBack }) {
   if (stamp === undefined || since === undefined) return [];
   const written = new Date(stampMillis(stamp)).toISOString();
   const title = `Bring ${text} back`;
-  const back = element(
-    "button",
-    { type: "button", class: "quiet icon", "aria-label": title, title },
-    icon("back"),
-  );
+  const back = element("button", { type: "button", class: "quiet icon", "aria-label": title, title }, icon("back"));
   back.addEventListener("click", () => onBringBack(name, { stamp, written }));
   return [back];
 }

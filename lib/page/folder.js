@@ -40,9 +40,8 @@ const retryMs = 2000;
 const hiddenFrameMs = 200;
 
 /** The fields of an entry that the list shows. */
-const shownFields = /** @type {const} */ ([
-  ...["size", "contentType", "modified", "files", "isMore", "isPrivate", "stamp", "since"],
-]);
+const shownFields =
+  /** @type {const} */ ([...["size", "contentType", "modified", "files", "isMore", "isPrivate", "stamp", "since"]]);
 
 /** The entries of one folder, or of one search. */
 export class Folder {
@@ -208,13 +207,7 @@ export class Folder {
       const { size, contentType, stamp, modified = stampMillis(stamp) } = record;
       // The event does not say who can read the file: new files are as private as their folder.
       const { isPrivate } = this.entries.get(name) ?? this;
-      this.entries.set(name, {
-        name,
-        size,
-        contentType,
-        modified,
-        ...(isPrivate && { isPrivate }),
-      });
+      this.entries.set(name, { name, size, contentType, modified, ...(isPrivate && { isPrivate }) });
     }
     this.#onChange();
   }
@@ -286,9 +279,7 @@ async function readStart(name, asked) {
  * @returns {AsyncGenerator<Entry | "pause">}
  */
 async function* readFolder({ name: folder, at }, { signal, onAccess }) {
-  const path = at === undefined
-    ? "folder.json"
-    : `at/${new Date(at).toISOString()}/${encodeName(folder)}`;
+  const path = at === undefined ? "folder.json" : `at/${new Date(at).toISOString()}/${encodeName(folder)}`;
   const place = at === undefined ? { name: folder } : {};
   /** @type {string | undefined} */
   let after = "";

@@ -32,9 +32,9 @@ export function arcPath(radius, from, length) {
   const start = pointOf({ angle: from, radius });
   const end = pointOf({ angle: from + length, radius });
   const isLarge = length > Math.PI ? 1 : 0;
-  return `M${round(start.x)} ${round(start.y)}A${round(radius)} ${round(radius)} 0 ${isLarge} 1 ${
-    round(end.x)
-  } ${round(end.y)}`;
+  return `M${round(start.x)} ${round(start.y)}A${round(radius)} ${round(radius)} 0 ${isLarge} 1 ${round(end.x)} ${
+    round(end.y)
+  }`;
 }
 
 /** @param {number} value */

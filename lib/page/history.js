@@ -132,9 +132,7 @@ export class History {
   /** Asks for the names of links as they were typed, if the log has a name that is new. */
   async #loadLabels() {
     const { labels, hasSecret, status } = this.#ring;
-    const names = this.#commands.flatMap(({ by = "" }) =>
-      labels.has(by) || !/^[a-z][\w-]*$/i.test(by) ? [] : [by]
-    );
+    const names = this.#commands.flatMap(({ by = "" }) => labels.has(by) || !/^[a-z][\w-]*$/i.test(by) ? [] : [by]);
     if (names.length === 0 || !hasSecret || status?.user !== undefined) return;
     for (const name of names) labels.set(name, name);
     const { shares = [], ended = [], expired = [] } = await readJson("shares.json") ?? {};

@@ -50,7 +50,9 @@ export class HistoryView {
     }
     const shown = deeds.filter(({ kind }) => this.#filter === "all" || kind === this.#filter);
     const days = Map.groupBy(shown, ({ at }) => dayOf(at));
-    const items = [...days].flatMap(([day, deeds]) => [
+    const items = [...days].flatMap((
+      [day, deeds],
+    ) => [
       element("h2", { class: "sub" }, day),
       element("ol", {}, ...deeds.map((deed) => deedItem(deed, { onUndo: this.#onUndo }))),
     ]);
@@ -73,7 +75,10 @@ export class HistoryView {
 export function deedItem(deed, { onUndo, when = clockOf(deed.at) }) {
   const { at, text, by, more, names = [], undo, isUndone } = deed;
   const time = element("time", { datetime: new Date(at).toISOString() }, when);
-  const links = names.flatMap((name, index) => [
+  const links = names.flatMap((
+    name,
+    index,
+  ) => [
     ...(index === 0 ? [] : [", "]),
     element("a", { href: fileRoute(name) }, names.length === 1 ? "See its versions" : name),
   ]);

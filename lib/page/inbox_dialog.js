@@ -60,9 +60,10 @@ async function closeIfNew(folder) {
 
 /** @param {string} folder */
 async function confirmPublic(folder) {
-  return undefined !== await ask({
-    title: `${folder || "The top folder"} is public`,
-    text: "Everybody who knows the address of a file there can read it.",
-    confirm: "Add anyway",
-  });
+  return undefined !==
+    await ask({
+      title: `${folder || "The top folder"} is public`,
+      text: "Everybody who knows the address of a file there can read it.",
+      confirm: "Add anyway",
+    });
 }

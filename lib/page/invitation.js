@@ -28,12 +28,7 @@ export function showInvitation(ring) {
     const answer = await send(ringUrl(home, "invite"), { method: "POST" });
     if ("error" in answer) return setText(note, answer.error);
     const { invitation, until } = await answer.reply.json();
-    setText(
-      note,
-      `Valid until ${
-        formatMoment(until)
-      }. It gives access to all files: send it to people you trust.`,
-    );
+    setText(note, `Valid until ${formatMoment(until)}. It gives access to all files: send it to people you trust.`);
     host.replaceChildren(copyLine(`ring server --join ${invitation}`), note, button);
     setText(button, "Make another");
   });

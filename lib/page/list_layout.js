@@ -65,10 +65,7 @@ export class ListLayout {
     const spare = columns * this.#spareRows;
     const seen = this.#seen();
     const first = Math.max(0, Math.min(seen.first - spare, length - spare));
-    return {
-      first: first - first % columns,
-      end: Math.max(first, Math.min(seen.end + spare, length)),
-    };
+    return { first: first - first % columns, end: Math.max(first, Math.min(seen.end + spare, length)) };
   }
 
   /**
@@ -109,10 +106,7 @@ export class ListLayout {
    */
   stepOf(key) {
     const { isTiled, columns } = this;
-    const steps = {
-      ...{ ArrowDown: columns, ArrowUp: -columns },
-      ...(isTiled ? { ArrowRight: 1, ArrowLeft: -1 } : {}),
-    };
+    const steps = { ArrowDown: columns, ArrowUp: -columns, ...(isTiled ? { ArrowRight: 1, ArrowLeft: -1 } : {}) };
     return /** @type {Record<string, number>} */ (steps)[key] ?? 0;
   }
 
@@ -125,10 +119,7 @@ export class ListLayout {
     const height = this.#rowHeight;
     const top = -this.#body.getBoundingClientRect().top;
     const { columns } = this;
-    return {
-      first: columns * Math.floor(top / height),
-      end: columns * Math.ceil((top + innerHeight) / height),
-    };
+    return { first: columns * Math.floor(top / height), end: columns * Math.ceil((top + innerHeight) / height) };
   }
 
   /** The height of a row, in pixels. The style sheet sets it for each kind of screen. Tiles are squares. */

@@ -21,11 +21,10 @@ export async function loadOnDemand() {
   });
   // The bundler leaves out what it cannot see.
   const [parts] = await Promise.all([
-    import(new URL(`on_demand.js${failures ? `?${failures}` : ""}`, import.meta.url).href)
-      .catch((error) => {
-        failures++;
-        throw error;
-      }),
+    import(new URL(`on_demand.js${failures ? `?${failures}` : ""}`, import.meta.url).href).catch((error) => {
+      failures++;
+      throw error;
+    }),
     styles,
   ]);
   return parts;

@@ -46,9 +46,7 @@ function ask() {
       resolve(true);
       dialog.close();
     };
-    find("login-cancel", HTMLButtonElement).addEventListener("click", () => dialog.close(), {
-      signal,
-    });
+    find("login-cancel", HTMLButtonElement).addEventListener("click", () => dialog.close(), { signal });
     dialog.addEventListener("close", () => {
       end.abort();
       secret.value = "";
@@ -79,11 +77,7 @@ async function send(secret) {
   const body = new URLSearchParams({ secret });
   try {
     // The server answers the right secret with a redirect.
-    const answer = await fetch(ringUrl(home, "login"), {
-      method: "POST",
-      body,
-      redirect: "manual",
-    });
+    const answer = await fetch(ringUrl(home, "login"), { method: "POST", body, redirect: "manual" });
     if (answer.type === "opaqueredirect") return undefined;
     if (answer.status === 401) {
       return "That is neither the ring's secret nor the password of a key.";

@@ -16,11 +16,7 @@ export async function showLogins() {
     "dialog",
     { "aria-labelledby": "logins-title" },
     element("h2", { id: "logins-title" }, "Logins"),
-    element(
-      "p",
-      { class: "soft" },
-      "These browsers are logged in. Links for guests are under Share.",
-    ),
+    element("p", { class: "soft" }, "These browsers are logged in. Links for guests are under Share."),
     ...[list, result, element("div", { class: "buttons" }, close)],
   );
   close.addEventListener("click", () => dialog.close());
@@ -40,9 +36,7 @@ export async function showLogins() {
     /** @type {{ logins: readonly Login[], own?: string } | undefined} */
     const found = await readJson("logins.json");
     if (found === undefined) return result.replaceChildren("The server did not send the list.");
-    const items = found.logins.map((login) =>
-      loginItem(login, login.id === found.own ? undefined : end)
-    );
+    const items = found.logins.map((login) => loginItem(login, login.id === found.own ? undefined : end));
     list.replaceChildren(...items.reverse());
   }
 
@@ -57,18 +51,12 @@ export async function showLogins() {
  */
 function loginItem(login, onEnd) {
   const { browser, client, since, user } = login;
-  const facts = ` at ${client}, since ${formatMoment(since)}${
-    user ? `, with the key ${user}` : ""
-  }`;
+  const facts = ` at ${client}, since ${formatMoment(since)}${user ? `, with the key ${user}` : ""}`;
   const text = element("span", {}, element("b", {}, browser), facts);
   if (onEnd === undefined) {
     return element("li", {}, text, element("span", { class: "soft" }, "this one"));
   }
-  const end = element(
-    "button",
-    { type: "button", "aria-label": `End the login of ${browser}` },
-    "End",
-  );
+  const end = element("button", { type: "button", "aria-label": `End the login of ${browser}` }, "End");
   end.addEventListener("click", () => onEnd(login));
   return element("li", {}, text, end);
 }

@@ -42,9 +42,7 @@ export function describeMirror({ state, waiting, stuckCount, seenAt }) {
  * @param {ListedMirror} mirror
  */
 export function describeStuck({ stuck, stuckCount }) {
-  const lines = stuck.map(({ name, reason }) =>
-    reason.includes(name) ? reason : `${name}: ${reason}`
-  );
+  const lines = stuck.map(({ name, reason }) => reason.includes(name) ? reason : `${name}: ${reason}`);
   const more = stuckCount - stuck.length;
   return more > 0 ? [...lines, `and ${more.toLocaleString("en")} more`] : lines;
 }
@@ -82,10 +80,7 @@ function wordsOf(event) {
         advice: 'The other change is a file beside the newer one, with "conflict" in its name',
       };
     case "deletion":
-      return {
-        title: `${mirror} deleted ${files}`,
-        advice: `To take this back: ring undo ${event.command ?? "ID"}`,
-      };
+      return { title: `${mirror} deleted ${files}`, advice: `To take this back: ring undo ${event.command ?? "ID"}` };
     case "exposure":
       return {
         title: `${mirror} may have made ${files} public`,
@@ -104,8 +99,7 @@ export function describeBackup(backup, now) {
   const { doneAt, triedAt, failure } = backup;
   const done = doneAt === undefined ? "never complete" : `last complete ${formatPast(doneAt, now)}`;
   const late = troubleOf(backup, now) === "late" ? "late, " : "";
-  return late + done +
-    (failure === undefined ? "" : `; failed ${formatPast(triedAt, now)}: ${failure}`);
+  return late + done + (failure === undefined ? "" : `; failed ${formatPast(triedAt, now)}: ${failure}`);
 }
 
 /**
@@ -125,8 +119,6 @@ export function alertOf(backup, now) {
   return {
     tone: "late",
     title: `The backup on ${machine} ${what}`,
-    why: ["Is that machine on, and its disk mounted? For the folder and the reason: ", {
-      code: "ring status",
-    }],
+    why: ["Is that machine on, and its disk mounted? For the folder and the reason: ", { code: "ring status" }],
   };
 }

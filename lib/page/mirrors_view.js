@@ -1,12 +1,6 @@
 /** Shows the mirrors and the backups below the servers, to users with the ring's secret. */
 import { element, find } from "./element.js";
-import {
-  describeBackup,
-  describeEvent,
-  describeMirror,
-  describeStuck,
-  nameMirror,
-} from "./mirrors.js";
+import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "./mirrors.js";
 import { readJson } from "./read_json.js";
 
 /** How often the list is read while it is shown, in milliseconds. */
@@ -43,8 +37,7 @@ export class MirrorsView {
     const list = await readJson("mirrors.json");
     const { mirrors = [], events = [], backups = [] } = list ?? {};
     this.#render([
-      ...mirrors.toSorted((a, b) => (a.machine + a.path).localeCompare(b.machine + b.path))
-        .map(mirrorItem),
+      ...mirrors.toSorted((a, b) => (a.machine + a.path).localeCompare(b.machine + b.path)).map(mirrorItem),
       ...backups.map(backupItem),
       ...events.map((event) => element("li", { class: "soft" }, describeEvent(event))),
     ]);

@@ -26,9 +26,7 @@ export function lastPart(name) {
  */
 export function overlap(names, folders) {
   return names.some((name) =>
-    folders.some((folder) =>
-      name.startsWith(folder) || (name.endsWith("/") && folder.startsWith(name))
-    )
+    folders.some((folder) => name.startsWith(folder) || (name.endsWith("/") && folder.startsWith(name)))
   );
 }
 

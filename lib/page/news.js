@@ -84,9 +84,7 @@ export class NewsWatch {
   /** The current states, as if they had been reported already. */
   get current() {
     return Object.fromEntries(
-      [...this.#servers].flatMap(([id, { condition }]) =>
-        condition === "live" ? [] : [[id, condition]]
-      ),
+      [...this.#servers].flatMap(([id, { condition }]) => condition === "live" ? [] : [[id, condition]]),
     );
   }
 
@@ -121,7 +119,9 @@ export class NewsWatch {
     const isComplete = youngest >= this.#settleMs || oldest >= settleTimesMax * this.#settleMs;
     if (!isComplete) return { told };
     const all = [...this.#servers].map(([id, { name, condition, from, isDated }]) => ({
-      ...{ id, name, condition },
+      id,
+      name,
+      condition,
       ...(isDated ? { since: date - (now - from) } : {}),
     }));
     /** @param {"gone" | "full"} condition */
@@ -209,9 +209,7 @@ export function describeDropped({ name, versions, size }) {
   return {
     tone: "warn",
     title: `${name} has dropped older versions of files to make room`,
-    why: [
-      `Since its start it has dropped ${versions} (${size}) early. It cannot bring these back with ring undo.`,
-    ],
+    why: [`Since its start it has dropped ${versions} (${size}) early. It cannot bring these back with ring undo.`],
     steps: [["To keep them all, give it a larger disk, or a higher ", { code: "--max-bytes" }]],
   };
 }
@@ -252,16 +250,10 @@ export function describeEnding({ hosts, until }, now) {
   return {
     tone: "warn",
     title: `The certificate of ${hosts} ${until > now ? "ends" : "ended"} on ${date}`,
-    why: [
-      "It was not renewed. Without a new one, browsers warn visitors and do not show the site.",
-    ],
+    why: ["It was not renewed. Without a new one, browsers warn visitors and do not show the site."],
     steps: [
-      ["If the server gets it from an authority (--domain), its log has the reason: ", {
-        code: "journalctl -u ring",
-      }],
-      ["If it is your own (--tls-cert), replace the file, and then: ", {
-        code: "sudo systemctl reload ring",
-      }],
+      ["If the server gets it from an authority (--domain), its log has the reason: ", { code: "journalctl -u ring" }],
+      ["If it is your own (--tls-cert), replace the file, and then: ", { code: "sudo systemctl reload ring" }],
     ],
   };
 }

@@ -22,8 +22,7 @@ export class Notifications {
   constructor(say) {
     this.#say = say;
     find("notify-row", HTMLElement).hidden = false;
-    this.#switch.checked = Notification.permission === "granted" &&
-      readStored(notificationsKey) !== undefined;
+    this.#switch.checked = Notification.permission === "granted" && readStored(notificationsKey) !== undefined;
     this.#switch.addEventListener("change", () => this.#handleSwitch());
   }
 
@@ -41,10 +40,7 @@ export class Notifications {
     if (members.length === 0) return;
     const names = shortNames(members);
     const [now, date] = [performance.now(), Date.now()];
-    this.#watch.observe(
-      members.map((member) => ({ ...member, name: names.get(member.id) ?? member.address })),
-      now,
-    );
+    this.#watch.observe(members.map((member) => ({ ...member, name: names.get(member.id) ?? member.address })), now);
     const { news, told } = this.#watch.look(this.#told ?? this.#watch.current, { now, date });
     this.#told = told;
     const { certifiedFrom: from, certifiedUntil: until } = status ?? {};

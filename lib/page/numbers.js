@@ -60,11 +60,5 @@ function formatRate(value) {
 
 /** @param {number} value */
 function formatMilliseconds(value) {
-  return `${
-    value < 1
-      ? value.toFixed(2)
-      : value < 10
-      ? value.toFixed(1)
-      : Math.round(value).toLocaleString("en")
-  } ms`;
+  return `${value < 1 ? value.toFixed(2) : value < 10 ? value.toFixed(1) : Math.round(value).toLocaleString("en")} ms`;
 }

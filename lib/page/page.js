@@ -138,7 +138,12 @@ const loginMenu = new LoginMenu(() => {
 });
 const state = new StateView(find("state", HTMLElement), { save: () => download([""]) });
 const picture = new Circle(find("picture", HTMLElement), {
-  ...{ width: 348, radius: 104, radiusMany: 126, size: 15, labelsMax: 8, isTerse: true },
+  width: 348,
+  radius: 104,
+  radiusMany: 126,
+  size: 15,
+  labelsMax: 8,
+  isTerse: true,
 });
 const serversView = new ServersView();
 /** @type {import("./server_panel.js").ServerPanel | undefined} absent until {@linkcode loadServerParts} is done */
@@ -156,14 +161,9 @@ const hops = new Hops((travel) => {
 find("selection-download", HTMLButtonElement).addEventListener("click", () => {
   download(selection.names);
 });
-find("selection-delete", HTMLButtonElement).addEventListener(
-  "click",
-  () => remove(selection.names),
-);
+find("selection-delete", HTMLButtonElement).addEventListener("click", () => remove(selection.names));
 find("selection-move", HTMLButtonElement).addEventListener("click", async () => {
-  showMoved(
-    await moveSelected(selection.names, files.shown.filter(isFolder).map(({ name }) => name)),
-  );
+  showMoved(await moveSelected(selection.names, files.shown.filter(isFolder).map(({ name }) => name)));
 });
 find("new-folder", HTMLButtonElement).addEventListener("click", async () => {
   const made = await makeFolder(files.folder);
@@ -178,10 +178,7 @@ find("logins", HTMLButtonElement).addEventListener("click", async () => {
   (await loadOnDemand()).showLogins();
 });
 find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
-find("download-all", HTMLButtonElement).addEventListener(
-  "click",
-  () => download(files.wholeList),
-);
+find("download-all", HTMLButtonElement).addEventListener("click", () => download(files.wholeList));
 startDropZone((chosen) => addFiles(chosen, files));
 openInbox(ringUrl(home));
 showLegend();
@@ -196,9 +193,7 @@ find("skip", HTMLElement).addEventListener("click", (event) => {
 addEventListener("keydown", (event) => {
   const { key, ctrlKey, metaKey, shiftKey, target } = event;
   const search = find("files-search", HTMLInputElement);
-  const field = target instanceof Element
-    ? target.closest("input:not([type=checkbox]), dialog")
-    : null;
+  const field = target instanceof Element ? target.closest("input:not([type=checkbox]), dialog") : null;
   if (key === "/" && field === null) {
     event.preventDefault();
     search.focus();
@@ -281,10 +276,7 @@ async function receiveShared() {
   if (taken === undefined) return;
   const { folder } = taken;
   location.hash = fileRoute(folder);
-  await addFiles(taken.files.map((file) => ({ name: file.name, file })), {
-    folder,
-    isEmpty: false,
-  });
+  await addFiles(taken.files.map((file) => ({ name: file.name, file })), { folder, isEmpty: false });
 }
 
 /** Whether the browser allows notifications: only over HTTPS, and for pages from the same machine. */
@@ -329,10 +321,7 @@ function showRing() {
     return;
   }
   const past = readRoute().part === "files" ? files.past : undefined;
-  const facts = factsOf(ring, {
-    uploads: uploads?.left ?? 0,
-    ...(past === undefined ? {} : { past }),
-  });
+  const facts = factsOf(ring, { uploads: uploads?.left ?? 0, ...(past === undefined ? {} : { past }) });
   const { servers, files: count } = facts;
   state.show(describeState(facts), servers);
   // Uploads wait for the line, so people on a train can go on adding files.
@@ -415,9 +404,7 @@ function showElsewhere() {
 /** @param {readonly string[]} names of files and folders to delete */
 async function remove(names) {
   const { undoBytes, mounts = [] } = ring.status ?? {};
-  const inBucket = overlap(names, mounts)
-    ? "The ring keeps no older versions of files in a bucket"
-    : "";
+  const inBucket = overlap(names, mounts) ? "The ring keeps no older versions of files in a bucket" : "";
   const done = await deleteFiles(names, {
     loss: undoBytes === undefined ? "The servers keep no older versions" : inBucket,
     onProgress: (text) => toast.show(text, { isLasting: true }),
@@ -445,8 +432,7 @@ function showMoved(moved) {
 function showDone({ text, command, names = [] }) {
   const { undoBytes, mounts = [] } = ring.status ?? {};
   // The ring keeps no older versions of files in a bucket.
-  const canUndo = command !== undefined && undoBytes !== undefined && !overlap(names, mounts) &&
-    !isGuest(ring.status);
+  const canUndo = command !== undefined && undoBytes !== undefined && !overlap(names, mounts) && !isGuest(ring.status);
   toast.show(text, canUndo ? { action: "Undo", act: () => undo(command) } : {});
   // Updates the numbers of files in folders at once. The events of the servers only contain single files.
   files.load();
@@ -495,9 +481,7 @@ async function restoreTo(at, folder = "") {
     text: `This ${
       [
         ...(restored === 0 ? [] : [`brings back ${formatCount(restored, "file")}`]),
-        ...(deleted === 0 ? [] : [
-          `deletes ${formatCount(deleted, "file")} that did not exist then`,
-        ]),
+        ...(deleted === 0 ? [] : [`deletes ${formatCount(deleted, "file")} that did not exist then`]),
       ].join(", and ")
     }. You can undo it.`,
     confirm: "Bring it back",
@@ -573,12 +557,9 @@ function showLegend() {
     ["dead", "does not answer; its place is kept"],
     ["left", "has left the ring on request"],
   ]);
-  find("legend", HTMLElement).replaceChildren(...rows.map(([state, text]) =>
-    element(
-      "li",
-      {},
-      keyOf({ state, isOwn: false, equality: "equal", share: 0.6 }),
-      element("span", {}, text),
-    )
-  ));
+  find("legend", HTMLElement).replaceChildren(
+    ...rows.map(([state, text]) =>
+      element("li", {}, keyOf({ state, isOwn: false, equality: "equal", share: 0.6 }), element("span", {}, text))
+    ),
+  );
 }

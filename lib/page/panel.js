@@ -57,11 +57,12 @@ export class Panel {
     this.#closeTo = closeTo;
     this.#route = location.hash;
     this.#heading = element("h2", { tabindex: -1 }, title);
-    const close = element(
-      "a",
-      { class: "button quiet icon", href: closeTo, "aria-label": "Close", title: "Close (Esc)" },
-      icon("close"),
-    );
+    const close = element("a", {
+      class: "button quiet icon",
+      href: closeTo,
+      "aria-label": "Close",
+      title: "Close (Esc)",
+    }, icon("close"));
     this.#root.replaceChildren(element("header", {}, this.#heading, close), ...content);
     this.#root.hidden = false;
     this.#rest.hidden = true;
@@ -83,9 +84,7 @@ export class Panel {
     this.#cover();
     if (!hadFocus && !narrow.matches) return;
     // Searches for the link again, because the list renders a row again when its file is opened or closed.
-    const link = find("view", HTMLElement).querySelector(
-      `a[href="${CSS.escape(this.#route)}"]:not(svg a)`,
-    );
+    const link = find("view", HTMLElement).querySelector(`a[href="${CSS.escape(this.#route)}"]:not(svg a)`);
     for (const place of [this.#opener, link, find("main", HTMLElement)]) {
       if (!(place instanceof HTMLElement)) continue;
       place.focus({ preventScroll: true });
@@ -97,7 +96,8 @@ export class Panel {
   #cover() {
     const isCovered = this.isOpen && narrow.matches;
     setAttributes(this.#root, {
-      ...{ role: isCovered && "dialog", "aria-modal": isCovered && "true" },
+      role: isCovered && "dialog",
+      "aria-modal": isCovered && "true",
       "aria-label": isCovered && this.#title,
     });
     for (const id of ["top", "state", "view"]) {

@@ -4,8 +4,7 @@ import { home, ringUrl } from "./addresses.js";
 import { send } from "./command.js";
 import { element } from "./element.js";
 
-const homeScreenHint =
-  "Then choose “Add to home screen” in the phone’s browser, to open it like an app.";
+const homeScreenHint = "Then choose “Add to home screen” in the phone’s browser, to open it like an app.";
 
 /** Asks the server for a link that works once, within a minute, and shows it as a QR code. */
 export async function showPhoneCode() {

@@ -23,8 +23,7 @@ const appleType = /^image\/(?:hei[cf]|tiff|jxl)/;
 
 /** @param {Source} file */
 export function canShow({ contentType = "" }) {
-  return commonType.test(contentType) ||
-    (appleType.test(contentType) && navigator.vendor.startsWith("Apple"));
+  return commonType.test(contentType) || (appleType.test(contentType) && navigator.vendor.startsWith("Apple"));
 }
 
 /**

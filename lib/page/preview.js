@@ -49,7 +49,11 @@ export function showPreview(host, file) {
  */
 function pageAt(url, name) {
   const frame = element("iframe", {
-    ...{ src: url, sandbox: "", tabindex: -1, loading: "lazy", title: `Preview of ${name}` },
+    src: url,
+    sandbox: "",
+    tabindex: -1,
+    loading: "lazy",
+    title: `Preview of ${name}`,
   });
   new ResizeObserver(() => {
     frame.style.scale = `${(frame.parentElement?.clientWidth ?? 0) / pageWidth}`;

@@ -51,7 +51,9 @@ export async function moveSelected(names, folders) {
   const answer = await choose({
     title: `Move or copy ${what}`,
     text: "To this folder, which is made if there is none. Leave it empty for all files.",
-    ...{ confirm: "Move", other: "Copy", input: parentOf(first) },
+    confirm: "Move",
+    other: "Copy",
+    input: parentOf(first),
     choices: folders.filter((folder) => !names.includes(folder)),
   });
   if (answer === undefined) return undefined;
@@ -69,11 +71,10 @@ export async function moveSelected(names, folders) {
  */
 export async function moveTo(folder, names, method = "MOVE") {
   const verb = method === "MOVE" ? "move" : "copy";
-  const { id, headers } = beginCommand(
-    `${verb} ${names[0]}${names.length > 1 ? " …" : ""} to ${folder || "/"}`,
+  const { id, headers } = beginCommand(`${verb} ${names[0]}${names.length > 1 ? " …" : ""} to ${folder || "/"}`);
+  const moves = names.map((from) => ({ from, to: folder + lastPart(from), headers })).filter(({ from, to }) =>
+    from !== to
   );
-  const moves = names.map((from) => ({ from, to: folder + lastPart(from), headers }))
-    .filter(({ from, to }) => from !== to);
   const place = folder === "" ? "all files" : folder;
   if (moves.length === 0) return { text: `Already in ${place}` };
   /** @type {string[]} */
@@ -94,11 +95,7 @@ export async function moveTo(folder, names, method = "MOVE") {
     ...(done === 0 ? [] : [`${formatCount(done, "file")} ${past} to ${place}`]),
     ...(error === undefined ? [] : [`${formatCount(errors.length, "file")} not ${past}: ${error}`]),
   ];
-  return {
-    text: results.join(". "),
-    command: id,
-    names: moves.flatMap(({ from, to }) => [from, to]),
-  };
+  return { text: results.join(". "), command: id, names: moves.flatMap(({ from, to }) => [from, to]) };
 }
 
 /**
@@ -111,7 +108,8 @@ export async function makeFolder(parent) {
   const wanted = await ask({
     title: "New folder",
     text: parent === "" ? "Its name:" : `Its name, in ${parent}:`,
-    ...{ confirm: "Make", input: "" },
+    confirm: "Make",
+    input: "",
   });
   const name = wanted?.replace(/^\/+|\/+$/g, "") ?? "";
   if (name === "") return undefined;
@@ -132,10 +130,7 @@ export async function makeFolder(parent) {
  */
 async function transfer(method, { from, to, headers }) {
   const begin = () =>
-    send(fileUrl(from), {
-      method,
-      headers: { ...headers, "Destination": fileUrl(to), "Overwrite": "F" },
-    });
+    send(fileUrl(from), { method, headers: { ...headers, "Destination": fileUrl(to), "Overwrite": "F" } });
   let answer = await begin();
   if ("error" in answer && answer.status === 409) {
     // WebDAV requires that the target folder exists.
@@ -144,9 +139,7 @@ async function transfer(method, { from, to, headers }) {
   }
   if (!("error" in answer)) return undefined;
   const isTaken = answer.status === 412;
-  return {
-    error: isTaken ? `there is already a file named ${to.replace(/\/$/, "")}` : answer.error,
-  };
+  return { error: isTaken ? `there is already a file named ${to.replace(/\/$/, "")}` : answer.error };
 }
 
 /**

@@ -135,13 +135,18 @@ class ResumableUpload {
   async #attempt(web, digest) {
     const [file, { route, headers, signal, onProgress }] = [this.#file, this.#options];
     const common = { ...headers, ...route.headers, "Tus-Resumable": "1.0.0" };
-    const metadata = Object.entries({ filename: this.#name, filetype: file.type })
-      .map(([key, text]) => `${key} ${toBase64(new TextEncoder().encode(text))}`);
+    const metadata = Object.entries({ filename: this.#name, filetype: file.type }).map(([key, text]) =>
+      `${key} ${toBase64(new TextEncoder().encode(text))}`
+    );
     let answer = await sendRequest(ringUrl(web, "tus/"), {
-      ...{ method: "POST", signal },
+      method: "POST",
+      signal,
       headers: {
-        ...{ ...common, ...dateField(file), "Repr-Digest": `sha-256=:${digest}:` },
-        ...{ "Upload-Length": `${file.size}`, "Upload-Metadata": metadata.join() },
+        ...common,
+        ...dateField(file),
+        "Repr-Digest": `sha-256=:${digest}:`,
+        "Upload-Length": `${file.size}`,
+        "Upload-Metadata": metadata.join(),
       },
     });
     this.#id = answer.getResponseHeader("Location") ?? this.#id;
@@ -153,12 +158,11 @@ class ResumableUpload {
       if (offset >= file.size) break;
       this.#hasSent = this.#isSending = true;
       answer = await sendRequest(ringUrl(web, `tus/${this.#id}`), {
-        ...{ method: "PATCH", signal, onProgress: (bytes) => onProgress(offset + bytes) },
+        method: "PATCH",
+        signal,
+        onProgress: (bytes) => onProgress(offset + bytes),
         body: file.slice(offset, isWhole ? file.size : offset + this.#patchBytes),
-        headers: {
-          ...{ ...common, "Upload-Offset": `${offset}` },
-          "Content-Type": "application/offset+octet-stream",
-        },
+        headers: { ...common, "Upload-Offset": `${offset}`, "Content-Type": "application/offset+octet-stream" },
       });
     }
     return answer;
@@ -207,9 +211,7 @@ function reasonOf(answer) {
  */
 async function digestOf(file, signal) {
   if (isSecureContext && file.size <= hashedBytes.whole) {
-    return toBase64(
-      new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer())),
-    );
+    return toBase64(new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer())));
   }
   const hash = sha256.create();
   for (let start = 0; start < file.size && !signal.aborted; start += hashedBytes.piece) {

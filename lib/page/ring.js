@@ -295,10 +295,7 @@ export class Ring {
       case "lock":
         return this.#handlers.onLock();
       case "check":
-        this.#answers.set(
-          data.to,
-          [data.milliseconds, ...this.#answers.get(data.to) ?? []].slice(0, answersMax),
-        );
+        this.#answers.set(data.to, [data.milliseconds, ...this.#answers.get(data.to) ?? []].slice(0, answersMax));
     }
   }
 
@@ -390,10 +387,7 @@ export class Ring {
   #handleNumbers(id, numbers) {
     const previous = this.#numbers.get(id);
     const { clock } = numbers;
-    this.#numbers.set(
-      id,
-      clock === undefined ? numbers : { ...numbers, aheadMs: clock - Date.now() },
-    );
+    this.#numbers.set(id, clock === undefined ? numbers : { ...numbers, aheadMs: clock - Date.now() });
     this.#digests.set(id, [numbers.digest, ...this.#digests.get(id) ?? []].slice(0, digestsMax));
     this.#handlers.onNumbers(id, numbers, previous);
   }
@@ -481,9 +475,7 @@ export class Ring {
  * @param {readonly Member[]} list
  */
 function properHref(list) {
-  const isTheirs = list.some(({ web }) =>
-    web !== undefined && new URL(web).origin === location.origin
-  );
+  const isTheirs = list.some(({ web }) => web !== undefined && new URL(web).origin === location.origin);
   const web = list[0]?.web;
   return isTheirs || web === undefined ? "" : ringUrl(web);
 }

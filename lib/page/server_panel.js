@@ -72,16 +72,11 @@ export class ServerPanel {
   #buttons({ address, name, state, isOwn, href }) {
     const isGone = state === "dead" || state === "left";
     const dismissal = element("button", { type: "button" }, isGone ? "Forget it" : "Let it leave");
-    dismissal.addEventListener(
-      "click",
-      () => this.#dismiss({ address, name: serverName(name), isGone }),
-    );
+    dismissal.addEventListener("click", () => this.#dismiss({ address, name: serverName(name), isGone }));
     return element(
       "div",
       { class: "buttons" },
-      ...(isOwn || href === undefined
-        ? []
-        : [element("a", { class: "button", href }, icon("out"), "Open its page")]),
+      ...(isOwn || href === undefined ? [] : [element("a", { class: "button", href }, icon("out"), "Open its page")]),
       dismissal,
     );
   }
@@ -126,17 +121,7 @@ function sentenceOf(server) {
  * @returns {[string, string][]}
  */
 function factsOf(server) {
-  const {
-    address,
-    files,
-    storedBytes,
-    pastBytes,
-    answerMs,
-    version,
-    aheadMs,
-    uptimeSeconds,
-    certifiedUntil,
-  } = server;
+  const { address, files, storedBytes, pastBytes, answerMs, version, aheadMs, uptimeSeconds, certifiedUntil } = server;
   const clock = aheadMs === undefined || Math.abs(aheadMs) < clockMs
     ? "right"
     : `${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead" : "behind"}`;
@@ -151,11 +136,7 @@ function factsOf(server) {
     ...known("Version", version, (version) => version),
     ...known("Clock", aheadMs, () => clock),
     ...known("Running for", uptimeSeconds, (seconds) => formatUptime(seconds)),
-    ...known(
-      "Certificate valid to",
-      certifiedUntil,
-      (until) => new Date(until).toISOString().slice(0, 10),
-    ),
+    ...known("Certificate valid to", certifiedUntil, (until) => new Date(until).toISOString().slice(0, 10)),
   ];
 }
 

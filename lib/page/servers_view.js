@@ -18,7 +18,11 @@ const tightShare = 0.9;
 export class ServersView {
   /** The large circle. */
   circle = new Circle(find("servers-picture", HTMLElement), {
-    ...{ width: 460, radius: 131, radiusMany: 189, size: 19, labelsMax: 8 },
+    width: 460,
+    radius: 131,
+    radiusMany: 189,
+    size: 19,
+    labelsMax: 8,
   });
   #list = find("servers-list", HTMLElement);
   /** @type {Map<string, ServerRow>} by id */
@@ -69,10 +73,7 @@ class ServerRow {
     setAttributes(this.root, { class: state });
     setAttributes(this.#link, { href: serverRoute(address), "aria-current": isChosen && "true" });
     setText(this.#name, name);
-    setText(
-      this.#said,
-      `${describeServer(server)}${answer}${server.way ? ` · ${server.way}` : ""}`,
-    );
+    setText(this.#said, `${describeServer(server)}${answer}${server.way ? ` · ${server.way}` : ""}`);
     showDisk(this.#disk, server);
   }
 }

@@ -52,12 +52,8 @@ const verbs = /** @type {const} */ ([
 ]);
 
 /** How long a share lasts, in days; `""` until it is ended. */
-const times = /** @type {const} */ ([
-  ["30", "for 30 days"],
-  ["1", "for a day"],
-  ["365", "for a year"],
-  ["", "until you end it"],
-]);
+const times =
+  /** @type {const} */ ([["30", "for 30 days"], ["1", "for a day"], ["365", "for a year"], ["", "until you end it"]]);
 
 /** The most characters in the name of a share, and the most private folders that are named. */
 const nameLengthMax = 60;
@@ -66,12 +62,10 @@ const namedMax = 3;
 /** The effect of making a public place private, by its part in a web site; and of leaving it public. */
 const closingEffects = {
   none: "Then only people with a link or a login can read it.",
-  part:
-    "Then only people with a link or a login can read it. Visitors of your web site no longer can.",
+  part: "Then only people with a link or a login can read it. Visitors of your web site no longer can.",
   whole: "This is a public web site. It goes offline for everybody who has no link.",
 };
-const publicEffect =
-  "It stays public: everybody can read it without the link, also what is added, and also after End.";
+const publicEffect = "It stays public: everybody can read it without the link, also what is added, and also after End.";
 
 /** By how many days a click extends a link. */
 const extensionDays = 30;
@@ -185,7 +179,8 @@ function askAboutSite(place) {
     title: place === "" ? "Make all files private?" : "Take this web site offline?",
     text: `If ${place || "the whole ring"} is private, visitors can no longer open its pages. ` +
       "If it stays public, everybody can read it without the link, also the files that people add.",
-    ...{ confirm: "Make it private", other: "Keep it public" },
+    confirm: "Make it private",
+    other: "Keep it public",
   });
 }
 
@@ -201,9 +196,7 @@ function isFile(place) {
  * @param {(choices: Record<string, string>) => Promise<void>} onSubmit gets parameters of the action `share`
  */
 function shareForm(place, onSubmit) {
-  const name = element("input", {
-    ...{ id: "sharing-name", autocomplete: "off", maxlength: nameLengthMax },
-  });
+  const name = element("input", { id: "sharing-name", autocomplete: "off", maxlength: nameLengthMax });
   const kind = choice("What they can do", kinds);
   const days = choice("How long", times);
   const bytes = choice("How much", sizes);
@@ -224,13 +217,15 @@ function shareForm(place, onSubmit) {
     element("span", {}, "Leave out where photos were taken", places),
   );
   const inside = element("small", { class: "bad" });
-  const form = element(
-    "form",
-    { class: "sharing" },
-    element("label", { for: "sharing-name" }, "With whom?"),
-    ...[name, kind, days, bytes, closing, placing, inside],
-    element("button", { class: "primary" }, "Make a link"),
-  );
+  const form = element("form", { class: "sharing" }, element("label", { for: "sharing-name" }, "With whom?"), ...[
+    name,
+    kind,
+    days,
+    bytes,
+    closing,
+    placing,
+    inside,
+  ], element("button", { class: "primary" }, "Make a link"));
   /** @type {Facts} */
   let shown = { isPrivate: false };
   /** @param {Facts} facts */
@@ -260,7 +255,8 @@ function shareForm(place, onSubmit) {
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     onSubmit({
-      ...{ name: name.value, kind: kind.value },
+      name: name.value,
+      kind: kind.value,
       ...(days.value !== "" && { days: days.value }),
       ...(!bytes.hidden && bytes.value !== "" && { bytes: bytes.value }),
       ...(closes.checked && { private: "" }),
@@ -296,9 +292,7 @@ function describeRights(share, { place, hasEnded }) {
   /** @type {(outer: string, inner: string) => boolean} */
   const contains = (outer, inner) => isFile(outer) ? outer === inner : inner.startsWith(outer);
   /** @type {{ verb: string, name: string }[]} */
-  const rights = verbs.flatMap(([field, verb]) =>
-    (share[field] ?? []).map((name) => ({ verb, name }))
-  );
+  const rights = verbs.flatMap(([field, verb]) => (share[field] ?? []).map((name) => ({ verb, name })));
   if (!rights.some(({ name }) => contains(name, place) || contains(place, name))) return undefined;
   if (hasEnded) return `no longer works, as ${rights[0]?.name} was renamed or deleted`;
   const { bytes, until } = share;
@@ -375,8 +369,7 @@ function accessLine(place, onChange) {
       return setText(problem, answer.error);
     }
     const { withPrivateFlag: [server] = [], secrets = [] } = await answer.reply.json();
-    const warning =
-      `${server} was started with --private: its next start makes the ring private again.`;
+    const warning = `${server} was started with --private: its next start makes the ring private again.`;
     const names = `${secrets.slice(0, 5).join(", ")}${secrets.length > 5 ? " and more" : ""}`;
     const kept = `These may be secrets, and stay private: ${names}.`;
     setText(problem, [server && warning, names && kept].filter(Boolean).join(" "));

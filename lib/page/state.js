@@ -134,9 +134,7 @@ function describeOwnGone({ servers, silentSince = 0, now }, live) {
   const name = own === undefined ? "This server" : serverName(own.name);
   const more = others.length === 0
     ? `${seen} Another server may answer:`
-    : `The ring goes on: ${
-      theOthers(others.length)
-    } every file. ${seen} Continue at another server:`;
+    : `The ring goes on: ${theOthers(others.length)} every file. ${seen} Continue at another server:`;
   return {
     tone: "warn",
     title: `${name} does not answer, and this page came from it`,
@@ -155,30 +153,25 @@ function describeMostGone({ now }, { live, silent }) {
   const since = commonSince(silent, now);
   const [only, ...others] = live;
   const left = only !== undefined && others.length === 0
-    ? `${
-      serverName(only.name)
-    } still has every file and serves visitors, but it is the only copy that can be reached.`
+    ? `${serverName(only.name)} still has every file and serves visitors, but it is the only copy that can be reached.`
     : `The other ${live.length} still have every file and serve visitors.`;
   return {
     tone: "alarm",
     title: `${live.length} of ${total} servers ${live.length === 1 ? "answers" : "answer"}`,
     why: [`${silent.length} are silent${since}. ${left}`],
     steps: [
-      [
-        { strong: "Save a copy now" },
-        "All files, as one archive on this computer.",
-        { action: "save", text: "Download all" },
-      ],
+      [{ strong: "Save a copy now" }, "All files, as one archive on this computer.", {
+        action: "save",
+        text: "Download all",
+      }],
       [
         { strong: "Find what they share" },
         "They probably have one common cause: check the network, the power and the provider’s account.",
         { href: "#/servers", text: `See the ${silent.length} servers` },
       ],
-      [
-        { strong: "Start them again" },
-        "Type this on each of them. They fetch the files that they have missed.",
-        { command: startCommand },
-      ],
+      [{ strong: "Start them again" }, "Type this on each of them. They fetch the files that they have missed.", {
+        command: startCommand,
+      }],
     ],
   };
 }
@@ -247,15 +240,11 @@ export function describeFull({ full, live, namesMax }) {
   const none = live.length === 1 ? "There is no other server" : "No server has room";
   return {
     tone: "late",
-    title: `${nameAll(full, namesMax)} ${
-      isOne ? "is full, and takes" : "are full, and take"
-    } no new files`,
+    title: `${nameAll(full, namesMax)} ${isOne ? "is full, and takes" : "are full, and take"} no new files`,
     why: [
       left === 0
         ? `${none}: nothing can be uploaded until there is room.`
-        : `New files are on ${
-          formatCount(left, "server")
-        } instead of ${live.length} until there is room.`,
+        : `New files are on ${formatCount(left, "server")} instead of ${live.length} until there is room.`,
     ],
     steps: [
       ["Free room on that disk, or let ring use more of it: ", { code: "--max-bytes 80GB" }],
@@ -271,16 +260,12 @@ export function describeFull({ full, live, namesMax }) {
  * @returns {State}
  */
 function describeSlow({ name, answerMs = 0 }, live) {
-  const rest = live.flatMap(({ state, answerMs }) =>
-    state === "slow" || answerMs === undefined ? [] : [answerMs]
-  );
+  const rest = live.flatMap(({ state, answerMs }) => state === "slow" || answerMs === undefined ? [] : [answerMs]);
   const others = rest.length === 0 ? "" : `, the others in ${formatMs(Math.max(...rest))}`;
   return {
     tone: "late",
     title: `${serverName(name)} is slow`,
-    why: [
-      `It answers in ${formatMs(answerMs)}${others}. Every upload waits for it; reading does not.`,
-    ],
+    why: [`It answers in ${formatMs(answerMs)}${others}. Every upload waits for it; reading does not.`],
     steps: [
       ["See what else runs there: ", { code: "top" }, ", ", { code: "iostat -x 5" }],
       ["If it stays slow, ", { href: "#/servers", text: "let it leave the ring" }, "."],
@@ -310,9 +295,7 @@ function describeAlone({ joinCommand }) {
  */
 function describeJoining(joining, count) {
   const [first] = joining;
-  const share = first?.share === undefined
-    ? ""
-    : ` has ${Math.floor(first.share * 100)} % of the files`;
+  const share = first?.share === undefined ? "" : ` has ${Math.floor(first.share * 100)} % of the files`;
   const progress = joining.length > 1 || first === undefined || share === ""
     ? `${nameAll(joining)} fetch${joining.length === 1 ? "es" : ""} every file.`
     : `${serverName(first.name)}${share}.`;
@@ -335,26 +318,21 @@ function describeCalm({ servers, files, bytes, uploads = 0, isReader, now }, mem
   const size = bytes === undefined ? "" : `, ${formatSize(bytes)}`;
   const stored = files === undefined ? "" : `${formatCount(files, "file")}${size}`;
   const left = servers.flatMap(({ state, name, since }) =>
-    state !== "left" ? [] : [
-      `${serverName(name)} has left${since === undefined ? "" : ` (${formatMoment(since, now)})`}`,
-    ]
+    state !== "left"
+      ? []
+      : [`${serverName(name)} has left${since === undefined ? "" : ` (${formatMoment(since, now)})`}`]
   ).slice(0, namedMax);
   /** @param {...string} sentences */
   const because = (...sentences) => ({
     tone: /** @type {const} */ ("calm"),
     why: [
-      [
-        ...sentences,
-        ...left,
-        ...(isReader ? ["You can look and download; log in to change files"] : []),
-      ]
-        .filter((text) => text !== "").map((text) => `${text}.`).join(" "),
+      [...sentences, ...left, ...(isReader ? ["You can look and download; log in to change files"] : [])].filter((
+        text,
+      ) => text !== "").map((text) => `${text}.`).join(" "),
     ],
   });
   if (uploads > 0 || found.has("changing")) {
-    const title = `Copying files to ${
-      members.length === 2 ? "both" : `all ${members.length}`
-    } servers`;
+    const title = `Copying files to ${members.length === 2 ? "both" : `all ${members.length}`} servers`;
     return { title, ...because(`Each file is safe as soon as it is on all ${members.length}`) };
   }
   if (files === 0 && isEqual) {
@@ -365,10 +343,7 @@ function describeCalm({ servers, files, bytes, uploads = 0, isReader, now }, mem
     return { title, ...because(stored, "They fetch from each other what they lack") };
   }
   if (!isEqual) return { title: `${count}`, ...because(stored) };
-  return {
-    title: `${everyServer(members.length)} up to date`,
-    ...because(stored && `${stored}, the same on each`),
-  };
+  return { title: `${everyServer(members.length)} up to date`, ...because(stored && `${stored}, the same on each`) };
 }
 
 /**
@@ -409,9 +384,7 @@ export function nameAll(servers, max = namedMax) {
  * @param {number} [now]
  */
 export function commonSince(servers, now) {
-  const moments = new Set(
-    servers.map(({ since }) => since === undefined ? "" : formatMoment(since, now)),
-  );
+  const moments = new Set(servers.map(({ since }) => since === undefined ? "" : formatMoment(since, now)));
   const [moment] = moments;
   return moments.size === 1 && moment ? ` since ${moment}` : "";
 }

@@ -19,10 +19,7 @@ export class StateView {
   #root;
   #actions;
   /** The elements that contain the small circle, and the larger circle for an alarm. */
-  #places = /** @type {const} */ ([
-    element("div", { class: "mini" }),
-    element("div", { class: "mini" }),
-  ]);
+  #places = /** @type {const} */ ([element("div", { class: "mini" }), element("div", { class: "mini" })]);
   #alarmCircle;
   #title = element("h1");
   #why = element("p", { class: "why" });
@@ -80,9 +77,7 @@ export class StateView {
     const list = element(
       "ol",
       { class: tone === "alarm" ? "todo" : false },
-      ...steps.map((step) =>
-        element("li", {}, element("span", {}, ...step.map((part) => this.#render(part))))
-      ),
+      ...steps.map((step) => element("li", {}, element("span", {}, ...step.map((part) => this.#render(part))))),
     );
     return [
       ...(links.length === 0 ? [] : [
@@ -93,14 +88,11 @@ export class StateView {
         ),
       ]),
       ...(command === undefined ? [] : [copyLine(command)]),
-      ...(steps.length === 0 ? [] : tone === "alarm" ? [list] : [
-        element(
-          "details",
-          { class: "steps" },
-          element("summary", {}, "What to do", icon("next")),
-          list,
-        ),
-      ]),
+      ...(steps.length === 0
+        ? []
+        : tone === "alarm"
+        ? [list]
+        : [element("details", { class: "steps" }, element("summary", {}, "What to do", icon("next")), list)]),
     ];
   }
 

@@ -165,13 +165,10 @@ class Stream {
     };
     source.onerror = () => this.#handleCut();
     for (const type of types) {
-      source.addEventListener(
-        type,
-        (event) => {
-          this.#heardAt = Date.now();
-          this.#handlers.onEvent(this.#web, type, JSON.parse(event.data));
-        },
-      );
+      source.addEventListener(type, (event) => {
+        this.#heardAt = Date.now();
+        this.#handlers.onEvent(this.#web, type, JSON.parse(event.data));
+      });
     }
   }
 

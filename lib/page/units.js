@@ -96,11 +96,7 @@ export function formatPast(time, now = Date.now()) {
   const days = daysBetween(then, new Date(now));
   /** @type {Intl.DateTimeFormatOptions} */
   const format = days < 7 ? { weekday: "long" } : { day: "numeric", month: "long" };
-  const day = days <= 0
-    ? "today"
-    : days === 1
-    ? "yesterday"
-    : `on ${then.toLocaleDateString("en-GB", format)}`;
+  const day = days <= 0 ? "today" : days === 1 ? "yesterday" : `on ${then.toLocaleDateString("en-GB", format)}`;
   return `${day} at ${then.toTimeString().slice(0, 5)}`;
 }
 

@@ -37,8 +37,11 @@ export function takePack(waiting) {
  * @param {readonly NamedFile[]} pack
  */
 export function encodePack(pack) {
-  const list = pack.map(({ name, file: { size, type, lastModified } }) => (
-    { name, size, type, modified: Math.max(0, lastModified) }
-  ));
+  const list = pack.map(({ name, file: { size, type, lastModified } }) => ({
+    name,
+    size,
+    type,
+    modified: Math.max(0, lastModified),
+  }));
   return new Blob([`${JSON.stringify(list)}\n`, ...pack.map(({ file }) => file)]);
 }

@@ -73,9 +73,7 @@ export class UploadTotal {
     if (this.left === 0) return this.outcome;
     const done = (this.#files - this.left).toLocaleString("en");
     const bytes = `${formatSize(this.#sentBytes)} of ${formatSize(this.#bytes)}`;
-    return `${done} of ${formatCount(this.#files, "file")}, ${bytes}${
-      this.#timeLeft(now)
-    }${this.#failures}`;
+    return `${done} of ${formatCount(this.#files, "file")}, ${bytes}${this.#timeLeft(now)}${this.#failures}`;
   }
 
   get #failures() {

@@ -206,7 +206,8 @@ export class Uploads {
     const isSmall = jobs.length > 1 || (!job.isAlone && this.#route.web === home);
     const fields = takenFields[isSmall && (ifTaken === "keep" || another) ? "ask" : ifTaken];
     const options = {
-      ...{ headers: { ...this.#command.headers, ...fields }, signal: this.#stopper.signal },
+      headers: { ...this.#command.headers, ...fields },
+      signal: this.#stopper.signal,
       /** @param {number} bytes */
       onProgress: (bytes) => {
         // The list at the beginning of a pack does not count.
@@ -272,7 +273,8 @@ export class Uploads {
       const answer = await choose({
         title: `Another ${lastPart(name)} is here already`,
         text: "If you keep both, yours gets a number. This counts for all files that you chose.",
-        ...{ confirm: "Keep both", other: "Replace" },
+        confirm: "Keep both",
+        other: "Replace",
       });
       if (answer !== undefined) choice.ifTaken = answer.isOther ? "replace" : "keep";
       return answer !== undefined;
@@ -351,14 +353,12 @@ async function sendSmall(jobs, options) {
   const [job] = jobs;
   const answer = job !== undefined && jobs.length === 1
     ? await sendRequest(fileUrl(job.name), {
-      ...{ ...options, method: "PUT", body: job.file },
+      ...options,
+      method: "PUT",
+      body: job.file,
       headers: { ...options.headers, ...dateField(job.file) },
     })
-    : await sendRequest(ringUrl(home, "put"), {
-      ...options,
-      method: "POST",
-      body: encodePack(jobs),
-    });
+    : await sendRequest(ringUrl(home, "put"), { ...options, method: "POST", body: encodePack(jobs) });
   const { status, responseText } = answer;
   if (options.signal?.aborted) return jobs.map(() => ({ type: "failed", reason: "stopped" }));
   if (jobs.length > 1) {

@@ -65,9 +65,7 @@ export async function bringBack(name, version) {
  */
 function momentOf({ written }) {
   const date = new Date(written);
-  return daysBetween(date, new Date()) === 0
-    ? date.toTimeString().slice(0, 8)
-    : formatMoment(date.getTime());
+  return daysBetween(date, new Date()) === 0 ? date.toTimeString().slice(0, 8) : formatMoment(date.getTime());
 }
 
 /**
@@ -81,10 +79,7 @@ export function versionList(versions, { seen, ring, onView }) {
   const items = versions.slice(0, shownMax).map((version, index) => {
     const { stamp, deleted, size = 0, by } = version;
     const moment = momentOf(version);
-    const details = [
-      ...(by === undefined ? [] : [authorOf(by, ring)]),
-      deleted ? "deleted" : formatSize(size),
-    ];
+    const details = [...(by === undefined ? [] : [authorOf(by, ring)]), deleted ? "deleted" : formatSize(size)];
     const view = element(
       "button",
       { type: "button", class: "quiet", "aria-label": `View the version of ${moment}` },
@@ -98,10 +93,5 @@ export function versionList(versions, { seen, ring, onView }) {
   });
   const count = versions.filter(({ deleted }) => !deleted).length;
   const title = count > 1 ? `${count} versions` : "One version";
-  return element(
-    "section",
-    { class: "versions" },
-    element("h3", {}, title),
-    element("ol", {}, ...items),
-  );
+  return element("section", { class: "versions" }, element("h3", {}, title), element("ol", {}, ...items));
 }

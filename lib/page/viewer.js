@@ -134,8 +134,7 @@ export class Viewer {
    * @param {{ file: Photo, src: string, hasFailed: boolean }} source
    */
   async #handleFailure(shown, { file, src, hasFailed }) {
-    const isBroken = shown instanceof HTMLVideoElement &&
-      shown.error?.code === MediaError.MEDIA_ERR_NETWORK;
+    const isBroken = shown instanceof HTMLVideoElement && shown.error?.code === MediaError.MEDIA_ERR_NETWORK;
     const answer = await fetch(src, { headers: { "Range": "bytes=0-0" } }).catch(() => undefined);
     const text = await answer?.text().catch(() => "") ?? "";
     if (answer?.status === 401) await leaveIfEnded();
@@ -185,7 +184,5 @@ function message(text) {
 /** @param {Photo} file */
 function cannotShow(file) {
   const verb = isFilm(file) ? "play" : "show";
-  return `This browser cannot ${verb} ${
-    lastPart(file.name)
-  }. Download it, and open it with another program.`;
+  return `This browser cannot ${verb} ${lastPart(file.name)}. Download it, and open it with another program.`;
 }

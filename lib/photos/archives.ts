@@ -112,8 +112,11 @@ export class Archives {
     const zip = new Zip(entries, client);
     const closing = opened.move();
     return {
-      ...{ etag: `"${etag.digest("hex")}"`, size: zip.size, name: nameOf(entries) },
-      ...{ files: entries.length, refused },
+      etag: `"${etag.digest("hex")}"`,
+      size: zip.size,
+      name: nameOf(entries),
+      files: entries.length,
+      refused,
       chunks: (range) => zip.chunks(range, this.#contentsFor(client)),
       close: () => closing.dispose(),
     };
@@ -150,10 +153,7 @@ export class Archives {
 }
 
 /** Yields each file of some places once, if the client may read it. */
-async function* findFiles(
-  { files, mayRead }: Downloader,
-  places: readonly string[],
-): AsyncGenerator<ClientFile> {
+async function* findFiles({ files, mayRead }: Downloader, places: readonly string[]): AsyncGenerator<ClientFile> {
   const { mounts = [] } = files.status();
   const turns = new Turns();
   let folder: string | undefined;

@@ -146,8 +146,7 @@ async function hasItems({ file }: Tree, { start }: Box): Promise<boolean> {
 /** The items of a photo that are no pictures. */
 async function* partsOfItems(tree: Tree, meta: Box): AsyncGenerator<Part> {
   const boxes = await Array.fromAsync(tree.boxesIn({ ...meta, start: meta.start + 4 }));
-  const [list, locations, data] = ["iinf", "iloc", "idat"]
-    .map((wanted) => boxes.find(({ type }) => type === wanted));
+  const [list, locations, data] = ["iinf", "iloc", "idat"].map((wanted) => boxes.find(({ type }) => type === wanted));
   if (list === undefined || locations === undefined) throw new UnknownLayout();
   yield* boxes.filter(({ type }) => [...metadataBoxes, "xml "].includes(type)).flatMap(freed);
   const types = await readItemTypes(tree, list);

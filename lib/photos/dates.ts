@@ -49,8 +49,7 @@ export class Dates {
 
   async #dateOf(files: Backend, file: ClientFile): Promise<string> {
     const key = contentKeyOf(file);
-    return this.#known.get(key) ??
-      this.#known.set(key, await withContent(files, file, readDate) ?? "");
+    return this.#known.get(key) ?? this.#known.set(key, await withContent(files, file, readDate) ?? "");
   }
 }
 

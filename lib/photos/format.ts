@@ -36,10 +36,7 @@ export function lettersOf(bytes: Uint8Array): string {
 }
 
 /** Reads a part of a body into memory. The part ends early at the end of the body. */
-export async function readRange(
-  body: BodyReader,
-  range: BodyRange,
-): Promise<Uint8Array<ArrayBuffer>> {
+export async function readRange(body: BodyReader, range: BodyRange): Promise<Uint8Array<ArrayBuffer>> {
   const [start, end] = [Math.min(range.start, body.size), Math.min(range.end, body.size)];
   const bytes = new Uint8Array(end - start);
   let filled = 0;

@@ -67,10 +67,17 @@ async function findMarker(file: Window, from: number): Promise<number> {
 }
 
 /** The chunks of a PNG file that have pixels, colours, or the frames of an animation. */
-const neededInPng: ReadonlySet<string> = new Set([
-  ...["IHDR", "PLTE", "IDAT", "IEND", "tRNS", "acTL", "fcTL", "fdAT", "CgBI"],
-  ...["cHRM", "gAMA", "iCCP", "sBIT", "sRGB", "cICP", "mDCV", "cLLI", "bKGD", "pHYs"],
-]);
+const neededInPng: ReadonlySet<string> = new Set([...[
+  "IHDR",
+  "PLTE",
+  "IDAT",
+  "IEND",
+  "tRNS",
+  "acTL",
+  "fcTL",
+  "fdAT",
+  "CgBI",
+], ...["cHRM", "gAMA", "iCCP", "sBIT", "sRGB", "cICP", "mDCV", "cLLI", "bKGD", "pHYs"]]);
 
 /** A type of chunk that no program knows, and that all may skip. */
 const unknownChunk = new TextEncoder().encode("noNe");
@@ -96,9 +103,7 @@ export async function* partsOfPng(file: Window): AsyncGenerator<Part> {
   yield { start: at, end: file.size };
 }
 
-const neededInWebp: ReadonlySet<string> = new Set(
-  ["VP8 ", "VP8L", "VP8X", "ALPH", "ANIM", "ANMF", "ICCP"],
-);
+const neededInWebp: ReadonlySet<string> = new Set(["VP8 ", "VP8L", "VP8X", "ALPH", "ANIM", "ANMF", "ICCP"]);
 
 /** The metadata of a WebP file. That is a row of chunks: a type, the length, and the content, filled up to an even length. */
 export async function* partsOfWebp(file: Window): AsyncGenerator<Part> {

@@ -2,10 +2,7 @@
 
 /** The worker's module, and ImageMagick in WebAssembly; `undefined` if the program runs from source. */
 export const builtFiles = import.meta.url.endsWith(".js")
-  ? {
-    worker: new URL("pictures.js", import.meta.url),
-    wasm: new URL("pictures.bin", import.meta.url),
-  }
+  ? { worker: new URL("pictures.js", import.meta.url), wasm: new URL("pictures.bin", import.meta.url) }
   : undefined;
 
 /** Finds ImageMagick in its package. */

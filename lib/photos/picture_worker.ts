@@ -45,8 +45,12 @@ const profileBytesMax = 4096;
 
 /** Naming the format keeps ImageMagick from trying its other decoders, some of which run scripts. */
 const decoders = {
-  ...{ jpeg: MagickFormat.Jpeg, png: MagickFormat.Png, webp: MagickFormat.WebP },
-  ...{ gif: MagickFormat.Gif, heic: MagickFormat.Heic, avif: MagickFormat.Avif },
+  jpeg: MagickFormat.Jpeg,
+  png: MagickFormat.Png,
+  webp: MagickFormat.WebP,
+  gif: MagickFormat.Gif,
+  heic: MagickFormat.Heic,
+  avif: MagickFormat.Avif,
 } as const;
 
 const wasmPageBytes = 65_536;

@@ -20,8 +20,12 @@ export const keepsPlace: Problem = {
 
 /** Finds the metadata of each format. */
 export const partFinders: Partial<Record<Format, (file: Window) => AsyncIterable<Part>>> = {
-  ...{ jpeg: partsOfJpeg, png: partsOfPng, webp: partsOfWebp },
-  ...{ heic: partsOfBoxes, avif: partsOfBoxes, film: partsOfBoxes },
+  jpeg: partsOfJpeg,
+  png: partsOfPng,
+  webp: partsOfWebp,
+  heic: partsOfBoxes,
+  avif: partsOfBoxes,
+  film: partsOfBoxes,
 };
 
 /** Types and names of files that may have a place, although their format is unknown. Drawings have none. */
@@ -68,10 +72,7 @@ async function hasXmp(file: Window): Promise<boolean> {
   return false;
 }
 
-async function findReplaced(
-  file: Window,
-  findParts: (file: Window) => AsyncIterable<Part>,
-): Promise<readonly Part[]> {
+async function findReplaced(file: Window, findParts: (file: Window) => AsyncIterable<Part>): Promise<readonly Part[]> {
   const parts: Part[] = [];
   let keptBytes = 0;
   for await (const part of findParts(file)) {

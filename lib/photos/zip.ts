@@ -193,8 +193,8 @@ function encodeNameAndExtra({ name, modified }: Placed, wide: readonly number[])
 
 /** A date as MS-DOS stores it. Its years begin with 1980. */
 function dosDateOf(millis: number, zone: string): number {
-  const { year, month, day, hour, minute, second } = Temporal.Instant
-    .fromEpochMilliseconds(Math.floor(millis)).toZonedDateTimeISO(zone);
+  const { year, month, day, hour, minute, second } = Temporal.Instant.fromEpochMilliseconds(Math.floor(millis))
+    .toZonedDateTimeISO(zone);
   const date = year < 1980 ? 1 << 5 | 1 : Math.min(year - 1980, 127) << 9 | month << 5 | day;
   return date * 2 ** 16 + (year < 1980 ? 0 : hour << 11 | minute << 5 | second >> 1);
 }
@@ -220,9 +220,7 @@ function encode(fields: readonly Field[]): Uint8Array {
   const bytes = Buffer.alloc(fields.reduce((sum, [, length]) => sum + length, 0));
   let at = 0;
   for (const [value, length] of fields) {
-    at = length === 8
-      ? bytes.writeBigUInt64LE(BigInt(value), at)
-      : bytes.writeUIntLE(value, at, length);
+    at = length === 8 ? bytes.writeBigUInt64LE(BigInt(value), at) : bytes.writeUIntLE(value, at, length);
   }
   return bytes;
 }

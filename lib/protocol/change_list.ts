@@ -75,22 +75,24 @@ export const listBytesMax = 64 * 1024 * 1024;
 const usersMax = 300_000;
 
 /** Decodes the readers of a content. */
-export const readReaders = objectOf({ place: textUpTo(nameBytesMax + 1) }, {
-  users: listOf(readDigest, usersMax),
-  isPrivate: readTrue,
-  sameUsers: readTrue,
-});
+export const readReaders = objectOf(
+  { place: textUpTo(nameBytesMax + 1) },
+  { users: listOf(readDigest, usersMax), isPrivate: readTrue, sameUsers: readTrue },
+);
 
-const readLine = objectOf({ name: readName }, {
-  replaces: emptyOr(readStamp),
-  sha256: readDigest,
-  size: readCount,
-  contentType: readContentType,
-  modified: readDate,
-  more: readFacts,
-  moved: readTrue,
-  readers: readReaders,
-});
+const readLine = objectOf(
+  { name: readName },
+  {
+    replaces: emptyOr(readStamp),
+    sha256: readDigest,
+    size: readCount,
+    contentType: readContentType,
+    modified: readDate,
+    more: readFacts,
+    moved: readTrue,
+    readers: readReaders,
+  },
+);
 
 function readFacts(value: unknown, at: string): string {
   // Measures the facts as they are encoded in the record: `1e20` becomes `100000000000000000000`.
@@ -102,21 +104,21 @@ function readFacts(value: unknown, at: string): string {
 const previewStart = '{"preview":';
 
 const readPreviewLine = objectOf({
-  preview: objectOf({}, {
-    folder: textUpTo(nameBytesMax),
-    files: readCount,
-    since: emptyOr(readStamp),
-    by: textUpTo(addressLengthMax),
-    key: readId,
-    until: readDate,
-  }),
+  preview: objectOf(
+    {},
+    {
+      folder: textUpTo(nameBytesMax),
+      files: readCount,
+      since: emptyOr(readStamp),
+      by: textUpTo(addressLengthMax),
+      key: readId,
+      until: readDate,
+    },
+  ),
 });
 
 /** Encodes a list. The list of a preview begins with the facts about the preview. */
-export function encodeList(
-  files: Iterable<ListedFile>,
-  preview?: PreviewFacts,
-): Uint8Array<ArrayBuffer> {
+export function encodeList(files: Iterable<ListedFile>, preview?: PreviewFacts): Uint8Array<ArrayBuffer> {
   // One text for all lines would take three times the memory of the list.
   const encoder = new TextEncoder();
   const parts: Uint8Array[] = [];
@@ -231,9 +233,7 @@ function parseLine(line: string, number: number): unknown {
   try {
     return JSON.parse(line);
   } catch (cause) {
-    throw new ProtocolError(400, `Cannot read line ${number} of a change: it is not JSON`, {
-      cause,
-    });
+    throw new ProtocolError(400, `Cannot read line ${number} of a change: it is not JSON`, { cause });
   }
 }
 
@@ -248,18 +248,17 @@ export function lineOfRecord(record: FileRecord): ListedFile {
   const { name, sha256, size, contentType, modified } = record;
   const more = factsBesideOrigin(record);
   return {
-    ...{ name, sha256, size, contentType },
+    name,
+    sha256,
+    size,
+    contentType,
     ...(modified !== undefined && { modified }),
     ...(more !== undefined && { more }),
   };
 }
 
 /** The last result of {@linkcode moreOfListed}. All lines of a deploy have the same facts, and share one text. */
-let lastMore: {
-  readonly origin?: string | undefined;
-  readonly facts?: string;
-  readonly more: string;
-} = { more: "" };
+let lastMore: { readonly origin?: string | undefined; readonly facts?: string; readonly more: string } = { more: "" };
 
 /** The field `more` with the facts of a line, and the origin of its change. */
 function moreOfListed(change: Pick<FileRecord, "more">, facts: string): string {

@@ -65,8 +65,7 @@ export class ChangeOrder<Change extends { readonly name: string }> {
   #turnOf(change: Change): number {
     if (!this.#isDeletion(change)) return protectsOthers(change) ? 2 : isPage(change) ? 4 : 3;
     const name = change.name.normalize();
-    const isObstacle = this.#folders.has(name) ||
-      foldersOf(name).some((folder) => this.#names.has(folder));
+    const isObstacle = this.#folders.has(name) || foldersOf(name).some((folder) => this.#names.has(folder));
     return isObstacle ? 1 : protectsOthers(change) ? 6 : 5;
   }
 }

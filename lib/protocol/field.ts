@@ -107,10 +107,7 @@ export function emptyOr<T extends string>(read: Reader<T>): Reader<T | ""> {
 
 /** Reads any text that is valid Unicode, and has at most `bytesMax` bytes as UTF-8. */
 export function textUpTo(bytesMax: number): Reader<string> {
-  return textThat(
-    (text) => !isLongerThan(text, bytesMax) && text.isWellFormed(),
-    `text of at most ${bytesMax} bytes`,
-  );
+  return textThat((text) => !isLongerThan(text, bytesMax) && text.isWellFormed(), `text of at most ${bytesMax} bytes`);
 }
 
 /** Reads an integer from 0 to 2^53 - 1. */
@@ -132,10 +129,7 @@ export const readDate: Reader<number> = (value, at) => {
 /** Reads the `size` of a message whose body follows its frame. */
 export const readBodySize: Reader<number> = (value, at) => {
   if (value !== undefined) return readCount(value, at);
-  throw new ProtocolError(
-    400,
-    `Cannot read ${at}: it is missing, and must say how many bytes follow`,
-  );
+  throw new ProtocolError(400, `Cannot read ${at}: it is missing, and must say how many bytes follow`);
 };
 
 /** Reads an optional flag: `true`, or absent if the flag is not set. */
@@ -188,10 +182,7 @@ export const readBucketDigests: Reader<string> = textThat(
 export const readStamp: Reader<Stamp> = textThat(isStamp, "a stamp");
 
 /** Reads an address (`address.ts`). */
-export const readAddress: Reader<Address> = textThat(
-  (text) => parseAddress(text) !== undefined,
-  "host:port",
-);
+export const readAddress: Reader<Address> = textThat((text) => parseAddress(text) !== undefined, "host:port");
 
 /** Reads a position on the circle (`position.ts`), which is empty for a newcomer. */
 export const readPosition: Reader<string> = textThat(
@@ -200,21 +191,17 @@ export const readPosition: Reader<string> = textThat(
 );
 
 /** Reads the `web` of a member, the URL under which browsers reach it: `http://host:port/` or `https://host:port/`. */
-export const readWeb: Reader<string> = textThat(
-  (text) => {
-    const [, address = ""] = /^https?:\/\/([^/]+)\/$/.exec(text) ?? [];
-    return parseAddress(address) !== undefined;
-  },
-  "http://host:port/",
-);
+export const readWeb: Reader<string> = textThat((text) => {
+  const [, address = ""] = /^https?:\/\/([^/]+)\/$/.exec(text) ?? [];
+  return parseAddress(address) !== undefined;
+}, "http://host:port/");
 
 /** The longest URL of a site, in characters: a host name has up to 253. */
 const urlLengthMax = 300;
 
 /** Reads the URL of a site, which may have a host name. */
 export const readUrl: Reader<string> = textThat(
-  (text) =>
-    text.length <= urlLengthMax && /^https?:\/\/[^/?#]+\/$/.test(text) && URL.canParse(text),
+  (text) => text.length <= urlLengthMax && /^https?:\/\/[^/?#]+\/$/.test(text) && URL.canParse(text),
   "http://host:port/",
 );
 
@@ -245,13 +232,10 @@ export const readMore: Reader<string> = textThat(
   `a JSON object of at most ${moreBytesMax} bytes`,
 );
 
-const readRecordFields = objectOf({
-  name: readName,
-  stamp: readStamp,
-  sha256: emptyOr(readDigest),
-  size: readCount,
-  contentType: readContentType,
-}, { modified: readDate, deleted: readTrue, more: readMore });
+const readRecordFields = objectOf(
+  { name: readName, stamp: readStamp, sha256: emptyOr(readDigest), size: readCount, contentType: readContentType },
+  { modified: readDate, deleted: readTrue, more: readMore },
+);
 
 /** Reads a record. */
 export const readRecord: Reader<FileRecord> = (value, at) => {
@@ -286,10 +270,7 @@ function describe(value: unknown): string {
 }
 
 /** An object with this one property, or an empty one if the value is `undefined`. */
-export function optional<Key extends string, Value>(
-  key: Key,
-  value: Value | undefined,
-): { [key in Key]?: Value } {
+export function optional<Key extends string, Value>(key: Key, value: Value | undefined): { [key in Key]?: Value } {
   const object: { [key in Key]?: Value } = {};
   if (value !== undefined) object[key] = value;
   return object;

@@ -156,10 +156,7 @@ export function findCopies(wanted: readonly Piece[], base: readonly Piece[]): re
 }
 
 /** The patch for a receiver that has the first `offset` bytes of a content of `size` bytes. */
-export function patchFrom(
-  offset: number,
-  { size, copies }: Pick<Patch, "size" | "copies">,
-): Patch {
+export function patchFrom(offset: number, { size, copies }: Pick<Patch, "size" | "copies">): Patch {
   const rest = copies.filter(({ at, length }) => at + length > offset).map((copy) => {
     const done = Math.max(0, offset - copy.at);
     return { at: copy.at + done, from: copy.from + done, length: copy.length - done };

@@ -2,13 +2,7 @@
  * XML: reads elements with namespaces, and text. Attributes are dropped, and entities that a document declares are not
  * resolved. WebDAV and S3 use it.
  */
-import {
-  parseXml,
-  XmlCdata,
-  XmlElement as ParsedElement,
-  XmlError as ParseError,
-  XmlText,
-} from "@rgrove/parse-xml";
+import { parseXml, XmlCdata, XmlElement as ParsedElement, XmlError as ParseError, XmlText } from "@rgrove/parse-xml";
 
 /** How deep elements may nest. */
 const depthMax = 32;
@@ -61,8 +55,7 @@ export function textIn({ children }: XmlElement): string {
  * entity tags and names without decoding numbers.
  */
 export function escapeXml(text: string): string {
-  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;")
-    .replaceAll("\r", "&#13;");
+  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll("\r", "&#13;");
 }
 
 function isElement(child: XmlElement | string): child is XmlElement {

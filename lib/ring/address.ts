@@ -85,13 +85,9 @@ export function isLoopback(text: string): boolean {
  * Returns a loopback address among those of a ring, if the ring is not on one machine: the other machines cannot reach it.
  * `here` is an address of this machine.
  */
-export function findLocalAddress(
-  addresses: readonly Address[],
-  here: Address,
-): Address | undefined {
+export function findLocalAddress(addresses: readonly Address[], here: Address): Address | undefined {
   const hostOf = (address: Address) => parseAddress(address)?.host;
   // A server on a loopback address only has contact with its own machine.
-  const isHere = (address: Address) =>
-    isLoopback(here) || isLoopback(address) || hostOf(address) === hostOf(here);
+  const isHere = (address: Address) => isLoopback(here) || isLoopback(address) || hostOf(address) === hostOf(here);
   return addresses.every(isHere) ? undefined : addresses.find(isLoopback);
 }

@@ -142,13 +142,7 @@ export class Effects {
     });
     const { record, sources, upload, onMoving } = what;
     if (onMoving !== undefined) this.#onMoving.set(token, onMoving);
-    this.#effects.push({
-      type: "fetch",
-      token,
-      record,
-      sources,
-      ...(upload === undefined ? {} : { upload }),
-    });
+    this.#effects.push({ type: "fetch", token, record, sources, ...(upload === undefined ? {} : { upload }) });
   }
 
   /** Calls back for the effect that an input answers. */
@@ -200,10 +194,7 @@ export interface Host {
   write(write: RecordWrite, then: (result: ResultOf<"written">) => void): void;
   look(item: string): FileRecord | undefined;
   /** Compares the list of a change with the store, and then calls back. */
-  check(
-    what: Omit<EffectOf<"check">, "type" | "token">,
-    then: (result: ResultOf<"checked">) => void,
-  ): void;
+  check(what: Omit<EffectOf<"check">, "type" | "token">, then: (result: ResultOf<"checked">) => void): void;
   digests(): string;
   compare(range: Omit<EffectOf<"compare">, "type" | "token">): ResultOf<"compared">;
   collect(range: Omit<EffectOf<"collect">, "type" | "token">): ResultOf<"collected">;
@@ -227,11 +218,7 @@ export interface Host {
 }
 
 /** Makes records durable. The result is that of one that could not be stored, if there is one. */
-function writeAll(
-  writes: readonly RecordWrite[],
-  host: Host,
-  then: (result: ResultOf<"written">) => void,
-): void {
+function writeAll(writes: readonly RecordWrite[], host: Host, then: (result: ResultOf<"written">) => void): void {
   let open = writes.length;
   let failed: ResultOf<"written"> | undefined;
   for (const write of writes) {
@@ -249,8 +236,7 @@ export function perform(effect: Effect, host: Host): void {
       return host.save(effect);
     case "write": {
       const { token, write } = effect;
-      const then = (result: ResultOf<"written">) =>
-        host.handle({ type: "written", token, ...result });
+      const then = (result: ResultOf<"written">) => host.handle({ type: "written", token, ...result });
       return isPack(write.record) ? writeAll(unpack(write), host, then) : host.write(write, then);
     }
     case "look": {

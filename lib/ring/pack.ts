@@ -14,13 +14,7 @@
  *
  * Numbers are big endian.
  */
-import {
-  besideFolder,
-  inlineBytesMax,
-  isPack,
-  packedBytesMax,
-  packedFilesMax,
-} from "./file_record.ts";
+import { besideFolder, inlineBytesMax, isPack, packedBytesMax, packedFilesMax } from "./file_record.ts";
 import type { BodyName, RecordWrite } from "./step.ts";
 
 const countBytes = 4;

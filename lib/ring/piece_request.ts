@@ -57,19 +57,9 @@ export type PieceRequest =
     readonly sha256?: string;
   }
   /** Lists some pieces of a content, from the byte on at which a piece begins. */
-  | {
-    readonly type: "PIECES";
-    readonly item: string;
-    readonly sha256: string;
-    readonly start: number;
-  }
+  | { readonly type: "PIECES"; readonly item: string; readonly sha256: string; readonly start: number }
   /** Gets ranges of a content. They are in order, and do not overlap. */
-  | {
-    readonly type: "READ";
-    readonly item: string;
-    readonly sha256: string;
-    readonly ranges: readonly ByteRange[];
-  };
+  | { readonly type: "READ"; readonly item: string; readonly sha256: string; readonly ranges: readonly ByteRange[] };
 
 /** The answer to an OFFER. */
 export interface OfferAnswer {

@@ -41,12 +41,7 @@ export type FileRequest =
     /** Present, and true, to get only the newest record or tombstone of all servers. Nothing is fetched or stored. */
     readonly isLookUp?: true;
   }
-  | {
-    readonly type: "DELETE";
-    readonly item: string;
-    readonly replaces?: Replaceable;
-    readonly more?: string;
-  }
+  | { readonly type: "DELETE"; readonly item: string; readonly replaces?: Replaceable; readonly more?: string }
   | {
     readonly type: "PUT";
     readonly item: string;
@@ -122,11 +117,7 @@ export type Input =
    * The messages to `address` that are not answered yet may be lost. `refused`: the host runs and refuses connections,
    * as no process listens there. `closed`: a connection broke.
    */
-  | {
-    readonly type: "unreachable";
-    readonly address: Address;
-    readonly reason: "refused" | "closed";
-  }
+  | { readonly type: "unreachable"; readonly address: Address; readonly reason: "refused" | "closed" }
   | { readonly type: "request"; readonly request: RequestId; readonly ask: FileRequest }
   | {
     readonly type: "written";
@@ -168,12 +159,7 @@ export type Input =
    * The files with these names were damaged, and have been removed from the store; answered by the effect `mended`.
    * `files` is the digest of the store's files now.
    */
-  | {
-    readonly type: "damaged";
-    readonly request: RequestId;
-    readonly names: readonly string[];
-    readonly files: string;
-  }
+  | { readonly type: "damaged"; readonly request: RequestId; readonly names: readonly string[]; readonly files: string }
   /** This server's disk has become full, or has room again. */
   | { readonly type: "room"; readonly isFull: boolean }
   /** A client asks to drop tombstones on all servers; answered by the effect `answer`. */
@@ -226,12 +212,7 @@ export type Effect =
     readonly limit: number;
   }
   /** Drop tombstones that are not above a stamp, at most `limit`; answered by `collected`. */
-  | {
-    readonly type: "collect";
-    readonly token: Token;
-    readonly upTo: Stamp;
-    readonly limit: number;
-  }
+  | { readonly type: "collect"; readonly token: Token; readonly upTo: Stamp; readonly limit: number }
   /**
    * Get the body of `record`: wait for the transfer `upload` if it is arriving, else fetch it from the first source that
    * has it; and verify its hash. Answered by `fetched`.
@@ -265,11 +246,7 @@ export type Effect =
   /** Log a message for the operator. */
   | { readonly type: "note"; readonly level: "info" | "warning"; readonly text: string }
   /** Stop this server: it has left, or cannot go on. */
-  | {
-    readonly type: "stop";
-    readonly reason: "left" | "noPrevious" | "cloned";
-    readonly text: string;
-  };
+  | { readonly type: "stop"; readonly reason: "left" | "noPrevious" | "cloned"; readonly text: string };
 
 /** The state of a server and its ring that is saved. */
 export interface SavedRing {

@@ -72,9 +72,9 @@ export async function findOwnHost(ip: string, via: Address): Promise<string> {
 
 /** Returns the addresses of the other servers in the ring that a store remembers. */
 export function othersIn(store: Store): readonly Address[] {
-  return store.load().members
-    .filter(({ id, status }) => id !== store.id && status !== "forgotten")
-    .map(({ address }) => address);
+  return store.load().members.filter(({ id, status }) => id !== store.id && status !== "forgotten").map(({ address }) =>
+    address
+  );
 }
 
 function formerAddressIn(store: Store): Address | undefined {

@@ -52,8 +52,7 @@ export class Supervisor implements RunningServer {
     const { web, ringWeb, port } = server;
     if (web !== undefined) this.web = web;
     if (ringWeb !== undefined) this.ringWeb = ringWeb;
-    const { onListening: _, onWeb: _web, onPage: _page, separatesPage: _separates, ...same } =
-      options;
+    const { onListening: _, onWeb: _web, onPage: _page, separatesPage: _separates, ...same } = options;
     this.#options = { ...same, port, ...webPorts(options, server) };
     this.#server = server;
     this.#start = start;

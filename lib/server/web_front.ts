@@ -42,10 +42,19 @@ const portMax = 65535;
 const pagePortOffset = 1000;
 
 /** The ports above 1023 to which browsers do not connect (the Fetch standard, section "Port blocking"). */
-const portsRefusedByBrowsers: ReadonlySet<number> = new Set([
-  ...[1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566],
-  ...[6665, 6666, 6667, 6668, 6669, 6679, 6697, 10080],
-]);
+const portsRefusedByBrowsers: ReadonlySet<number> = new Set([...[
+  1719,
+  1720,
+  1723,
+  2049,
+  3659,
+  4045,
+  4190,
+  5060,
+  5061,
+  6000,
+  6566,
+], ...[6665, 6666, 6667, 6668, 6669, 6679, 6697, 10080]]);
 
 const log = logger("server");
 
@@ -160,7 +169,8 @@ export class WebFront {
     if (this.#hasPageAtRingPort || this.#ports.ring !== undefined) return;
     this.#page = await listen({
       ...listenOptions(this.#owner.options),
-      ...{ firstPort: this.#furtherPort, flag: "--ring-http-port" },
+      firstPort: this.#furtherPort,
+      flag: "--ring-http-port",
     });
     if (this.#renewed !== undefined) this.#page.renew(this.#renewed);
     this.#serveAt(this.#page, "ring");
@@ -232,7 +242,8 @@ function listenOptions(options: ServerOptions): Omit<WebListenOptions, "firstPor
   const credentials = options.credentials ??
     (hasDomains(web) ? new Credentials(makeSelfSignedCertificate()) : undefined);
   return {
-    ...{ ip, admission: new Admission({ connectionsMax, perAddressMax }) },
+    ip,
+    admission: new Admission({ connectionsMax, perAddressMax }),
     ...(credentials === undefined ? {} : { credentials }),
     ...(hstsSeconds === undefined ? {} : { hsts: `max-age=${hstsSeconds}` }),
   };
@@ -248,24 +259,19 @@ export async function listenForWeb(owner: FrontOwner): Promise<WebFront | undefi
   if (web === undefined) return undefined;
   const isPublic = hasDomains(web);
   const { ringHttpPort, plainPort = plainPortDefault } = web;
-  const listenAt = (port: number, flag: string) =>
-    listen({ firstPort: port, port, flag, ...listenOptions(options) });
+  const listenAt = (port: number, flag: string) => listen({ firstPort: port, port, flag, ...listenOptions(options) });
   const firstPort = ringPort + webPortOffset > portMax ? 0 : ringPort + webPortOffset;
   const port = web.port ?? (isPublic ? httpsPortDefault : undefined);
   const flag = "--http-port, or --no-http";
   await using held = new AsyncDisposableStack();
   const hold = (server: WebServer) => held.adopt(server, (server) => server.close());
   const files = hold(
-    await (port === undefined
-      ? listen({ firstPort, flag, ...listenOptions(options) })
-      : listenAt(port, flag)),
+    await (port === undefined ? listen({ firstPort, flag, ...listenOptions(options) }) : listenAt(port, flag)),
   );
   if (port === undefined && firstPort !== 0 && files.port !== firstPort) {
     log.warn(`Port ${firstPort} is taken, so the files are at port ${files.port} over HTTP`);
   }
-  const ring = ringHttpPort === undefined
-    ? undefined
-    : hold(await listenAt(ringHttpPort, "--ring-http-port"));
+  const ring = ringHttpPort === undefined ? undefined : hold(await listenAt(ringHttpPort, "--ring-http-port"));
   const plain = isPublic ? hold(await listenAt(plainPort, "--plain-port")) : undefined;
   held.move();
   return new WebFront({ files, ring, plain }, owner);
@@ -277,9 +283,7 @@ export function hasDomains(web: WebOptions | undefined): boolean {
 }
 
 /** @throws {ServerError} of kind `address`, which names the `flag` that chooses another port. */
-async function listen(
-  { flag, ...options }: WebListenOptions & { flag: string },
-): Promise<WebServer> {
+async function listen({ flag, ...options }: WebListenOptions & { flag: string }): Promise<WebServer> {
   const { ip, port = options.firstPort } = options;
   assertPermitted({ ip, port });
   try {
@@ -299,10 +303,7 @@ function assertPermitted({ ip, port }: { ip: string; port: number }): void {
   Deno.listen({ hostname: ip, port }).close();
 }
 
-function listenError(
-  { host, port, flag }: { host: string; port: number; flag: string },
-  cause: unknown,
-): unknown {
+function listenError({ host, port, flag }: { host: string; port: number; flag: string }, cause: unknown): unknown {
   // The command line explains which permission the build lacks.
   if (cause instanceof Deno.errors.NotCapable || !(cause instanceof Error)) return cause;
   const reason = listenReason(cause);
@@ -311,8 +312,7 @@ function listenError(
   const remedy = reason === missingAddress ? "--http-ip" : flag;
   return new ServerError(
     "address",
-    `Cannot listen on ${formatAddress({ host, port })} for HTTP: ${reason}; ` +
-      `choose another with ${remedy}`,
+    `Cannot listen on ${formatAddress({ host, port })} for HTTP: ${reason}; ` + `choose another with ${remedy}`,
     { cause },
   );
 }

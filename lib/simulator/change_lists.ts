@@ -6,16 +6,11 @@ import type { BodyName, ListCheck } from "../ring/step.ts";
 import type { Disk } from "./disk.ts";
 
 /** Finds the files of a list that others have changed. */
-export function checkList(
-  disk: Disk,
-  { list, after }: { list: BodyName; after?: string },
-): ListCheck {
+export function checkList(disk: Disk, { list, after }: { list: BodyName; after?: string }): ListCheck {
   const files = readList(disk, list);
   if (files === undefined) return { changed: [] };
   return {
-    changed: files.filter((file) => hasChanged(disk.look(file.name), { file, after })).map((
-      { name },
-    ) => name),
+    changed: files.filter((file) => hasChanged(disk.look(file.name), { file, after })).map(({ name }) => name),
     names: new Set(files.map(({ name }) => name)),
   };
 }

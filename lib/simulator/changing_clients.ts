@@ -41,10 +41,7 @@ export function isListed(item: string): boolean {
 }
 
 /** Starts clients that change files until a certain time. With `hasPacks`, they upload the files in packs. */
-export function startChanges(
-  world: World,
-  { until, hasPacks }: { until: number; hasPacks: boolean },
-): void {
+export function startChanges(world: World, { until, hasPacks }: { until: number; hasPacks: boolean }): void {
   const random = world.random.fork("changes");
   const count = random.between(itemsMin, itemsMax);
   const items = Array.from({ length: count }, (_, item) => `${listed}${item}.html`);
@@ -121,16 +118,12 @@ class ChangingClient {
       ? { ...whole, contentType }
       : { ...fileOf(encodePack(pack)), contentType: packType };
     const list = fileOf(encodeList(lines));
-    this.#putBeside(
-      server,
-      upload,
-      () =>
-        this.#putBeside(server, { ...list, contentType: "" }, () => {
-          const { sha256, size } = list;
-          const change = { type: "CHANGE", item: changeName, list: { sha256, size } } as const;
-          this.#ask(server, change, () => this.start());
-        }),
-    );
+    this.#putBeside(server, upload, () =>
+      this.#putBeside(server, { ...list, contentType: "" }, () => {
+        const { sha256, size } = list;
+        const change = { type: "CHANGE", item: changeName, list: { sha256, size } } as const;
+        this.#ask(server, change, () => this.start());
+      }));
   }
 
   /** Makes a body for each file of a change, if clients upload them in packs. Otherwise all files have the same body. */
@@ -141,22 +134,14 @@ class ChangingClient {
     return Array.from({ length: count }, (_, index) => fileOf(`${text} ${index}${end}`));
   }
 
-  #putBeside(
-    server: Server | undefined,
-    file: PackedFile & { readonly contentType: string },
-    then: () => void,
-  ): void {
+  #putBeside(server: Server | undefined, file: PackedFile & { readonly contentType: string }, then: () => void): void {
     this.#ask(server, { type: "PUT", item: besideFolder + file.sha256, ...file }, (answer) => {
       if (answer !== undefined && answer.status < 300) then();
       else this.start();
     });
   }
 
-  #ask(
-    server: Server | undefined,
-    ask: FileRequest,
-    then: (answer: FileAnswer | undefined) => void,
-  ): void {
+  #ask(server: Server | undefined, ask: FileRequest, then: (answer: FileAnswer | undefined) => void): void {
     askAny(this.#world, this.#options, { server, ask, then: (heard) => then(heard?.answer) });
   }
 }

@@ -58,16 +58,14 @@ export interface ClientOptions {
 }
 
 /** A request, before it is known which server gets it. */
-export type Wish =
-  | { readonly type: "GET" | "DELETE"; readonly item: string }
-  | {
-    readonly type: "PUT";
-    readonly item: string;
-    readonly sha256: string;
-    readonly size: number;
-    /** The body; a large file has a small substitute. */
-    readonly body: Uint8Array;
-  };
+export type Wish = { readonly type: "GET" | "DELETE"; readonly item: string } | {
+  readonly type: "PUT";
+  readonly item: string;
+  readonly sha256: string;
+  readonly size: number;
+  /** The body; a large file has a small substitute. */
+  readonly body: Uint8Array;
+};
 
 /** One request, and how it ended. */
 export interface Operation {
@@ -127,9 +125,7 @@ export class Client {
     if (kind < 60) return { type: "DELETE", item };
     const text = random.chance(0.05) ? "" : `${name} ${++this.#bodies}`;
     const encoded = new TextEncoder().encode(text);
-    const body = load === undefined
-      ? encoded
-      : fill(encoded, random.between(load.bytesMin, load.bytesMax));
+    const body = load === undefined ? encoded : fill(encoded, random.between(load.bytesMin, load.bytesMax));
     if (!random.chance(largeChance)) {
       return { type: "PUT", item, body, size: body.length, sha256: sha256(body) };
     }
@@ -155,10 +151,7 @@ export class Client {
     this.#send(server, { process, wish, ask: { ...put, upload: random.hex(16) } });
   }
 
-  #send(
-    server: Server,
-    { process, wish, ask }: { process: Process; wish: Wish; ask: FileRequest },
-  ): void {
+  #send(server: Server, { process, wish, ask }: { process: Process; wish: Wish; ask: FileRequest }): void {
     const world = this.#world;
     const { name } = this.#options;
     const { name: at } = server;
@@ -176,8 +169,7 @@ export class Client {
     });
     world.schedule(timeoutMs, () => {
       if (operation.answer !== undefined) return;
-      const wasFree = process.state === "running" && !process.isSlow &&
-        process.disturbedAt < operation.invokedAt;
+      const wasFree = process.state === "running" && !process.isSlow && process.disturbedAt < operation.invokedAt;
       assertCheck(
         !wasFree,
         "answers",
@@ -207,12 +199,7 @@ export class Client {
 /** Gets every file from every running server, all at once; `name` is the client that does it. */
 export function readAll(world: World, name: string): Client {
   const { items, now, random } = world;
-  const reader = new Client(world, {
-    name,
-    random: random.fork(`reader ${name}`),
-    items,
-    until: now,
-  });
+  const reader = new Client(world, { name, random: random.fork(`reader ${name}`), items, until: now });
   for (const server of world.servers) {
     for (const item of items) if (server.running !== undefined) reader.read(server, item);
   }
@@ -223,10 +210,7 @@ export function readAll(world: World, name: string): Client {
  * Purges a file as `lib/files/version_requests.ts` does: deletes it, and then puts the mark that lets all servers drop its older
  * versions. Before that, its content may be put under another name, where it has to stay.
  */
-export function purge(
-  { process, disk }: Server,
-  { item, copy }: { item: string; copy?: string | undefined },
-): void {
+export function purge({ process, disk }: Server, { item, copy }: { item: string; copy?: string | undefined }): void {
   const file = disk.look(item);
   const body = disk.body(file?.sha256 ?? "");
   if (copy === undefined || file === undefined || body === undefined || hasLargeBody(file)) {

@@ -62,9 +62,7 @@ export function askAny(
     if (process === undefined || process.state === "ended" || process.isLeaving) return end();
     process.ask(ask, (answer) => {
       const { conditions } = world.checks;
-      const isPromised = ask.type === "GET"
-        ? conditions.isPromisedToFind(process)
-        : conditions.isPromised(process);
+      const isPromised = ask.type === "GET" ? conditions.isPromisedToFind(process) : conditions.isPromised(process);
       const heard = typeof answer === "string" ? undefined : { answer, isPromised };
       world.schedule(world.network.delayMs(), () => end(heard));
     });
@@ -255,10 +253,7 @@ class Locker {
         const [a, b] = [atFrom.answer, atTo.answer];
         if (this.#world.now >= held.until) return this.start();
         const isPromised = atFrom.isPromised && atTo.isPromised;
-        this.#world.checks.locks.find({
-          isThere: a.status === 200 || b.status === 200,
-          isPromised,
-        });
+        this.#world.checks.locks.find({ isThere: a.status === 200 || b.status === 200, isPromised });
         if (a.status === 200 && b.status === 200) {
           // The older file is at the old place, even if another client was interrupted while it moved the file.
           const isFromOlder = (a.stamp ?? "") < (b.stamp ?? "");

@@ -117,10 +117,9 @@ export class Disk {
   }
 
   /** Returns one page of the buckets that differ, and the name of its last record if there are more. */
-  compare({ digests, after, limit }: { digests: string; after: string; limit: number }): {
-    records: readonly FileRecord[];
-    next?: string;
-  } {
+  compare(
+    { digests, after, limit }: { digests: string; after: string; limit: number },
+  ): { records: readonly FileRecord[]; next?: string } {
     const length = Math.min(limit, pageMax);
     const found = this.#records.compare({ digests, after, limit: length + 1 });
     const records = found.slice(0, length);

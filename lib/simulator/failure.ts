@@ -10,10 +10,6 @@ export class SimulationFailure extends Error {
 }
 
 /** Throws a {@linkcode SimulationFailure} unless `condition` holds. */
-export function assertCheck(
-  condition: boolean,
-  check: string,
-  message: () => string,
-): asserts condition {
+export function assertCheck(condition: boolean, check: string, message: () => string): asserts condition {
   if (!condition) throw new SimulationFailure(check, message());
 }

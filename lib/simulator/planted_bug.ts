@@ -24,10 +24,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "tombstones are not stored",
     check: "durable",
     createCore: (options) =>
-      pretendWritten(options, {
-        keeps: false,
-        which: ({ write }) => write.record.deleted === true,
-      }),
+      pretendWritten(options, { keeps: false, which: ({ write }) => write.record.deleted === true }),
   },
   {
     name: "answers are dropped now and then",
@@ -45,8 +42,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     createCore: (options) =>
       rewritten(
         options,
-        (effect) =>
-          effect.type === "answer" ? [{ ...effect, request: effect.request ^ 1 }] : [effect],
+        (effect) => effect.type === "answer" ? [{ ...effect, request: effect.request ^ 1 }] : [effect],
       ),
   },
   {
@@ -57,19 +53,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "the incarnation is forgotten at a restart",
     check: "incarnations",
-    createCore: (options) =>
-      new Node({ ...options, stored: { ...options.stored, incarnation: 0, members: [] } }),
+    createCore: (options) => new Node({ ...options, stored: { ...options.stored, incarnation: 0, members: [] } }),
   },
   {
     name: "another's incarnation is raised",
     check: "incarnations",
     createCore: (options) => rewritten(options, raiseOthers(options.id)),
   },
-  {
-    name: "nobody is ever checked",
-    check: "lists",
-    createCore: (options) => rewritten(options, dropChecks()),
-  },
+  { name: "nobody is ever checked", check: "lists", createCore: (options) => rewritten(options, dropChecks()) },
   {
     name: "a refused connection is not heard of",
     check: "deadlines",
@@ -95,11 +86,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     check: "lists",
     createCore: (options) => deaf(options, isMessage("UPDATE", "CHECKED")),
   },
-  {
-    name: "a message changes after it was sent",
-    check: "throws",
-    createCore: changeLater,
-  },
+  { name: "a message changes after it was sent", check: "throws", createCore: changeLater },
 ];
 
 /** A core whose effects are changed by `rewrite`. */
@@ -136,8 +123,7 @@ function pretendWritten(
   const node = new Node(options);
   const pretended = new Set<number>();
   return {
-    step: (input, now) =>
-      input.type === "written" && pretended.delete(input.token) ? [] : run(input, now),
+    step: (input, now) => input.type === "written" && pretended.delete(input.token) ? [] : run(input, now),
     get members() {
       return node.members;
     },
@@ -198,8 +184,7 @@ function dropChecks(): Rewrite {
   let members = new Set<string>();
   return (effect) => {
     if (effect.type === "save") members = new Set(effect.members.map(({ id }) => id));
-    const isDropped = effect.type === "send" && effect.message.type === "CHECK" &&
-      members.has(effect.message.to);
+    const isDropped = effect.type === "send" && effect.message.type === "CHECK" && members.has(effect.message.to);
     return isDropped ? [] : [effect];
   };
 }

@@ -188,12 +188,7 @@ export class Process implements Endpoint {
       const readMs = Math.min(readingMsMax, readingTurns * waitMs);
       this.#readAt = Math.max(this.#readAt, world.now + random.integer(readMs));
     }
-    this.#afterReading({
-      type: "message",
-      link,
-      message,
-      ...(address === undefined ? {} : { address }),
-    });
+    this.#afterReading({ type: "message", link, message, ...(address === undefined ? {} : { address }) });
   }
 
   handleUnreachable(address: Address, reason: "refused" | "closed"): void {
@@ -414,8 +409,7 @@ export class Process implements Endpoint {
       answer: (answer) => this.#answer(answer),
       endRecovery: (_, lost) => this.#endRecovery(lost),
       setTimer: (at) => this.#setTimer(at),
-      showCircle: (members) =>
-        this.#log(() => `circle [${this.#options.world.trace.list(members)}]`),
+      showCircle: (members) => this.#log(() => `circle [${this.#options.world.trace.list(members)}]`),
       countRefusal: () => {},
       note: ({ text }) => this.#log(`note: ${text}`),
       stop: ({ reason, text }) => {
@@ -465,15 +459,11 @@ export class Process implements Endpoint {
     const [next] = missingBodies(disk, record);
     if (next === undefined) return then({ ok: true });
     const beside = { ...record, ...next, name: besideFolder + next.sha256 };
-    fetchBody(
-      world,
-      { wanted: { record: beside, sources }, process: this, disk, onMoving: () => {} },
-      (body) => {
-        if (body === undefined) return then({ ok: false });
-        disk.write([{ record: beside, body }]);
-        this.#fetchChange({ record, sources }, then);
-      },
-    );
+    fetchBody(world, { wanted: { record: beside, sources }, process: this, disk, onMoving: () => {} }, (body) => {
+      if (body === undefined) return then({ ok: false });
+      disk.write([{ record: beside, body }]);
+      this.#fetchChange({ record, sources }, then);
+    });
   }
 
   #collect(range: Pick<EffectOf<"collect">, "upTo" | "limit">): ResultOf<"collected"> {
@@ -650,9 +640,7 @@ class DiskWriter {
   #store(writes: readonly RecordWrite[]): readonly WriteOutcome[] {
     const { world, server, log } = this.#options;
     const prepared = writes.map((write) => {
-      const listed = write.record.name === changeName
-        ? listedRecords(server.disk, write.record)
-        : undefined;
+      const listed = write.record.name === changeName ? listedRecords(server.disk, write.record) : undefined;
       return listed === undefined ? write : { ...write, listed };
     });
     const hadBodies = writes.map(({ record }) => server.disk.hasBody(record.sha256));
@@ -731,8 +719,7 @@ class Requests {
     assertCheck(
       pending !== undefined,
       "answers",
-      () =>
-        `${this.#server.name} answered request ${request}, which is unknown or answered already`,
+      () => `${this.#server.name} answered request ${request}, which is unknown or answered already`,
     );
     this.#pending.delete(request);
     const { onAnswer, ...asked } = pending;

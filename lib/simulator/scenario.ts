@@ -98,9 +98,7 @@ export function drawHomeScenario(random: Random): Scenario {
     ...drawn,
     servers: Math.max(2, drawn.servers),
     faults: drawn.faults.map((planned) =>
-      random.chance(routerFaultChance)
-        ? { ...planned, fault: random.weighted(routerFaults) }
-        : planned
+      random.chance(routerFaultChance) ? { ...planned, fault: random.weighted(routerFaults) } : planned
     ),
   };
 }
@@ -147,8 +145,7 @@ function drawCount(random: Random): number {
 function drawFaults(random: Random, until: number): PlannedFault[] {
   const count = drawCount(random);
   const times = Array.from({ length: count }, () => random.between(faultsFrom, until - 1_000));
-  return times.sort((a, b) => a - b)
-    .map((at, number) => ({ number, at, fault: random.weighted(faults) }));
+  return times.sort((a, b) => a - b).map((at, number) => ({ number, at, fault: random.weighted(faults) }));
 }
 
 /** A network that loses nothing. */
@@ -192,10 +189,7 @@ export function drawLinkScenario(random: Random): Scenario {
     servers: random.between(places.serversMin, places.serversMax),
     forming: random.pick<Forming>(["sequence", "at once"]) ?? "sequence",
     clients: random.between(1, places.clientsMax),
-    items: Array.from(
-      { length: random.between(1, places.itemsMax) },
-      (_, item) => `file-${item}.html`,
-    ),
+    items: Array.from({ length: random.between(1, places.itemsMax) }, (_, item) => `file-${item}.html`),
     quality: {
       ...goodQuality,
       delayMsMax: random.between(1, places.clientDelayMsMax),
@@ -261,9 +255,6 @@ export function drawSlowScenario(random: Random): Scenario {
 
 function drawBreaks(random: Random, until: number): PlannedFault[] {
   const count = random.between(1, places.breaksMax);
-  const times = Array.from(
-    { length: count },
-    () => random.between(places.breaksFrom, until - 1_000),
-  );
+  const times = Array.from({ length: count }, () => random.between(places.breaksFrom, until - 1_000));
   return times.sort((a, b) => a - b).map((at, number) => ({ number, at, fault: linkBreak }));
 }

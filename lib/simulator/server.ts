@@ -106,19 +106,9 @@ export class Server {
     this.address = this.#ownAddress(world.network.isListening(own) ? this.freeAddress() : own);
     const random = this.#random.fork(`life ${this.#lives}`);
     const clock = new Clock(random.integer(monotonicBaseMax), this.wall);
-    world.trace.line(
-      world.now,
-      this.name,
-      `starts at ${this.address}, after ${previous ?? "none"}`,
-    );
+    world.trace.line(world.now, this.name, `starts at ${this.address}, after ${previous ?? "none"}`);
     world.disturb();
-    this.process = new Process({
-      world,
-      server: this,
-      clock,
-      random,
-      ...(previous !== undefined && { previous }),
-    });
+    this.process = new Process({ world, server: this, clock, random, ...(previous !== undefined && { previous }) });
     this.process.start();
   }
 
@@ -246,10 +236,7 @@ export function form(world: World, { servers, forming, until }: Scenario): void 
 }
 
 /** Starts a server when all earlier ones have joined. */
-function startInTurn(
-  world: World,
-  turn: { servers: readonly Server[]; start: () => void; until: number },
-): void {
+function startInTurn(world: World, turn: { servers: readonly Server[]; start: () => void; until: number }): void {
   const isTurn = turn.servers.every(({ process }) => process?.isAlive === true);
   if (isTurn) return turn.start();
   if (world.now < turn.until) world.schedule(pollMs, () => startInTurn(world, turn));

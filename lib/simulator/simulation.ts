@@ -102,10 +102,7 @@ export interface SimulationResult {
 }
 
 /** Runs one seed. A failed check is in the result; any other error is thrown. */
-export function simulate(
-  seed: number,
-  options: SimulationOptions = {},
-): SimulationResult {
+export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
   const { world, scenario, trace } = prepare(seed, options);
   const failure = play({ world, scenario });
   const { statistics, events } = world;
@@ -130,9 +127,7 @@ export function prepare(seed: number, options: SimulationOptions = {}): Stage {
     : hasHomes
     ? drawHomeScenario(random.fork("home scenario"))
     : drawScenario(random.fork("scenario"));
-  const contest = hasContest || hasLocks || hasChanges
-    ? drawContest(random.fork("contest"), drawn)
-    : undefined;
+  const contest = hasContest || hasLocks || hasChanges ? drawContest(random.fork("contest"), drawn) : undefined;
   const contested = hasContest || hasLocks ? contest?.items ?? [] : [];
   const scenario = keepFaults({ ...drawn, ...contest?.rule }, faults);
   const trace = new Trace(onLine, { isKept: isTraced });
@@ -293,8 +288,7 @@ function assertReadable(world: World): void {
   const reader = readAll(world, "end");
   world.runUntil(world.now + readingMs);
   for (const { answer, ask, server } of reader.operations) {
-    const isAnswered = typeof answer === "object" &&
-      (answer.status === 200 || answer.status === 404);
+    const isAnswered = typeof answer === "object" && (answer.status === 200 || answer.status === 404);
     if (isAnswered || world.isBodyLost) continue;
     const heard = typeof answer === "object" ? answer.status : answer ?? "nothing";
     const message = `At the end ${server} answered GET "${ask.item}" with ${heard}`;

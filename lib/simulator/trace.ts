@@ -39,9 +39,7 @@ export class Trace {
   /** The last lines, at most {@linkcode traceLinesMax}. */
   get last(): readonly string[] {
     const start = this.#lines % traceLinesMax;
-    return this.#lines <= traceLinesMax
-      ? [...this.#last]
-      : [...this.#last.slice(start), ...this.#last.slice(0, start)];
+    return this.#lines <= traceLinesMax ? [...this.#last] : [...this.#last.slice(start), ...this.#last.slice(0, start)];
   }
 
   /** Gives a member a short name in the trace. */
@@ -67,16 +65,12 @@ export class Trace {
   /** A list as `A1 B2! C1+`: names, incarnations, and a sign for each status but `alive`. */
   list(members: readonly Member[]): string {
     const signs = { joining: "~", alive: "", suspect: "?", dead: "!", left: "-", forgotten: "x" };
-    return members.map((member) =>
-      `${this.nameOf(member.id)}${member.incarnation}${signs[member.status]}`
-    ).join(" ");
+    return members.map((member) => `${this.nameOf(member.id)}${member.incarnation}${signs[member.status]}`).join(" ");
   }
 
   /** A stamp as milliseconds, counter and the short name of its server. */
   stamp(stamp: Stamp): string {
-    return `${stampMillis(stamp) % 1e7}.${parseInt(stamp.slice(13, 17), 16)}@${
-      this.nameOf(stamp.slice(18))
-    }`;
+    return `${stampMillis(stamp) % 1e7}.${parseInt(stamp.slice(13, 17), 16)}@${this.nameOf(stamp.slice(18))}`;
   }
 
   /** A short text for an input of the core. */
@@ -95,9 +89,7 @@ export class Trace {
       case "looked":
         return `looked ${input.token} ${input.record ? this.stamp(input.record.stamp) : "nothing"}`;
       case "checked":
-        return `checked ${input.token} ${
-          input.names === undefined ? "no list" : input.changed.join(" ")
-        }`;
+        return `checked ${input.token} ${input.names === undefined ? "no list" : input.changed.join(" ")}`;
       case "digested":
         return `digested ${input.token}`;
       case "compared":
@@ -133,9 +125,7 @@ export class Trace {
       case "CHECK":
         return `CHECK ${message.sequence}`;
       case "CHECKED":
-        return `CHECKED ${message.sequence}${
-          message.members === undefined ? "" : ` [${this.list(message.members)}]`
-        }`;
+        return `CHECKED ${message.sequence}${message.members === undefined ? "" : ` [${this.list(message.members)}]`}`;
       case "ASK":
       case "VOUCH":
         return `${message.type} ${this.nameOf(message.suspect)}`;
@@ -150,9 +140,7 @@ export class Trace {
       case "COMPARE":
         return `COMPARE ${message.sequence} after "${message.after}"`;
       case "PAGE":
-        return `PAGE ${message.sequence} of ${message.records.length}${
-          message.partial ? ", partial" : ""
-        }`;
+        return `PAGE ${message.sequence} of ${message.records.length}${message.partial ? ", partial" : ""}`;
       case "MISSED":
         return "MISSED";
       case "REFUSE":

@@ -163,8 +163,7 @@ export class World {
    * become `alive`.
    */
   get isBodyLost(): boolean {
-    const disks = this.servers.filter(({ running }) => running !== undefined)
-      .map(({ disk }) => disk);
+    const disks = this.servers.filter(({ running }) => running !== undefined).map(({ disk }) => disk);
     if (!disks.some(({ wasDamaged }) => wasDamaged)) return false;
     return disks.some(({ records }) =>
       records.some(({ deleted, sha256 }) => !deleted && !disks.some((disk) => disk.hasBody(sha256)))

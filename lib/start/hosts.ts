@@ -37,9 +37,7 @@ export function parseHostList(text: string): readonly string[] {
   const invalid = hosts.find((host) => !isHost(host));
   if (invalid === undefined) return hosts;
   throw new HostListError(
-    `Cannot read RING_NET: ${
-      JSON.stringify(invalid)
-    } is no host. Write host names, IPv4 addresses ` +
+    `Cannot read RING_NET: ${JSON.stringify(invalid)} is no host. Write host names, IPv4 addresses ` +
       "or networks such as 203.0.113.0/24, or IPv6 addresses in brackets, separated by commas",
   );
 }
@@ -70,8 +68,7 @@ const label = /^\w([\w-]{0,61}\w)?$/;
 /** Whether a text is a DNS name, and not an IP address. */
 export function isHostName(text: string): boolean {
   const labels = text.replace(/\.$/, "").split(".");
-  return text.length <= nameLengthMax && /[a-z]/i.test(text) &&
-    labels.every((part) => label.test(part));
+  return text.length <= nameLengthMax && /[a-z]/i.test(text) && labels.every((part) => label.test(part));
 }
 
 function isIpv4(text: string): boolean {

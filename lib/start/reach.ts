@@ -113,8 +113,7 @@ function hostsForAdvertised(address: string): Hosts {
 function hostsOfServers(flags: Flags, machine: Surroundings): readonly Hosts[] {
   const folders = serverParents.flatMap((parent) => pathsIn(parent, machine));
   return [...folders, ...flags("data")].flatMap((folder) => {
-    const [ip = "", advertise = ""] = ["ip", "advertise"]
-      .map((name) => machine.readText(`${folder}/${name}`)?.trim());
+    const [ip = "", advertise = ""] = ["ip", "advertise"].map((name) => machine.readText(`${folder}/${name}`)?.trim());
     return [[ip, advertise].filter(isHost), hostsForAddress(ip), hostsForAdvertised(advertise)];
   });
 }
@@ -130,11 +129,9 @@ function wasPublic(flags: Flags, machine: Surroundings): boolean {
 function hostsOfJoinedRings(machine: Surroundings): readonly string[] {
   const configuration = system.userFolder("config", machine.variable);
   if (configuration === undefined) return [];
-  return pathsIn(`${configuration}/ring`, machine)
-    .filter((path) => path.endsWith(".json"))
-    .flatMap((path) => addressesIn(machine.readText(path) ?? ""))
-    .map((address) => withoutPort(localAddressOf(address)))
-    .filter(isHost);
+  return pathsIn(`${configuration}/ring`, machine).filter((path) => path.endsWith(".json")).flatMap((path) =>
+    addressesIn(machine.readText(path) ?? "")
+  ).map((address) => withoutPort(localAddressOf(address))).filter(isHost);
 }
 
 /** The addresses in the file of a joined ring; none if the file is damaged. */

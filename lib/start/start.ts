@@ -68,8 +68,7 @@ function reachHere(words: readonly string[], built: BuiltReach): Reach {
 const thisMachine: Surroundings = {
   variable: (name) => Deno.env.get(name),
   readText: (path) => ifReadable(() => Deno.readTextFileSync(path)),
-  namesIn: (folder) =>
-    ifReadable(() => [...Deno.readDirSync(folder)].map(({ name }) => name)) ?? [],
+  namesIn: (folder) => ifReadable(() => [...Deno.readDirSync(folder)].map(({ name }) => name)) ?? [],
 };
 
 function ifReadable<Content>(read: () => Content): Content | undefined {

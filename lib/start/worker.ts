@@ -28,7 +28,11 @@ export function isWorker(): boolean {
 export function startWorker(url: string, hosts: readonly string[]): void {
   const permissions: Deno.PermissionOptionsObject = {
     net: [...hosts],
-    ...{ env: "inherit", read: "inherit", write: "inherit", sys: "inherit", run: "inherit" },
+    env: "inherit",
+    read: "inherit",
+    write: "inherit",
+    sys: "inherit",
+    run: "inherit",
   };
   const worker = new Worker(url, { type: "module", deno: { permissions } });
   Deno.permissions.revokeSync({ name: "net" });

@@ -53,9 +53,7 @@ export function tryData(directory: string): DataTrial {
   const store = openDiskStore(trial.path, { onSalvage: () => isDamaged = true });
   try {
     if (isDamaged) {
-      throw new StoreOpenError(
-        `The data in "${directory}" are damaged: restart the server, which repairs them`,
-      );
+      throw new StoreOpenError(`The data in "${directory}" are damaged: restart the server, which repairs them`);
     }
     const web = store.load().members.find(({ id }) => id === store.id)?.web;
     return {
@@ -71,8 +69,7 @@ export function tryData(directory: string): DataTrial {
 
 /** Whether some older versions in `directory` are differences, which older programs cannot read. */
 export function hasDifferences(directory: string): boolean {
-  return ifFound(() => [...Deno.readDirSync(`${directory}/bodies/differences`)].length > 0) ??
-    false;
+  return ifFound(() => [...Deno.readDirSync(`${directory}/bodies/differences`)].length > 0) ?? false;
 }
 
 /**
@@ -150,16 +147,12 @@ export function restoreDatabase(directory: string, from: string): void {
 
 /** Throws if a copy would fill the disk, as the running server could then not write any more. */
 function assertRoom(directory: string): void {
-  const sizes = databaseFiles.map((name) =>
-    ifFound(() => Deno.statSync(`${directory}/${name}`).size)
-  );
+  const sizes = databaseFiles.map((name) => ifFound(() => Deno.statSync(`${directory}/${name}`).size));
   const bytes = sizes.reduce<number>((sum, size = 0) => sum + size, 0);
   const needed = 2 * bytes + reserveBytes;
   if ((freeBytes(directory) ?? Infinity) > needed) return;
   const megabytes = Math.ceil(needed / 1e6);
-  throw new StoreOpenError(
-    `Cannot copy the data in "${directory}": this needs ${megabytes} MB of free disk space`,
-  );
+  throw new StoreOpenError(`Cannot copy the data in "${directory}": this needs ${megabytes} MB of free disk space`);
 }
 
 function copyRunning(directory: string, to: PrivateFolder): void {

@@ -10,13 +10,7 @@
  * reserve (`disk_space.ts`), which fails if the disk is broken.
  */
 import { constants } from "node:os";
-import {
-  FileTooLargeError,
-  StoreDamagedError,
-  StoreFailedError,
-  StoreFullError,
-  StoreOpenError,
-} from "./store.ts";
+import { FileTooLargeError, StoreDamagedError, StoreFailedError, StoreFullError, StoreOpenError } from "./store.ts";
 
 /**
  * `SQLITE_CORRUPT`, `SQLITE_NOTADB` and `SQLITE_READONLY`. The last one means that the header of the database is

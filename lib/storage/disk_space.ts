@@ -172,8 +172,7 @@ export class DiskSpace {
 
   /** Writes the reserve. Returns `false` if there is not enough room: the file then takes the space that is left. */
   #writeReserve(): boolean {
-    const pagesLeft = this.#read("max_page_count") - this.#read("page_count") +
-      this.#read("freelist_count");
+    const pagesLeft = this.#read("max_page_count") - this.#read("page_count") + this.#read("freelist_count");
     this.#missingBytes = Math.max(0, databasePagesMin - pagesLeft) * pageBytes;
     if (this.#missingBytes > 0) return false;
     if (ifRoom("keep space in reserve", () => writeReserve(this.directory))) return true;

@@ -13,14 +13,7 @@
  * ```
  */
 import type { MemberId } from "../ring/membership/member.ts";
-import {
-  assertSystemStores,
-  ifFound,
-  lockDirectory,
-  makeDirectory,
-  readLock,
-  writeLock,
-} from "./data_directory.ts";
+import { assertSystemStores, ifFound, lockDirectory, makeDirectory, readLock, writeLock } from "./data_directory.ts";
 import { DiskStore, type DiskStoreOptions } from "./database_store.ts";
 import { hasUnreadPages } from "./database_pages.ts";
 import { attempt, isDamage, isFull, isMisfit, openError } from "./disk_error.ts";
@@ -121,17 +114,8 @@ function openStore(directory: string, options: DiskStoreOptions): DiskStore {
 }
 
 /** Replaces a damaged database by a new one with everything that can be read. */
-function recoverDatabase(
-  directory: string,
-  id: MemberId | undefined,
-  { onSalvage }: DiskStoreOptions,
-): void {
-  const recovered = attempt(
-    "recover the damaged database ring.db",
-    () => salvage(directory, id),
-  );
+function recoverDatabase(directory: string, id: MemberId | undefined, { onSalvage }: DiskStoreOptions): void {
+  const recovered = attempt("recover the damaged database ring.db", () => salvage(directory, id));
   if (recovered !== undefined) return onSalvage?.(recovered);
-  throw new StoreOpenError(
-    `Cannot open the store in "${directory}": its ring.db is not a database of a ring server`,
-  );
+  throw new StoreOpenError(`Cannot open the store in "${directory}": its ring.db is not a database of a ring server`);
 }

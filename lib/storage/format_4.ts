@@ -22,8 +22,7 @@ import type { Transactions } from "./write_ahead_log.ts";
 const stepRecords = 64;
 
 /** The columns of a `RecordRow`. Records of format 4 had no ids, dates or `more`. */
-const columns =
-  `NULL, name, place, stamp, ${hashColumn}, size, content_type, deleted, NULL, checksum, NULL`;
+const columns = `NULL, name, place, stamp, ${hashColumn}, size, content_type, deleted, NULL, checksum, NULL`;
 
 /** Renames the tables of format 4. Called in the transaction that changes the format of the database. */
 export function renameOldTables(database: DatabaseSync): void {
@@ -102,19 +101,17 @@ export class ConvertedRecords extends RecordTable {
   override scan(options: ScanOptions): FileRecord[] {
     const found = super.scan(options);
     if (this.#isDone) return found;
-    return [...found, ...this.#old.scan(options)]
-      .sort((a, b) => compareName(a.name, b.name))
-      .slice(0, options.limit);
+    return [...found, ...this.#old.scan(options)].sort((a, b) => compareName(a.name, b.name)).slice(0, options.limit);
   }
 
   override readBucket(bucket: number, range: BucketRange): FileRecord[] {
     const found = super.readBucket(bucket, range);
     if (this.#isDone) return found;
-    return [...found, ...this.#old.readBucket(bucket, range)]
-      .map((record) => ({ record, name: record.name, place: placeOf(record.name) }))
-      .sort(comparePlaced)
-      .slice(0, range.limit)
-      .map(({ record }) => record);
+    return [...found, ...this.#old.readBucket(bucket, range)].map((record) => ({
+      record,
+      name: record.name,
+      place: placeOf(record.name),
+    })).sort(comparePlaced).slice(0, range.limit).map(({ record }) => record);
   }
 
   override findByBody(sha256: string): string | undefined {
@@ -209,13 +206,9 @@ class OldRecords {
         AND deleted <= ?3
       ORDER BY name LIMIT ?4 + 0 OFFSET ?5`,
     );
-    this.#bucket = database.prepare(
-      "SELECT name FROM former_records INDEXED BY records_by_bucket WHERE place = ?",
-    );
+    this.#bucket = database.prepare("SELECT name FROM former_records INDEXED BY records_by_bucket WHERE place = ?");
     this.#remove = database.prepare("DELETE FROM former_records WHERE name = ?");
-    this.#findByBody = database.prepare(
-      "SELECT name FROM former_records WHERE sha256 = ? AND deleted = 0 LIMIT 1",
-    );
+    this.#findByBody = database.prepare("SELECT name FROM former_records WHERE sha256 = ? AND deleted = 0 LIMIT 1");
     this.#body = database.prepare("SELECT bytes FROM former_bodies WHERE sha256 = ?");
     this.#nextBody = database.prepare(
       "SELECT rowid AS id, sha256, bytes FROM former_bodies WHERE rowid > ? ORDER BY rowid LIMIT 1",
@@ -228,16 +221,14 @@ class OldRecords {
   }
 
   scan({ prefix = "", after = "", limit, tombstones }: ScanOptions): FileRecord[] {
-    const read = (offset: number) =>
-      this.#scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
+    const read = (offset: number) => this.#scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
     return readSound(limit, read, decodeRecord);
   }
 
   /** Reads records of a bucket in the order of their places. */
   readBucket(bucket: number, { after, limit }: BucketRange): FileRecord[] {
     if (this.#sorted?.bucket !== bucket) {
-      const names = this.#bucket.all(bucket)
-        .map(({ name }) => ({ name: String(name), place: placeOf(String(name)) }))
+      const names = this.#bucket.all(bucket).map(({ name }) => ({ name: String(name), place: placeOf(String(name)) }))
         .sort(comparePlaced);
       this.#sorted = { bucket, names };
     }

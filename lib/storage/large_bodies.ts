@@ -18,13 +18,7 @@ import type { UncheckedBody } from "./checked_reader.ts";
 import { changeMark, ifFound, makeDirectory, namesIn, syncDirectory } from "./data_directory.ts";
 import { attempt, isUnreadable } from "./disk_error.ts";
 import { FileWriter, type FileWriterOptions, GrowingFile } from "./file_writer.ts";
-import {
-  BodyDamagedError,
-  type BodyWriter,
-  type NewBody,
-  randomId,
-  type WrittenBody,
-} from "./store.ts";
+import { BodyDamagedError, type BodyWriter, type NewBody, randomId, type WrittenBody } from "./store.ts";
 
 /** New writers gather their bytes in a chunk while there are fewer than this many. */
 export const gatheringMax = 32;
@@ -75,9 +69,7 @@ export class LargeBodies {
 
   /** Lists the hashes of all bodies. */
   all(): string[] {
-    return this.#folders()
-      .flatMap((folder) => namesIn(`${this.#directory}/${folder}`))
-      .filter(isSha256);
+    return this.#folders().flatMap((folder) => namesIn(`${this.#directory}/${folder}`)).filter(isSha256);
   }
 
   #folders(): string[] {

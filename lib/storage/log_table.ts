@@ -12,13 +12,7 @@ import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { FileRecord } from "../ring/file_record.ts";
 import { stampMillis } from "../ring/stamp.ts";
 import { type Row, textOf } from "./record_table.ts";
-import {
-  bytesOfName,
-  formatLogCursor,
-  type LogSize,
-  readLogCursor,
-  trimmedTo,
-} from "./version_rules.ts";
+import { bytesOfName, formatLogCursor, type LogSize, readLogCursor, trimmedTo } from "./version_rules.ts";
 
 /** The bytes of an entry besides its name. */
 const entryBytes = 64;
@@ -53,8 +47,7 @@ export class LogTable {
       ORDER BY stamp, name LIMIT ? + 0`);
     this.#add = database.prepare("INSERT OR IGNORE INTO log VALUES (?, ?)");
     this.#remove = database.prepare("DELETE FROM log WHERE stamp = ? AND name = ?");
-    const first = database.prepare("SELECT stamp, name FROM log ORDER BY stamp, name LIMIT 1")
-      .get();
+    const first = database.prepare("SELECT stamp, name FROM log ORDER BY stamp, name LIMIT 1").get();
     this.#cut = first?.name === "" ? textOf(first, "stamp") : "";
   }
 

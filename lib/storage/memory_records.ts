@@ -20,14 +20,7 @@ import {
   RecordTotals,
   type WriteContext,
 } from "./store_rules.ts";
-import {
-  endedIn,
-  formatLogCursor,
-  hasVersions,
-  isBeside,
-  purgedBy,
-  readLogCursor,
-} from "./version_rules.ts";
+import { endedIn, formatLogCursor, hasVersions, isBeside, purgedBy, readLogCursor } from "./version_rules.ts";
 
 /** All records of a store, with their totals and the tombstones that were dropped. */
 export class MemoryRecords {
@@ -137,10 +130,7 @@ export class MemoryRecords {
    * Keeps a version, unless its name was purged since or its body is missing. `next` is the record that replaces it, if
    * it was a record until now.
    */
-  keep(
-    ended: EndedVersion,
-    { hasBody, next }: Pick<WriteContext, "hasBody"> & { readonly next?: FileRecord },
-  ): void {
+  keep(ended: EndedVersion, { hasBody, next }: Pick<WriteContext, "hasBody"> & { readonly next?: FileRecord }): void {
     const { record } = ended;
     const mark = this.#records.get(purgedFolder + record.name);
     const isPurged = mark !== undefined && !mark.deleted && mark.stamp > record.stamp;
@@ -192,15 +182,15 @@ export class MemoryRecords {
   /** The lists of places that have a record. */
   #listsOf({ name, deleted, more }: FileRecord): readonly SortedNames[] {
     const isDroppable = deleted === true && more?.includes(privateFact) !== true;
-    return [hasVersions(name) && this.#log, isDroppable && this.#tombstones]
-      .filter((list) => list !== false);
+    return [hasVersions(name) && this.#log, isDroppable && this.#tombstones].filter((list) => list !== false);
   }
 
   /** Drops up to `limit` tombstones whose stamps are not above `upTo`, the oldest first, and returns them. */
   collect({ upTo, limit }: { upTo: Stamp; limit: number }): FileRecord[] {
     assert(Number.isInteger(limit) && limit > 0, `a collection is limited to ${limit} records`);
-    const dropped = [...this.#tombstones.from("").take(limit)].map(readLogCursor)
-      .flatMap(({ name, stamp }) => stamp <= upTo ? this.#records.get(name) ?? [] : []);
+    const dropped = [...this.#tombstones.from("").take(limit)].map(readLogCursor).flatMap(({ name, stamp }) =>
+      stamp <= upTo ? this.#records.get(name) ?? [] : []
+    );
     for (const record of dropped) {
       const { name, stamp } = record;
       this.set(name, undefined);

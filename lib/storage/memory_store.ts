@@ -28,21 +28,8 @@ import {
   type VersionsOptions,
   type WrittenBody,
 } from "./store.ts";
-import {
-  type Amount,
-  growthOf,
-  higherStamp,
-  keptBody,
-  Quota,
-  type QuotaOptions,
-} from "./store_rules.ts";
-import {
-  isBeside,
-  type StoreRoom,
-  undoRoom,
-  type VersionOptions,
-  versionRoom,
-} from "./version_rules.ts";
+import { type Amount, growthOf, higherStamp, keptBody, Quota, type QuotaOptions } from "./store_rules.ts";
+import { isBeside, type StoreRoom, undoRoom, type VersionOptions, versionRoom } from "./version_rules.ts";
 
 /** The most bytes of versions if the memory for bodies is unlimited. */
 const versionBytesDefault = 64 * 1024 * 1024;
@@ -245,9 +232,7 @@ export class MemoryStore implements Store {
     const files = this.scan({ limit: this.#records.totals.files + 1, tombstones: false });
     const names = files.filter((file) => file.sha256 === sha256).map(({ name }) => name);
     const versions = this.#versions.withBody(sha256);
-    return Promise.resolve(
-      names.length + versions.length === 0 ? [] : [{ sha256, names, versions }],
-    );
+    return Promise.resolve(names.length + versions.length === 0 ? [] : [{ sha256, names, versions }]);
   }
 
   /** No body is a difference here. */
@@ -323,9 +308,7 @@ export class MemoryStore implements Store {
     const outcome = this.#records.write(write, {
       hasBody: ({ sha256, size }) => isDecided || this.#bodies.get(sha256)?.length === size,
       hasRoomFor: (growth) =>
-        isDecided ||
-        (!this.#isFull &&
-          (isBeside(record.name) || this.#quota.accepts(this.#records.totals, growth))),
+        isDecided || (!this.#isFull && (isBeside(record.name) || this.#quota.accepts(this.#records.totals, growth))),
     });
     if (outcome.outcome !== "stored") {
       if (body !== undefined) this.#keepBodyOfVersion(record.sha256, body);
@@ -376,9 +359,7 @@ export class MemoryStore implements Store {
     if (!this.#versions.areKept) return 0;
     const { bytes: versionBytes } = this.#versions;
     const bytes = undoRoom(this.#room, { bytes: this.#records.totals.bytes, versionBytes });
-    return bytes === Infinity && this.#quota.bytesMax === Infinity
-      ? versionBytesDefault - versionBytes
-      : bytes;
+    return bytes === Infinity && this.#quota.bytesMax === Infinity ? versionBytesDefault - versionBytes : bytes;
   }
 
   /** The room for files and versions together. */

@@ -214,13 +214,13 @@ export class MemoryVersions {
   list({ name, prefix = "", after = "", limit }: VersionsOptions): FileRecord[] {
     if (name !== undefined) {
       const beside = this.#beside.get(name);
-      return [...this.of(name), ...(beside === undefined ? [] : [beside])]
-        .map(({ record }) => record);
+      return [...this.of(name), ...(beside === undefined ? [] : [beside])].map(({ record }) => record);
     }
     if (isBeside(prefix)) {
       const names = [...this.#beside.keys()].filter((name) => name.startsWith(prefix));
-      return names.sort(compareName).filter((name) => compareName(name, after) > 0).slice(0, limit)
-        .flatMap((name) => this.#beside.get(name)?.record ?? []);
+      return names.sort(compareName).filter((name) => compareName(name, after) > 0).slice(0, limit).flatMap((name) =>
+        this.#beside.get(name)?.record ?? []
+      );
     }
     const found: FileRecord[] = [];
     for (const name of this.#names.from(compareName(after, prefix) > 0 ? after : prefix)) {

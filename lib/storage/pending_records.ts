@@ -85,10 +85,7 @@ export class PendingRecords {
 }
 
 /** Reads all pages of a list. */
-function* readPages(
-  options: ScanOptions,
-  read: (options: ScanOptions) => FileRecord[],
-): Generator<FileRecord> {
+function* readPages(options: ScanOptions, read: (options: ScanOptions) => FileRecord[]): Generator<FileRecord> {
   for (let { after = "", limit } = options;;) {
     const page = read({ ...options, after, limit });
     yield* page;
@@ -100,10 +97,7 @@ function* readPages(
 }
 
 /** Merges two lists in the order of their names. If both have a record with the same name, keeps only the newer one. */
-function* mergeNewest(
-  a: Iterator<FileRecord, void>,
-  b: Iterator<FileRecord, void>,
-): Generator<FileRecord> {
+function* mergeNewest(a: Iterator<FileRecord, void>, b: Iterator<FileRecord, void>): Generator<FileRecord> {
   let [left, right] = [a.next(), b.next()];
   while (!left.done || !right.done) {
     const order = left.done ? 1 : right.done ? -1 : compareName(left.value.name, right.value.name);

@@ -37,8 +37,10 @@ export class PictureFiles implements PictureStore {
 
   /** How many bytes all pictures take. */
   get bytes(): number {
-    return this.#bytes ??= namesIn(this.#directory)
-      .reduce((sum, name) => sum + sizeAt(`${this.#directory}/${name}`), 0);
+    return this.#bytes ??= namesIn(this.#directory).reduce(
+      (sum, name) => sum + sizeAt(`${this.#directory}/${name}`),
+      0,
+    );
   }
 
   get(sha256: string, size: PictureSize): Uint8Array | undefined {

@@ -37,10 +37,17 @@ export interface DamagedRow {
 }
 
 /** The columns of the table, in their order. */
-export const columnNames: readonly string[] = [
-  ...["id", "name", "place", "stamp", "sha256", "size", "content_type", "deleted", "modified"],
-  ...["checksum", "more", "body"],
-];
+export const columnNames: readonly string[] = [...[
+  "id",
+  "name",
+  "place",
+  "stamp",
+  "sha256",
+  "size",
+  "content_type",
+  "deleted",
+  "modified",
+], ...["checksum", "more", "body"]];
 
 /** Selects the hash in hexadecimal digits: a text is quicker to return than bytes. */
 export const hashColumn = "iif(typeof(sha256) = 'blob', lower(hex(sha256)), NULL)";
@@ -136,9 +143,7 @@ export function checksumOf(record: FileRecord, place: number): number {
   const date = modified === undefined ? "" : `\0${modified}`;
   const rest = more === undefined ? "" : `\0${more}`;
   const state = stateOf(record, place);
-  return crc32(
-    `${name}\0${stamp}\0${sha256}\0${size}\0${contentType}\0${state}\0${place}${date}${rest}`,
-  );
+  return crc32(`${name}\0${stamp}\0${sha256}\0${size}\0${contentType}\0${state}\0${place}${date}${rest}`);
 }
 
 /**
@@ -153,8 +158,9 @@ function stateOf({ deleted }: FileRecord, place: number): 0 | 1 | 2 {
 /** The columns of a record after its name and place, in the order of the statements. */
 export function valuesOf(record: FileRecord, place: number): SQLInputValue[] {
   const { stamp, sha256, size, contentType, modified, more } = record;
-  return [
-    ...[stamp, Uint8Array.fromHex(sha256), size, contentType, stateOf(record, place)],
-    ...[modified ?? null, checksumOf(record, place), more ?? null],
-  ];
+  return [...[stamp, Uint8Array.fromHex(sha256), size, contentType, stateOf(record, place)], ...[
+    modified ?? null,
+    checksumOf(record, place),
+    more ?? null,
+  ]];
 }

@@ -26,12 +26,7 @@ import {
   type StoredRecord,
   valuesOf,
 } from "./record_row.ts";
-import {
-  type ScanOptions,
-  type SearchOptions,
-  type SearchPage,
-  StoreDamagedError,
-} from "./store.ts";
+import { type ScanOptions, type SearchOptions, type SearchPage, StoreDamagedError } from "./store.ts";
 import {
   type Amount,
   type BucketRange,
@@ -234,9 +229,7 @@ export class RecordTable {
 
   constructor(database: DatabaseSync) {
     this.#find = new RecordQuery(database, `SELECT ${columns} FROM records WHERE name = ?`);
-    this.#isInRow = database.prepare(
-      "SELECT 1 FROM records WHERE id = ? AND name = ? AND stamp = ?",
-    );
+    this.#isInRow = database.prepare("SELECT 1 FROM records WHERE id = ? AND name = ? AND stamp = ?");
     this.#scan = new RecordQuery(database, scanQuery);
     this.#count = database.prepare(countQuery);
     this.#lastName = database.prepare(lastNameQuery);
@@ -246,9 +239,7 @@ export class RecordTable {
     this.#page = new RecordQuery(database, pageQuery);
     this.#insert = database.prepare(insertStatement);
     this.#update = database.prepare(`UPDATE records SET ${changes} WHERE id = ?1`);
-    this.#updateWithBody = database.prepare(
-      `UPDATE records SET ${changes}, body = ?10 WHERE id = ?1`,
-    );
+    this.#updateWithBody = database.prepare(`UPDATE records SET ${changes}, body = ?10 WHERE id = ?1`);
     this.#remove = database.prepare("DELETE FROM records WHERE name = ?");
     this.#removeRow = database.prepare("DELETE FROM records WHERE id = ?");
     this.#reindex = indexes.map((index) => database.prepare(`REINDEX ${index}`));
@@ -259,13 +250,8 @@ export class RecordTable {
       database,
       `SELECT ${columns} FROM records WHERE ${withBody} ORDER BY place < 0 LIMIT ${pageRecordsMax}`,
     );
-    this.#countWithBody = database.prepare(
-      `SELECT count(*) AS count FROM records WHERE ${withBody}`,
-    );
-    this.#sizeByRecord = new RecordQuery(
-      database,
-      `SELECT ${columns} FROM records WHERE ${withBody} LIMIT 1`,
-    );
+    this.#countWithBody = database.prepare(`SELECT count(*) AS count FROM records WHERE ${withBody}`);
+    this.#sizeByRecord = new RecordQuery(database, `SELECT ${columns} FROM records WHERE ${withBody} LIMIT 1`);
     this.#unheld = database.prepare(unheldQuery);
     this.#hasBody = database.prepare(`SELECT 1 ${holder}`);
     this.#bodySize = database.prepare(`SELECT length(body) AS size ${holder}`);
@@ -282,12 +268,8 @@ export class RecordTable {
       UPDATE records SET body = ?2 WHERE body IS NULL AND id = (
         SELECT id FROM records WHERE ${withBody} ORDER BY (body IS NULL), id LIMIT 1
       )`);
-    this.#mendBody = database.prepare(
-      `UPDATE records SET body = ?2 WHERE id IN (SELECT id ${holder})`,
-    );
-    this.#removeBody = database.prepare(
-      `UPDATE records SET body = NULL WHERE id IN (SELECT id ${holder})`,
-    );
+    this.#mendBody = database.prepare(`UPDATE records SET body = ?2 WHERE id IN (SELECT id ${holder})`);
+    this.#removeBody = database.prepare(`UPDATE records SET body = NULL WHERE id IN (SELECT id ${holder})`);
     this.#totals = database.prepare("SELECT * FROM server");
     this.#saveTotals = database.prepare(`
       UPDATE server SET files = ?, bytes = ?, digest = ?, buckets = ?, highest_stamp = ?,
@@ -317,8 +299,7 @@ export class RecordTable {
   /** See {@linkcode Store.scan}. */
   scan({ prefix = "", after = "", limit, tombstones }: ScanOptions): FileRecord[] {
     assert(Number.isInteger(limit) && limit > 0, `a scan is limited to ${limit} records`);
-    const read = (offset: number) =>
-      this.#scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
+    const read = (offset: number) => this.#scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
     return readSound(limit, read, decodeRecord);
   }
 
@@ -335,10 +316,7 @@ export class RecordTable {
     const rows = this.#search.all(after, prefix, text, end, count);
     const [, lastName] = rows.at(-1) ?? [];
     const last = rows.length === count ? lastName : end;
-    return {
-      files: rows.flatMap((row) => decodeRecord(row) ?? []),
-      ...(typeof last === "string" && { next: last }),
-    };
+    return { files: rows.flatMap((row) => decodeRecord(row) ?? []), ...(typeof last === "string" && { next: last }) };
   }
 
   /** Reads records of a bucket in the order of their places. */
@@ -376,15 +354,12 @@ export class RecordTable {
    * Stores a record in the place of the one that {@linkcode find} has found. Its small body is stored too, unless
    * another record holds the same. Returns the place of the record.
    */
-  put(
-    record: FileRecord,
-    { found, body, kept }: {
-      readonly found: FoundRow | undefined;
-      readonly body?: Uint8Array | undefined;
-      /** How the previous record became a version, if it did. */
-      readonly kept?: Kept | undefined;
-    },
-  ): number {
+  put(record: FileRecord, { found, body, kept }: {
+    readonly found: FoundRow | undefined;
+    readonly body?: Uint8Array | undefined;
+    /** How the previous record became a version, if it did. */
+    readonly kept?: Kept | undefined;
+  }): number {
     const { name, sha256 } = record;
     const previous = storedIn(found);
     const place = previous?.place ?? placeOf(name);
@@ -466,10 +441,7 @@ export class RecordTable {
   findUnheld(after: string): { readonly hashes: readonly string[]; readonly next?: string } {
     const { last, unheld } = this.#unheld.get(Uint8Array.fromHex(after)) ?? {};
     const hashes = typeof unheld === "string" ? unheld.toLowerCase().split(",") : [];
-    return {
-      hashes: hashes.filter(isSha256),
-      ...(last instanceof Uint8Array && { next: last.toHex() }),
-    };
+    return { hashes: hashes.filter(isSha256), ...(last instanceof Uint8Array && { next: last.toHex() }) };
   }
 
   /** Whether the table has a small body. */
@@ -539,9 +511,7 @@ export class RecordTable {
   /** Stores the totals of all records. */
   saveTotals(totals: RecordTotals): void {
     const { files, bytes, buckets, highestStamp, summary, versionBytes, versionsFrom } = totals;
-    this.#saveTotals.run(
-      ...[files, bytes, summary.digest, buckets, highestStamp, versionBytes, versionsFrom],
-    );
+    this.#saveTotals.run(...[files, bytes, summary.digest, buckets, highestStamp, versionBytes, versionsFrom]);
   }
 
   /** Whether a row holds its body now. */
@@ -594,8 +564,7 @@ export class DormantTable {
         (SELECT min(name) FROM dormant WHERE name > ?),
         (SELECT max(name) FROM dormant WHERE name < ?)
       )`);
-    const row = database.prepare("SELECT count(*) AS count, max(stamp) AS highest FROM dormant")
-      .get();
+    const row = database.prepare("SELECT count(*) AS count, max(stamp) AS highest FROM dormant").get();
     this.#count = Number(row?.count);
     this.#highest = stampOf(row?.highest) ?? stampZero;
   }
@@ -659,7 +628,5 @@ export function textOf(row: Row, column: string): string {
 export function integerOf(row: Row, column: string): number {
   const value = row?.[column];
   if (typeof value === "number") return value;
-  throw new StoreDamagedError(
-    `The database is damaged: it has no number in the column "${column}"`,
-  );
+  throw new StoreDamagedError(`The database is damaged: it has no number in the column "${column}"`);
 }

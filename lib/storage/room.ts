@@ -70,8 +70,7 @@ export class Room {
     const lacking = Math.max(size ?? 0, writeBytesMin) - free;
     if (!space.isFull && lacking <= 0) return true;
     const beyondLeftovers = lacking - this.#leftoverBytes;
-    return beyondLeftovers <= 0 ||
-      (size !== undefined && this.#canDrop(beyondLeftovers + following));
+    return beyondLeftovers <= 0 || (size !== undefined && this.#canDrop(beyondLeftovers + following));
   }
 
   /**
@@ -106,10 +105,7 @@ export class Room {
     const { space, bodies, cleaner, pictures, records, versions, quotaBytes } = this.#options;
     const totals = this.#options.totals();
     if (exactly) {
-      this.#unfinished ??= {
-        staged: versions.countStaged(),
-        parts: records.count(partFolder).bytes,
-      };
+      this.#unfinished ??= { staged: versions.countStaged(), parts: records.count(partFolder).bytes };
     }
     const { staged = 0, parts = 0 } = this.#unfinished ?? {};
     const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));

@@ -23,13 +23,7 @@ import { ifFound, makeDirectory, syncDirectory } from "./data_directory.ts";
 import { DatabasePages, type Value } from "./database_pages.ts";
 import { BodyFiles } from "./differences/body_files.ts";
 import { columnNames as recordColumns } from "./record_row.ts";
-import {
-  DormantTable,
-  recordOf,
-  RecordTable,
-  storedIn,
-  type StoredRecord,
-} from "./record_table.ts";
+import { DormantTable, recordOf, RecordTable, storedIn, type StoredRecord } from "./record_table.ts";
 import { openDatabase, ServerTable } from "./schema.ts";
 import { higherStamp, RecordTotals } from "./store_rules.ts";
 import { type Changes, versionOf, VersionTable } from "./version_table.ts";
@@ -230,9 +224,7 @@ class Salvager {
 }
 
 /** The columns of the table `records` in format 4 (`format_4.ts`). */
-const oldRecordColumns = [
-  ...["name", "stamp", "sha256", "size", "content_type", "deleted", "place", "checksum"],
-];
+const oldRecordColumns = [...["name", "stamp", "sha256", "size", "content_type", "deleted", "place", "checksum"]];
 
 /** Decodes a row of the table `records`, of format 4 too. */
 function recordIn(row: readonly Value[]): Pick<StoredRecord, "record" | "place"> | undefined {
@@ -277,10 +269,7 @@ function memberIn(row: readonly Value[]): Member | undefined {
 function serverIn(row: readonly Value[]): ServerRow | undefined {
   const [one, id, incarnation, , , , , , stampCeiling] = row;
   // Format 7 has more columns.
-  if (
-    row.length < 9 || row.length > 12 || one !== null || !isId(id) ||
-    typeof incarnation !== "bigint"
-  ) {
+  if (row.length < 9 || row.length > 12 || one !== null || !isId(id) || typeof incarnation !== "bigint") {
     return undefined;
   }
   if (typeof stampCeiling !== "string" || !isStamp(stampCeiling)) return undefined;

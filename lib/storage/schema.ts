@@ -151,10 +151,7 @@ const schema = `
  * @throws {StoreOpenError} If it has an unknown format, belongs to another program, or cannot be made durable.
  * @throws {StoreDamagedError} If it is empty although a server has used it.
  */
-export function openDatabase(
-  path: string,
-  { pagesMax, isNew = true }: DatabaseOptions = {},
-): DatabaseSync {
+export function openDatabase(path: string, { pagesMax, isNew = true }: DatabaseOptions = {}): DatabaseSync {
   using held = new DisposableStack();
   // Creates the files here, because SQLite would not report why it cannot create a file.
   for (const file of [path, `${path}-wal`]) {
@@ -174,9 +171,7 @@ export function openDatabase(
   const isCurrent = version === formatVersion || version === differencesFormat;
   if (!isCurrent && hasTables(database)) {
     // The tables are those of the current format, so the wrong number means that the header is damaged.
-    throw new StoreDamagedError(
-      `The database "${path}" is damaged: its format cannot be ${version}`,
-    );
+    throw new StoreDamagedError(`The database "${path}" is damaged: its format cannot be ${version}`);
   }
   if (version === 0) create(database, path, isNew);
   else if (oldFormatVersions.includes(version)) convert(database, version);
@@ -253,8 +248,14 @@ function create(database: DatabaseSync, path: string, isNew: boolean): void {
   new Transactions(database).run(() => {
     database.exec(schema);
     const { buckets, summary: { digest } } = new RecordTotals();
-    database.prepare("INSERT INTO server VALUES (1, ?, 0, 0, 0, ?, ?, ?, ?, 0, ?, '')")
-      .run(randomId(), digest, buckets, stampZero, stampZero, Date.now());
+    database.prepare("INSERT INTO server VALUES (1, ?, 0, 0, 0, ?, ?, ?, ?, 0, ?, '')").run(
+      randomId(),
+      digest,
+      buckets,
+      stampZero,
+      stampZero,
+      Date.now(),
+    );
     database.exec(`PRAGMA user_version = ${formatVersion}`);
   });
 }

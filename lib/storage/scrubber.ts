@@ -17,13 +17,7 @@ import { attempt, ifRoom } from "./disk_error.ts";
 import type { StoredRecord } from "./record_row.ts";
 import type { RecordPage, RecordTable } from "./record_table.ts";
 import type { LostBody, LostPage, ScrubResult } from "./store.ts";
-import {
-  compareName,
-  higherStamp,
-  keptBody,
-  type RecordChange,
-  RecordTotals,
-} from "./store_rules.ts";
+import { compareName, higherStamp, keptBody, type RecordChange, RecordTotals } from "./store_rules.ts";
 import { fileNameOf } from "./version_rules.ts";
 import { versionOf } from "./version_table.ts";
 import type { Transactions } from "./write_ahead_log.ts";
@@ -61,9 +55,7 @@ export class Scrubber {
   }
 
   /** Checks the next records, and at the end of a pass the totals of the store. */
-  scrubRecords(
-    { after, limit, totals }: { after: string; limit: number; totals: RecordTotals },
-  ): ScrubStep {
+  scrubRecords({ after, limit, totals }: { after: string; limit: number; totals: RecordTotals }): ScrubStep {
     assert(Number.isInteger(limit) && limit > 0, `a scrub is limited to ${limit} records`);
     if (after === "") this.pass = new ScrubPass();
     else if (after !== this.pass?.upTo) this.pass = undefined;
@@ -220,9 +212,7 @@ export class Scrubber {
   #usersOf(sha256: string): LostBody | undefined {
     const rows = this.#options.records.withBody(sha256);
     if (rows.length === 0) return undefined;
-    const names = rows.filter((row) => versionOf(row) === undefined).map(({ record }) =>
-      record.name
-    );
+    const names = rows.filter((row) => versionOf(row) === undefined).map(({ record }) => record.name);
     return { sha256, names, versions: rows.flatMap((row) => versionOf(row) ?? []) };
   }
 }

@@ -14,10 +14,7 @@ export class SortedList<Place, Item extends Place = Place> {
     this.#compare = compare;
     const sorted = [...items].sort(compare);
     const count = Math.ceil(sorted.length / partItemsMax);
-    this.#parts = Array.from(
-      { length: count },
-      (_, i) => sorted.slice(i * partItemsMax, (i + 1) * partItemsMax),
-    );
+    this.#parts = Array.from({ length: count }, (_, i) => sorted.slice(i * partItemsMax, (i + 1) * partItemsMax));
   }
 
   /** Adds an item that is not in the list. */

@@ -12,13 +12,7 @@
  */
 import { hash } from "node:crypto";
 import { assert } from "../ring/assert.ts";
-import {
-  bucketCount,
-  bucketDigits,
-  type FileRecord,
-  inlineBytesMax,
-  tombstoneOf,
-} from "../ring/file_record.ts";
+import { bucketCount, bucketDigits, type FileRecord, inlineBytesMax, tombstoneOf } from "../ring/file_record.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import type { CompareOptions, StoreSummary } from "./store.ts";
@@ -175,10 +169,7 @@ export class RecordTotals {
     const hashes = this.#count(previous, -1) ^ this.#count(record, +1);
     this.digest ^= hashes;
     const { buffer, byteOffset } = this.buckets;
-    const bucket = new DataView(
-      buffer,
-      byteOffset + bucketAt(place ?? placeOf(name)) * bucketBytes,
-    );
+    const bucket = new DataView(buffer, byteOffset + bucketAt(place ?? placeOf(name)) * bucketBytes);
     bucket.setBigUint64(0, bucket.getBigUint64(0) ^ (hashes >> bitsBelowBucket));
   }
 
@@ -367,10 +358,7 @@ export class Quota {
 }
 
 /** How much a store grows when `record` replaces `previous`. */
-export function growthOf(
-  record: Pick<FileRecord, "size" | "deleted">,
-  previous: FileRecord | undefined,
-): Amount {
+export function growthOf(record: Pick<FileRecord, "size" | "deleted">, previous: FileRecord | undefined): Amount {
   const [after, before] = [amountOf(record), amountOf(previous)];
   return { files: after.files - before.files, bytes: after.bytes - before.bytes };
 }

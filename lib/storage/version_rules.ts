@@ -240,9 +240,7 @@ export class CommandShares {
 
   /** Notes that a version which ended at this time takes fewer bytes now. */
   noteSaved(ended: number, bytes: number): void {
-    const share = this.#shares.values().find((one) =>
-      ended >= one.from && ended <= one.until && one.bytes >= bytes
-    );
+    const share = this.#shares.values().find((one) => ended >= one.from && ended <= one.until && one.bytes >= bytes);
     if (share !== undefined) share.bytes -= bytes;
   }
 
@@ -311,9 +309,7 @@ export class MissingVersions {
       this.#oldest = Math.max(this.#oldest, ended);
       return;
     }
-    const near = this.#losses.find(({ from, until }) =>
-      ended >= from - lossPauseMs && ended <= until + lossPauseMs
-    );
+    const near = this.#losses.find(({ from, until }) => ended >= from - lossPauseMs && ended <= until + lossPauseMs);
     const { from, until } = near ?? { from: ended, until: ended };
     const loss = { from: Math.min(from, ended), until: Math.max(until, ended) };
     this.#losses = [...this.#losses.filter((other) => other !== near), loss];

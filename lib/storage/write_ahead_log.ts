@@ -234,8 +234,7 @@ export class WriteAheadLog implements Disposable {
    */
   isWithin({ bytes, growth }: { bytes: number; growth: number }): boolean {
     const isCertain = () =>
-      this.#measured.bytes + this.#writtenBytesMax < bytes &&
-      this.#measured.growth + this.#writtenBytesMax < growth;
+      this.#measured.bytes + this.#writtenBytesMax < bytes && this.#measured.growth + this.#writtenBytesMax < growth;
     if (isCertain()) return true;
     this.#measured = { bytes: this.bytes, growth: this.growth };
     this.#writtenBytesMax = 0;
@@ -309,13 +308,10 @@ export class WriteAheadLog implements Disposable {
       this.#markFile();
     }
     this.#isBackgroundBusy = true;
-    const syncing = this.#fileInBackground.syncData().then(
-      () => {
-        this.#isBackgroundBusy = false;
-        if (this.#syncing === syncing) this.#syncing = undefined;
-      },
-      (cause) => this.#fail(cause),
-    );
+    const syncing = this.#fileInBackground.syncData().then(() => {
+      this.#isBackgroundBusy = false;
+      if (this.#syncing === syncing) this.#syncing = undefined;
+    }, (cause) => this.#fail(cause));
     this.#syncing = syncing;
   }
 
@@ -351,10 +347,7 @@ export class WriteAheadLog implements Disposable {
 
   /** Keeps the log for the next start, because the database file may be incomplete. SQLite would remove the log. */
   #fail(cause: unknown): void {
-    this.#failure ??= new StoreFailedError(
-      `Cannot copy the log into the database: ${reasonOf(cause)}`,
-      { cause },
-    );
+    this.#failure ??= new StoreFailedError(`Cannot copy the log into the database: ${reasonOf(cause)}`, { cause });
     this.#failed.resolve(this.#failure);
     ifFound(() => Deno.renameSync(`${this.#path}-wal`, `${this.#path}${keptEnding}`));
   }

@@ -27,8 +27,7 @@ export function localFailure(cause: unknown, what: string): unknown {
 function systemReason(cause: unknown): string | undefined {
   if (!(cause instanceof Error)) return undefined;
   // Some errors of the operating system have no code: the message contains their number.
-  const isFromSystem = "code" in cause ||
-    (cause.name === "Error" && / \(os error \d+\)/.test(cause.message));
+  const isFromSystem = "code" in cause || (cause.name === "Error" && / \(os error \d+\)/.test(cause.message));
   if (!isFromSystem) return undefined;
   if (cause instanceof Deno.errors.NotFound) return "there is no such file or folder";
   if (cause instanceof Deno.errors.PermissionDenied) return "permission denied";

@@ -26,8 +26,7 @@ export function parsePastTime(text: string, now: number): number | undefined {
   return readAgo(words, now) ?? readDayAndTime(words, now);
 }
 
-const agoPattern =
-  /^(\d{1,6}|an?) ?(s|m|h|d|w|y|sec|second|min|minute|hr|hour|day|week|month|year)s?(?: ago)?$/;
+const agoPattern = /^(\d{1,6}|an?) ?(s|m|h|d|w|y|sec|second|min|minute|hr|hour|day|week|month|year)s?(?: ago)?$/;
 
 /** `2h`, `10 minutes ago`. A day ago is the same time of that day, also if the clocks were changed since. */
 function readAgo(words: string, now: number): number | undefined {
@@ -76,9 +75,7 @@ function readDayAndTime(words: string, now: number): number | undefined {
 
 type TimeOfDay = readonly [hours: number, minutes: number, seconds: number, ms: number];
 
-function readTime(
-  [, hour, minutes, seconds, fraction, half]: RegExpExecArray,
-): TimeOfDay | undefined {
+function readTime([, hour, minutes, seconds, fraction, half]: RegExpExecArray): TimeOfDay | undefined {
   // A number alone is no time.
   if (minutes === undefined && half === undefined) return undefined;
   const given = Number(hour);
@@ -134,11 +131,7 @@ function readDate(words: string, now: number): Day | undefined {
   const day = Number(dayText);
   if (yearText !== undefined) return existingDay({ year: Number(yearText), month, day });
   const year = new Date(now).getFullYear();
-  return existingDay({
-    year: new Date(year, month, day).getTime() > now ? year - 1 : year,
-    month,
-    day,
-  });
+  return existingDay({ year: new Date(year, month, day).getTime() > now ? year - 1 : year, month, day });
 }
 
 /** The index of a name that is written out, or shortened to three letters or more; -1 if there is none. */

@@ -14,10 +14,7 @@ export function canUndo(
 }
 
 /** Whether one of these files is in a bucket. The ring keeps no older versions there. */
-export function areInBucket(
-  files: readonly Pick<FileRecord, "name">[],
-  mounts: readonly string[] = [],
-): boolean {
+export function areInBucket(files: readonly Pick<FileRecord, "name">[], mounts: readonly string[] = []): boolean {
   return files.some(({ name }) => mounts.some((folder) => name.startsWith(folder)));
 }
 
@@ -37,10 +34,10 @@ export function urlOf(
 ): string | undefined {
   // Older servers only tell where their page is, which usually is the same place.
   const web = members.find((member) => member.id === id)?.web;
-  const known = sites ??
-    (web === undefined ? [] : [{ url: web, folder: "" }]);
-  const [site] = known.filter(({ folder }) => name.startsWith(folder))
-    .toSorted((a, b) => b.folder.length - a.folder.length);
+  const known = sites ?? (web === undefined ? [] : [{ url: web, folder: "" }]);
+  const [site] = known.filter(({ folder }) => name.startsWith(folder)).toSorted((a, b) =>
+    b.folder.length - a.folder.length
+  );
   if (site === undefined) return undefined;
   return site.url + proxyPathOf(site) + encodeReference(name.slice(site.folder.length));
 }

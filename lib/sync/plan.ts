@@ -4,13 +4,7 @@ import { withFacts } from "../protocol/records/facts.ts";
 import { foldersOf } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { LocalFile } from "./folder/local_files.ts";
-import {
-  type Deletion,
-  deletionOf,
-  type FileFields,
-  isDeletion,
-  type Upload,
-} from "./send/step.ts";
+import { type Deletion, deletionOf, type FileFields, isDeletion, type Upload } from "./send/step.ts";
 
 /** The two sides of a sync. */
 export interface SyncSides {
@@ -36,9 +30,7 @@ export interface SyncPlan {
 }
 
 /** Compares a folder with the ring. */
-export async function planSync(
-  { prefix = "", files, records, isSame, isKept }: SyncSides,
-): Promise<SyncPlan> {
+export async function planSync({ prefix = "", files, records, isSame, isKept }: SyncSides): Promise<SyncPlan> {
   const deployDepth = foldersOf(prefix).length;
   const fields = { more: withFacts(undefined, { putBy: "sync", deployDepth }) };
   // The ring treats names as equal whose accents are encoded differently.
@@ -69,9 +61,7 @@ function uploadOf(
 }
 
 /** The files of the ring that the folder lacks, and that no rule keeps. */
-export function findMissing(
-  { files, records, isKept }: Omit<SyncSides, "isSame">,
-): readonly FileRecord[] {
+export function findMissing({ files, records, isKept }: Omit<SyncSides, "isSame">): readonly FileRecord[] {
   if (records.length === 0) return [];
   const names = new Set(files.values().map(({ name }) => name.normalize()));
   return records.filter(({ name }) => !names.has(name.normalize()) && !isKept(name));

@@ -10,10 +10,7 @@ import type { FileRecord } from "../ring/file_record.ts";
  * The names among these that are neither in a private folder nor in the private part of a private ring. The name of a folder has a slash at
  * its end, or is empty for all files. Does not look at passwords, nor at the permission of a single file.
  */
-export async function findPublic(
-  client: RingClient,
-  names: readonly string[],
-): Promise<readonly string[]> {
+export async function findPublic(client: RingClient, names: readonly string[]): Promise<readonly string[]> {
   const status = await client.status();
   const hasWeb = status.sites !== undefined || status.members.some(({ web }) => web !== undefined);
   if (!hasWeb) return [];
@@ -30,10 +27,7 @@ export async function findPublic(
 /**
  * The private folder that contains a name, with a slash at its end. A name with a slash at its end contains itself.
  */
-export async function findPrivateAbove(
-  client: RingClient,
-  name: string,
-): Promise<string | undefined> {
+export async function findPrivateAbove(client: RingClient, name: string): Promise<string | undefined> {
   for (const above of foldersOf(name)) {
     const name = markerFolder + above;
     const { value: marker } = await client.list(name, { tombstones: true }).next();
@@ -43,10 +37,7 @@ export async function findPrivateAbove(
 }
 
 /** The folders below `prefix` that are private by themselves, each with a slash at its end. */
-export async function listPrivateFolders(
-  client: RingClient,
-  prefix = "",
-): Promise<ReadonlySet<string>> {
+export async function listPrivateFolders(client: RingClient, prefix = ""): Promise<ReadonlySet<string>> {
   const markers = client.list(markerFolder + prefix, { tombstones: true });
   return privateFoldersOf(await Array.fromAsync(markers));
 }

@@ -21,9 +21,7 @@ export async function listPurged(client: RingClient, folder: string): Promise<re
     }
   }
   if (names.size > 0) return [...names].sort();
-  const text = `Cannot find ${
-    quoteText(folder)
-  }: the ring has no such folder, and no older versions of one`;
+  const text = `Cannot find ${quoteText(folder)}: the ring has no such folder, and no older versions of one`;
   throw new RingError("notFound", text);
 }
 

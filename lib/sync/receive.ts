@@ -48,14 +48,12 @@ export interface ReceiveOptions<File> {
 }
 
 /** The result for a file. `answer` describes the content at `path`, which may be newer than the caller expects. */
-export type Received<File> =
-  | {
-    readonly type: "done";
-    readonly file: File;
-    readonly path: string;
-    readonly answer: Download["answer"];
-  }
-  | { readonly type: "failed"; readonly file: File; readonly error: unknown };
+export type Received<File> = {
+  readonly type: "done";
+  readonly file: File;
+  readonly path: string;
+  readonly answer: Download["answer"];
+} | { readonly type: "failed"; readonly file: File; readonly error: unknown };
 
 /**
  * Downloads files, and yields them in their order. A temporary file is deleted unless the caller has moved it by the time

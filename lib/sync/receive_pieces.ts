@@ -4,14 +4,7 @@
  */
 import type { Download, RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
-import {
-  applyPatch,
-  Cutter,
-  findCopies,
-  gapsOf,
-  PatchError,
-  patchFrom,
-} from "../protocol/pieces.ts";
+import { applyPatch, Cutter, findCopies, gapsOf, PatchError, patchFrom } from "../protocol/pieces.ts";
 import { inlineBytesMax } from "../ring/file_record.ts";
 import type { ByteRange, Copy, Piece } from "../ring/request.ts";
 import { Breaks } from "./breaks.ts";
@@ -111,10 +104,7 @@ class Base implements Disposable {
   #cutting: Promise<readonly Piece[]> | undefined;
 
   /** Cuts the files while the list of the wanted pieces arrives, and finds the copies. */
-  async compare(
-    wanted: Promise<readonly Piece[]>,
-    paths: readonly string[],
-  ): Promise<readonly Copy[]> {
+  async compare(wanted: Promise<readonly Piece[]>, paths: readonly string[]): Promise<readonly Copy[]> {
     const cutting = this.#cutting ??= this.#cut(paths);
     return findCopies(...await Promise.all([wanted, cutting]).finally(() => cutting));
   }

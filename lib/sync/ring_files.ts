@@ -7,10 +7,7 @@ import { hiddenNameOf, objectAbout } from "../protocol/s3/object_key.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 
 /** The record of the file with exactly this name. */
-export async function findRecord(
-  client: RingClient,
-  name: string,
-): Promise<FileRecord | undefined> {
+export async function findRecord(client: RingClient, name: string): Promise<FileRecord | undefined> {
   for await (const record of client.list(name)) {
     return record.name === name ? record : undefined;
   }
@@ -50,9 +47,7 @@ export async function countHidden(client: RingClient, names: readonly string[]):
   for (const name of names) {
     if (!name.endsWith("/") || client.closed) continue;
     const end = name.indexOf("/");
-    const prefix = end === 0
-      ? keyFolder
-      : hiddenNameOf({ bucket: name.slice(0, end), key: name.slice(end + 1) });
+    const prefix = end === 0 ? keyFolder : hiddenNameOf({ bucket: name.slice(0, end), key: name.slice(end + 1) });
     for await (const { name } of client.list(prefix)) if (objectAbout(name) !== undefined) count++;
   }
   return count;

@@ -33,21 +33,14 @@ export function sameRule(
 
 async function isSame(
   { path, size, sha256 }: LocalFile,
-  { record, known, tags }: {
-    readonly record: FileRecord;
-    readonly known: KnownHashes;
-    readonly tags: BucketTags;
-  },
+  { record, known, tags }: { readonly record: FileRecord; readonly known: KnownHashes; readonly tags: BucketTags },
 ): Promise<boolean> {
   if (size !== record.size) return false;
   const hashOf = (kind: string, read: () => Promise<string>) =>
     size > readBytesMax ? known.hashOfLarge(path, { kind, read }) : read();
   try {
     if (factOf(record, "mounted")) {
-      return tags.hasTag(
-        await hashOf("bucket", () => hashForBucket(path, size)),
-        factOf(record, "etag") ?? "",
-      );
+      return tags.hasTag(await hashOf("bucket", () => hashForBucket(path, size)), factOf(record, "etag") ?? "");
     }
     return (sha256 ?? await hashOf("sha256", () => hashFile(path, size))) === record.sha256;
   } catch (error) {

@@ -12,13 +12,8 @@ export function userFolder(kind: "config" | "cache"): string | undefined {
 }
 
 /** Whether an error of the system is of this kind. Deno has the number only in the message. */
-export function isSystemError(
-  error: unknown,
-  kind: keyof System["errors"],
-): boolean {
-  const number = error instanceof Error
-    ? / \(os error (\d+)\)/.exec(error.message)?.[1]
-    : undefined;
+export function isSystemError(error: unknown, kind: keyof System["errors"]): boolean {
+  const number = error instanceof Error ? / \(os error (\d+)\)/.exec(error.message)?.[1] : undefined;
   return system.errors[kind].includes(Number(number));
 }
 

@@ -51,7 +51,9 @@ const unixPrograms: Programs = {
     const variables = inherited.map((name) => `\${${name}:+"${name}=$${name}"}`);
     return new Deno.Command("/bin/sh", {
       args: ["-c", `exec env -i ${variables.join(" ")} "$@"`, "sh", ...words],
-      ...{ ...pipes, detached: true, ...(directory !== undefined && { cwd: directory }) },
+      ...pipes,
+      detached: true,
+      ...(directory !== undefined && { cwd: directory }),
     }).spawn();
   },
   kill({ pid }) {
@@ -103,13 +105,11 @@ const windowsPrograms: Programs = {
       ...words.slice(0, start).map((word) => word.split(/=(.*)/s)),
     ]);
     const process = new Deno.Command(path, {
-      ...{
-        ...pipes,
-        args,
-        env,
-        clearEnv: true,
-        ...(directory !== undefined && { cwd: directory }),
-      },
+      ...pipes,
+      args,
+      env,
+      clearEnv: true,
+      ...(directory !== undefined && { cwd: directory }),
     }).spawn();
     void process.status.finally(() => ended.add(process));
     return process;

@@ -8,8 +8,7 @@ export const linux: System = {
   portablePath: (path) => path,
   typedPath: (text) => text,
   expandsPatterns: true,
-  shellWord: (word) =>
-    /^[\p{L}\p{M}\p{N}_@%+:,./-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`,
+  shellWord: (word) => /^[\p{L}\p{M}\p{N}_@%+:,./-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`,
   variables: [],
   userFolder(kind, variables) {
     const home = variables("HOME");

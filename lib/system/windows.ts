@@ -12,10 +12,15 @@ const partLengthMax = 255;
 const devices = /^(con|conin\$|conout\$|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³])(?= *(\.|$))/i;
 
 /** The environment variables without which many programs fail. */
-export const programVariables: readonly string[] = [
-  ...["PATH", "PATHEXT", "SystemRoot", "SystemDrive", "ComSpec", "TEMP", "TMP"],
-  ...["USERPROFILE", "APPDATA", "LOCALAPPDATA"],
-];
+export const programVariables: readonly string[] = [...[
+  "PATH",
+  "PATHEXT",
+  "SystemRoot",
+  "SystemDrive",
+  "ComSpec",
+  "TEMP",
+  "TMP",
+], ...["USERPROFILE", "APPDATA", "LOCALAPPDATA"]];
 
 /** The rules of Windows. */
 export const windows: System = {
@@ -30,16 +35,14 @@ export const windows: System = {
   },
   expandsPatterns: false,
   // cmd knows no single quotes.
-  shellWord: (word) =>
-    /^[\p{L}\p{M}\p{N}_+:./-]+$/u.test(word) ? word : `"${word.replaceAll('"', '""')}"`,
+  shellWord: (word) => /^[\p{L}\p{M}\p{N}_+:./-]+$/u.test(word) ? word : `"${word.replaceAll('"', '""')}"`,
   variables: [...programVariables, "USERDOMAIN", "USERNAME"],
   userFolder(kind, variables) {
     const folder = variables(`XDG_${kind.toUpperCase()}_HOME`) ||
       variables(kind === "config" ? "APPDATA" : "LOCALAPPDATA");
     return folder ? portablePath(folder) : undefined;
   },
-  allowsName: (name) =>
-    name.split("/").every((part) => part.length <= partLengthMax && withoutReserved(part) === part),
+  allowsName: (name) => name.split("/").every((part) => part.length <= partLengthMax && withoutReserved(part) === part),
   hasModes: false,
   unlinksOpenFiles: false,
   locksFolders: false,

@@ -38,10 +38,11 @@ export function drawAppIcon(size: number): Uint8Array {
   }
   // 8 bits for each of red, green and blue.
   const header = Buffer.concat([uint32(size), uint32(size), Uint8Array.of(8, 2, 0, 0, 0)]);
-  return Buffer.concat([
-    Buffer.from("\x89PNG\r\n\x1a\n", "latin1"),
-    ...[chunk("IHDR", header), chunk("IDAT", deflateSync(rows)), chunk("IEND", new Uint8Array())],
-  ]);
+  return Buffer.concat([Buffer.from("\x89PNG\r\n\x1a\n", "latin1"), ...[
+    chunk("IHDR", header),
+    chunk("IDAT", deflateSync(rows)),
+    chunk("IEND", new Uint8Array()),
+  ]]);
 }
 
 /** A part of a PNG file: its length, type, data and checksum. */

@@ -10,14 +10,7 @@ import { deleteFile, putFile } from "./files/writes.ts";
 import type { Handlers, HandlersByKey } from "./handlers.ts";
 import { preflightFields } from "./http/cors.ts";
 import { refuseMethod, type Reply, withFields } from "./http/reply.ts";
-import {
-  allow,
-  isJson,
-  isRestic,
-  type PlacedTarget,
-  targetName,
-  type WebRequest,
-} from "./http/request.ts";
+import { allow, isJson, isRestic, type PlacedTarget, targetName, type WebRequest } from "./http/request.ts";
 import { adaptToRestic, hasBlob, resticLock } from "./restic.ts";
 import { appendOnlyRefusal } from "./status/actions.ts";
 import type { Side, WebOptions } from "./web_options.ts";
@@ -29,11 +22,14 @@ export class FileMethods {
   readonly #handlers: HandlersByKey;
   readonly #rules: SiteRules;
 
-  constructor(options: WebOptions, { authorization, handlers, rules }: {
-    readonly authorization: Authorization;
-    readonly handlers: HandlersByKey;
-    readonly rules: SiteRules;
-  }) {
+  constructor(
+    options: WebOptions,
+    { authorization, handlers, rules }: {
+      readonly authorization: Authorization;
+      readonly handlers: HandlersByKey;
+      readonly rules: SiteRules;
+    },
+  ) {
     this.#options = options;
     this.#authorization = authorization;
     this.#handlers = handlers;
@@ -41,19 +37,13 @@ export class FileMethods {
   }
 
   /** Answers a request with any method but OPTIONS. `reads` has the published files, or those of a preview. */
-  handle(
-    request: WebRequest,
-    target: PlacedTarget,
-    reads: Reads,
-  ): Reply | Promise<Reply> {
+  handle(request: WebRequest, target: PlacedTarget, reads: Reads): Reply | Promise<Reply> {
     const { isAppendOnly = false, dav } = this.#options;
     const problem = isAppendOnly ? appendOnlyProblem(request, target) : undefined;
     if (problem !== undefined) return problem;
     const mayBeRestic = dav !== false && (target.type === "folder" || isRestic(request));
     const { passwords } = reads;
-    const adapted = mayBeRestic
-      ? adaptToRestic(passwords.filesFor(request), request, target)
-      : undefined;
+    const adapted = mayBeRestic ? adaptToRestic(passwords.filesFor(request), request, target) : undefined;
     if (adapted === undefined) return this.#replyToMethod(request, target, reads);
     return adapted.then(async (found) => {
       if (!("type" in found)) return found;
@@ -63,11 +53,7 @@ export class FileMethods {
     });
   }
 
-  #replyToMethod(
-    request: WebRequest,
-    target: PlacedTarget,
-    reads: Reads,
-  ): Reply | Promise<Reply> {
+  #replyToMethod(request: WebRequest, target: PlacedTarget, reads: Reads): Reply | Promise<Reply> {
     const method = this.#options.dav === false ? request.method : meantMethod(request);
     if (method === "GET" || method === "HEAD") return reads.handle(request, target);
     const { files, dav } = this.#handlers.of(this.#authorization.keyOf(request));
@@ -108,7 +94,8 @@ export class FileMethods {
       if (growth > 0) await this.#handlers.room.check(limit, growth);
     }
     const reply = await putFile(files, request, {
-      ...{ name, fileBytesMax },
+      name,
+      fileBytesMax,
       lockProblem: () => dav?.locks.refusalOf(request, target),
     });
     const etag = reply.headers?.["ETag"];
@@ -148,9 +135,7 @@ export class FileMethods {
   async #corsFieldsOf(target: PlacedTarget): Promise<ReplyFields> {
     const { headers } = await this.#rules.rulesOf(target.root);
     const fields = headers?.find(`/${targetName(target).slice(target.root.length)}`) ?? {};
-    return Object.fromEntries(
-      Object.entries(fields).filter(([name]) => /^access-control-/i.test(name)),
-    );
+    return Object.fromEntries(Object.entries(fields).filter(([name]) => /^access-control-/i.test(name)));
   }
 }
 
@@ -162,8 +147,7 @@ const folderName: Reply = {
 
 const cannotClose: Reply = {
   status: 501,
-  detail:
-    "This file cannot be private by itself, as x-amz-acl asks: that needs a ring with a secret, " +
+  detail: "This file cannot be private by itself, as x-amz-acl asks: that needs a ring with a secret, " +
     "and works neither with a link nor in a bucket. Nothing was changed",
 };
 
@@ -174,12 +158,7 @@ function meantMethod(request: WebRequest): string | undefined {
 }
 
 /** Methods that change nothing, and those that can only add a file or a folder. */
-const readingMethods: ReadonlySet<string | undefined> = new Set([
-  "GET",
-  "HEAD",
-  "OPTIONS",
-  "PROPFIND",
-]);
+const readingMethods: ReadonlySet<string | undefined> = new Set(["GET", "HEAD", "OPTIONS", "PROPFIND"]);
 const addingMethods: ReadonlySet<string | undefined> = new Set(["PUT", "POST", "MKCOL"]);
 
 /** The methods with `--append-only` and WebDAV. There are no locks. */
@@ -189,10 +168,7 @@ const appendOnlyAllow = "GET, HEAD, PUT, OPTIONS, PROPFIND, MKCOL";
  * Why `--append-only` forbids a request; `undefined` if it does not. Adds a condition to writes, so that they cannot
  * replace a file. So malware on a client cannot destroy the client's backups.
  */
-function appendOnlyProblem(
-  { method, headers }: WebRequest,
-  target: PlacedTarget,
-): Reply | undefined {
+function appendOnlyProblem({ method, headers }: WebRequest, target: PlacedTarget): Reply | undefined {
   if (readingMethods.has(method)) return undefined;
   if (addingMethods.has(method)) {
     headers["if-none-match"] = "*";

@@ -44,11 +44,14 @@ export class HandlersByKey {
   readonly #handlers: Handlers;
   readonly #handlersOfKeys = new WeakMap<Key, Handlers>();
 
-  constructor(backend: Backend, { options, authorization, reads }: {
-    readonly options: WebOptions;
-    readonly authorization: Authorization;
-    readonly reads: Reads;
-  }) {
+  constructor(
+    backend: Backend,
+    { options, authorization, reads }: {
+      readonly options: WebOptions;
+      readonly authorization: Authorization;
+      readonly reads: Reads;
+    },
+  ) {
     this.#backend = backend;
     this.#options = options;
     this.#authorization = authorization;
@@ -61,7 +64,9 @@ export class HandlersByKey {
     const { passwords, rules } = reads;
     const { openFiles } = passwords;
     const forVisitors: ControlOptions = {
-      ...{ ...options, listeners: this.#listeners, isForVisitors: true },
+      ...options,
+      listeners: this.#listeners,
+      isForVisitors: true,
       isHidden: (name) => rules.isProtected(name),
       searchHere: (query) => passwords.searchOpenFiles(query),
     };
@@ -74,16 +79,17 @@ export class HandlersByKey {
 
   #makeHandlers(key?: Key): Handlers {
     const options = {
-      ...{ ...this.#options, listeners: key?.isLink ? this.#guestListeners : this.#listeners },
-      ...{ authorization: this.#authorization, key },
+      ...this.#options,
+      listeners: key?.isLink ? this.#guestListeners : this.#listeners,
+      authorization: this.#authorization,
+      key,
       ...key && { secret: key.secret, takesInvitations: false },
     };
-    const files = key === undefined
-      ? this.#backend
-      : this.room.limited(keyFiles(this.#backend, key), key);
+    const files = key === undefined ? this.#backend : this.room.limited(keyFiles(this.#backend, key), key);
     const dav = options.dav === false ? undefined : new Dav(files, this.#reads, this.#emptied);
     return {
-      ...{ files, dav },
+      files,
+      dav,
       control: new Control(files, {
         ...options,
         // A server that is catching up may not have got the end of the key yet.

@@ -51,8 +51,7 @@ export class Origins {
     const href = this.pageFor(request) + reference;
     const isProxied = forwardedFields.some((name) => request.headers[name] !== undefined);
     if (!isProxied || this.#options.pageUrl !== undefined) return redirect(307, href);
-    const detail =
-      "The page of this ring has a port of its own, which this proxy may not forward. " +
+    const detail = "The page of this ring has a port of its own, which this proxy may not forward. " +
       "Give it a second address in the proxy, and name that with --page-url. " +
       'Or type "ring login shared" to have the page here';
     return { status: 404, detail, link: { href, text: "Try the page's own port" } };
@@ -66,10 +65,7 @@ export class Origins {
  */
 export function guardFields({ headers: { cookie, authorization } }: WebRequest): ReplyFields {
   const isPersonal = cookie !== undefined || authorization !== undefined;
-  return {
-    "X-Frame-Options": "SAMEORIGIN",
-    ...(isPersonal && { "Cross-Origin-Resource-Policy": "same-origin" }),
-  };
+  return { "X-Frame-Options": "SAMEORIGIN", ...(isPersonal && { "Cross-Origin-Resource-Policy": "same-origin" }) };
 }
 
 /** A reply with a stored file, in which nothing runs. A 304 keeps the policy that the browser has stored. */

@@ -66,14 +66,23 @@ const iconSizes = [192, 512];
 
 /** Lets phones put the page on their home screen, and into their share menu (`lib/page/inbox.js`). */
 const manifest = {
-  ...{ name: "ring", short_name: "ring", start_url: "./", scope: "./", display: "standalone" },
-  ...{ background_color: "#faf9f6", theme_color: "#faf9f6" },
+  name: "ring",
+  short_name: "ring",
+  start_url: "./",
+  scope: "./",
+  display: "standalone",
+  background_color: "#faf9f6",
+  theme_color: "#faf9f6",
   icons: iconSizes.map((size) => ({
-    ...{ src: `icon-${size}.png`, sizes: `${size}x${size}` },
-    ...{ type: "image/png", purpose: "any maskable" },
+    src: `icon-${size}.png`,
+    sizes: `${size}x${size}`,
+    type: "image/png",
+    purpose: "any maskable",
   })),
   share_target: {
-    ...{ action: "inbox", method: "POST", enctype: "multipart/form-data" },
+    action: "inbox",
+    method: "POST",
+    enctype: "multipart/form-data",
     params: { files: [{ name: "files", accept: ["image/*", "video/*", "*/*"] }] },
   },
 };
@@ -82,14 +91,9 @@ const manifest = {
 const assets = new Map<string, () => Asset | Promise<Asset>>([
   ["/", () => home],
   ["/_ring/", always(asset(html, page))],
-  [
-    "/_ring/page.css",
-    styles([baseCss, pageCss, ringCss, filesCss, photosCss, historyCss, serversCss, narrowCss]),
-  ],
+  ["/_ring/page.css", styles([baseCss, pageCss, ringCss, filesCss, photosCss, historyCss, serversCss, narrowCss])],
   ["/_ring/on_demand.css", styles([onDemandCss])],
-  ...iconSizes.map((size) =>
-    [`/_ring/icon-${size}.png`, once(() => asset("image/png", drawAppIcon(size)))] as const
-  ),
+  ...iconSizes.map((size) => [`/_ring/icon-${size}.png`, once(() => asset("image/png", drawAppIcon(size)))] as const),
   ["/_ring/manifest.json", always(asset("application/manifest+json", JSON.stringify(manifest)))],
   ["/_ring/page.js", built(javascript, "page.js")],
   ["/_ring/on_demand.js", built(javascript, "on_demand.js")],
@@ -114,8 +118,7 @@ export async function pageReply({ method, headers }: WebRequest, path: string): 
     return { status: 405, detail, headers: { "Allow": "GET, HEAD" } };
   }
   const { contentType, body, etag: plainEtag, gzip } = await (assets.get(path)?.() ?? home);
-  const isCompressed = gzip !== undefined &&
-    acceptedCodings(headers["accept-encoding"]).includes("gzip");
+  const isCompressed = gzip !== undefined && acceptedCodings(headers["accept-encoding"]).includes("gzip");
   const etag = isCompressed ? plainEtag.replace(/"$/, '-gzip"') : plainEtag;
   const caching = { "Cache-Control": "no-cache", "ETag": etag, "Vary": "Accept-Encoding" };
   if (isKnown(headers["if-none-match"], etag)) return { status: 304, headers: caching };
@@ -132,11 +135,7 @@ export async function pageReply({ method, headers }: WebRequest, path: string): 
 }
 
 /** Sends the file of the page at `path` as the response of another `node:http` server. */
-export async function servePage(
-  request: IncomingMessage,
-  response: ServerResponse,
-  path: string,
-): Promise<void> {
+export async function servePage(request: IncomingMessage, response: ServerResponse, path: string): Promise<void> {
   sendReply({ request, response }, await pageReply(request, path));
 }
 
@@ -155,8 +154,10 @@ function styles(sheets: readonly string[]): () => Asset {
   return once(() =>
     asset(
       css,
-      sheets.join("\n").replace(/\/\*[^]*?\*\/|^\s+/gm, "")
-        .replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replaceAll(": ", ":"),
+      sheets.join("\n").replace(/\/\*[^]*?\*\/|^\s+/gm, "").replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replaceAll(
+        ": ",
+        ":",
+      ),
     )
   );
 }
@@ -170,12 +171,7 @@ function asset(contentType: string, content: string | Uint8Array): Asset {
   const isText = typeof content === "string";
   const body = isText ? new TextEncoder().encode(content) : content;
   const sha256 = createHash("sha256").update(body).digest("hex");
-  return {
-    contentType,
-    body,
-    etag: `"${sha256}"`,
-    ...(isText && { gzip: once(() => gzipSync(body)) }),
-  };
+  return { contentType, body, etag: `"${sha256}"`, ...(isText && { gzip: once(() => gzipSync(body)) }) };
 }
 
 /** Whether an `If-None-Match` has this tag. The comparison is weak (RFC 9110, section 13.1.2). */

@@ -94,7 +94,8 @@ export class Photos {
   async #archive(request: WebRequest, query: URLSearchParams): Promise<Reply> {
     const { authorization, passwords } = this.#parts;
     const client: Downloader = {
-      ...{ files: this.#filesFor(request), zone: query.get("zone") ?? "UTC" },
+      files: this.#filesFor(request),
+      zone: query.get("zone") ?? "UTC",
       mayRead: (name) => passwords.mayUse(request, name),
       hidesPlaces: authorization.keyOf(request)?.hidesPlaces === true,
     };
@@ -103,8 +104,7 @@ export class Photos {
       ? this.#archives.keepSelection(await readText(request, selectionBytesMax))
       : query.get("selection");
     const places = selection ? this.#archives.selectionOf(selection) : query.getAll("name");
-    const { etag, size, name, files, refused, chunks, close: release } = await this.#archives
-      .open(places, client);
+    const { etag, size, name, files, refused, chunks, close: release } = await this.#archives.open(places, client);
     if (isPost) return { ...jsonReply({ selection, files, refused, bytes: size }), release };
     const { range = "", "if-match": match = etag } = request.headers;
     if (match !== etag) return { status: 412, detail: "The files have changed", release };
@@ -114,8 +114,11 @@ export class Photos {
     const isPart = part !== undefined && other === undefined;
     const encoded = encodeURIComponent(name).replace(/['()*]/g, escape);
     const headers = {
-      ...{ "Content-Type": "application/zip", "Content-Length": String(end - start) },
-      ...{ "ETag": etag, "Accept-Ranges": "bytes", "Cache-Control": "private, no-store" },
+      "Content-Type": "application/zip",
+      "Content-Length": String(end - start),
+      "ETag": etag,
+      "Accept-Ranges": "bytes",
+      "Cache-Control": "private, no-store",
       "Content-Disposition": `attachment; filename*=UTF-8''${encoded}`,
       "Content-Range": isPart ? formatContentRange(part, size) : undefined,
     };

@@ -12,14 +12,7 @@ import type { Logins } from "./auth/logins.ts";
 import { packedPutsPath, putPacked } from "./files/packed_puts.ts";
 import type { Passwords } from "./files/passwords.ts";
 import type { HandlersByKey } from "./handlers.ts";
-import {
-  redirect,
-  redirectToFolder,
-  refuseMethod,
-  type Reply,
-  stopping,
-  withFields,
-} from "./http/reply.ts";
+import { redirect, redirectToFolder, refuseMethod, type Reply, stopping, withFields } from "./http/reply.ts";
 import { allowReading, queryOf, type WebRequest } from "./http/request.ts";
 import type { Origins } from "./origins.ts";
 import { isPagePath, pageReply } from "./page.ts";
@@ -27,14 +20,7 @@ import { photoPaths, Photos } from "./photos.ts";
 import { isPreviewPath, type Previews, previewsPath } from "./previews.ts";
 import { act, isAction } from "./status/actions.ts";
 import { listMirrors, mirrorsPath } from "./status/mirror_file.ts";
-import {
-  atFolder,
-  isAboutPast,
-  pastFileIn,
-  type PastFiles,
-  refuseOwn,
-  replyAboutPast,
-} from "./status/past.ts";
+import { atFolder, isAboutPast, pastFileIn, type PastFiles, refuseOwn, replyAboutPast } from "./status/past.ts";
 import { listShares, sharesPath } from "./status/shares.ts";
 import { isUploadPath, UploadRoutes } from "./upload_routes.ts";
 import type { Side, WebOptions } from "./web_options.ts";
@@ -43,18 +29,16 @@ import type { Side, WebOptions } from "./web_options.ts";
 export const openPaths: ReadonlySet<string> = new Set(["_ring/health", "_ring/ready"]);
 
 /** Paths that the site needs for its own login, even if all others are only at `--ring-http-port`. */
-const siteLoginPaths: ReadonlySet<string> = new Set([
-  "/_ring/login",
-  "/_ring/logout",
-  "/_ring/page.css",
-]);
+const siteLoginPaths: ReadonlySet<string> = new Set(["/_ring/login", "/_ring/logout", "/_ring/page.css"]);
 
 /** Paths under `/_ring/` that a key can read, besides the page. The replies contain only files that the key may use. */
-const keyPaths: ReadonlySet<string> = new Set([
-  ...openPaths,
-  ...["_ring", "_ring/", "_ring/lab", "_ring/status.json", "_ring/files.json"],
-  ...["_ring/folder.json", "_ring/locks.json", "_ring/events", "_ring/versions.json"],
-]);
+const keyPaths: ReadonlySet<string> = new Set([...openPaths, ...[
+  "_ring",
+  "_ring/",
+  "_ring/lab",
+  "_ring/status.json",
+  "_ring/files.json",
+], ...["_ring/folder.json", "_ring/locks.json", "_ring/events", "_ring/versions.json"]]);
 
 /** The parts of a site that its routes use. Those for logins and keys are absent in a ring without a secret. */
 export interface RouteParts {
@@ -105,11 +89,7 @@ export class RingRoutes {
     const isOpen = openPaths.has(path);
     if (isPreviewPath(path)) {
       return method === "GET" || method === "HEAD"
-        ? this.#parts.previews.enter(
-          request,
-          path,
-          side === "ring" ? this.#parts.origins.siteFor(request) : undefined,
-        )
+        ? this.#parts.previews.enter(request, path, side === "ring" ? this.#parts.origins.siteFor(request) : undefined)
         : refuseMethod(request, "GET, HEAD");
     }
     const isElsewhere = side === "site"
@@ -135,8 +115,7 @@ export class RingRoutes {
     if (path === "_ring/" && side === "site" && request.headers.authorization === undefined) {
       return this.#parts.origins.leadToPage(request, path);
     }
-    const isForWriters = isAboutPast(path) ||
-      [previewsPath, sharesPath, mirrorsPath].includes(path);
+    const isForWriters = isAboutPast(path) || [previewsPath, sharesPath, mirrorsPath].includes(path);
     const intent = isForWriters ? "write" : "list";
     const problem = isOpen ? undefined : this.#authorization.refusalOf(request, intent, side);
     // Without the secret the page could not load any data.
@@ -158,11 +137,7 @@ export class RingRoutes {
     const isVisitor = key === undefined && !this.#parts.passwords.hasSecret(request);
     const { metricsControl, countingControl, openControl } = this.#handlers;
     const isOwner = control.ticketOf(request, path) === "login";
-    const open = path === "_ring/metrics"
-      ? metricsControl
-      : isOwner
-      ? countingControl
-      : openControl;
+    const open = path === "_ring/metrics" ? metricsControl : isOwner ? countingControl : openControl;
     const reply = (isVisitor ? open : control).handle(request, path);
     if (reply === undefined) return { status: 404, detail: "There is no such page of the ring" };
     const logins = path === "_ring/events" ? this.#parts.logins : undefined;

@@ -29,12 +29,13 @@ const bytesType = "application/offset+octet-stream";
 /** The fields of all replies. Other origins may read them, as browsers then send no cookies. */
 export function tusFields(bytesMax: number): ReplyFields {
   return {
-    ...{ "Tus-Resumable": version, "Tus-Version": version, "Tus-Max-Size": `${bytesMax}` },
-    ...{
-      "Tus-Extension": "creation,creation-with-upload,termination",
-      "Cache-Control": "no-store",
-    },
-    ...{ "Access-Control-Allow-Origin": "*", "Access-Control-Expose-Headers": "*" },
+    "Tus-Resumable": version,
+    "Tus-Version": version,
+    "Tus-Max-Size": `${bytesMax}`,
+    "Tus-Extension": "creation,creation-with-upload,termination",
+    "Cache-Control": "no-store",
+    "Access-Control-Allow-Origin": "*",
+    "Access-Control-Expose-Headers": "*",
   };
 }
 
@@ -57,10 +58,7 @@ export class Tus {
   }
 
   /** Answers a request for the upload with this `id`, or for a new one if that is empty. */
-  async handle(
-    request: WebRequest,
-    { sender, id }: { sender: Sender; id: string },
-  ): Promise<Reply> {
+  async handle(request: WebRequest, { sender, id }: { sender: Sender; id: string }): Promise<Reply> {
     const { headers } = request;
     if (headers["tus-resumable"] !== version) {
       return { status: 412, detail: `This is tus: send Tus-Resumable: ${version}` };
@@ -84,10 +82,7 @@ export class Tus {
   }
 
   /** Adds the body of a PUT as a file. */
-  async add(
-    request: WebRequest,
-    { sender, given }: { sender: Sender; given: string },
-  ): Promise<Reply> {
+  async add(request: WebRequest, { sender, given }: { sender: Sender; given: string }): Promise<Reply> {
     const name = wantedName(this.#backend, { sender, given });
     const problem = headerProblem(request, Infinity);
     if (problem !== undefined) return problem;
@@ -95,17 +90,8 @@ export class Tus {
     const open = (bytesMax: number) => sourceOf(request, bytesMax);
     const added = await addFile(this.#backend, { sender, file, open, room: this.#room });
     // The fields use the name that was sent: the guest may not learn that it was taken.
-    const stored = {
-      ...added.put,
-      ...added,
-      item: name,
-      isNew: true,
-      modified: file.modified ?? Date.now(),
-    };
-    return {
-      status: 201,
-      headers: { ...storedFields(request, stored), ...addedFields(added, sender) },
-    };
+    const stored = { ...added.put, ...added, item: name, isNew: true, modified: file.modified ?? Date.now() };
+    return { status: 201, headers: { ...storedFields(request, stored), ...addedFields(added, sender) } };
   }
 
   async #begin(request: WebRequest, sender: Sender): Promise<Reply> {
@@ -119,16 +105,16 @@ export class Tus {
     if (replaces && this.#isAppendOnly) return appendOnlyRefusal;
     const [, digest] = /\bsha-256=:([\w+/]{43}=):/.exec(`${headers["repr-digest"]}`) ?? [];
     const { id, ...begun } = await this.#uploads.begin(sender, {
-      ...{ name, size, replaces, isNew: headers["if-none-match"] === "*" },
+      name,
+      size,
+      replaces,
+      isNew: headers["if-none-match"] === "*",
       sha256: digest && Buffer.from(digest, "base64").toString("hex"),
       contentType: (metadata.get("filetype") ?? metadata.get("type")) || undefined,
       modified: modifiedOf(request),
     });
-    const hasBytes = id && headers["content-type"] === bytesType && begun.offset === 0 &&
-      !begun.added;
-    const progress = hasBytes
-      ? await this.#uploads.append({ sender, id }, patchOf(request, 0))
-      : begun;
+    const hasBytes = id && headers["content-type"] === bytesType && begun.offset === 0 && !begun.added;
+    const progress = hasBytes ? await this.#uploads.append({ sender, id }, patchOf(request, 0)) : begun;
     return { status: id ? 201 : 200, headers: { ...fieldsOf(progress, sender), "Location": id } };
   }
 
@@ -144,7 +130,9 @@ export class Tus {
 
 function patchOf(request: WebRequest, offset: number): Patch {
   return {
-    ...{ offset, size: lengthOf(request), open: (bytesMax) => sourceOf(request, bytesMax) },
+    offset,
+    size: lengthOf(request),
+    open: (bytesMax) => sourceOf(request, bytesMax),
     interrupt() {
       if (request instanceof IncomingMessage && !request.complete) request.socket.destroy();
     },
@@ -153,7 +141,8 @@ function patchOf(request: WebRequest, offset: number): Patch {
 
 function fieldsOf({ size, offset, isWhole, added }: Progress, sender: Sender): ReplyFields {
   return {
-    ...{ "Upload-Length": `${size}`, "Upload-Offset": `${offset}` },
+    "Upload-Length": `${size}`,
+    "Upload-Offset": `${offset}`,
     ...(isWhole && { "Ring-Whole": "?1" }),
     ...(added && addedFields(added, sender)),
   };

@@ -69,11 +69,9 @@ export class UploadRoutes {
     const key = authorization.keyOf(request);
     const session = key?.isLink ? logins?.sessionOf(request) : undefined;
     return {
-      ...{
-        key,
-        fileBytesMax,
-        browser: session && hash("sha256", session.nonce, "hex").slice(0, 32),
-      },
+      key,
+      fileBytesMax,
+      browser: session && hash("sha256", session.nonce, "hex").slice(0, 32),
       async refusalOf(name) {
         if (options.domains?.some(({ folder }) => name.startsWith(folder + challengeFolder))) {
           return { status: 403, detail: "This folder is reserved for the certificate authority" };

@@ -14,18 +14,15 @@ export class FakeAuthority implements AsyncDisposable {
    * `example.org` that waits for a challenge.
    */
   constructor(answers: Readonly<Record<string, (url: string) => FakeAnswer>> = {}) {
-    this.#server = Deno.serve(
-      { hostname: "127.0.0.1", port: 0, onListen: () => {} },
-      ({ url }) => {
-        const { pathname } = new URL(url);
-        this.asked.push(pathname);
-        const folder = pathname.replace(/(?<=.)\/.*/, "");
-        const answer = (answers[pathname] ?? answers[folder] ?? usual[pathname])?.(this.url) ?? {};
-        if (answer instanceof Response) return answer;
-        const headers = { "Replay-Nonce": "nonce", "Location": url };
-        return Response.json(answer, { headers });
-      },
-    );
+    this.#server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, ({ url }) => {
+      const { pathname } = new URL(url);
+      this.asked.push(pathname);
+      const folder = pathname.replace(/(?<=.)\/.*/, "");
+      const answer = (answers[pathname] ?? answers[folder] ?? usual[pathname])?.(this.url) ?? {};
+      if (answer instanceof Response) return answer;
+      const headers = { "Replay-Nonce": "nonce", "Location": url };
+      return Response.json(answer, { headers });
+    });
   }
 
   get url(): string {
@@ -49,11 +46,7 @@ const usual: Readonly<Record<string, (url: string) => FakeAnswer>> = {
     newOrder: `${url}/order`,
     renewalInfo: `${url}/renewal`,
   }),
-  "/order": (url) => ({
-    status: "pending",
-    authorizations: [`${url}/authorization`],
-    finalize: `${url}/finalize`,
-  }),
+  "/order": (url) => ({ status: "pending", authorizations: [`${url}/authorization`], finalize: `${url}/finalize` }),
   "/authorization": (url) => ({
     status: "pending",
     identifier: { type: "dns", value: "example.org" },

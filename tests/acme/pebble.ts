@@ -8,9 +8,7 @@ import { eventually } from "../eventually.ts";
 import { Authority, needsOpenssl } from "../tls/authority.ts";
 
 /** Ignores tests that order certificates, unless OpenSSL and Pebble are available. */
-export const needsPebble: { ignore: boolean } = {
-  ignore: needsOpenssl.ignore || needsProgram("pebble").ignore,
-};
+export const needsPebble: { ignore: boolean } = { ignore: needsOpenssl.ignore || needsProgram("pebble").ignore };
 
 /** How long the issued certificates are valid. */
 export const certificateDays = 90;
@@ -49,10 +47,7 @@ export class Pebble implements AsyncDisposable {
     const { ip, leadsTo = ip, httpPort, refused = 5 } = options;
     const own = await Authority.create("ACME test CA");
     await own.issue("acme", { hosts: [`IP:${ip}`] });
-    const [port, managementPort, dnsPort, dnsManagementPort] = Array.from(
-      { length: 4 },
-      () => freePort(ip),
-    );
+    const [port, managementPort, dnsPort, dnsManagementPort] = Array.from({ length: 4 }, () => freePort(ip));
     await Deno.writeTextFile(
       own.path("config.json"),
       JSON.stringify({
@@ -68,28 +63,18 @@ export class Pebble implements AsyncDisposable {
       }),
     );
     const start = (command: string, args: readonly string[], env = {}) =>
-      new Deno.Command(command, {
-        args: [...args],
-        env,
-        stdin: "null",
-        stdout: "null",
-        stderr: "null",
-      })
-        .spawn();
+      new Deno.Command(command, { args: [...args], env, stdin: "null", stdout: "null", stderr: "null" }).spawn();
     const children = [
-      start("pebble-challtestsrv", [
-        ...["-defaultIPv4", leadsTo, "-defaultIPv6", "", "-dns01", `${ip}:${dnsPort}`],
-        ...[
-          "-http01",
-          "",
-          "-https01",
-          "",
-          "-tlsalpn01",
-          "",
-          "-management",
-          `${ip}:${dnsManagementPort}`,
-        ],
-      ]),
+      start("pebble-challtestsrv", [...["-defaultIPv4", leadsTo, "-defaultIPv6", "", "-dns01", `${ip}:${dnsPort}`], ...[
+        "-http01",
+        "",
+        "-https01",
+        "",
+        "-tlsalpn01",
+        "",
+        "-management",
+        `${ip}:${dnsManagementPort}`,
+      ]]),
       start("pebble", ["-config", own.path("config.json"), "-dnsserver", `${ip}:${dnsPort}`], {
         PEBBLE_VA_NOSLEEP: "1",
         PEBBLE_WFE_NONCEREJECT: `${refused}`,
@@ -99,9 +84,7 @@ export class Pebble implements AsyncDisposable {
     ];
     const url = `https://${ip}:${port}/dir`;
     const pebble = new Pebble(url, `https://${ip}:${managementPort}`, own, children);
-    await eventually(async () => (await pebble.#get(url).catch(() => "")) !== "", {
-      what: "an authority",
-    });
+    await eventually(async () => (await pebble.#get(url).catch(() => "")) !== "", { what: "an authority" });
     return pebble;
   }
 

@@ -22,10 +22,7 @@ interface Course {
  *
  * @returns whether no comparison has failed. Comparisons whose programs are not installed are skipped.
  */
-export async function compare(
-  comparisons: ReadonlyMap<string, Comparison>,
-  rounds: number,
-): Promise<boolean> {
+export async function compare(comparisons: ReadonlyMap<string, Comparison>, rounds: number): Promise<boolean> {
   const programs = new Set([...comparisons.values()].flatMap(({ programs }) => programs));
   await installMissing(programs);
   using _ = useRealRings();
@@ -74,16 +71,13 @@ async function measureOnce(course: Course, round: number): Promise<void> {
 }
 
 function print(courses: readonly Course[], sentences: readonly string[]): void {
-  const findingsOf = (course: Course) =>
-    course.comparison.rows.map((row) => findingOf(row, course));
+  const findingsOf = (course: Course) => course.comparison.rows.map((row) => findingOf(row, course));
   for (const course of courses) {
     const { name, comparison, rounds } = course;
     const fewer = comparison.roundsMax === undefined
       ? ""
       : ` ${rounds > 1 ? `${rounds} rounds` : "One round"}, as it takes long.`;
-    console.log(
-      `## ${name}\n\n${formatTable(findingsOf(course))}\n\n${comparison.fairness}${fewer}\n`,
-    );
+    console.log(`## ${name}\n\n${formatTable(findingsOf(course))}\n\n${comparison.fairness}${fewer}\n`);
   }
   console.log(sentences.join(" "));
   console.error("\nEach round, ours and the peer's:");
@@ -95,8 +89,7 @@ function print(courses: readonly Course[], sentences: readonly string[]): void {
 
 function findingOf(row: Row, { rounds, missing, pairs, failures }: Course): Finding {
   const found = pairs.get(row) ?? [];
-  const reason = missing ??
-    (failures > 0 ? `failed in ${failures} of ${rounds} rounds` : undefined);
+  const reason = missing ?? (failures > 0 ? `failed in ${failures} of ${rounds} rounds` : undefined);
   return {
     row,
     ours: found.map(({ ours }) => ours),

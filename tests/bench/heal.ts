@@ -21,12 +21,7 @@ const waitMsMax = 120_000;
 /** Measures nothing if network namespaces are not available, or connections to them are not permitted. */
 export async function measureHeal(): Promise<ReadonlyMap<string, number>> {
   await using resources = new AsyncDisposableStack();
-  const network = resources.use(
-    await openNetwork(serversCount, {
-      isLoopback: false,
-      isReachable: true,
-    }),
-  );
+  const network = resources.use(await openNetwork(serversCount, { isLoopback: false, isReachable: true }));
   const { state } = await Deno.permissions.query({ name: "net", host: network.ip(0) });
   if (!network.canCut || state !== "granted") {
     const needs = "root, iproute2, nftables and --allow-net=10.0.0.0/8";
@@ -103,8 +98,7 @@ function between(from: readonly ServerProcess[], to: readonly ServerProcess[]) {
 /** Puts the files of one side, spread over all its servers. */
 async function fill(side: readonly ServerProcess[], prefix: string): Promise<void> {
   const names = Array.from({ length: filesPerSide }, (_, index) => `${prefix}/${index}`).values();
-  const addresses = Array.from({ length: clientsPerServer }, () => side).flat()
-    .map(({ address }) => address);
+  const addresses = Array.from({ length: clientsPerServer }, () => side).flat().map(({ address }) => address);
   await Promise.all(addresses.map(async (address) => {
     const client = await RingClient.connect(address, { timeoutMs });
     for (const name of names) {

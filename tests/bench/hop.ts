@@ -59,13 +59,7 @@ function sample(): Forward {
   const body = crypto.getRandomValues(new Uint8Array(bodyBytes));
   const sha256 = createHash("sha256").update(body).digest("hex");
   const [id, boot] = ["a".repeat(32), "b".repeat(32)];
-  const record = {
-    name: "file",
-    stamp: stampZero,
-    sha256,
-    size: bodyBytes,
-    contentType: "text/plain",
-  };
+  const record = { name: "file", stamp: stampZero, sha256, size: bodyBytes, contentType: "text/plain" };
   return {
     type: "FORWARD",
     from: id,
@@ -93,11 +87,7 @@ async function receive(connection: FrameConnection): Promise<Forward | undefined
 async function sendBack(conn: Deno.TcpConn): Promise<void> {
   conn.setNoDelay(true);
   const connection = new FrameConnection(conn);
-  for (
-    let message = await receive(connection);
-    message !== undefined;
-    message = await receive(connection)
-  ) {
+  for (let message = await receive(connection); message !== undefined; message = await receive(connection)) {
     send(connection, message);
   }
 }

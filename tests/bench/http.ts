@@ -54,9 +54,7 @@ async function measureGets(places: Places, ip: string, size: number): Promise<Fi
   const [{ url = "" } = {}] = targets.values();
   await using constant = await ConstantServer.start(ip, await answerLike(url));
   const { pid } = constant;
-  const loads = await takeTurns(
-    new Map([[constantName, { url: constant.url, pids: [pid] }], ...targets]),
-  );
+  const loads = await takeTurns(new Map([[constantName, { url: constant.url, pids: [pid] }], ...targets]));
   const what = `HTTP GET ${size} KiB`;
   return new Map([...rates(what, loads), ...ratios(what, loads)]);
 }
@@ -83,10 +81,11 @@ async function takeTurns(targets: Targets): Promise<Loads> {
 }
 
 function rates(what: string, loads: Loads): Figures {
-  return new Map([...loads].flatMap(([name, load]) => [
-    [`${what}, ${name}, requests/s`, rate(load)],
-    [`${what}, ${name}, requests/CPU s`, cpuRate(load)],
-  ]));
+  return new Map(
+    [...loads].flatMap((
+      [name, load],
+    ) => [[`${what}, ${name}, requests/s`, rate(load)], [`${what}, ${name}, requests/CPU s`, cpuRate(load)]]),
+  );
 }
 
 /** The request rates of the other servers, as a share of the constant server's rate. */
@@ -94,10 +93,14 @@ function ratios(what: string, loads: Loads): Figures {
   const constant = loads.get(constantName);
   if (constant === undefined) throw new Error("There is nothing to compare with");
   const others = [...loads].filter(([name]) => name !== constantName);
-  return new Map(others.flatMap(([name, load]) => [
-    [`${what}, ${name}, share of constant`, rate(load) / rate(constant)],
-    [`${what}, ${name}, share of constant by CPU`, cpuRate(load) / cpuRate(constant)],
-  ]));
+  return new Map(
+    others.flatMap((
+      [name, load],
+    ) => [
+      [`${what}, ${name}, share of constant`, rate(load) / rate(constant)],
+      [`${what}, ${name}, share of constant by CPU`, cpuRate(load) / cpuRate(constant)],
+    ]),
+  );
 }
 
 function rate({ requests, seconds }: Load): number {

@@ -35,11 +35,7 @@ export async function runLoad({ url, pids, script }: Target, seconds: number): P
 
 /** Adds up the totals of two runs. */
 export function addLoad(a: Load, b: Load): Load {
-  return {
-    requests: a.requests + b.requests,
-    seconds: a.seconds + b.seconds,
-    cpuSeconds: a.cpuSeconds + b.cpuSeconds,
-  };
+  return { requests: a.requests + b.requests, seconds: a.seconds + b.seconds, cpuSeconds: a.cpuSeconds + b.cpuSeconds };
 }
 
 /** The total CPU time of several processes, in seconds. */

@@ -86,9 +86,7 @@ async function getRange(server: ServerProcess, start: number): Promise<void> {
     const offset = position % periodBytes;
     const isSame = Buffer.compare(chunk, period.subarray(offset, offset + chunk.length)) === 0;
     if (!isSame) {
-      throw new Error(
-        `The file has wrong bytes between ${position} and ${position + chunk.length}`,
-      );
+      throw new Error(`The file has wrong bytes between ${position} and ${position + chunk.length}`);
     }
     position += chunk.length;
   }

@@ -27,10 +27,7 @@ export async function measureHugeUpload(): Promise<ReadonlyMap<string, number>> 
   const origin = webOrigin(server);
   const send = async (method: string, target: string, body?: Uint8Array<ArrayBuffer> | string) => {
     const fields = { "host": new URL(origin).host, "x-amz-content-sha256": "UNSIGNED-PAYLOAD" };
-    const { headers: { Host: _, ...headers } } = signedRequest(
-      { method, target, headers: fields },
-      { secretKey },
-    );
+    const { headers: { Host: _, ...headers } } = signedRequest({ method, target, headers: fields }, { secretKey });
     const answer = await fetch(origin + target, { method, headers, ...(body && { body }) });
     const text = await answer.text();
     if (answer.ok && !text.includes("<Error>")) return { text, headers: answer.headers };
@@ -53,21 +50,13 @@ export async function measureHugeUpload(): Promise<ReadonlyMap<string, number>> 
     }
   }));
   const sent = performance.now();
-  const parts = etags.map((etag, index) =>
-    `<Part><PartNumber>${index + 1}</PartNumber><ETag>${etag}</ETag></Part>`
-  );
-  await send(
-    "POST",
-    target,
-    `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`,
-  );
+  const parts = etags.map((etag, index) => `<Part><PartNumber>${index + 1}</PartNumber><ETag>${etag}</ETag></Part>`);
+  await send("POST", target, `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`);
   const complete = performance.now();
   const peaks = await Promise.all(servers.map(({ pid }) => residentMiB(pid, "VmHWM")));
   return new Map([
     ["S3 upload of 5 GiB, parts, s", (sent - start) / 1000],
     ["S3 upload of 5 GiB, complete, s", (complete - sent) / 1000],
-    ...peaks.map((peak, index) =>
-      [`S3 upload of 5 GiB, peak of server ${index + 1}, MiB`, peak] as const
-    ),
+    ...peaks.map((peak, index) => [`S3 upload of 5 GiB, peak of server ${index + 1}, MiB`, peak] as const),
   ]);
 }

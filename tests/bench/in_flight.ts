@@ -41,8 +41,9 @@ export async function measureInFlight(): Promise<ReadonlyMap<string, number>> {
 }
 
 function figuresOf(puts: readonly Put[], killedAt: number): ReadonlyMap<string, number> {
-  const underWay = puts.filter(({ start, end }) => start <= killedAt && end >= killedAt)
-    .map(({ end }) => end - killedAt);
+  const underWay = puts.filter(({ start, end }) => start <= killedAt && end >= killedAt).map(({ end }) =>
+    end - killedAt
+  );
   const later = puts.filter(({ start }) => start > killedAt).map(({ start, end }) => end - start);
   return new Map([
     ["PUTs under way at a kill -9", underWay.length],

@@ -13,9 +13,7 @@ export async function measureLargeFile(): Promise<ReadonlyMap<string, number>> {
   if (first === undefined || third === undefined) throw new Error("There is no ring");
   await writeLargeFile(machine.path("large.bin"));
   const put = await timed(() => first.runClient(["--put", "large.bin", "--timeout", "60s"]));
-  const get = await timed(() =>
-    third.runClient(["--get", "large.bin", "-o", "got.bin", "--timeout", "60s"])
-  );
+  const get = await timed(() => third.runClient(["--get", "large.bin", "-o", "got.bin", "--timeout", "60s"]));
   const peaks = await Promise.all(servers.map((server) => residentMiB(server.pid, "VmHWM")));
   return new Map([
     ["PUT 1 GiB to three servers, s", put],

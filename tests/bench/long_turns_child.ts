@@ -17,8 +17,6 @@ Deno.exit(await runServer(flags));
 
 /** The CPU time of the main thread. Source: Linux, Documentation/scheduler/sched-stats.rst. */
 function cpuMs(): number {
-  const [nanoseconds] = Deno.readTextFileSync(
-    `/proc/self/task/${Deno.pid}/schedstat`,
-  ).split(" ");
+  const [nanoseconds] = Deno.readTextFileSync(`/proc/self/task/${Deno.pid}/schedstat`).split(" ");
   return Number(nanoseconds) / 1e6;
 }

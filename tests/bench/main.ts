@@ -52,9 +52,16 @@ const measurements: ReadonlyMap<string, () => Promise<Figures>> = new Map([
 ]);
 
 /** Measurements that take minutes, and run only if `--only` names them. */
-const onDemand: ReadonlySet<string> = new Set([
-  ...["huge-file", "huge-upload", "idle", "links", "s3", "mount", "many-files", "grade"],
-]);
+const onDemand: ReadonlySet<string> = new Set([...[
+  "huge-file",
+  "huge-upload",
+  "idle",
+  "links",
+  "s3",
+  "mount",
+  "many-files",
+  "grade",
+]]);
 
 /** All comparisons. */
 const peersName = "peers";
@@ -62,11 +69,7 @@ const peersName = "peers";
 const ownRoundsDefault = 3;
 const peerRoundsDefault = 5;
 
-const flags = parseArgs(Deno.args, {
-  string: ["rounds", "only"],
-  collect: ["only"],
-  unknown: refuse,
-});
+const flags = parseArgs(Deno.args, { string: ["rounds", "only"], collect: ["only"], unknown: refuse });
 const rounds = flags.rounds === undefined ? undefined : Number(flags.rounds);
 if (rounds !== undefined && !(Number.isInteger(rounds) && rounds >= 1)) {
   refuse(`--rounds ${flags.rounds}`);
@@ -74,17 +77,12 @@ if (rounds !== undefined && !(Number.isInteger(rounds) && rounds >= 1)) {
 const named = new Set((Array.isArray(flags.only) ? flags.only : []).map(String));
 for (const name of named) if (!isKnown(name)) refuse(`--only ${name}`);
 const own = new Map([...measurements].filter(([name]) => isChosen(name)));
-const compared = new Map(
-  [...comparisons].filter(([name]) => named.has(peersName) || isChosen(name)),
-);
+const compared = new Map([...comparisons].filter(([name]) => named.has(peersName) || isChosen(name)));
 if (own.size > 0) await measureOwn(own, rounds ?? ownRoundsDefault);
 if (compared.size > 0 && !await compare(compared, rounds ?? peerRoundsDefault)) Deno.exit(1);
 
 /** Measures in rounds, and prints the medians. */
-async function measureOwn(
-  chosen: ReadonlyMap<string, () => Promise<Figures>>,
-  rounds: number,
-): Promise<void> {
+async function measureOwn(chosen: ReadonlyMap<string, () => Promise<Figures>>, rounds: number): Promise<void> {
   const found = new Map<string, number[]>();
   for (let index = 0; index < rounds; index++) {
     for (const measure of chosen.values()) {
@@ -93,9 +91,7 @@ async function measureOwn(
       }
     }
   }
-  console.log(
-    `${navigator.hardwareConcurrency} cores, Deno ${Deno.version.deno}, ${rounds} rounds`,
-  );
+  console.log(`${navigator.hardwareConcurrency} cores, Deno ${Deno.version.deno}, ${rounds} rounds`);
   const width = Math.max(0, ...[...found.keys()].map((name) => name.length));
   for (const [name, values] of found) {
     const all = values.map(round).join(", ");

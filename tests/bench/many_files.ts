@@ -26,13 +26,15 @@ export async function measureManyFiles(): Promise<ReadonlyMap<string, number>> {
     const [port, httpPort] = [freePort(ip), freePort(ip)];
     const turns = `${directory}/turns`;
     const child = new URL("long_turns_child.ts", import.meta.url).pathname;
-    const flags = [
-      ...["--ip", ip, "--port", `${port}`, "--http-port", `${httpPort}`],
-      ...["--data", `${directory}/data`, "--listing"],
-    ];
+    const flags = [...["--ip", ip, "--port", `${port}`, "--http-port", `${httpPort}`], ...[
+      "--data",
+      `${directory}/data`,
+      "--listing",
+    ]];
     await using server = new Deno.Command(Deno.execPath(), {
       args: ["run", "--no-check", "-A", child, turns, ...flags],
-      ...{ stdout: "null", stderr: "inherit" },
+      stdout: "null",
+      stderr: "inherit",
     }).spawn();
     const timeoutMs = 600_000;
     const web = `http://${ip}:${httpPort}`;
@@ -43,10 +45,7 @@ export async function measureManyFiles(): Promise<ReadonlyMap<string, number>> {
       await Deno.writeTextFile(turns, "");
       await ask();
       const lengths = (await Deno.readTextFile(turns)).split("\n").map(Number);
-      figures.set(
-        `many files, longest turn: ${what}, ms`,
-        Math.max(...lengths),
-      );
+      figures.set(`many files, longest turn: ${what}, ms`, Math.max(...lengths));
     }
     client.close();
     server.kill("SIGTERM");
@@ -70,18 +69,12 @@ function requestsOf(client: RingClient, web: string): ReadonlyMap<string, Ask> {
     ["files.json?search", http("/_ring/files.json?search=9")],
     ["log.json", http("/_ring/log.json")],
     ["metrics", http("/_ring/metrics")],
-    [
-      "PROPFIND",
-      http("/flat/", { method: "PROPFIND", headers: { Depth: "1" } }),
-    ],
+    ["PROPFIND", http("/flat/", { method: "PROPFIND", headers: { Depth: "1" } })],
     ["list of S3", http("/folders?list-type=2&delimiter=%2F", s3)],
     ["versions of S3", http("/changing?versions", s3)],
     ["LIST", () => Array.fromAsync(client.list())],
     ["LOG", () => Array.fromAsync(client.log({ limit: 5000 }))],
-    [
-      "restore",
-      () => client.plan({ prefix: "", at: Date.now(), partial: true }),
-    ],
+    ["restore", () => client.plan({ prefix: "", at: Date.now(), partial: true })],
     ["VERIFY", () => client.verify()],
     ["DELETE of a folder", http("/flat/", { method: "DELETE" })],
     ["undo", () => client.plan({ undo: "" })],
@@ -111,14 +104,7 @@ async function fill(directory: string): Promise<void> {
     const more = encodeMore({ command: commandId(time), what: "put", by: ip });
     const stamp = `${time.toString(16).padStart(12, "0")}-0000-${store.id}`;
     const sha256 = hash("sha256", text, "hex");
-    const record = {
-      name,
-      stamp,
-      sha256,
-      size: text.length,
-      contentType: "text/plain",
-      more,
-    };
+    const record = { name, stamp, sha256, size: text.length, contentType: "text/plain", more };
     return { record, body: new TextEncoder().encode(text) };
   };
   const writes = function* () {

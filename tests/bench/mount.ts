@@ -35,33 +35,22 @@ export async function measureMount(): Promise<ReadonlyMap<string, number>> {
   await Deno.writeTextFile(machine.path("secret"), secret, { mode: 0o600 });
   const [first, second] = await machine.startRing(2, flags);
   if (first === undefined || second === undefined) throw new Error("There is no ring");
-  const { origin, signer } = storeIn(Deno.env.get("RING_BENCH_S3")) ??
-    await startStore(machine, secret);
+  const { origin, signer } = storeIn(Deno.env.get("RING_BENCH_S3")) ?? await startStore(machine, secret);
   const { host } = new URL(origin);
   const atStore = (method: string, target: string, headers: Headers = {}): Headers =>
     signedRequest({ method, target, headers: { ...headers, host } }, signer).headers;
   const agent = new Agent({ keepAlive: true });
   try {
-    await send(agent, {
-      url: `${origin}/${bucket}`,
-      method: "PUT",
-      headers: atStore("PUT", `/${bucket}`),
-    });
+    await send(agent, { url: `${origin}/${bucket}`, method: "PUT", headers: atStore("PUT", `/${bucket}`) });
     const { accessKey = "ring", secretKey } = signer;
-    const mounted = await machine.run(
-      ["mount", "films/", `http://${host}/${bucket}`, ...first.clientFlags, ...flags],
-      { env: { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey } },
-    );
+    const mounted = await machine.run(["mount", "films/", `http://${host}/${bucket}`, ...first.clientFlags, ...flags], {
+      env: { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey },
+    });
     if (mounted.code !== 0) throw new Error(mounted.stderr);
     const inRing = { "Authorization": `Bearer ${secret}` };
     const put = async (name: string, size: number) => {
       const url = `${webOrigin(first)}/films/${name}`;
-      await send(agent, {
-        url,
-        method: "PUT",
-        headers: inRing,
-        body: new Uint8Array(size).fill(65),
-      });
+      await send(agent, { url, method: "PUT", headers: inRing, body: new Uint8Array(size).fill(65) });
     };
     const figures = new Map<string, number>();
     await put("film", filmBytes);
@@ -100,10 +89,7 @@ function storeIn(text: string | undefined): { origin: string; signer: Signer } |
   return { origin, signer: { accessKey, secretKey } };
 }
 
-async function startStore(
-  machine: Machine,
-  secretKey: string,
-): Promise<{ origin: string; signer: Signer }> {
+async function startStore(machine: Machine, secretKey: string): Promise<{ origin: string; signer: Signer }> {
   const path = machine.path("secret");
   const store = await machine.startServer(["--port", "4143", "--secret-file", path]);
   return { origin: webOrigin(store), signer: { secretKey } };

@@ -52,10 +52,7 @@ async function writeAll(conn: Deno.Conn, bytes: Uint8Array): Promise<void> {
   for (let offset = 0; offset < bytes.length;) offset += await conn.write(bytes.subarray(offset));
 }
 
-async function readUntil(
-  conn: Deno.Conn,
-  isEnough: (chunk: Uint8Array) => boolean,
-): Promise<void> {
+async function readUntil(conn: Deno.Conn, isEnough: (chunk: Uint8Array) => boolean): Promise<void> {
   const buffer = new Uint8Array(readBytesMax);
   while (true) {
     const count = await conn.read(buffer);

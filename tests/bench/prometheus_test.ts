@@ -24,8 +24,5 @@ Deno.test("quantileOfBuckets() returns the bound of the first bucket that contai
   assertEquals(quantileOfBuckets(buckets, 0.5), 0.001);
   assertEquals(quantileOfBuckets(buckets, 0.99), 0.05);
   assertEquals(quantileOfBuckets(buckets, 1), Infinity);
-  assertThrows(
-    () => quantileOfBuckets(buckets.map(({ bound }) => ({ bound, count: 0 })), 0.5),
-    Error,
-  );
+  assertThrows(() => quantileOfBuckets(buckets.map(({ bound }) => ({ bound, count: 0 })), 0.5), Error);
 });

@@ -19,11 +19,7 @@ export function useRealRings(): Disposable {
   const path = stack.adopt(Deno.makeTempFileSync({ prefix: "ring-secret-" }), Deno.removeSync);
   Deno.writeTextFileSync(path, secretText);
   // The last two are as in `lib/build/run.sh`.
-  const variables = {
-    RING_SECRET_FILE: path,
-    MALLOC_ARENA_MAX: "1",
-    MALLOC_TRIM_THRESHOLD_: "131072",
-  };
+  const variables = { RING_SECRET_FILE: path, MALLOC_ARENA_MAX: "1", MALLOC_TRIM_THRESHOLD_: "131072" };
   for (const [name, value] of Object.entries(variables)) {
     Deno.env.set(name, value);
     stack.defer(() => Deno.env.delete(name));
@@ -39,17 +35,9 @@ export function connectAsOwner({ address }: ServerProcess, timeoutMs: number): P
 /** Puts a file over HTTP, and returns the header of the answer. */
 export async function putAsOwner(
   server: ServerProcess,
-  { name, ...init }: {
-    readonly name: string;
-    readonly body: BodyInit;
-    readonly client?: Deno.HttpClient;
-  },
+  { name, ...init }: { readonly name: string; readonly body: BodyInit; readonly client?: Deno.HttpClient },
 ): Promise<Headers> {
-  const response = await fetch(webUrl(server, name), {
-    ...init,
-    method: "PUT",
-    headers: ownerFields,
-  });
+  const response = await fetch(webUrl(server, name), { ...init, method: "PUT", headers: ownerFields });
   const text = await response.text();
   if (response.ok) return response.headers;
   throw new Error(`Cannot put "${name}": ${response.status} ${text}`);

@@ -62,7 +62,9 @@ export async function measureS3(): Promise<Figures> {
   const { pid } = server;
   const s3 = { ...s3Place("S3", origin, { secretKey }), pid };
   const http: Place = {
-    ...{ name: "HTTP", origin, pid },
+    name: "HTTP",
+    origin,
+    pid,
     listAfter: (key) => `/${bucket}/?after=${key}`,
     headersOf: () => ({ "Accept": "application/json", "Authorization": `Bearer ${secretKey}` }),
   };
@@ -91,11 +93,11 @@ function otherPlaces(): readonly Place[] {
 function s3Place(name: string, origin: string, signer: Signer): Place {
   const { host } = new URL(origin);
   return {
-    ...{ name, origin },
+    name,
+    origin,
     listAfter: (key) => `/${bucket}?list-type=2&max-keys=${pageObjects}&start-after=${key}`,
     headersOf: (call) => {
-      const { Host: _, ...headers } =
-        signedRequest({ ...call, headers: { ...call.headers, host } }, signer).headers;
+      const { Host: _, ...headers } = signedRequest({ ...call, headers: { ...call.headers, host } }, signer).headers;
       return headers;
     },
   };
@@ -115,9 +117,7 @@ async function measureSmall(place: Place, figures: Map<string, number>): Promise
     const calls = targets.map((target) => ({ method, target, ...(method === "PUT" && { body }) }));
     const script = scriptOf(calls.map((call) => ({ ...call, headers: place.headersOf(call) })));
     const cpuBefore = await cpuOf(place);
-    const { requests, seconds: lasted } = await runWrk({
-      ...{ url: place.origin, connections, seconds, script },
-    });
+    const { requests, seconds: lasted } = await runWrk({ url: place.origin, connections, seconds, script });
     const cpu = await cpuOf(place) - cpuBefore;
     figures.set(`${method} 1 KiB, ${place.name}, requests/s`, requests / lasted);
     if (cpu > 0) figures.set(`${method} 1 KiB, ${place.name}, CPU µs`, cpu / requests * 1e6);
@@ -127,9 +127,7 @@ async function measureSmall(place: Place, figures: Map<string, number>): Promise
 /** Returns a `wrk` script that sends these requests in turn. */
 function scriptOf(calls: readonly S3Call[]): string {
   const lines = calls.map(({ method, target, headers = {}, body }) => {
-    const fields = Object.entries(headers).map(([name, value]) =>
-      `[${JSON.stringify(name)}]=${JSON.stringify(value)}`
-    );
+    const fields = Object.entries(headers).map(([name, value]) => `[${JSON.stringify(name)}]=${JSON.stringify(value)}`);
     const content = typeof body === "string" ? JSON.stringify(body) : "nil";
     return `wrk.format("${method}", ${JSON.stringify(target)}, {${fields.join(",")}}, ${content})`;
   });
@@ -152,10 +150,7 @@ async function measureLarge(place: Place, figures: Map<string, number>): Promise
   const target = `/${bucket}/large`;
   const mebibytes = largeBytes / 1024 ** 2;
   for (const call of [{ method: "PUT", target, body }, { method: "GET", target }]) {
-    figures.set(
-      `${call.method} ${mebibytes} MiB, ${place.name}, s`,
-      await send(place, call) / 1000,
-    );
+    figures.set(`${call.method} ${mebibytes} MiB, ${place.name}, s`, await send(place, call) / 1000);
   }
 }
 
@@ -206,7 +201,8 @@ async function send(place: Place, call: S3Call): Promise<number> {
   const headers = place.headersOf(call);
   const start = performance.now();
   const response = await fetch(place.origin + target, {
-    ...{ method, headers },
+    method,
+    headers,
     ...(body !== undefined && { body: typeof body === "string" ? body : new Uint8Array(body) }),
   });
   const answer = await response.bytes();

@@ -12,9 +12,7 @@ export function formatTable(findings: readonly Finding[]): string {
     if (last?.[0] !== work || last[1] !== own) lines.push([work, own, peer, ratio]);
     else [last[2], last[3]] = [`${last[2]}; ${peer}`, `${last[3]}; ${ratio}`];
   }
-  return [head, head.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join(
-    "\n",
-  );
+  return [head, head.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
 
 type Cells = [work: string, own: string, peer: string, ratio: string];

@@ -25,12 +25,7 @@ const lines: { name: string; finding: Finding; line: string }[] = [
   },
   {
     name: "shows the reason if there are no figures",
-    finding: {
-      row: rate,
-      ours: [],
-      theirs: [],
-      missing: "not installed (apt install etcd-server)",
-    },
+    finding: { row: rate, ours: [], theirs: [], missing: "not installed (apt install etcd-server)" },
     line: "| PUT |  | etcd | not installed (apt install etcd-server) |",
   },
 ];

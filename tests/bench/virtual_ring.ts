@@ -91,10 +91,7 @@ export class VirtualRing {
         return this.#later(0, () => this.#step(core, input));
       }
       case "send":
-        return this.#send(core, {
-          to: this.#byAddress.get(effect.address),
-          message: effect.message,
-        });
+        return this.#send(core, { to: this.#byAddress.get(effect.address), message: effect.message });
       case "reply":
         return this.#send(core, { to: this.#senders[effect.link], message: effect.message });
       case "answer":
@@ -118,10 +115,7 @@ export class VirtualRing {
     }
   }
 
-  #send(
-    from: Core,
-    { to, message }: { readonly to: Core | undefined; readonly message: MemberMessage },
-  ): void {
+  #send(from: Core, { to, message }: { readonly to: Core | undefined; readonly message: MemberMessage }): void {
     if (to === undefined) throw new Error(`A ${message.type} goes to nobody`);
     const link = this.#senders.push(from) - 1;
     this.#later(this.#times.hopMs, () => this.#step(to, { type: "message", link, message }));

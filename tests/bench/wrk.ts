@@ -71,8 +71,7 @@ export function parseWrk(text: string): WrkReport {
 
 /** Reads a percentile from a line such as `   99%  1.27ms`. A unit of one letter is followed by a space. */
 function readPercentile(text: string, percent: number): number {
-  const [, amount, unit = ""] = new RegExp(`^ +${percent}% +([\\d.]+)(\\w+) ?$`, "m").exec(text) ??
-    [];
+  const [, amount, unit = ""] = new RegExp(`^ +${percent}% +([\\d.]+)(\\w+) ?$`, "m").exec(text) ?? [];
   const factor = millisecondsIn.get(unit);
   if (factor === undefined) throw new Error(`wrk has not printed its ${percent}%:\n${text}`);
   return Number(amount) * factor;
@@ -85,8 +84,5 @@ function readPercentile(text: string, percent: number): number {
 function readTimes(text: string): number {
   const times = [...text.matchAll(/(\d+)m([\d.]+)s/g)].slice(-2);
   if (times.length < 2) throw new Error(`The shell has not printed the CPU time of wrk:\n${text}`);
-  return times.reduce(
-    (sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds),
-    0,
-  );
+  return times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0);
 }

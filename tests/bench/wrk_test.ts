@@ -35,16 +35,8 @@ Deno.test("parseWrk() converts minutes to seconds", () => {
 });
 
 const failures = [
-  {
-    what: "output with error answers",
-    from: "Requests/sec",
-    to: "Non-2xx or 3xx responses: 3\nRequests",
-  },
-  {
-    what: "output with broken connections",
-    from: "Requests/sec",
-    to: "Socket errors: connect 0, read 1\nReq",
-  },
+  { what: "output with error answers", from: "Requests/sec", to: "Non-2xx or 3xx responses: 3\nRequests" },
+  { what: "output with broken connections", from: "Requests/sec", to: "Socket errors: connect 0, read 1\nReq" },
   { what: "output without answers", from: "8021 requests", to: "0 requests" },
   { what: "no totals", from: "requests in", to: "requests within" },
   { what: "no median", from: "     50%", to: "     51%" },

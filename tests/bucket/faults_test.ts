@@ -38,10 +38,7 @@ testWithNet("a store that was busy for some time may hang up, too", async () => 
     response.writeHead(503).end(errorXml("SlowDown"));
   };
   const limits = { idleMs: 60_000, busyMs: 60_000 };
-  await using store = await startMockStore(
-    [busy, busy, busy, busyForLong, hangUp, emptyList],
-    limits,
-  );
+  await using store = await startMockStore([busy, busy, busy, busyForLong, hangUp, emptyList], limits);
   assertEquals(await store.bucket.list(), emptyPage);
   assertEquals(store.requests.length, 6);
 });
@@ -58,14 +55,8 @@ testWithNet("a request that can never succeed is not repeated", async () => {
       { status: 403, body: errorXml("AccessDenied") },
       'refused: The access key "me" may not do this in the bucket "films" at HOST (AccessDenied, "No")',
     ],
-    [
-      { status: 403, body: errorXml("QuotaExceeded") },
-      'failed: The store at HOST cannot do this: QuotaExceeded, "No"',
-    ],
-    [
-      { status: 501, body: "No" },
-      "failed: The store at HOST cannot do this: status 501, without a reason of S3",
-    ],
+    [{ status: 403, body: errorXml("QuotaExceeded") }, 'failed: The store at HOST cannot do this: QuotaExceeded, "No"'],
+    [{ status: 501, body: "No" }, "failed: The store at HOST cannot do this: status 501, without a reason of S3"],
     ["<html></html>x", "failed: The server at HOST does not answer like an S3 store"],
   ];
   await using store = await startMockStore(answers.map(([answer]) => answer));
@@ -120,10 +111,7 @@ testWithNet("a download goes on where the connection broke", async () => {
       response.write("abc", () => request.socket.destroy());
     },
     busy,
-    {
-      ...{ status: 206, body: "def" },
-      headers: { "content-length": "3", "etag": '"e"', "content-range": "bytes 3-5/6" },
-    },
+    { status: 206, body: "def", headers: { "content-length": "3", "etag": '"e"', "content-range": "bytes 3-5/6" } },
   ]);
   const found = await store.bucket.get("a");
   assertEquals(await new Response(ReadableStream.from(found?.body ?? [])).text(), "abcdef");
@@ -143,13 +131,15 @@ testWithNet("a write whose answer was lost is not taken for that of somebody els
 });
 
 testWithNet("an error after status 200 is noticed, and the parts are deleted", async () => {
-  const begun =
-    "<InitiateMultipartUploadResult><UploadId>U</UploadId></InitiateMultipartUploadResult>";
+  const begun = "<InitiateMultipartUploadResult><UploadId>U</UploadId></InitiateMultipartUploadResult>";
   const part = { headers: { "etag": '"e"' } };
-  await using store = await startMockStore([
-    ...[begun, part, part, errorXml("InternalError"), ` ${errorXml("InvalidPart")}`],
-    { status: 204 },
-  ]);
+  await using store = await startMockStore([...[
+    begun,
+    part,
+    part,
+    errorXml("InternalError"),
+    ` ${errorXml("InvalidPart")}`,
+  ], { status: 204 }]);
   const failure = 'failed: The store at HOST cannot do this: InvalidPart, "No"';
   assertEquals(await failureOf(() => store.bucket.put("a", bytesOf("abcdef"))), failure);
   assertEquals(store.requests.map(({ line }) => line), [
@@ -170,23 +160,18 @@ testWithNet("a caller can stop a request", async () => {
 
 testWithNet("a list can have keys that are no UTF-8, and spaces as plus signs", async () => {
   const keys = ["a+b%2Bc", "%ff"].map((key) => `<Contents><Key>${key}</Key></Contents>`);
-  const list = `<ListBucketResult><EncodingType>url</EncodingType>${
-    keys.join("")
-  }</ListBucketResult>`;
+  const list = `<ListBucketResult><EncodingType>url</EncodingType>${keys.join("")}</ListBucketResult>`;
   await using store = await startMockStore([list]);
   const { objects } = await store.bucket.list();
   assertEquals(objects.map(({ key }) => key), ["a b+c", "%ff"]);
 });
 
-testWithNet(
-  "Ceph leaves out the ETag of joined parts, and compares ETags without quotes",
-  async () => {
-    const begun = "<Result><UploadId>U</UploadId></Result>";
-    const part = { headers: { "etag": `"${hash("md5", "abcd", "hex")}"` } };
-    const found = { headers: { "etag": '"old"', "content-length": "1" } };
-    await using store = await startMockStore([begun, part, found, "<Result><ETag/></Result>"]);
-    const { etag } = await store.bucket.put("a", bytesOf("abcd"), { ifMatch: "old" });
-    const joined = hash("md5", hash("md5", "abcd", "buffer"), "hex");
-    assertEquals([etag, store.requests.at(-1)?.headers["if-match"]], [`${joined}-1`, "old"]);
-  },
-);
+testWithNet("Ceph leaves out the ETag of joined parts, and compares ETags without quotes", async () => {
+  const begun = "<Result><UploadId>U</UploadId></Result>";
+  const part = { headers: { "etag": `"${hash("md5", "abcd", "hex")}"` } };
+  const found = { headers: { "etag": '"old"', "content-length": "1" } };
+  await using store = await startMockStore([begun, part, found, "<Result><ETag/></Result>"]);
+  const { etag } = await store.bucket.put("a", bytesOf("abcd"), { ifMatch: "old" });
+  const joined = hash("md5", hash("md5", "abcd", "buffer"), "hex");
+  assertEquals([etag, store.requests.at(-1)?.headers["if-match"]], [`${joined}-1`, "old"]);
+});

@@ -5,18 +5,19 @@ import { Bucket } from "../../lib/bucket/bucket.ts";
 import type { Patience } from "../../lib/bucket/store_connection.ts";
 
 /** One answer: XML, a status with XML or header fields, or a function that does what it wants. */
-export type MockAnswer =
-  | string
-  | {
-    readonly status?: number;
-    readonly headers?: Readonly<Record<string, string>>;
-    readonly body?: string;
-  }
-  | ((request: IncomingMessage, response: ServerResponse) => void);
+export type MockAnswer = string | {
+  readonly status?: number;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+} | ((request: IncomingMessage, response: ServerResponse) => void);
 
 /** The timeouts are long enough for a busy machine. */
 export const patience: Patience = {
-  ...{ connectMs: 10_000, idleMs: 10_000, silentMs: 10_000, busyMs: 10_000, keepMs: 10_000 },
+  connectMs: 10_000,
+  idleMs: 10_000,
+  silentMs: 10_000,
+  busyMs: 10_000,
+  keepMs: 10_000,
   pauseMs: 1,
 };
 
@@ -24,10 +25,7 @@ export const patience: Patience = {
 export interface MockStore extends AsyncDisposable {
   readonly bucket: Bucket;
   /** Method and target of all requests, with their header fields. */
-  readonly requests: readonly {
-    readonly line: string;
-    readonly headers: IncomingMessage["headers"];
-  }[];
+  readonly requests: readonly { readonly line: string; readonly headers: IncomingMessage["headers"] }[];
 }
 
 /** Starts a store that gives these answers, one for each request. */
@@ -42,9 +40,7 @@ export async function startMockStore(
     requests.push({ line: `${method} ${url.replace(/\?list-type.*/, "?list")}`, headers });
     request.resume().on("end", () => {
       if (typeof answer === "function") return answer(request, response);
-      const { status = 200, headers = {}, body = "" } = typeof answer === "string"
-        ? { body: answer }
-        : answer;
+      const { status = 200, headers = {}, body = "" } = typeof answer === "string" ? { body: answer } : answer;
       response.writeHead(status, headers).end(body);
     });
   });
@@ -52,9 +48,7 @@ export async function startMockStore(
   const { port } = server.address() as AddressInfo;
   const place = { endpoint: new URL(`http://127.0.0.1:${port}`), bucket: "films", prefix: "" };
   const credentials = { accessKey: "me", secretKey: "secret" };
-  const bucket = new Bucket(place, credentials, {
-    ...{ partBytes: 4, patience: { ...patience, ...limits } },
-  });
+  const bucket = new Bucket(place, credentials, { partBytes: 4, patience: { ...patience, ...limits } });
   return {
     bucket,
     requests,

@@ -46,8 +46,7 @@ const recipes = {
     },
     async prepare({ folder, accessKey, secretKey }) {
       const garage = (line: string) =>
-        new Deno.Command("garage", { cwd: folder, args: ["-c", "garage.toml", ...line.split(" ")] })
-          .output();
+        new Deno.Command("garage", { cwd: folder, args: ["-c", "garage.toml", ...line.split(" ")] }).output();
       const id = new TextDecoder().decode((await garage("node id -q")).stdout).slice(0, 16);
       if (!(await garage(`layout assign -z here -c 1G ${id}`)).success) return false;
       await garage("layout apply --version 1");
@@ -73,10 +72,9 @@ const recipes = {
   },
   MinIO: {
     program: "minio",
-    configure: ({ folder, port }) => [
-      ...["server", "--address", `${ip}:${port}`, "--console-address", `${ip}:${port + 1}`],
-      `${folder}/data`,
-    ],
+    configure: (
+      { folder, port },
+    ) => [...["server", "--address", `${ip}:${port}`, "--console-address", `${ip}:${port + 1}`], `${folder}/data`],
     prepare: createBucket,
   },
 } satisfies Record<string, Recipe>;
@@ -101,10 +99,18 @@ export async function startRealStore(name: StoreName): Promise<RunningStore> {
   const secretKey = randomBytes(32).toString("hex");
   const settings = { folder, port, accessKey, secretKey };
   const child = new Deno.Command(program, {
-    ...{ args: configure(settings), cwd: folder, stdin: "null", stdout: "null", stderr: "null" },
+    args: configure(settings),
+    cwd: folder,
+    stdin: "null",
+    stdout: "null",
+    stderr: "null",
     env: {
-      ...{ HOME: folder, TMPDIR: folder, MINIO_ROOT_USER: accessKey },
-      ...{ MINIO_ROOT_PASSWORD: secretKey, MINIO_BROWSER: "off", MINIO_UPDATE: "off" },
+      HOME: folder,
+      TMPDIR: folder,
+      MINIO_ROOT_USER: accessKey,
+      MINIO_ROOT_PASSWORD: secretKey,
+      MINIO_BROWSER: "off",
+      MINIO_UPDATE: "off",
       MINIO_CALLHOME_ENABLE: "off",
     },
   }).spawn();

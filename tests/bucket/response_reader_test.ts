@@ -1,10 +1,5 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import {
-  bodyLengthOf,
-  type ByteSource,
-  ResponseError,
-  ResponseReader,
-} from "../../lib/bucket/response_reader.ts";
+import { bodyLengthOf, type ByteSource, ResponseError, ResponseReader } from "../../lib/bucket/response_reader.ts";
 import fc from "../property.ts";
 
 /** A connection on which these bytes arrive, so many at a time, before it ends. */
@@ -46,18 +41,8 @@ Deno.test("ResponseReader reads each answer, however its bytes arrive", async ()
     "HTTP/1.0 200 OK\r\n\r\nto the end",
   ].join("");
   const answers = [
-    {
-      status: 200,
-      headers: { "content-length": "5", "etag": '"e"', "x-a": "1, 2" },
-      text: "hello",
-      isLasting: true,
-    },
-    {
-      status: 404,
-      headers: { "transfer-encoding": "chunked" },
-      text: "hello0123456789",
-      isLasting: true,
-    },
+    { status: 200, headers: { "content-length": "5", "etag": '"e"', "x-a": "1, 2" }, text: "hello", isLasting: true },
+    { status: 404, headers: { "transfer-encoding": "chunked" }, text: "hello0123456789", isLasting: true },
     { status: 204, headers: { "connection": "Close" }, text: "", isLasting: false },
     { status: 200, headers: {}, text: "to the end", isLasting: false },
   ];
@@ -95,10 +80,7 @@ Deno.test("ResponseReader refuses answers that are not valid or end early", asyn
     [`${ok}Content-Length: 5, 6\r\n\r\nhello`, "it sends an invalid Content-Length"],
     [`${ok}Content-Length: -1\r\n\r\n`, "it sends an invalid Content-Length"],
     [`${ok}no colon\r\n\r\n`, "it sends an invalid header field"],
-    [
-      `${ok}Transfer-Encoding: gzip, chunked\r\n\r\n`,
-      "it sends its answer in the coding gzip, chunked",
-    ],
+    [`${ok}Transfer-Encoding: gzip, chunked\r\n\r\n`, "it sends its answer in the coding gzip, chunked"],
     [`${ok}Transfer-Encoding: chunked\r\n\r\nx\r\n`, "it sends an invalid chunk"],
     [`${ok}Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n`, "it sends an invalid chunk"],
     [`${ok}Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n`, "the answer ends early"],

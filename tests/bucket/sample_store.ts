@@ -121,8 +121,7 @@ class Store {
     }
     if (method !== "PUT" || !needsChecksum || headers["x-amz-copy-source"] !== undefined) return;
     if (headers["content-md5"] === hash("md5", body, "base64")) return;
-    const message =
-      "Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests " +
+    const message = "Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests " +
       "with Object Lock parameters";
     throw new Refusal("InvalidRequest", 400, message);
   }
@@ -143,9 +142,7 @@ class Store {
     if (folders === "SeaweedFS" && /[^/]{256}/.test(key) && method === "PUT") {
       throw new Refusal("KeyTooLongError", 400);
     }
-    if (
-      folders === "SeaweedFS" && this.objects.keys().some((other) => other.startsWith(`${key}/`))
-    ) {
+    if (folders === "SeaweedFS" && this.objects.keys().some((other) => other.startsWith(`${key}/`))) {
       if (method === "PUT") throw new Refusal("InternalError", 500);
       if (method === "GET") {
         return void response.writeHead(200, { "ETag": '""', "Content-Length": 0 }).end();
@@ -188,26 +185,22 @@ class Store {
       return void response.writeHead(204).end();
     }
     const { bytes, etag, headers: stored } = this.#find(key);
-    const [, first = 0, last = bytes.length - 1] = /bytes=(\d+)-(\d+)/.exec(headers.range ?? "") ??
-      [];
+    const [, first = 0, last = bytes.length - 1] = /bytes=(\d+)-(\d+)/.exec(headers.range ?? "") ?? [];
     const part = bytes.subarray(Number(first), Number(last) + 1);
     response.writeHead(headers.range === undefined ? 200 : 206, {
       ...stored,
       "ETag": `"${etag}"`,
       "Last-Modified": new Date().toUTCString(),
       "Content-Length": part.length,
-      ...headers.range !== undefined && {
-        "Content-Range": `bytes ${first}-${Number(first) + part.length - 1}/${bytes.length}`,
-      },
+      ...headers.range !== undefined &&
+        { "Content-Range": `bytes ${first}-${Number(first) + part.length - 1}/${bytes.length}` },
     }).end(method === "HEAD" ? undefined : part);
   }
 
   #find(key: string): StoredObject {
     const found = this.objects.get(key);
     if (found !== undefined) return found;
-    throw this.#habits.hidesNames
-      ? new Refusal("AccessDenied", 403)
-      : new Refusal("NoSuchKey", 404);
+    throw this.#habits.hidesNames ? new Refusal("AccessDenied", 403) : new Refusal("NoSuchKey", 404);
   }
 
   #write(
@@ -264,9 +257,7 @@ class Store {
         name,
         end === -1
           ? `<Contents><Key>${encodeURIComponent(name)}</Key><Size>${bytes.length}</Size>` +
-            `<ETag>"${etag}"</ETag><LastModified>${
-              new Date().toISOString()
-            }</LastModified></Contents>`
+            `<ETag>"${etag}"</ETag><LastModified>${new Date().toISOString()}</LastModified></Contents>`
           : `<CommonPrefixes><Prefix>${encodeURIComponent(name)}</Prefix></CommonPrefixes>`,
       );
     }
@@ -290,9 +281,8 @@ class Store {
 /** The header fields that are stored with an object. */
 function storedIn(headers: IncomingMessage["headers"]): Record<string, string> {
   return Object.fromEntries(
-    Object.entries(headers).filter(([name]) =>
-      name === "content-type" || name.startsWith("x-amz-meta-")
-    )
-      .map(([name, value]) => [name, String(value)]),
+    Object.entries(headers).filter(([name]) => name === "content-type" || name.startsWith("x-amz-meta-")).map((
+      [name, value],
+    ) => [name, String(value)]),
   );
 }

@@ -1,11 +1,7 @@
 /** The connections to a store, against servers that send exactly the bytes of a test. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { BucketError } from "../../lib/bucket/bucket_error.ts";
-import {
-  idleConnectionsMax,
-  type StoreAnswer,
-  StoreConnection,
-} from "../../lib/bucket/store_connection.ts";
+import { idleConnectionsMax, type StoreAnswer, StoreConnection } from "../../lib/bucket/store_connection.ts";
 import { eventually } from "../eventually.ts";
 import { testWithNet } from "../permission.ts";
 import { patience as longPatience } from "./mock_store.ts";

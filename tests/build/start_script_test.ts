@@ -3,17 +3,12 @@ import { assertEquals } from "@std/assert";
 import { fillScript } from "../../lib/build/start_script.ts";
 import { needs } from "../permission.ts";
 
-const canRun = needs("read", "write", "run").ignore ? { ignore: true } : {
-  ignore: Deno.build.os === "windows",
-};
+const canRun = needs("read", "write", "run").ignore ? { ignore: true } : { ignore: Deno.build.os === "windows" };
 
 /** Runs a program with this input, and returns what it prints. */
 async function run(command: string, options: Deno.CommandOptions & { input: string }) {
   const { input, ...others } = options;
-  const child = new Deno.Command(command, {
-    ...{ stdin: "piped", stdout: "piped", stderr: "piped" },
-    ...others,
-  }).spawn();
+  const child = new Deno.Command(command, { stdin: "piped", stdout: "piped", stderr: "piped", ...others }).spawn();
   const writer = child.stdin.getWriter();
   await writer.write(new TextEncoder().encode(input));
   await writer.close();

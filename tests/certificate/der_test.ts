@@ -10,11 +10,7 @@ const values: readonly [string, Uint8Array, string][] = [
   ["an OBJECT IDENTIFIER", der.objectIdentifier("1.2.840.10045.2.1"), "06072a8648ce3d0201"],
   ["a UTF8String", der.utf8String("ü"), "0c02c3bc"],
   ["a UTCTime", der.time("000101000000Z"), "170d3030303130313030303030305a"],
-  [
-    "a GeneralizedTime",
-    der.time("99991231235959Z"),
-    "180f39393939313233313233353935395a",
-  ],
+  ["a GeneralizedTime", der.time("99991231235959Z"), "180f39393939313233313233353935395a"],
   ["a BIT STRING", der.bitString(Uint8Array.of(1, 2)), "0303000102"],
   ["an OCTET STRING", der.octetString(Uint8Array.of(1, 2)), "04020102"],
   ["an empty SEQUENCE", der.sequence(), "3000"],

@@ -3,10 +3,7 @@ import { isLive, type Member } from "../../lib/ring/membership/member.ts";
 import type { StatusAnswer } from "../../lib/ring/request.ts";
 
 /** Whether each of these servers reports exactly the servers at `addresses` as alive, in the same order. */
-export function areOneCircle(
-  statuses: readonly StatusAnswer[],
-  addresses: readonly string[],
-): boolean {
+export function areOneCircle(statuses: readonly StatusAnswer[], addresses: readonly string[]): boolean {
   const circles = statuses.map(({ members }) => members.filter(isLive));
   const expected = addresses.map((address) => `${address} alive`).sort();
   const [first = []] = circles;

@@ -28,22 +28,13 @@ Deno.test("areOneCircle() accepts answers with the same circle, whichever server
   assertEquals(areOneCircle(odd({ members: [c, a, b] }), addresses), true);
 });
 
-const circleFaults: readonly {
-  readonly name: string;
-  readonly statuses: readonly StatusAnswer[];
-}[] = [
+const circleFaults: readonly { readonly name: string; readonly statuses: readonly StatusAnswer[] }[] = [
   { name: "does not answer", statuses: healthy.slice(1) },
   { name: "misses a member", statuses: odd({ members: [a, c] }) },
   { name: "suspects another", statuses: odd({ members: [{ ...a, status: "suspect" }, b, c] }) },
-  {
-    name: "reports another one as dead",
-    statuses: odd({ members: [{ ...a, status: "dead" }, b, c] }),
-  },
+  { name: "reports another one as dead", statuses: odd({ members: [{ ...a, status: "dead" }, b, c] }) },
   { name: "has another order", statuses: odd({ members: [a, c, b] }) },
-  {
-    name: "knows another incarnation",
-    statuses: odd({ members: [{ ...a, incarnation: 9 }, b, c] }),
-  },
+  { name: "knows another incarnation", statuses: odd({ members: [{ ...a, incarnation: 9 }, b, c] }) },
   { name: "reports one too many", statuses: odd({ members: [a, b, c, memberOf("D")] }) },
 ];
 for (const { name, statuses } of circleFaults) {

@@ -14,10 +14,7 @@ const namesMax = 40;
 const timeouts = { timeoutMs: 3_000, connectMs: 1_000 };
 
 /** Reads the latest writes from every server. The history checks the answers. */
-export async function readBack(
-  servers: readonly ServerProcess[],
-  history: History,
-): Promise<void> {
+export async function readBack(servers: readonly ServerProcess[], history: History): Promise<void> {
   const names = history.lastWritten(namesMax);
   await Promise.all(servers.map(async (server) => {
     let client: RingClient | undefined;

@@ -106,8 +106,7 @@ class ChaosRun implements AsyncDisposable {
 
   constructor(options: ChaosOptions, directory: string) {
     this.#options = options;
-    this.#serversCount = options.serversCount ??
-      (options.hasHomes ? homeServersDefault : serversDefault);
+    this.#serversCount = options.serversCount ?? (options.hasHomes ? homeServersDefault : serversDefault);
     this.#directory = directory;
     this.history = new History(this.#serversCount, (text) => this.#violate(text));
   }
@@ -119,15 +118,7 @@ class ChaosRun implements AsyncDisposable {
     const directory = this.#directory;
     signal?.addEventListener("abort", () => this.#stop.abort());
     const cluster = this.#resources.use(
-      await Cluster.open({
-        serversCount,
-        limits,
-        directory,
-        isLoopback,
-        hasHomes,
-        serverArgs,
-        onViolation,
-      }),
+      await Cluster.open({ serversCount, limits, directory, isLoopback, hasHomes, serverArgs, onViolation }),
     );
     this.#print(`seed ${this.#options.seed}, ${cluster.network.description}, ${directory}`);
     const missing = faultKinds.filter((kind) => !cluster.canSuffer(kind));
@@ -165,14 +156,10 @@ class ChaosRun implements AsyncDisposable {
     const { signal } = this.#stop;
     const { history } = this;
     const clients = { seed, servers: cluster.servers, history, signal };
-    const workload = Promise.all(
-      [runWorkload, runS3Workload, runDeployWorkload].map((run) => run(clients)),
-    );
+    const workload = Promise.all([runWorkload, runS3Workload, runDeployWorkload].map((run) => run(clients)));
     try {
       const formed = await this.#waitUntilWhole(observer);
-      this.#print(
-        formed === undefined ? "the ring has not formed" : `formed: ${observer.describe()}`,
-      );
+      this.#print(formed === undefined ? "the ring has not formed" : `formed: ${observer.describe()}`);
       if (formed === undefined) this.#violate("The ring has not formed");
       else if (cluster.homes !== undefined) await this.#checkCopies({ cluster, observer, history });
       const until = performance.now() + this.#options.lastsMs;

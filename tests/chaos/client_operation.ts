@@ -19,10 +19,7 @@ export interface OperationScene {
 }
 
 /** Performs an operation, and adds the result to the history. */
-export async function perform(
-  asked: Asked,
-  { server, connect, history }: OperationScene,
-): Promise<Operation> {
+export async function perform(asked: Asked, { server, connect, history }: OperationScene): Promise<Operation> {
   const { type, name, body } = asked;
   const sent = body === undefined ? {} : { sha256: hashOf(body) };
   if (sent.sha256 !== undefined) history.beginPut(name, sent.sha256);
@@ -61,19 +58,14 @@ export async function performChange(
 
 type Result = Pick<Operation, "outcome" | "sha256" | "stamp" | "copies" | "error">;
 
-async function ask(
-  client: RingClient,
-  { type, name, body }: Asked,
-): Promise<Omit<Result, "outcome">> {
+async function ask(client: RingClient, { type, name, body }: Asked): Promise<Omit<Result, "outcome">> {
   if (type === "GET") {
     const { answer, body } = await client.get(name);
     const hash = createHash("sha256");
     for await (const chunk of body) hash.update(chunk);
     return { ...stampOf(answer), sha256: hash.digest("hex") };
   }
-  const answer = body === undefined
-    ? await client.delete(name)
-    : await client.put(name, { size: body.length, body });
+  const answer = body === undefined ? await client.delete(name) : await client.put(name, { size: body.length, body });
   return writtenIn(answer);
 }
 

@@ -5,10 +5,7 @@
  *
  * @throws {Error} if the program fails; the message contains its output.
  */
-export async function runCommand(
-  [program = "", ...args]: readonly string[],
-  stdin?: string,
-): Promise<void> {
+export async function runCommand([program = "", ...args]: readonly string[], stdin?: string): Promise<void> {
   const child = new Deno.Command(program, {
     args: [...args],
     stdin: stdin === undefined ? "null" : "piped",

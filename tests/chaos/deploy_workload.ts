@@ -34,15 +34,9 @@ export async function runDeployWorkload(options: WorkloadOptions): Promise<void>
     }));
     const listed = await withClient(uploader, (connect) => uploadPack(connect, files));
     if (listed === undefined) continue;
-    await withClient(
-      changer,
-      (connect) => performChange(listed, { server: changer, connect, history }),
-    );
+    await withClient(changer, (connect) => performChange(listed, { server: changer, connect, history }));
     const name = random.pick(files)?.name ?? "";
-    await withClient(
-      reader,
-      (connect) => perform({ type: "GET", name }, { server: reader, connect, history }),
-    );
+    await withClient(reader, (connect) => perform({ type: "GET", name }, { server: reader, connect, history }));
   }
 }
 

@@ -36,10 +36,7 @@ const lossPercent = 20;
 const settleMsMax = 30_000;
 
 /** Causes a fault; returns `undefined` if the fault is not possible now. */
-export async function beginFault(
-  fault: PlannedFault,
-  scene: FaultScene,
-): Promise<Begun | undefined> {
+export async function beginFault(fault: PlannedFault, scene: FaultScene): Promise<Begun | undefined> {
   const begun = await strike(fault, scene);
   if (begun?.groups === undefined || scene.cluster.homes === undefined) return begun;
   // Homes reach each other only through the rented machine.
@@ -111,11 +108,7 @@ async function kill(
   { scene, victims }: { scene: FaultScene; victims: readonly ServerProcess[] },
 ): Promise<Begun> {
   await Promise.all(victims.map((victim) => victim.kill()));
-  return {
-    text: names(victims),
-    ...survivors(scene, victims),
-    end: () => startAgain(fault, { scene, victims }),
-  };
+  return { text: names(victims), ...survivors(scene, victims), end: () => startAgain(fault, { scene, victims }) };
 }
 
 function pauseServers(scene: FaultScene, victims: readonly ServerProcess[]): Begun {
@@ -160,9 +153,7 @@ async function wipe(
 ): Promise<Begun | undefined> {
   const { cluster, observer, history } = scene;
   const asked = performance.now();
-  const after = await observer.waitUntil(() => observer.isSettled(asked), {
-    withinMs: settleMsMax,
-  });
+  const after = await observer.waitUntil(() => observer.isSettled(asked), { withinMs: settleMsMax });
   if (after === undefined) return undefined;
   await victim.kill();
   await victim.disk.wipe();
@@ -175,10 +166,7 @@ async function wipe(
   };
 }
 
-async function cut(
-  { cluster }: FaultScene,
-  sides: readonly (readonly ServerProcess[])[],
-): Promise<Begun> {
+async function cut({ cluster }: FaultScene, sides: readonly (readonly ServerProcess[])[]): Promise<Begun> {
   const cuts = sides.flatMap((side) =>
     sides.filter((other) => other !== side).flatMap((other) =>
       side.flatMap((from) => other.map((to) => ({ from: from.index, to: to.index })))
@@ -199,11 +187,7 @@ async function cutOneWay(
 
 async function losePackets({ cluster }: FaultScene): Promise<Begun> {
   const cuts: Cut[] = cluster.servers.flatMap((from) =>
-    cluster.servers.filter((to) => to !== from).map((to) => ({
-      from: from.index,
-      to: to.index,
-      percent: lossPercent,
-    }))
+    cluster.servers.filter((to) => to !== from).map((to) => ({ from: from.index, to: to.index, percent: lossPercent }))
   );
   await cluster.network.setCuts(cuts);
   return { text: `${lossPercent} % on every link`, end: () => cluster.network.setCuts([]) };
@@ -220,10 +204,7 @@ async function stepClock(
 ): Promise<Begun> {
   await cluster.setClock(victim, clockStepMs);
   const seconds = Math.round(clockStepMs / 1000);
-  return {
-    text: `${victim.name} by ${seconds} s`,
-    end: () => cluster.setClock(victim, 0),
-  };
+  return { text: `${victim.name} by ${seconds} s`, end: () => cluster.setClock(victim, 0) };
 }
 
 /**
@@ -243,10 +224,7 @@ async function startAgain(
   }));
 }
 
-function survivors(
-  { cluster }: FaultScene,
-  victims: readonly ServerProcess[],
-): Pick<Begun, "groups"> {
+function survivors({ cluster }: FaultScene, victims: readonly ServerProcess[]): Pick<Begun, "groups"> {
   const rest = cluster.servers.filter((server) => !victims.includes(server));
   return rest.length === 0 ? {} : { groups: [rest] };
 }

@@ -66,24 +66,17 @@ export async function checkFiles({ servers, history, onViolation }: FilesScene):
 /** Describes how the first deviating server differs from server 1. */
 function compareRecords(
   name: string,
-  { servers, records }: {
-    readonly servers: readonly Asked[];
-    readonly records: readonly (FileRecord | undefined)[];
-  },
+  { servers, records }: { readonly servers: readonly Asked[]; readonly records: readonly (FileRecord | undefined)[] },
 ): readonly string[] {
   const [first] = records;
   const odd = records.findIndex((record) => JSON.stringify(record) !== JSON.stringify(first));
   if (odd === -1) return [];
-  const describe = (at: number) =>
-    `${JSON.stringify(records[at]) ?? "absent"} at ${servers[at]?.name}`;
+  const describe = (at: number) => `${JSON.stringify(records[at]) ?? "absent"} at ${servers[at]?.name}`;
   return [`"${name}" is ${describe(0)} and ${describe(odd)}`];
 }
 
 /** Reads the list of a server, and every file in it completely. */
-async function readAll(
-  server: Asked,
-  onViolation: (text: string) => void,
-): Promise<ReadonlyMap<string, FileRecord>> {
+async function readAll(server: Asked, onViolation: (text: string) => void): Promise<ReadonlyMap<string, FileRecord>> {
   const records = new Map<string, FileRecord>();
   try {
     const client = await RingClient.connect(server.address, { timeoutMs, ...server.access });
@@ -104,10 +97,7 @@ async function readAll(
 }
 
 /** Whether a GET returns the version and the bytes that the list names. */
-async function isGiven(
-  client: RingClient,
-  { name, stamp, size, sha256 }: FileRecord,
-): Promise<boolean> {
+async function isGiven(client: RingClient, { name, stamp, size, sha256 }: FileRecord): Promise<boolean> {
   const { answer, body } = await client.get(name);
   const hash = createHash("sha256");
   let bytes = 0;
@@ -119,9 +109,7 @@ async function isGiven(
 }
 
 /** Reports processes whose memory or open files have grown too much since their warm-up. */
-export function checkUsage(
-  { observer, onViolation }: Pick<FinalScene, "observer" | "onViolation">,
-): void {
+export function checkUsage({ observer, onViolation }: Pick<FinalScene, "observer" | "onViolation">): void {
   for (const growth of observer.growths) {
     const excess = excessOf(growth);
     if (excess !== undefined) onViolation(`${growth.server.name} ${excess}`);

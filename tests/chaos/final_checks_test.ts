@@ -41,12 +41,7 @@ const cases: readonly Case[] = [
     second: [{ ...version1, listed: { ...version1.listed, contentType: "text/odd" } }],
     complaints: ["text/odd"],
   },
-  {
-    name: "find a file that is gone from all servers",
-    first: [],
-    second: [],
-    complaints: ["is gone"],
-  },
+  { name: "find a file that is gone from all servers", first: [], second: [], complaints: ["is gone"] },
   {
     name: "find a server that returns other bytes than it lists",
     second: [{ ...version1, bytes: new TextEncoder().encode("eno") }],
@@ -57,11 +52,7 @@ const cases: readonly Case[] = [
     second: [{ ...version2, listed: version1.listed }],
     complaints: ["as it is not"],
   },
-  {
-    name: "find a file that nobody put",
-    second: [version1, held(1, "one", "b")],
-    complaints: ["that nobody put"],
-  },
+  { name: "find a file that nobody put", second: [version1, held(1, "one", "b")], complaints: ["that nobody put"] },
 ];
 for (const { name, first = [version1], second, complaints } of cases) {
   Deno.test({
@@ -102,16 +93,7 @@ async function check(first: readonly Held[], second: readonly Held[]): Promise<r
   const { name, stamp, sha256 } = version1.given;
   history.beginPut(name, sha256);
   const times = { start: 0, end: 1 };
-  history.add({
-    type: "PUT",
-    outcome: "done",
-    name,
-    stamp,
-    sha256,
-    copies: 2,
-    server: 0,
-    ...times,
-  });
+  history.add({ type: "PUT", outcome: "done", name, stamp, sha256, copies: 2, server: 0, ...times });
   await withServer(serving(first), (one) =>
     withServer(serving(second), async (two) => {
       const servers = [{ name: "server 1", address: one }, { name: "server 2", address: two }];

@@ -105,9 +105,7 @@ export class Floors {
   /** The floor of a name at a server, for a request that begins at `start`. */
   at({ name, server, start }: Pick<Sighting, "name" | "server" | "start">): Stamp | undefined {
     const floors = [this.#own.get(name)?.get(server), this.#shared.get(name)];
-    const stamps = floors.flatMap((floor) =>
-      floor !== undefined && floor.from <= start ? [floor.stamp] : []
-    );
+    const stamps = floors.flatMap((floor) => floor !== undefined && floor.from <= start ? [floor.stamp] : []);
     return stamps.sort().at(-1);
   }
 

@@ -229,12 +229,7 @@ export class History {
   #of(name: string): NameHistory {
     let history = this.#names.get(name);
     if (history === undefined) {
-      history = {
-        sent: new Set(),
-        uncertain: new Set(),
-        acknowledged: [],
-        uncertainDeletes: 0,
-      };
+      history = { sent: new Set(), uncertain: new Set(), acknowledged: [], uncertainDeletes: 0 };
       this.#names.set(name, history);
     }
     return history;
@@ -248,16 +243,12 @@ function judgeObject(
 ): string | undefined {
   const { object, uncertainDeletes } = history;
   if (final === undefined ? uncertainDeletes > 0 : final.sha256 === object) return undefined;
-  return `"${name}" is ${
-    final === undefined ? "gone" : "changed"
-  }, but S3 has acknowledged its PUT`;
+  return `"${name}" is ${final === undefined ? "gone" : "changed"}, but S3 has acknowledged its PUT`;
 }
 
 function isDeletedAfter({ acknowledged, uncertainDeletes }: NameHistory, stamp: Stamp): boolean {
   return uncertainDeletes > 0 ||
-    acknowledged.some((operation) =>
-      operation.type === "DELETE" && (operation.stamp ?? "") >= stamp
-    );
+    acknowledged.some((operation) => operation.type === "DELETE" && (operation.stamp ?? "") >= stamp);
 }
 
 function lastAcknowledged(operations: readonly Operation[]): Operation | undefined {

@@ -93,11 +93,7 @@ const cases: readonly Case[] = [
     complaint: "stamp of another",
   },
   { name: "two writes have one stamp", steps: [put1, put1], complaint: "stamp of another" },
-  {
-    name: "a write claims more copies than there are servers",
-    steps: [{ ...put1, copies: 6 }],
-    complaint: "6 copies",
-  },
+  { name: "a write claims more copies than there are servers", steps: [{ ...put1, copies: 6 }], complaint: "6 copies" },
   {
     name: "a write claims more copies than there are servers on its side of a cut",
     steps: [isCut, { ...put1, copies: 4 }],
@@ -120,19 +116,13 @@ const cases: readonly Case[] = [
     name: "another server may show an older write than one that it never had",
     steps: [put1, put2, { type: "GET", outcome: "done", ...one, server: 1 }],
   },
-  {
-    name: "a server may lack what was written since all were seen alive",
-    steps: [put2, wasWhole, missed],
-  },
+  { name: "a server may lack what was written since all were seen alive", steps: [put2, wasWhole, missed] },
   {
     name: "a server that has a copy finds nothing",
     steps: [put1, { type: "GET", outcome: "notFound", server: 4 }],
     complaint: "found nothing",
   },
-  {
-    name: "a server finds nothing after a DELETE",
-    steps: [put1, remove3, { type: "GET", outcome: "notFound" }],
-  },
+  { name: "a server finds nothing after a DELETE", steps: [put1, remove3, { type: "GET", outcome: "notFound" }] },
   {
     name: "a GET that began before a PUT ended may find nothing",
     steps: [put1, { type: "GET", outcome: "notFound", start: 0.5 }],
@@ -156,10 +146,7 @@ const cases: readonly Case[] = [
     name: "a server whose disk was wiped lacks what it had",
     steps: [put1, wipe0, { type: "GET", outcome: "notFound" }],
   },
-  {
-    name: "a server lacks what another acknowledged while the ring is not whole",
-    steps: [put2, missed],
-  },
+  { name: "a server lacks what another acknowledged while the ring is not whole", steps: [put2, missed] },
   {
     name: "a server lacks what was acknowledged before the ring was whole",
     steps: [put2, isWhole, missed],
@@ -174,10 +161,7 @@ const cases: readonly Case[] = [
     name: "a server of the same side of a cut lacks a write that not all of that side counted for",
     steps: [isCut, { ...put2, copies: 2 }, { ...missed, server: 2 }],
   },
-  {
-    name: "a server of the other side of a cut lacks a write",
-    steps: [isCut, { ...put2, copies: 3 }, missed],
-  },
+  { name: "a server of the other side of a cut lacks a write", steps: [isCut, { ...put2, copies: 3 }, missed] },
   {
     name: "a server lacks what was acknowledged in a fault that all could hear of",
     steps: [isWhole, faultBegins, put2, missed],

@@ -59,9 +59,7 @@ export class Homes implements Network {
         const some = percent === undefined ? "" : `numgen random mod 100 < ${percent}`;
         return `ip saddr ${internet}.${from}.0/24 ${some} drop`;
       });
-      const chain = `chain cuts { type filter hook prerouting priority -300; ${
-        rules.join("\n")
-      }\n}`;
+      const chain = `chain cuts { type filter hook prerouting priority -300; ${rules.join("\n")}\n}`;
       return this.#setTable(server, { name: "cuts", chains: [chain] });
     }));
   }
@@ -86,9 +84,9 @@ export class Homes implements Network {
 
   async #build(server: number): Promise<void> {
     await this.connect(server, { isNew: false });
-    const forward = `chain test { type nat hook prerouting priority -100; ip daddr ${
-      this.ip(server)
-    } dnat ip to ${server === 0 ? rentedIp : homeIp}; }`;
+    const forward = `chain test { type nat hook prerouting priority -100; ip daddr ${this.ip(server)} dnat ip to ${
+      server === 0 ? rentedIp : homeIp
+    }; }`;
     if (server === 0) return await this.#setTable(server, { name: "router", chains: [forward] });
     const home = this.#home(server);
     await runCommand(["ip", "netns", "add", home]);
@@ -114,10 +112,7 @@ export class Homes implements Network {
   }
 
   /** Replaces a table of nftables at the rented machine, or at a router. */
-  #setTable(
-    server: number,
-    { name, chains }: { name: string; chains: readonly string[] },
-  ): Promise<void> {
+  #setTable(server: number, { name, chains }: { name: string; chains: readonly string[] }): Promise<void> {
     const table = `table inet ${name}`;
     const text = [`add ${table}`, `delete ${table}`, `${table} {`, ...chains, "}", ""].join("\n");
     return runCommand([...this.#outer.prefix(server), "nft", "-f", "-"], text);

@@ -39,8 +39,9 @@ export async function main(args: readonly string[]): Promise<number> {
   const [only, without] = [readKinds("only", flags.only), readKinds("without", flags.without)];
   const hasHomes = flags.homes === true;
   const all = hasHomes ? allKinds : faultKinds;
-  const kinds = (only.length > 0 ? only : all).filter((kind) => all.some((each) => each === kind))
-    .filter((kind) => !without.includes(kind));
+  const kinds = (only.length > 0 ? only : all).filter((kind) => all.some((each) => each === kind)).filter((kind) =>
+    !without.includes(kind)
+  );
   if (kinds.length === 0) return refuse("No kind of fault is left");
   const stop = new AbortController();
   const abort = () => stop.abort();
@@ -95,8 +96,7 @@ function readWhole(
 function readKinds(flag: string, value: unknown): readonly FaultKind[] {
   const texts: readonly unknown[] = Array.isArray(value) ? value : [];
   return texts.map((text) =>
-    allKinds.find((kind) => kind === text) ??
-      refuse(`--${flag} must be one of: ${allKinds.join(", ")}; not "${text}"`)
+    allKinds.find((kind) => kind === text) ?? refuse(`--${flag} must be one of: ${allKinds.join(", ")}; not "${text}"`)
   );
 }
 

@@ -43,10 +43,7 @@ export interface NetworkOptions {
 }
 
 /** Opens a network for `count` servers: with namespaces if the machine allows them, unless `isLoopback` is set. */
-export async function openNetwork(
-  servers: number,
-  { isLoopback, isReachable }: NetworkOptions,
-): Promise<Network> {
+export async function openNetwork(servers: number, { isLoopback, isReachable }: NetworkOptions): Promise<Network> {
   if (isLoopback) return new Loopback();
   const namespaces = new Namespaces(servers, isReachable);
   try {
@@ -153,16 +150,7 @@ class Namespaces implements Network {
     await this.#runAtBridge("link", "add", link, ...ends);
     await this.#runAtBridge("link", "set", link, "master", this.#name, "up");
     await runCommand(["ip", "-n", namespace, "link", "set", "lo", "up"]);
-    await runCommand([
-      "ip",
-      "-n",
-      namespace,
-      "addr",
-      "add",
-      `${this.ip(server)}/24`,
-      "dev",
-      "eth0",
-    ]);
+    await runCommand(["ip", "-n", namespace, "addr", "add", `${this.ip(server)}/24`, "dev", "eth0"]);
     await runCommand(["ip", "-n", namespace, "link", "set", "eth0", "up"]);
   }
 

@@ -41,11 +41,7 @@ export class Observer {
   readonly #loops: Promise<unknown>;
 
   /** `credentials` are for servers that encrypt. */
-  constructor(
-    servers: readonly ServerProcess[],
-    signal: AbortSignal,
-    credentials?: Credentials,
-  ) {
+  constructor(servers: readonly ServerProcess[], signal: AbortSignal, credentials?: Credentials) {
     this.#servers = servers;
     this.#signal = signal;
     this.#connectOptions = { timeoutMs: answerMsMax, ...(credentials && { credentials }) };
@@ -144,9 +140,7 @@ export class Observer {
 
   #describeMember({ address, status }: Member): string {
     const number =
-      this.#servers.findIndex((server) =>
-        address.startsWith(`${server.ip}:`) || address === server.listedAddress
-      ) + 1;
+      this.#servers.findIndex((server) => address.startsWith(`${server.ip}:`) || address === server.listedAddress) + 1;
     return `${number || "?"}${status === "alive" ? "" : status.charAt(0)}`;
   }
 
@@ -157,10 +151,7 @@ export class Observer {
       try {
         if (client === undefined || client.closed || client.address !== server.address) {
           client?.close();
-          client = await RingClient.connect(server.address, {
-            ...this.#connectOptions,
-            ...server.access,
-          });
+          client = await RingClient.connect(server.address, { ...this.#connectOptions, ...server.access });
         }
         this.#views.set(server.index, { status: await client.status(), askedAt });
       } catch (error) {

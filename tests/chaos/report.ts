@@ -31,12 +31,9 @@ export class Recoveries {
   /** Formats a table with a line for each kind of fault. */
   lines(): readonly string[] {
     const header = ["fault", "count", "survivors agree p50/max", "whole again p50/max"];
-    const rows = [...this.#counts].map(([kind, count]) => [
-      kind,
-      String(count),
-      spread(this.#closed.get(kind) ?? []),
-      spread(this.#whole.get(kind) ?? []),
-    ]);
+    const rows = [...this.#counts].map((
+      [kind, count],
+    ) => [kind, String(count), spread(this.#closed.get(kind) ?? []), spread(this.#whole.get(kind) ?? [])]);
     return table([header, ...rows]);
   }
 }
@@ -51,12 +48,9 @@ export function operationLines(operations: readonly Operation[]): readonly strin
     groups.set(key, times);
   }
   const header = ["operation", "count", "p50", "p99"];
-  const rows = [...groups].sort(([a], [b]) => a < b ? -1 : 1).map(([key, times]) => [
-    key,
-    String(times.length),
-    duration(percentile(times, 0.5)),
-    duration(percentile(times, 0.99)),
-  ]);
+  const rows = [...groups].sort(([a], [b]) => a < b ? -1 : 1).map((
+    [key, times],
+  ) => [key, String(times.length), duration(percentile(times, 0.5)), duration(percentile(times, 0.99))]);
   return table([header, ...rows]);
 }
 
@@ -78,9 +72,7 @@ export function percentile(values: readonly number[], share: number): number {
 
 /** Formats a duration: `12 ms`, `3.4 s`. */
 export function duration(milliseconds: number): string {
-  return milliseconds < 1_000
-    ? `${Math.round(milliseconds)} ms`
-    : `${(milliseconds / 1_000).toFixed(1)} s`;
+  return milliseconds < 1_000 ? `${Math.round(milliseconds)} ms` : `${(milliseconds / 1_000).toFixed(1)} s`;
 }
 
 function spread(values: readonly number[]): string {
@@ -90,10 +82,6 @@ function spread(values: readonly number[]): string {
 }
 
 function table(rows: readonly (readonly string[])[]): readonly string[] {
-  const widths = (rows[0] ?? []).map((_, column) =>
-    Math.max(...rows.map((row) => row[column]?.length ?? 0))
-  );
-  return rows.map((row) =>
-    `  ${row.map((text, column) => text.padEnd(widths[column] ?? 0)).join("  ")}`.trimEnd()
-  );
+  const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
+  return rows.map((row) => `  ${row.map((text, column) => text.padEnd(widths[column] ?? 0)).join("  ")}`.trimEnd());
 }

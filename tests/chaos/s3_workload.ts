@@ -106,8 +106,7 @@ class S3Client {
     const key = this.#newKey();
     const put = { key, body, server: this.#server };
     const isDone = await this.#write(put, async () => {
-      return (await this.#send({ method: "PUT", target: `/${key}`, body }, put.server)).status ===
-        200;
+      return (await this.#send({ method: "PUT", target: `/${key}`, body }, put.server)).status === 200;
     });
     if (isDone) this.#put.push(key);
   }
@@ -121,7 +120,11 @@ class S3Client {
     // A server whose clock was set rejects the date of a signature.
     const outcome = text.includes("RequestTimeTooSkewed") ? "refused" : outcomeOfGet(status);
     this.#note({
-      ...{ type: "GET", name: nameOf(key), server: server.index, start, outcome },
+      type: "GET",
+      name: nameOf(key),
+      server: server.index,
+      start,
+      outcome,
       ...(outcome === "done" && { sha256: hashOf(bytes) }),
       ...(outcome === "broken" && { error: `${status} ${text}` }),
     });
@@ -209,8 +212,7 @@ class S3Client {
     for (let tries = 0; tries < triesMax && !signal.aborted; tries++) {
       const answer = await this.#send(ask, this.#server);
       // S3 may send the status 200, and then an error in the body.
-      const isDone = answer.status >= 200 && answer.status < 300 &&
-        !answer.text.includes("<Error>");
+      const isDone = answer.status >= 200 && answer.status < 300 && !answer.text.includes("<Error>");
       if (isDone) return answer;
       await pause(thinkMs.most, signal);
     }
@@ -224,14 +226,13 @@ class S3Client {
     try {
       const url = new URL(`${server.web}${bucket}${target}`);
       const response = await fetch(url, {
-        ...{ method, body: body ?? null },
+        method,
+        body: body ?? null,
         headers: signatureOf({ method, url, body }, server.access.secret),
         signal: AbortSignal.timeout(answerMsMax),
       });
       const bytes = await response.bytes();
-      const text = method === "GET" && response.ok && target.startsWith("/")
-        ? ""
-        : new TextDecoder().decode(bytes);
+      const text = method === "GET" && response.ok && target.startsWith("/") ? "" : new TextDecoder().decode(bytes);
       return { status: response.status, bytes, text, etag: response.headers.get("etag") };
     } catch (error) {
       const isNetwork = error instanceof TypeError || error instanceof DOMException ||
@@ -286,15 +287,17 @@ function signatureOf(
   secret: Secret | undefined,
 ): Record<string, string> {
   if (secret === undefined) return { "authorization": "AWS4-HMAC-SHA256 any" };
-  const [date, payload] = [
-    signatureDate(Date.now()),
-    createHash("sha256").update(body).digest("hex"),
-  ];
+  const [date, payload] = [signatureDate(Date.now()), createHash("sha256").update(body).digest("hex")];
   const headers = { "host": url.host, "x-amz-content-sha256": payload, "x-amz-date": date };
   const scope = [date.slice(0, 8), "us-east-1", "s3", "aws4_request"];
   const signature = signContent(secret.reveal(), {
-    ...{ method, path: url.pathname, parameters: [...url.searchParams] },
-    ...{ fields: Object.entries(headers), payload, date, scope },
+    method,
+    path: url.pathname,
+    parameters: [...url.searchParams],
+    fields: Object.entries(headers),
+    payload,
+    date,
+    scope,
   });
   const authorization = `AWS4-HMAC-SHA256 Credential=ring/${scope.join("/")}, ` +
     `SignedHeaders=${Object.keys(headers).join(";")}, Signature=${signature}`;

@@ -142,9 +142,7 @@ function planFault(
   { kind, number, servers }: { kind: FaultKind; number: number; servers: number },
 ): PlannedFault {
   const draw = (duration: Duration) =>
-    "least" in duration
-      ? random.between(duration.least, duration.most)
-      : random.pick(duration) ?? 0;
+    "least" in duration ? random.between(duration.least, duration.most) : random.pick(duration) ?? 0;
   const stepMsMax = random.chance(0.5) ? clockStepMsMax.little : clockStepMsMax.much;
   return {
     number,

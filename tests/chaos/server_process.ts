@@ -151,14 +151,7 @@ export class ServerProcess {
       ...ringCommand(),
       ...["server", "--data", this.disk.data],
       ...rented === undefined
-        ? [
-          "--ip",
-          this.ip,
-          "--port",
-          `${this.#port}`,
-          "--insecure",
-          ...previousFlags(previous?.address),
-        ]
+        ? ["--ip", this.ip, "--port", `${this.#port}`, "--insecure", ...previousFlags(previous?.address)]
         : this.#flagsWithHomes(rented),
       ...this.#place.args,
     ];
@@ -171,11 +164,7 @@ export class ServerProcess {
       stderr: "piped",
     }).spawn();
     this.#output = "";
-    const running: Running = {
-      child,
-      ended: this.#attend(child),
-      isDoomed: false,
-    };
+    const running: Running = { child, ended: this.#attend(child), isDoomed: false };
     this.#running = running;
     const isFounder = rented === this && this.#founded === undefined;
     const awaited = isFounder ? "--join " : "listening ";
@@ -270,10 +259,7 @@ export class ServerProcess {
     return text.trimEnd().split("\n").at(-1) ?? "";
   }
 
-  async #keep(
-    stream: ReadableStream<Uint8Array<ArrayBuffer>>,
-    take: (text: string) => void,
-  ): Promise<void> {
+  async #keep(stream: ReadableStream<Uint8Array<ArrayBuffer>>, take: (text: string) => void): Promise<void> {
     for await (const text of stream.pipeThrough(new TextDecoderStream())) {
       take(text);
       await Deno.writeTextFile(this.logFile, stamped(text), { append: true });

@@ -36,10 +36,7 @@ export function excessOf({ warm, peak }: Growth): string | undefined {
 
 /** Returns the maximum of each value. */
 export function greatest(a: Usage, b: Usage): Usage {
-  return {
-    memory: Math.max(a.memory, b.memory),
-    descriptors: Math.max(a.descriptors, b.descriptors),
-  };
+  return { memory: Math.max(a.memory, b.memory), descriptors: Math.max(a.descriptors, b.descriptors) };
 }
 
 /** Reads the resource usage of a process; `undefined` if the process has ended or may not be inspected. */
@@ -63,6 +60,5 @@ export function mebibytes(bytes: number): string {
 }
 
 function isGone(error: unknown): boolean {
-  return error instanceof Deno.errors.NotFound ||
-    (error instanceof Error && error.message.includes("No such process"));
+  return error instanceof Deno.errors.NotFound || (error instanceof Error && error.message.includes("No such process"));
 }

@@ -6,10 +6,7 @@ const warm = { memory: 90 * mebibyte, descriptors: 30 };
 
 Deno.test("excessOf() accepts a process that has grown only a little", () => {
   assertEquals(excessOf({ warm, peak: warm }), undefined);
-  assertEquals(
-    excessOf({ warm, peak: { memory: 100 * mebibyte, descriptors: 40 } }),
-    undefined,
-  );
+  assertEquals(excessOf({ warm, peak: { memory: 100 * mebibyte, descriptors: 40 } }), undefined);
 });
 
 Deno.test("excessOf() reports a process whose memory has grown", () => {
@@ -23,8 +20,5 @@ Deno.test("excessOf() reports a process with too many open files", () => {
 });
 
 Deno.test("greatest() returns the maximum of each value", () => {
-  assertEquals(
-    greatest({ memory: 1, descriptors: 4 }, { memory: 2, descriptors: 3 }),
-    { memory: 2, descriptors: 4 },
-  );
+  assertEquals(greatest({ memory: 1, descriptors: 4 }, { memory: 2, descriptors: 3 }), { memory: 2, descriptors: 4 });
 });

@@ -92,10 +92,7 @@ class WorkloadClient {
   readonly #names: SingleNames;
   readonly #connections = new Map<string, RingClient>();
 
-  constructor(
-    options: WorkloadOptions,
-    { random, names }: { random: Random; names: SingleNames },
-  ) {
+  constructor(options: WorkloadOptions, { random, names }: { random: Random; names: SingleNames }) {
     this.#options = options;
     this.#random = random;
     this.#names = names;
@@ -115,11 +112,7 @@ class WorkloadClient {
     const random = this.#random;
     const isSingle = random.chance(singleChance);
     const size = random.between(smallBytes.least, smallBytes.most);
-    const action = random.chance(getChance)
-      ? "GET"
-      : random.chance(deleteChance)
-      ? "DELETE"
-      : "PUT";
+    const action = random.chance(getChance) ? "GET" : random.chance(deleteChance) ? "DELETE" : "PUT";
     if (isSingle) return this.#drawSingle(size, action === "GET");
     if (random.chance(largeChance)) {
       const large = random.between(largeBytes.least, largeBytes.most);
@@ -130,14 +123,10 @@ class WorkloadClient {
 
   #drawSingle(size: number, gets: boolean): Ask {
     if (gets) return { type: "GET", name: this.#names.pick(this.#random) ?? "single/1", size };
-    const old = this.#random.chance(deleteSingleChance)
-      ? this.#names.take(this.#random)
-      : undefined;
+    const old = this.#random.chance(deleteSingleChance) ? this.#names.take(this.#random) : undefined;
     if (old !== undefined) return { type: "DELETE", name: old, size };
     const name = this.#names.fresh();
-    return name === undefined
-      ? { type: "GET", name: "single/1", size }
-      : { type: "PUT", name, size };
+    return name === undefined ? { type: "GET", name: "single/1", size } : { type: "PUT", name, size };
   }
 
   /** Performs an operation, and adds the result to the history. */

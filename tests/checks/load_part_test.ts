@@ -43,28 +43,23 @@ const sources = {
     });`,
 };
 
-Deno.test(
-  "a failure names its test file, and takes no other test with it",
-  needs("run", "read", "write"),
-  async () => {
-    using directory = new TempDirectory();
-    for (const [name, text] of Object.entries(sources)) {
-      Deno.writeTextFileSync(`${directory.path}/${name}`, text);
-    }
-    const loads = Object.keys(sources)
-      .map((name) => `await loadPart({ "${name}": () => import("./${name}") }, 1);`);
-    const part = [`import { loadPart } from "${tests}load_part.ts";`, ...loads].join("\n");
-    Deno.writeTextFileSync(`${directory.path}/part.ts`, part);
-    const { stdout } = await new Deno.Command(Deno.execPath(), {
-      args: ["test", "--no-check", "--no-config", "-A", ...sanitizers, "part.ts"],
-      cwd: directory.path,
-      env: { NO_COLOR: "1" },
-    }).output();
-    const output = new TextDecoder().decode(stdout);
-    assertMatch(output, /^throws in a timer => \S+thrown_test.ts:3:\d+\n.*from a timer/m);
-    assertMatch(output, /^leaves a rejection => \S+rejected_test.ts:2:\d+\n.*from a promise/m);
-    assertMatch(output, /^broken_test.ts can be loaded => .*\n.*from the module/m);
-    assertMatch(output, /^does not say what it needs => \S+careless_test.ts.*\n.*NotCapable/m);
-    assertEquals(output.match(/\d+ passed \| \d+ failed/)?.[0], "2 passed | 5 failed", output);
-  },
-);
+Deno.test("a failure names its test file, and takes no other test with it", needs("run", "read", "write"), async () => {
+  using directory = new TempDirectory();
+  for (const [name, text] of Object.entries(sources)) {
+    Deno.writeTextFileSync(`${directory.path}/${name}`, text);
+  }
+  const loads = Object.keys(sources).map((name) => `await loadPart({ "${name}": () => import("./${name}") }, 1);`);
+  const part = [`import { loadPart } from "${tests}load_part.ts";`, ...loads].join("\n");
+  Deno.writeTextFileSync(`${directory.path}/part.ts`, part);
+  const { stdout } = await new Deno.Command(Deno.execPath(), {
+    args: ["test", "--no-check", "--no-config", "-A", ...sanitizers, "part.ts"],
+    cwd: directory.path,
+    env: { NO_COLOR: "1" },
+  }).output();
+  const output = new TextDecoder().decode(stdout);
+  assertMatch(output, /^throws in a timer => \S+thrown_test.ts:3:\d+\n.*from a timer/m);
+  assertMatch(output, /^leaves a rejection => \S+rejected_test.ts:2:\d+\n.*from a promise/m);
+  assertMatch(output, /^broken_test.ts can be loaded => .*\n.*from the module/m);
+  assertMatch(output, /^does not say what it needs => \S+careless_test.ts.*\n.*NotCapable/m);
+  assertEquals(output.match(/\d+ passed \| \d+ failed/)?.[0], "2 passed | 5 failed", output);
+});

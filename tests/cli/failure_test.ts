@@ -9,8 +9,7 @@ import { LocalError, localFailure } from "../../lib/sync/local_error.ts";
 const netRefused = new Deno.errors.NotCapable(
   'Requires net access to "8.8.8.8:4043", run again with the --allow-net flag',
 );
-const netText =
-  "Cannot use 8.8.8.8:4043: it is not in a private network; add --public to allow public addresses";
+const netText = "Cannot use 8.8.8.8:4043: it is not in a private network; add --public to allow public addresses";
 
 for (
   const [error, exitCode, message] of [
@@ -29,9 +28,7 @@ for (
     [netRefused, 1, netText],
     [new ServerError("address", "Cannot listen", { cause: netRefused }), 1, netText],
     [
-      new Deno.errors.NotCapable(
-        'Requires sys access to "uid", run again with the --allow-sys flag',
-      ),
+      new Deno.errors.NotCapable('Requires sys access to "uid", run again with the --allow-sys flag'),
       1,
       'This build of ring has no sys permission for "uid"; add --allow-sys to the permissions that ' +
       "`deno task compile` gives",
@@ -54,9 +51,7 @@ Deno.test("describeFailure() returns a stack trace only for an internal error", 
 
 Deno.test("localFailure() explains errors of the operating system, and returns others unchanged", () => {
   const missing = Object.assign(new Deno.errors.NotFound("x"), { code: "ENOENT" });
-  const full = Object.assign(new Error("No space left on device (os error 28): write"), {
-    code: "ENOSPC",
-  });
+  const full = Object.assign(new Error("No space left on device (os error 28): write"), { code: "ENOSPC" });
   const ring = new RingError("unavailable", "Connection reset by peer (os error 104)");
   for (
     const [error, message] of [

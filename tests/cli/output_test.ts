@@ -20,9 +20,7 @@ for (const [what, make] of failures) {
 }
 
 Deno.test("a full disk or quota is reported in a readable sentence", () => {
-  for (
-    const reason of ["No space left on device (os error 28)", "Disk quota exceeded (os error 122)"]
-  ) {
+  for (const reason of ["No space left on device (os error 28)", "Disk quota exceeded (os error 122)"]) {
     using _ = replaceMethod(Deno.stdout, "writeSync", () => () => {
       throw new Error(reason);
     });

@@ -5,12 +5,7 @@ import { runAction } from "../../lib/cli/client/client_command.ts";
 import { ClientContext, type Outcome } from "../../lib/cli/client/client_context.ts";
 import { parseClientCommand, shortCommandFlags } from "../../lib/cli/flags/client_flags.ts";
 import { mirrorFolder, type MirrorOptions } from "../../lib/cli/mirror/mirror_command.ts";
-import {
-  type AccessKey,
-  createKey,
-  keyFileOf,
-  passwordOf,
-} from "../../lib/protocol/own_files/access_key.ts";
+import { type AccessKey, createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { markerLine } from "../../lib/protocol/own_files/marker.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import type { Acl } from "../../lib/protocol/records/facts.ts";
@@ -127,9 +122,7 @@ export class Owner {
   /** Makes a key or a link, and returns its password. */
   async addKey(rights: Omit<AccessKey, "nonce">): Promise<string> {
     const { key, body } = createKey(rights);
-    await this.context().ask((client) =>
-      client.put(keyFileOf(key.name), { size: body.length, body })
-    );
+    await this.context().ask((client) => client.put(keyFileOf(key.name), { size: body.length, body }));
     return passwordOf(this.secret ?? new Secret(Secret.generate()), key);
   }
 
@@ -187,10 +180,7 @@ export function testAsOwner(
 ): void {
   Deno.test(name, needs("net", "read", "write", "env"), async () => {
     using stack = new DisposableStack();
-    const home = stack.adopt(
-      Deno.makeTempDirSync(),
-      (path) => Deno.removeSync(path, { recursive: true }),
-    );
+    const home = stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path, { recursive: true }));
     const secret = hasSecret ? new Secret(Secret.generate()) : undefined;
     await using ring = await Ring.start({
       server: { ...server, ...(secret && { secret }), web: { ip, port: 0, ...web } },

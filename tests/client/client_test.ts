@@ -29,9 +29,7 @@ const kinds: [number, RingErrorKind][] = [
 ];
 for (const [code, kind] of kinds) {
   testWithNet(`an answer with status ${code} is an error of kind ${kind}`, async () => {
-    const script = answering(({ item }) =>
-      fileAnswer("DELETE", item, { status: code, error: "Because" })
-    );
+    const script = answering(({ item }) => fileAnswer("DELETE", item, { status: code, error: "Because" }));
     await withClient(script, async (client) => {
       const error = await failure(client.delete("a"));
       // If the outcome is unknown, the message may not begin with "Cannot": the delete may have succeeded.
@@ -101,33 +99,27 @@ testWithNet("list() leaves out the ring's own files, which older servers list", 
   });
 });
 
-testWithNet(
-  "list() finds the private folders of an older server, which does not send them",
-  async () => {
-    const marker = (name: string, acl: string) => ({
-      ...record(`_ring/folders/${name}`),
-      more: JSON.stringify({ acl }),
-    });
-    const markers = [marker("payroll", "private"), marker("photos", "public-read")];
-    const script = answering(({ prefix }) => {
-      const files = prefix === "_ring/folders/" ? markers : [record(`${prefix}a`)];
-      return { type: "LIST", status: 200, files };
-    });
-    await withClient(script, async (client) => {
-      const expected: Readonly<Record<string, readonly string[]>> = {
-        "": ["payroll/"],
-        "payroll/": ["payroll/"],
-        "payroll/2026/": ["payroll/2026/"],
-        "photos/": [],
-      };
-      for (const [prefix, folders] of Object.entries(expected)) {
-        const places = new Set<string>();
-        await Array.fromAsync(client.list(prefix, { places }));
-        assertEquals([...places], folders);
-      }
-    });
-  },
-);
+testWithNet("list() finds the private folders of an older server, which does not send them", async () => {
+  const marker = (name: string, acl: string) => ({ ...record(`_ring/folders/${name}`), more: JSON.stringify({ acl }) });
+  const markers = [marker("payroll", "private"), marker("photos", "public-read")];
+  const script = answering(({ prefix }) => {
+    const files = prefix === "_ring/folders/" ? markers : [record(`${prefix}a`)];
+    return { type: "LIST", status: 200, files };
+  });
+  await withClient(script, async (client) => {
+    const expected: Readonly<Record<string, readonly string[]>> = {
+      "": ["payroll/"],
+      "payroll/": ["payroll/"],
+      "payroll/2026/": ["payroll/2026/"],
+      "photos/": [],
+    };
+    for (const [prefix, folders] of Object.entries(expected)) {
+      const places = new Set<string>();
+      await Array.fromAsync(client.list(prefix, { places }));
+      assertEquals([...places], folders);
+    }
+  });
+});
 
 testWithNet("list() fails if a server sends the same page again", async () => {
   const script = answering(() => ({ type: "LIST", status: 200, files: [record("a")], next: "a" }));

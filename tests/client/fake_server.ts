@@ -9,10 +9,7 @@ import type { ClientAnswer } from "../../lib/ring/request.ts";
 export type Script = (connection: FrameConnection, conn: Deno.Conn) => Promise<void>;
 
 /** Runs a fake server on a free port while `use` runs. `script` handles each connection. */
-export async function withServer(
-  script: Script,
-  use: (address: string) => Promise<void>,
-): Promise<void> {
+export async function withServer(script: Script, use: (address: string) => Promise<void>): Promise<void> {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const open = new Set<FrameConnection>();
   const scripts: Promise<void>[] = [];

@@ -20,9 +20,5 @@ testInDirectory("a folder with too many files is refused as a whole", async (fol
   await Deno.mkdir(`${folder}/a/b`, { recursive: true });
   for (const name of ["1", "a/2", "a/b/3"]) await Deno.writeTextFile(`${folder}/${name}`, "");
   assertEquals((await findLocalFiles([folder], { filesMax: 3 })).files.length, 3);
-  await assertRejects(
-    () => findLocalFiles([folder], { filesMax: 2 }),
-    ArgumentError,
-    "at most 2 files",
-  );
+  await assertRejects(() => findLocalFiles([folder], { filesMax: 2 }), ArgumentError, "at most 2 files");
 });

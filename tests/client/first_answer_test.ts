@@ -40,20 +40,15 @@ Deno.test("if no server answers, the error is that of the first one", async () =
   }
 });
 
-testWithNet(
-  "if no server of a joined ring answers, the error says so, and what to do next",
-  async () => {
-    const listeners = [1, 2].map(() => Deno.listen({ hostname: "127.0.0.1", port: 0 }));
-    const addresses = listeners.map(({ addr }) => `127.0.0.1:${addr.port}`);
-    for (const listener of listeners) listener.close();
-    const joined = { addresses, secret: new Secret("x".repeat(43)), joinedAt: 0 };
-    const context = new ClientContext({
-      ...{ addresses, joined, timeoutMs, json: false, verbose: false, quiet: false },
-    });
-    const text = "none of the 2 servers of the ring that you have joined answers: are they running";
-    await assertRejects(() => context.connect(), RingError, text);
-  },
-);
+testWithNet("if no server of a joined ring answers, the error says so, and what to do next", async () => {
+  const listeners = [1, 2].map(() => Deno.listen({ hostname: "127.0.0.1", port: 0 }));
+  const addresses = listeners.map(({ addr }) => `127.0.0.1:${addr.port}`);
+  for (const listener of listeners) listener.close();
+  const joined = { addresses, secret: new Secret("x".repeat(43)), joinedAt: 0 };
+  const context = new ClientContext({ addresses, joined, timeoutMs, json: false, verbose: false, quiet: false });
+  const text = "none of the 2 servers of the ring that you have joined answers: are they running";
+  await assertRejects(() => context.connect(), RingError, text);
+});
 
 testWithNet("a command begins with the server that has answered the last one", async () => {
   await withServer(working, async (address) => {
@@ -66,9 +61,7 @@ testWithNet("a command begins with the server that has answered the last one", a
     (await context.connect()).close();
     assertEquals([context.answering, notes], [address, []]);
     // A server that is not asked, as for `ring leave`, is not preferred.
-    const leaving = new ClientContext({
-      ...{ ...options, addresses: [off], joined: { ...joined, answering: address } },
-    });
+    const leaving = new ClientContext({ ...options, addresses: [off], joined: { ...joined, answering: address } });
     assertEquals(leaving.answering, undefined);
   });
 });
@@ -81,9 +74,7 @@ testWithNet("a command says once which server it uses, and keeps to it", async (
   await withServer(working, async (address) => {
     const addresses = [closed, address];
     const joined = { addresses, secret: new Secret("x".repeat(43)), joinedAt: 0 };
-    const context = new ClientContext({
-      ...{ addresses, joined, timeoutMs, json: false, verbose: false, quiet: false },
-    });
+    const context = new ClientContext({ addresses, joined, timeoutMs, json: false, verbose: false, quiet: false });
     const notes: string[] = [];
     context.note = (text) => notes.push(text);
     for (let n = 0; n < 3; n++) (await context.connect()).close();

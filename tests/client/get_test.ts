@@ -2,15 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { testWithNet } from "../permission.ts";
 import type { Script } from "./fake_server.ts";
-import {
-  bytes,
-  failure,
-  fileAnswer,
-  gather,
-  hashOf,
-  serving,
-  withClient,
-} from "./scripted_client.ts";
+import { bytes, failure, fileAnswer, gather, hashOf, serving, withClient } from "./scripted_client.ts";
 
 testWithNet("get() streams the file and verifies it", async () => {
   const body = new Uint8Array(200_000).fill(7);
@@ -55,18 +47,15 @@ testWithNet("the client is closed if the caller stops reading a file early", asy
   });
 });
 
-testWithNet(
-  "after close() pending requests fail, even if they wait for an unread body",
-  async () => {
-    const body = bytes("Hello");
-    await withClient(serving(body, hashOf(body)), async (client) => {
-      await client.get("a");
-      const waiting = failure(client.get("b"));
-      client.close();
-      assertStringIncludes((await waiting).message, "the client was closed");
-    });
-  },
-);
+testWithNet("after close() pending requests fail, even if they wait for an unread body", async () => {
+  const body = bytes("Hello");
+  await withClient(serving(body, hashOf(body)), async (client) => {
+    await client.get("a");
+    const waiting = failure(client.get("b"));
+    client.close();
+    assertStringIncludes((await waiting).message, "the client was closed");
+  });
+});
 
 async function writeFrame(conn: Deno.Conn, object: object): Promise<void> {
   const json = bytes(JSON.stringify(object));

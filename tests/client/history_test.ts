@@ -14,23 +14,20 @@ function command(id: string): LoggedCommand {
   return { id, from: 1, until: 2, put: 1, deleted: 0, names: ["a"] };
 }
 
-testWithNet(
-  "log() lists a command only once, even if it is on two pages, and stops at the limit",
-  async () => {
-    const asked: JsonObject[] = [];
-    const pages = [["2al7ix8z2a", "2al7ix8z2b"], ["2al7ix8z2b", "2al7ix8z2c"], ["2al7ix8z2d"]];
-    const script = answering((request) => {
-      const page = pages[asked.push(request) - 1] ?? [];
-      const next = asked.length < 3 && first !== undefined ? { next: first } : {};
-      return { type: "LOG", status: 200, commands: page.map(command), keptFrom: 0, ...next };
-    });
-    await withClient(script, async (client) => {
-      const ids = await Array.fromAsync(client.log({ limit: 3 }), ({ id }) => id);
-      assertEquals(ids, ["2al7ix8z2a", "2al7ix8z2b", "2al7ix8z2c"]);
-    });
-    assertEquals(asked, [{ type: "LOG", limit: 3 }, { type: "LOG", limit: 1, before: first }]);
-  },
-);
+testWithNet("log() lists a command only once, even if it is on two pages, and stops at the limit", async () => {
+  const asked: JsonObject[] = [];
+  const pages = [["2al7ix8z2a", "2al7ix8z2b"], ["2al7ix8z2b", "2al7ix8z2c"], ["2al7ix8z2d"]];
+  const script = answering((request) => {
+    const page = pages[asked.push(request) - 1] ?? [];
+    const next = asked.length < 3 && first !== undefined ? { next: first } : {};
+    return { type: "LOG", status: 200, commands: page.map(command), keptFrom: 0, ...next };
+  });
+  await withClient(script, async (client) => {
+    const ids = await Array.fromAsync(client.log({ limit: 3 }), ({ id }) => id);
+    assertEquals(ids, ["2al7ix8z2a", "2al7ix8z2b", "2al7ix8z2c"]);
+  });
+  assertEquals(asked, [{ type: "LOG", limit: 3 }, { type: "LOG", limit: 1, before: first }]);
+});
 
 testWithNet("plan() gathers all pages, and asks for the same command each time", async () => {
   const asked: JsonObject[] = [];

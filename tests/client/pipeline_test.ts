@@ -6,16 +6,7 @@ import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { FileAnswer } from "../../lib/ring/request.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
 import { memoryPair } from "../protocol/wire/memory_stream.ts";
-import {
-  bytes,
-  failure,
-  fileAnswer,
-  gather,
-  hashOf,
-  hasty,
-  patient,
-  text,
-} from "./scripted_client.ts";
+import { bytes, failure, fileAnswer, gather, hashOf, hasty, patient, text } from "./scripted_client.ts";
 
 Deno.test("Pipeline sends requests at once, and gives each its own answer", async () => {
   const { pipeline, server } = open();
@@ -98,16 +89,11 @@ Deno.test("Pipeline times out if the server does not answer", async () => {
   const { pipeline } = open(hasty);
   const error = await failure(pipeline.ask({ type: "STATUS" }));
   assertEquals(error.kind, "unavailable");
-  assertEquals(
-    error.message,
-    "Cannot ask for the status at 127.0.0.1:1: no data was transferred for 0.1 s",
-  );
+  assertEquals(error.message, "Cannot ask for the status at 127.0.0.1:1: no data was transferred for 0.1 s");
 });
 
 /** A pipeline, and the other end of its connection. */
-function open(
-  { timeoutMs }: { timeoutMs: number } = patient,
-): { pipeline: Pipeline; server: FrameConnection } {
+function open({ timeoutMs }: { timeoutMs: number } = patient): { pipeline: Pipeline; server: FrameConnection } {
   const [near, far] = memoryPair();
   const connection = new FrameConnection(near);
   const pipeline = new Pipeline({ connection, address: "127.0.0.1:1", timeoutMs });

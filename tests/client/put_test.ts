@@ -3,16 +3,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import { testWithNet } from "../permission.ts";
 import { answering, type Script } from "./fake_server.ts";
-import {
-  bytes,
-  failure,
-  fileAnswer,
-  hashOf,
-  hasty,
-  swallow,
-  text,
-  withClient,
-} from "./scripted_client.ts";
+import { bytes, failure, fileAnswer, hashOf, hasty, swallow, text, withClient } from "./scripted_client.ts";
 
 testWithNet("put() sends a body from an array or an iterable", async () => {
   const got: string[] = [];
@@ -30,26 +21,21 @@ testWithNet("put() sends a body from an array or an iterable", async () => {
   assertEquals(got, ["PUT a 5 Hello", "PUT b 5 Hello", "PUT c 0 ", "PUT d 0 "]);
 });
 
-testWithNet(
-  "put() sends a large array, the content type and the time of the last change",
-  async () => {
-    const body = new Uint8Array(300_000).map((_, index) => index % 251);
-    const script = answering((request, received) => {
-      assertEquals([request.contentType, request.modified], ["text/x-test", 1_000_000_000_000]);
-      return fileAnswer("PUT", request.item, { status: 200, sha256: hashOf(received) });
-    });
-    await withClient(script, async (client) => {
-      const metadata = { contentType: "text/x-test", modified: 1_000_000_000_000 };
-      const answer = await client.put("a", { size: body.length, body, ...metadata });
-      assertEquals(answer.sha256, hashOf(body));
-    });
-  },
-);
+testWithNet("put() sends a large array, the content type and the time of the last change", async () => {
+  const body = new Uint8Array(300_000).map((_, index) => index % 251);
+  const script = answering((request, received) => {
+    assertEquals([request.contentType, request.modified], ["text/x-test", 1_000_000_000_000]);
+    return fileAnswer("PUT", request.item, { status: 200, sha256: hashOf(received) });
+  });
+  await withClient(script, async (client) => {
+    const metadata = { contentType: "text/x-test", modified: 1_000_000_000_000 };
+    const answer = await client.put("a", { size: body.length, body, ...metadata });
+    assertEquals(answer.sha256, hashOf(body));
+  });
+});
 
 testWithNet("put() fails if the server stored other bytes", async () => {
-  const script = answering(({ item }) =>
-    fileAnswer("PUT", item, { status: 201, sha256: hashOf(bytes("other")) })
-  );
+  const script = answering(({ item }) => fileAnswer("PUT", item, { status: 201, sha256: hashOf(bytes("other")) }));
   await withClient(script, async (client) => {
     const error = await failure(client.put("a", { size: 5, body: bytes("Hello") }));
     assertEquals(error.kind, "failed");
@@ -64,9 +50,7 @@ for (const type of ["PUT", "DELETE"] as const) {
       await connection.skipBody();
     };
     await withClient(script, async (client) => {
-      const asked = type === "PUT"
-        ? client.put("a", { size: 5, body: chunks("Hello") })
-        : client.delete("a");
+      const asked = type === "PUT" ? client.put("a", { size: 5, body: chunks("Hello") }) : client.delete("a");
       const error = await failure(asked);
       assertEquals(error.kind, "unknown");
       assertStringIncludes(error.message, "may have been done or not");
@@ -75,52 +59,43 @@ for (const type of ["PUT", "DELETE"] as const) {
   });
 }
 
-testWithNet(
-  "the outcome of a PUT is known if only a part was sent: it was not stored",
-  async () => {
-    const script: Script = async (connection) => {
-      await connection.receive();
-    };
-    await withClient(script, async (client) => {
-      const error = await failure(client.put("a", { size: 1e12, body: endless() }));
-      assertEquals(error.kind, "unavailable");
-    });
-  },
-);
+testWithNet("the outcome of a PUT is known if only a part was sent: it was not stored", async () => {
+  const script: Script = async (connection) => {
+    await connection.receive();
+  };
+  await withClient(script, async (client) => {
+    const error = await failure(client.put("a", { size: 1e12, body: endless() }));
+    assertEquals(error.kind, "unavailable");
+  });
+});
 
-testWithNet(
-  "a PUT that the server refuses early stops, and fails with the server's reason",
-  async () => {
-    const script: Script = async (connection) => {
-      await connection.receive();
-      const answer = fileAnswer("PUT", "a", { status: 507, error: "The disk is full" });
-      await connection.send(encodeAnswer(answer));
-      await connection.skipBody().catch(() => {});
-    };
-    await withClient(script, async (client) => {
-      const error = await failure(client.put("a", { size: 1e12, body: endless() }));
-      assertEquals([error.kind, error.message], ["failed", 'Cannot put "a": the disk is full']);
-      assert(client.closed);
-    });
-  },
-);
+testWithNet("a PUT that the server refuses early stops, and fails with the server's reason", async () => {
+  const script: Script = async (connection) => {
+    await connection.receive();
+    const answer = fileAnswer("PUT", "a", { status: 507, error: "The disk is full" });
+    await connection.send(encodeAnswer(answer));
+    await connection.skipBody().catch(() => {});
+  };
+  await withClient(script, async (client) => {
+    const error = await failure(client.put("a", { size: 1e12, body: endless() }));
+    assertEquals([error.kind, error.message], ["failed", 'Cannot put "a": the disk is full']);
+    assert(client.closed);
+  });
+});
 
-testWithNet(
-  "put() passes on an error of the body's source, and closes the connection",
-  async () => {
-    const mistake = new Error("The disk is on fire");
-    async function* source() {
-      yield bytes("He");
-      await Promise.resolve();
-      throw mistake;
-    }
-    await withClient(swallow, async (client) => {
-      const error = await assertRejects(() => client.put("a", { size: 5, body: source() }));
-      assertEquals(error, mistake);
-      assert(client.closed);
-    });
-  },
-);
+testWithNet("put() passes on an error of the body's source, and closes the connection", async () => {
+  const mistake = new Error("The disk is on fire");
+  async function* source() {
+    yield bytes("He");
+    await Promise.resolve();
+    throw mistake;
+  }
+  await withClient(swallow, async (client) => {
+    const error = await assertRejects(() => client.put("a", { size: 5, body: source() }));
+    assertEquals(error, mistake);
+    assert(client.closed);
+  });
+});
 
 testWithNet("put() fails if the source does not have the announced size", async () => {
   for (const [size, message] of [[4, "more than 4"], [6, "only 5 of 6"]] as const) {

@@ -36,26 +36,23 @@ testWithNet("Remote: learns the servers once, along with any request", async () 
   assertEquals(learned, [[ring.server(0).address, ring.server(1).address].sort()]);
 });
 
-testWithNet(
-  "Remote: a connection is not kept after an error, nor for another command",
-  async () => {
-    await using ring = await Ring.start();
-    const remote = remoteOf(ring);
-    const connection = () => remote.ask((client) => Promise.resolve(client));
-    assert((await connection()).closed);
-    const keeping = remote.keepConnection();
-    const first = await connection();
-    assert(!first.closed);
-    await assertRejects(() => remote.ask((client) => client.get("missing")), RingError);
-    assert(first.closed);
-    const second = await connection();
-    remote.beginCommand("put");
-    assert(second.closed);
-    const third = await connection();
-    keeping[Symbol.dispose]();
-    assert(third.closed);
-  },
-);
+testWithNet("Remote: a connection is not kept after an error, nor for another command", async () => {
+  await using ring = await Ring.start();
+  const remote = remoteOf(ring);
+  const connection = () => remote.ask((client) => Promise.resolve(client));
+  assert((await connection()).closed);
+  const keeping = remote.keepConnection();
+  const first = await connection();
+  assert(!first.closed);
+  await assertRejects(() => remote.ask((client) => client.get("missing")), RingError);
+  assert(first.closed);
+  const second = await connection();
+  remote.beginCommand("put");
+  assert(second.closed);
+  const third = await connection();
+  keeping[Symbol.dispose]();
+  assert(third.closed);
+});
 
 testWithNet("Remote: each() handles all items, also if each closes its connection", async () => {
   await using ring = await Ring.start();
@@ -71,33 +68,31 @@ testWithNet("Remote: each() handles all items, also if each closes its connectio
   assertEquals(results.toSorted((a, b) => a - b), items);
 });
 
-testWithNet(
-  "Remote: after an error, each() waits for the running items, and begins no more",
-  async () => {
-    await using ring = await Ring.start();
-    const remote = remoteOf(ring);
-    const items = Array.from({ length: 1000 }, (_, index) => index);
-    const count = { begun: 0, ended: 0 };
-    const results = remote.each(items, {
-      act: async (client, item) => {
-        if (item === 0) throw new RangeError("first");
-        count.begun++;
-        await client.status();
-        count.ended++;
-      },
-    });
-    await assertRejects(() => Array.fromAsync(results), RangeError);
-    assertEquals(count.ended, count.begun);
-    assert(count.begun < items.length - 1);
-  },
-);
+testWithNet("Remote: after an error, each() waits for the running items, and begins no more", async () => {
+  await using ring = await Ring.start();
+  const remote = remoteOf(ring);
+  const items = Array.from({ length: 1000 }, (_, index) => index);
+  const count = { begun: 0, ended: 0 };
+  const results = remote.each(items, {
+    act: async (client, item) => {
+      if (item === 0) throw new RangeError("first");
+      count.begun++;
+      await client.status();
+      count.ended++;
+    },
+  });
+  await assertRejects(() => Array.fromAsync(results), RangeError);
+  assertEquals(count.ended, count.begun);
+  assert(count.begun < items.length - 1);
+});
 
 testWithNet("Remote: a waiting command learns the server that replaces its own", async () => {
   await using ring = await Ring.start({ size: 2 });
   const learned = Promise.withResolvers<unknown>();
   using stack = new DisposableStack();
   const remote = new Remote({
-    ...{ addresses: [ring.server(0).address], isJoined: true },
+    addresses: [ring.server(0).address],
+    isJoined: true,
     readOptions: () => Promise.resolve({ timeoutMs: 20_000 }),
   });
   {

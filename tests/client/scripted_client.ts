@@ -35,10 +35,7 @@ export const swallow: Script = async (connection) => {
 
 /** Answers each GET with this body and this hash, which may be wrong. */
 export function serving(body: Uint8Array, sha256: string): Script {
-  return answering(({ item }) => [
-    fileAnswer("GET", item, { status: 200, size: body.length, sha256 }),
-    body,
-  ]);
+  return answering(({ item }) => [fileAnswer("GET", item, { status: 200, size: body.length, sha256 }), body]);
 }
 
 /** An answer about a file. */

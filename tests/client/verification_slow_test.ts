@@ -1,11 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import {
-  areEqual,
-  compareMembers,
-  lacksRoom,
-  verifyMember,
-} from "../../lib/client/verification.ts";
+import { areEqual, compareMembers, lacksRoom, verifyMember } from "../../lib/client/verification.ts";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { Member } from "../../lib/ring/membership/member.ts";
 import type { ClientAnswer, StatusAnswer } from "../../lib/ring/request.ts";
@@ -43,31 +38,27 @@ for (const gone of ["dead", "left"] as const) {
   });
 }
 
-testWithNet(
-  "verifyMember() waits longer than the timeout while the server answers heartbeats",
-  async () => {
-    let statusRequests = 0;
-    const script: Script = async (connection) => {
-      const answer = (answer: ClientAnswer) =>
-        connection.send(encodeAnswer(answer)).catch(() => {});
-      for (;;) {
-        const received = await connection.receive().catch(() => undefined);
-        if (received === undefined) return;
-        // Answers the VERIFY after the first heartbeat, which comes after the timeout.
-        if (received.value.type === "VERIFY") heartbeat.promise.then(() => answer(verified()));
-        else if (++statusRequests > 2) heartbeat.resolve();
-        if (received.value.type === "STATUS") await answer(status());
-      }
-    };
-    const heartbeat = Promise.withResolvers<void>();
-    await withServer(script, async (address) => {
-      const began = performance.now();
-      const verdict = await verifyMember(memberAt(address), hasty);
-      assertEquals(verdict.outcome, "verified");
-      assert(performance.now() - began > hasty.timeoutMs);
-    });
-  },
-);
+testWithNet("verifyMember() waits longer than the timeout while the server answers heartbeats", async () => {
+  let statusRequests = 0;
+  const script: Script = async (connection) => {
+    const answer = (answer: ClientAnswer) => connection.send(encodeAnswer(answer)).catch(() => {});
+    for (;;) {
+      const received = await connection.receive().catch(() => undefined);
+      if (received === undefined) return;
+      // Answers the VERIFY after the first heartbeat, which comes after the timeout.
+      if (received.value.type === "VERIFY") heartbeat.promise.then(() => answer(verified()));
+      else if (++statusRequests > 2) heartbeat.resolve();
+      if (received.value.type === "STATUS") await answer(status());
+    }
+  };
+  const heartbeat = Promise.withResolvers<void>();
+  await withServer(script, async (address) => {
+    const began = performance.now();
+    const verdict = await verifyMember(memberAt(address), hasty);
+    assertEquals(verdict.outcome, "verified");
+    assert(performance.now() - began > hasty.timeoutMs);
+  });
+});
 
 testWithNet("verifyMember() fails if the server stops answering", async () => {
   let isHanging = false;
@@ -99,18 +90,15 @@ testWithNet("verifyMember() fails if the server closes the connection", async ()
   });
 });
 
-testWithNet(
-  "verifyMember() fails if no server, or another one, is at the member's address",
-  async () => {
-    const other = { ...status(), id: "b".repeat(32) };
-    let address = "";
-    await withServer(answering(() => other), async (of) => {
-      address = of;
-      assertEquals(await failure(memberAt(of), patient), `Another server answers at ${of}`);
-    });
-    assertStringIncludes(await failure(memberAt(address), patient), "nobody listens there");
-  },
-);
+testWithNet("verifyMember() fails if no server, or another one, is at the member's address", async () => {
+  const other = { ...status(), id: "b".repeat(32) };
+  let address = "";
+  await withServer(answering(() => other), async (of) => {
+    address = of;
+    assertEquals(await failure(memberAt(of), patient), `Another server answers at ${of}`);
+  });
+  assertStringIncludes(await failure(memberAt(address), patient), "nobody listens there");
+});
 
 testWithNet("verifyMember() passes on the reason if the server refuses", async () => {
   const script = answering(({ type }) =>
@@ -147,24 +135,21 @@ for (const unlike of ["joining", "suspect"] as const) {
   });
 }
 
-testWithNet(
-  "compareMembers() does not wait for a server that lacks files because its disk is full",
-  async () => {
-    let answers = 0;
-    const other = { id: "b".repeat(32), digest: "1".repeat(64) };
-    const full = answering(() => ({ ...status(), ...other, readOnly: true, compared: 256 }));
-    const members: Member[] = [];
-    const script = answering(() => (answers++, statusOf(members)));
-    await withServer(script, (first) =>
-      withServer(full, async (second) => {
-        const lacking = { ...memberAt(second), id: other.id, status: "joining" } as const;
-        members.push(lacking);
-        const standings = await compareMembers([memberAt(first), lacking], patient);
-        assertEquals(standings.map(lacksRoom), [false, true]);
-        assertEquals(answers, 1);
-      }));
-  },
-);
+testWithNet("compareMembers() does not wait for a server that lacks files because its disk is full", async () => {
+  let answers = 0;
+  const other = { id: "b".repeat(32), digest: "1".repeat(64) };
+  const full = answering(() => ({ ...status(), ...other, readOnly: true, compared: 256 }));
+  const members: Member[] = [];
+  const script = answering(() => (answers++, statusOf(members)));
+  await withServer(script, (first) =>
+    withServer(full, async (second) => {
+      const lacking = { ...memberAt(second), id: other.id, status: "joining" } as const;
+      members.push(lacking);
+      const standings = await compareMembers([memberAt(first), lacking], patient);
+      assertEquals(standings.map(lacksRoom), [false, true]);
+      assertEquals(answers, 1);
+    }));
+});
 
 testWithNet("compareMembers() stops after settleMs", async () => {
   const zero = answering(() => ({ ...status(), digest: "0".repeat(64) }));
@@ -194,23 +179,20 @@ testWithNet("compareMembers() does not wait if a server does not answer", async 
   });
 });
 
-testWithNet(
-  "collect() returns how many tombstones were dropped, or fails with the server's reason",
-  async () => {
-    const answers: ClientAnswer[] = [
-      { type: "GC", status: 200, dropped: 12 },
-      { type: "GC", status: 409, error: "127.0.0.1:1 is dead" },
-    ];
-    const script = answering(() => answers.shift() ?? status());
-    await withServer(script, async (address) => {
-      const client = await RingClient.connect(address, patient);
-      assertEquals(await client.collect(), 12);
-      const error = await client.collect().then(String, String);
-      assertEquals(error, "RingError: Cannot drop the tombstones: 127.0.0.1:1 is dead");
-      client.close();
-    });
-  },
-);
+testWithNet("collect() returns how many tombstones were dropped, or fails with the server's reason", async () => {
+  const answers: ClientAnswer[] = [
+    { type: "GC", status: 200, dropped: 12 },
+    { type: "GC", status: 409, error: "127.0.0.1:1 is dead" },
+  ];
+  const script = answering(() => answers.shift() ?? status());
+  await withServer(script, async (address) => {
+    const client = await RingClient.connect(address, patient);
+    assertEquals(await client.collect(), 12);
+    const error = await client.collect().then(String, String);
+    assertEquals(error, "RingError: Cannot drop the tombstones: 127.0.0.1:1 is dead");
+    client.close();
+  });
+});
 
 async function failure(member: Member, options: { timeoutMs: number }): Promise<string> {
   const verdict = await verifyMember(member, options);

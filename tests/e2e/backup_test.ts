@@ -13,11 +13,7 @@ import { testOnMachine } from "./test_on_machine.ts";
 const connection = { timeoutMs: 20_000, secret: new Secret(secretKey) };
 
 /** Runs a command of `ring` at the first server of a ring. */
-async function run(
-  machine: Machine,
-  ring: Ring,
-  ...args: readonly string[]
-): Promise<CommandResult> {
+async function run(machine: Machine, ring: Ring, ...args: readonly string[]): Promise<CommandResult> {
   const [host = "", port = ""] = ring.server().address.split(":");
   await Deno.writeTextFile(machine.path("secret"), secretKey, { mode: 0o600 });
   return await machine.run([...args, "--ip", host, "--port", port, "--secret-file", "secret"]);
@@ -27,10 +23,7 @@ async function run(
 async function send(ring: Ring, request: string, body?: string): Promise<void> {
   const [method = "", target = ""] = request.split(" ");
   const headers = { "Authorization": `Bearer ${secretKey}` };
-  const answer = await ask(portOf(ring), {
-    ...{ method, target, headers },
-    ...(body !== undefined && { body }),
-  });
+  const answer = await ask(portOf(ring), { method, target, headers, ...(body !== undefined && { body }) });
   assertEquals(answer.status < 300, true, `${request}: ${answer.status} ${answer.text}`);
 }
 
@@ -51,10 +44,7 @@ async function filesOf(ring: Ring): Promise<readonly BackedFile[]> {
 /** Stores one file of each kind. */
 async function fill(ring: Ring): Promise<void> {
   const s3 = clientOf(ring);
-  const fields = {
-    ...{ "content-type": "application/x-pay", "cache-control": "no-store" },
-    "x-amz-meta-author": "Ada",
-  };
+  const fields = { "content-type": "application/x-pay", "cache-control": "no-store", "x-amz-meta-author": "Ada" };
   for (
     const [target, body, headers] of [
       ["/pay", "", {}],
@@ -72,11 +62,7 @@ async function fill(ring: Ring): Promise<void> {
   await send(ring, "PUT /index.html", "hello");
   await send(ring, `PUT /${"x".repeat(300)}.txt`, "a long name");
   const stars = '<D:set><D:prop><stars xmlns="urn:z">5</stars></D:prop></D:set>';
-  await send(
-    ring,
-    "PROPPATCH /index.html",
-    `<D:propertyupdate xmlns:D="DAV:">${stars}</D:propertyupdate>`,
-  );
+  await send(ring, "PROPPATCH /index.html", `<D:propertyupdate xmlns:D="DAV:">${stars}</D:propertyupdate>`);
 }
 
 testOnMachine("a ring that comes back from a backup is as it was", async (machine) => {
@@ -119,73 +105,64 @@ testOnMachine("a part of a private folder comes back private", async (machine) =
   const names = ["pay/other.txt", "pay/may.txt", "pay/both/in", "club/2026/plan.txt"];
   assertEquals(await Promise.all(names.map((name) => statusOf(other, name))), [200, 401, 401, 401]);
   const none = await run(machine, other, "restore", "pay/both/x", "--from", "nas");
-  assertEquals([none.code, none.stderr], [
-    3,
-    'ring: Cannot restore "pay/both/x": nas has no such file\n',
-  ]);
+  assertEquals([none.code, none.stderr], [3, 'ring: Cannot restore "pay/both/x": nas has no such file\n']);
 });
 
-testOnMachine(
-  "the next backup gets only changes, and goes on after an interruption",
-  async (machine) => {
-    await using ring = await startS3Ring();
-    for (const name of ["a", "b", "c/d", "e"]) await send(ring, `PUT /${name}`, `1 ${name}`);
-    await run(machine, ring, "backup", "nas");
-    // The same size and date: only the content tells the difference.
-    const { mtime } = await Deno.stat(machine.path("nas/a"));
-    const client = await RingClient.connect(ring.server().address, connection);
-    const body = new TextEncoder().encode("2 a");
-    await client.put("a", { size: 3, body, modified: mtime?.getTime() ?? 0 });
-    client.close();
-    await send(ring, "DELETE /c/d");
-    const second = await run(machine, ring, "backup", "nas");
-    assertMatch(second.stdout, /\nnas: 1 new or changed \(3 B\), 1 deleted, 2 unchanged\n$/);
-    assertEquals(await Deno.readTextFile(machine.path("nas/a")), "2 a");
-    assertEquals([...Deno.readDirSync(machine.path("nas"))].map(({ name }) => name).sort(), [
-      ...[".ringbackup", "a", "b", "e"],
-    ]);
-    // As after an interruption: the list does not know what the files have.
-    const path = machine.path("nas/.ringbackup");
-    const list = await Deno.readTextFile(path);
-    await Deno.writeTextFile(path, list.replaceAll('Z"}', 'Z","pending":true}'));
-    await Deno.writeTextFile(machine.path("nas/b"), "9 b");
-    const third = await run(machine, ring, "backup", "nas");
-    assertMatch(third.stdout, /^got b 3 B\nnas: 1 new or changed/);
-  },
-);
+testOnMachine("the next backup gets only changes, and goes on after an interruption", async (machine) => {
+  await using ring = await startS3Ring();
+  for (const name of ["a", "b", "c/d", "e"]) await send(ring, `PUT /${name}`, `1 ${name}`);
+  await run(machine, ring, "backup", "nas");
+  // The same size and date: only the content tells the difference.
+  const { mtime } = await Deno.stat(machine.path("nas/a"));
+  const client = await RingClient.connect(ring.server().address, connection);
+  const body = new TextEncoder().encode("2 a");
+  await client.put("a", { size: 3, body, modified: mtime?.getTime() ?? 0 });
+  client.close();
+  await send(ring, "DELETE /c/d");
+  const second = await run(machine, ring, "backup", "nas");
+  assertMatch(second.stdout, /\nnas: 1 new or changed \(3 B\), 1 deleted, 2 unchanged\n$/);
+  assertEquals(await Deno.readTextFile(machine.path("nas/a")), "2 a");
+  assertEquals([...Deno.readDirSync(machine.path("nas"))].map(({ name }) => name).sort(), [...[
+    ".ringbackup",
+    "a",
+    "b",
+    "e",
+  ]]);
+  // As after an interruption: the list does not know what the files have.
+  const path = machine.path("nas/.ringbackup");
+  const list = await Deno.readTextFile(path);
+  await Deno.writeTextFile(path, list.replaceAll('Z"}', 'Z","pending":true}'));
+  await Deno.writeTextFile(machine.path("nas/b"), "9 b");
+  const third = await run(machine, ring, "backup", "nas");
+  assertMatch(third.stdout, /^got b 3 B\nnas: 1 new or changed/);
+});
 
-testOnMachine(
-  "a backup refuses to lose most files, to mix with others, and a key",
-  async (machine) => {
-    await using ring = await startS3Ring();
-    for (const name of ["a", "b", "c"]) await send(ring, `PUT /${name}`, name);
-    await run(machine, ring, "backup", "nas");
-    await using empty = await startS3Ring();
-    const lost = await run(machine, empty, "backup", "nas");
-    assertEquals(lost.code, 1);
-    assertStringIncludes(
-      lost.stderr,
-      "The backup stays as it is: it has 3 files, and the ring only 0",
-    );
-    assertEquals(await Deno.readTextFile(machine.path("nas/a")), "a");
-    assertEquals((await run(machine, empty, "backup", "nas", "--yes")).code, 0);
-    // A new build of a site, in which all files have other names.
-    for (const name of ["a", "b", "c"]) await send(ring, `PUT /${name}`, name);
-    await run(machine, ring, "backup", "site");
-    for (const name of ["a", "b", "c"]) await send(ring, `DELETE /${name}`);
-    for (const name of ["a2", "b2", "c2"]) await send(ring, `PUT /${name}`, name);
-    assertEquals((await run(machine, ring, "backup", "site")).code, 0);
-    const { stdout } = await run(machine, ring, "key", "add", "ada", "--write", "/");
-    const [password = ""] = /key\.ada\.\S+/.exec(stdout) ?? [];
-    await Deno.writeTextFile(machine.path("ada"), password, { mode: 0o600 });
-    const [host = "", port = ""] = ring.server().address.split(":");
-    const flags = ["--ip", host, "--port", port, "--secret-file", "ada"];
-    const byKey = await machine.run(["backup", "site", ...flags]);
-    assertStringIncludes(byKey.stderr, "A backup needs the ring's secret");
-    const mixed = await run(machine, ring, "backup", ".");
-    assertStringIncludes(mixed.stderr, 'Cannot back up to ".": it has other files');
-  },
-);
+testOnMachine("a backup refuses to lose most files, to mix with others, and a key", async (machine) => {
+  await using ring = await startS3Ring();
+  for (const name of ["a", "b", "c"]) await send(ring, `PUT /${name}`, name);
+  await run(machine, ring, "backup", "nas");
+  await using empty = await startS3Ring();
+  const lost = await run(machine, empty, "backup", "nas");
+  assertEquals(lost.code, 1);
+  assertStringIncludes(lost.stderr, "The backup stays as it is: it has 3 files, and the ring only 0");
+  assertEquals(await Deno.readTextFile(machine.path("nas/a")), "a");
+  assertEquals((await run(machine, empty, "backup", "nas", "--yes")).code, 0);
+  // A new build of a site, in which all files have other names.
+  for (const name of ["a", "b", "c"]) await send(ring, `PUT /${name}`, name);
+  await run(machine, ring, "backup", "site");
+  for (const name of ["a", "b", "c"]) await send(ring, `DELETE /${name}`);
+  for (const name of ["a2", "b2", "c2"]) await send(ring, `PUT /${name}`, name);
+  assertEquals((await run(machine, ring, "backup", "site")).code, 0);
+  const { stdout } = await run(machine, ring, "key", "add", "ada", "--write", "/");
+  const [password = ""] = /key\.ada\.\S+/.exec(stdout) ?? [];
+  await Deno.writeTextFile(machine.path("ada"), password, { mode: 0o600 });
+  const [host = "", port = ""] = ring.server().address.split(":");
+  const flags = ["--ip", host, "--port", port, "--secret-file", "ada"];
+  const byKey = await machine.run(["backup", "site", ...flags]);
+  assertStringIncludes(byKey.stderr, "A backup needs the ring's secret");
+  const mixed = await run(machine, ring, "backup", ".");
+  assertStringIncludes(mixed.stderr, 'Cannot back up to ".": it has other files');
+});
 
 testOnMachine("a damaged file is found, and the others come back", async (machine) => {
   await using ring = await startS3Ring();
@@ -210,36 +187,32 @@ testOnMachine("a damaged file is found, and the others come back", async (machin
   assertEquals((await filesOf(other)).map(({ name }) => name), ["b"]);
 });
 
-testOnMachine(
-  "--keep keeps earlier backups by hard links, and deletes the oldest",
-  async (machine) => {
-    await using ring = await startS3Ring();
-    for (const name of ["a", "b/c"]) await send(ring, `PUT /${name}`, "1");
-    const backUp = async () => {
-      const { code, stderr } = await run(machine, ring, "backup", "nas", "--keep", "2");
-      assertEquals([code, stderr], [0, ""]);
-      return [...Deno.readDirSync(machine.path("nas"))].map(({ name }) => name).sort();
-    };
-    const [first = ""] = await backUp();
-    assertMatch(first, /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/);
-    await send(ring, "PUT /a", "2");
-    const [, second = ""] = await backUp();
-    const read = (...names: readonly string[]) => Deno.readTextFile(machine.path("nas", ...names));
-    assertEquals([await read(first, "a"), await read(second, "a")], ["1", "2"]);
-    const inodeOf = async (night: string) =>
-      (await Deno.stat(machine.path("nas", night, "b/c"))).ino;
-    assertEquals(await inodeOf(first), await inodeOf(second));
-    // An interrupted backup goes on.
-    await Deno.rename(machine.path("nas", second), machine.path("nas/incomplete"));
-    await send(ring, "DELETE /b/c");
-    await send(ring, "PUT /d", "3");
-    assertEquals((await backUp()).length, 2);
-    const nights = await backUp();
-    assertEquals([nights.length, nights.includes(first)], [2, false]);
-    await using other = await startS3Ring();
-    assertEquals((await run(machine, other, "restore", "/", "--from", "nas")).code, 0);
-    assertEquals((await filesOf(other)).map(({ name }) => name), ["a", "d"]);
-    const mixed = await run(machine, ring, "backup", "nas");
-    assertStringIncludes(mixed.stderr, "to go on with the backups in it, add --keep");
-  },
-);
+testOnMachine("--keep keeps earlier backups by hard links, and deletes the oldest", async (machine) => {
+  await using ring = await startS3Ring();
+  for (const name of ["a", "b/c"]) await send(ring, `PUT /${name}`, "1");
+  const backUp = async () => {
+    const { code, stderr } = await run(machine, ring, "backup", "nas", "--keep", "2");
+    assertEquals([code, stderr], [0, ""]);
+    return [...Deno.readDirSync(machine.path("nas"))].map(({ name }) => name).sort();
+  };
+  const [first = ""] = await backUp();
+  assertMatch(first, /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/);
+  await send(ring, "PUT /a", "2");
+  const [, second = ""] = await backUp();
+  const read = (...names: readonly string[]) => Deno.readTextFile(machine.path("nas", ...names));
+  assertEquals([await read(first, "a"), await read(second, "a")], ["1", "2"]);
+  const inodeOf = async (night: string) => (await Deno.stat(machine.path("nas", night, "b/c"))).ino;
+  assertEquals(await inodeOf(first), await inodeOf(second));
+  // An interrupted backup goes on.
+  await Deno.rename(machine.path("nas", second), machine.path("nas/incomplete"));
+  await send(ring, "DELETE /b/c");
+  await send(ring, "PUT /d", "3");
+  assertEquals((await backUp()).length, 2);
+  const nights = await backUp();
+  assertEquals([nights.length, nights.includes(first)], [2, false]);
+  await using other = await startS3Ring();
+  assertEquals((await run(machine, other, "restore", "/", "--from", "nas")).code, 0);
+  assertEquals((await filesOf(other)).map(({ name }) => name), ["a", "d"]);
+  const mixed = await run(machine, ring, "backup", "nas");
+  assertStringIncludes(mixed.stderr, "to go on with the backups in it, add --keep");
+});

@@ -10,10 +10,7 @@ const testOnRing = shareRing(2);
 
 testOnRing("-put and -get work like --put and --get", async ({ machine, first: server }) => {
   await Deno.writeTextFile(machine.path("a"), "old spelling");
-  assertEquals(
-    withoutPlace((await server.runClient(["-put", "a"])).stdout),
-    "put a 12 B, 2 copies\n",
-  );
+  assertEquals(withoutPlace((await server.runClient(["-put", "a"])).stdout), "put a 12 B, 2 copies\n");
   assertEquals((await server.runClient(["-get", "a"])).stdout, "old spelling");
 });
 
@@ -53,37 +50,31 @@ testOnRing("--list sorts all names, or those with a prefix", async ({ first, sec
   assertEquals([none.code, none.stdout, none.stderr], [0, "", ""]);
 });
 
-testOnRing(
-  "--get accepts every name in the form that --list prints to a pipe",
-  async ({ machine, first: server }) => {
-    const names = ["می‌خواهم.txt", "नमस्‍ते.txt", "a\u202eb", "👩‍💻 notes.txt"];
-    for (const name of names) await Deno.writeTextFile(machine.path(name), name);
-    await server.runClient(["--put", ...names]);
-    const listed = (await server.runClient(["--list"])).stdout;
-    assertEquals(listed, names.toSorted().map((name) => `${name}\n`).join(""));
-    for (const name of listed.trimEnd().split("\n")) {
-      assertEquals((await server.runClient(["--get", name])).stdout, name);
-    }
-  },
-);
+testOnRing("--get accepts every name in the form that --list prints to a pipe", async ({ machine, first: server }) => {
+  const names = ["می‌خواهم.txt", "नमस्‍ते.txt", "a\u202eb", "👩‍💻 notes.txt"];
+  for (const name of names) await Deno.writeTextFile(machine.path(name), name);
+  await server.runClient(["--put", ...names]);
+  const listed = (await server.runClient(["--list"])).stdout;
+  assertEquals(listed, names.toSorted().map((name) => `${name}\n`).join(""));
+  for (const name of listed.trimEnd().split("\n")) {
+    assertEquals((await server.runClient(["--get", name])).stdout, name);
+  }
+});
 
-testOnRing(
-  "--status shows the ring, beginning with the server that answers",
-  async ({ machine, first, second }) => {
-    const { ip } = machine;
-    await putText(first, "a", "12345");
-    const status = await second.runClient(["--status"]);
-    assertEquals([status.code, status.stderr], [0, ""]);
-    const [, self = "", other = "", ...rest] = status.stdout.split("\n");
-    assertMatch(self, new RegExp(`^${ip}:4044 +alive .* this server$`));
-    assertMatch(other, new RegExp(`^${ip}:4043 +alive\\b`));
-    assertEquals(rest.slice(0, 2), ["", "files    1 file, 5 B"]);
-    const digest = /^digest +[0-9a-f]{64}$/m.exec(status.stdout)?.[0];
-    assert(digest !== undefined, status.stdout);
-    const atFirst = (await first.runClient(["--status"])).stdout;
-    assert(atFirst.includes(digest), `two servers with one file have one digest:\n${atFirst}`);
-  },
-);
+testOnRing("--status shows the ring, beginning with the server that answers", async ({ machine, first, second }) => {
+  const { ip } = machine;
+  await putText(first, "a", "12345");
+  const status = await second.runClient(["--status"]);
+  assertEquals([status.code, status.stderr], [0, ""]);
+  const [, self = "", other = "", ...rest] = status.stdout.split("\n");
+  assertMatch(self, new RegExp(`^${ip}:4044 +alive .* this server$`));
+  assertMatch(other, new RegExp(`^${ip}:4043 +alive\\b`));
+  assertEquals(rest.slice(0, 2), ["", "files    1 file, 5 B"]);
+  const digest = /^digest +[0-9a-f]{64}$/m.exec(status.stdout)?.[0];
+  assert(digest !== undefined, status.stdout);
+  const atFirst = (await first.runClient(["--status"])).stdout;
+  assert(atFirst.includes(digest), `two servers with one file have one digest:\n${atFirst}`);
+});
 
 testOnRing(
   "--put uploads all files even if the reader of its output has ended, as with | head",
@@ -96,91 +87,68 @@ testOnRing(
   },
 );
 
-testOnRing(
-  "--json prints one object for each successful command",
-  async ({ machine, first: server }) => {
-    await Deno.writeTextFile(machine.path("a"), "12345");
-    const modified = "2001-09-09T01:46:40.000Z";
-    await Deno.utime(machine.path("a"), new Date(), new Date(modified));
-    const hash = sha256(new TextEncoder().encode("12345"));
+testOnRing("--json prints one object for each successful command", async ({ machine, first: server }) => {
+  await Deno.writeTextFile(machine.path("a"), "12345");
+  const modified = "2001-09-09T01:46:40.000Z";
+  await Deno.utime(machine.path("a"), new Date(), new Date(modified));
+  const hash = sha256(new TextEncoder().encode("12345"));
 
-    const put = json(await server.runClient(["--put", "a", "--json"]));
-    const [file] = put.files as Record<string, unknown>[];
-    assert(file);
-    const stamp = `${file.stamp}`;
-    assertMatch(`${put.undo}`, /^[0-9a-z]{10}$/);
-    assertEquals(put, {
-      ok: true,
-      command: "put",
-      files: [{ name: "a", path: "a", size: 5, status: 201, copies: 2, sha256: hash, stamp }],
-      skipped: [],
-      undo: put.undo,
-      url: `http://${machine.ip}:8043/a`,
-      address: server.address,
-    });
+  const put = json(await server.runClient(["--put", "a", "--json"]));
+  const [file] = put.files as Record<string, unknown>[];
+  assert(file);
+  const stamp = `${file.stamp}`;
+  assertMatch(`${put.undo}`, /^[0-9a-z]{10}$/);
+  assertEquals(put, {
+    ok: true,
+    command: "put",
+    files: [{ name: "a", path: "a", size: 5, status: 201, copies: 2, sha256: hash, stamp }],
+    skipped: [],
+    undo: put.undo,
+    url: `http://${machine.ip}:8043/a`,
+    address: server.address,
+  });
 
-    const contentType = "application/octet-stream";
-    const got = json(await server.runClient(["--get", "a", "-o", "b", "--json"]));
-    assertEquals(got, {
-      ok: true,
-      command: "get",
-      name: "a",
-      output: "b",
-      size: 5,
-      sha256: hash,
-      contentType,
-      stamp,
-    });
+  const contentType = "application/octet-stream";
+  const got = json(await server.runClient(["--get", "a", "-o", "b", "--json"]));
+  assertEquals(got, { ok: true, command: "get", name: "a", output: "b", size: 5, sha256: hash, contentType, stamp });
 
-    const listed = json(await server.runClient(["--list", "--json"]));
-    const { files: [{ written, ...record }] } = listed as { files: [Record<string, unknown>] };
-    assertEquals(record, { name: "a", size: 5, sha256: hash, contentType, stamp, modified });
-    assertMatch(`${written}`, /^\d{4}-\d\d-\d\dT/);
+  const listed = json(await server.runClient(["--list", "--json"]));
+  const { files: [{ written, ...record }] } = listed as { files: [Record<string, unknown>] };
+  assertEquals(record, { name: "a", size: 5, sha256: hash, contentType, stamp, modified });
+  assertMatch(`${written}`, /^\d{4}-\d\d-\d\dT/);
 
-    const status = json(await server.runClient(["--status", "--json"]));
-    assertEquals([status.ok, status.command, status.files, status.bytes], [true, "status", 1, 5]);
-    assertEquals((status.members as { status: string }[]).map((member) => member.status), [
-      "alive",
-      "alive",
-    ]);
+  const status = json(await server.runClient(["--status", "--json"]));
+  assertEquals([status.ok, status.command, status.files, status.bytes], [true, "status", 1, 5]);
+  assertEquals((status.members as { status: string }[]).map((member) => member.status), ["alive", "alive"]);
 
-    const deleted = json(await server.runClient(["--delete", "a", "--json"]));
-    assertEquals([deleted.ok, deleted.command, deleted.name, deleted.copies], [
-      true,
-      "delete",
-      "a",
-      2,
-    ]);
-  },
-);
+  const deleted = json(await server.runClient(["--delete", "a", "--json"]));
+  assertEquals([deleted.ok, deleted.command, deleted.name, deleted.copies], [true, "delete", "a", 2]);
+});
 
-testOnRing(
-  "--json prints one object for each error",
-  async ({ machine, first: server }) => {
-    const at = server.clientFlags;
-    const nobody = ["--ip", machine.ip, "--port", "9"];
-    const mistakes: [readonly string[], number, string][] = [
-      [[...at, "--get", "nothing", "-o", "x"], 3, "notFound"],
-      [[...at, "--delete", "nothing"], 3, "notFound"],
-      [[...nobody, "--status"], 5, "unavailable"],
-      [[...at, "--statsu"], 2, "usage"],
-      [[...at, "--get", "../x", "-o", "x"], 2, "usage"],
-    ];
-    for (const [args, code, kind] of mistakes) {
-      const result = await machine.run(["client", ...args, "--json"]);
-      assertEquals(result.stderr, "");
-      const { ok, error } = json(result, code) as {
-        ok: boolean;
-        error: { kind: string; message: string; exitCode: number };
-      };
-      assertEquals([ok, error.kind, error.exitCode], [false, kind, code], args.join(" "));
-      assertMatch(error.message, /^[A-Z-]/);
-    }
-    const put = json(await server.runClient(["--put", "no-such-file", "--json"]), 1);
-    assertEquals(put.ok, false);
-    assertMatch(JSON.stringify(put), /there is no such file/);
-  },
-);
+testOnRing("--json prints one object for each error", async ({ machine, first: server }) => {
+  const at = server.clientFlags;
+  const nobody = ["--ip", machine.ip, "--port", "9"];
+  const mistakes: [readonly string[], number, string][] = [
+    [[...at, "--get", "nothing", "-o", "x"], 3, "notFound"],
+    [[...at, "--delete", "nothing"], 3, "notFound"],
+    [[...nobody, "--status"], 5, "unavailable"],
+    [[...at, "--statsu"], 2, "usage"],
+    [[...at, "--get", "../x", "-o", "x"], 2, "usage"],
+  ];
+  for (const [args, code, kind] of mistakes) {
+    const result = await machine.run(["client", ...args, "--json"]);
+    assertEquals(result.stderr, "");
+    const { ok, error } = json(result, code) as {
+      ok: boolean;
+      error: { kind: string; message: string; exitCode: number };
+    };
+    assertEquals([ok, error.kind, error.exitCode], [false, kind, code], args.join(" "));
+    assertMatch(error.message, /^[A-Z-]/);
+  }
+  const put = json(await server.runClient(["--put", "no-such-file", "--json"]), 1);
+  assertEquals(put.ok, false);
+  assertMatch(JSON.stringify(put), /there is no such file/);
+});
 
 testOnRing(
   "if one of several paths cannot be uploaded, the error names it, and nothing is uploaded",

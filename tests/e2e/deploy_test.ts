@@ -42,10 +42,7 @@ async function walk(server: ServerProcess, visit: Visit): Promise<void> {
   }
 }
 
-async function get(
-  server: ServerProcess,
-  name: string,
-): Promise<{ status?: number; text: string }> {
+async function get(server: ServerProcess, name: string): Promise<{ status?: number; text: string }> {
   try {
     const response = await fetch(webUrl(server, name));
     return { status: response.status, text: await response.text() };

@@ -12,11 +12,7 @@ import type { ServerProcess } from "./ring_process.ts";
 const timeoutMs = 10_000;
 
 /** Puts a file and returns the number of copies. The content is the name of the file by default. */
-export async function putText(
-  server: ServerProcess,
-  name: string,
-  text = name,
-): Promise<number | undefined> {
+export async function putText(server: ServerProcess, name: string, text = name): Promise<number | undefined> {
   const body = new TextEncoder().encode(text);
   const { copies } = await ask(server, (client) => client.put(name, { size: body.length, body }));
   return copies;
@@ -62,10 +58,7 @@ export async function waitForSameDigest(servers: readonly ServerProcess[]): Prom
   }, { what: "the same files on all servers" });
 }
 
-async function ask<T>(
-  { address }: ServerProcess,
-  act: (client: RingClient) => Promise<T>,
-): Promise<T> {
+async function ask<T>({ address }: ServerProcess, act: (client: RingClient) => Promise<T>): Promise<T> {
   const client = await RingClient.connect(address, { timeoutMs });
   try {
     return await act(client);

@@ -8,77 +8,58 @@ import type { ServerProcess } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
 import { webOrigin } from "./web_front.ts";
 
-testOnMachine(
-  "a server with --domain gets a certificate, and serves the site only over HTTPS",
-  async (machine) => {
-    const { ip } = machine;
-    const plainPort = freePort(ip);
-    await using pebble = await Pebble.start({ ip, httpPort: plainPort });
+testOnMachine("a server with --domain gets a certificate, and serves the site only over HTTPS", async (machine) => {
+  const { ip } = machine;
+  const plainPort = freePort(ip);
+  await using pebble = await Pebble.start({ ip, httpPort: plainPort });
+  const server = await machine.startServer([
+    ...["--domain", "example.org=site/", "--agree", "--email", "ada@example.org", "--hsts", "30d"],
+    ...["--acme", pebble.url, "--acme-ca", pebble.authorityPath],
+    ...["--http-ip", ip, "--http-port", "0", "--plain-port", `${plainPort}`],
+  ]);
+  await Deno.mkdir(machine.path("public"));
+  await Deno.writeTextFile(machine.path("public/index.html"), "the site");
+  const put = await server.runClient(["--sync", "public", "--to", "site/"]);
+  assertEquals(put.code, 0, put.stderr);
+  await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid to"), {
+    what: "a certificate",
+  });
+  const ca = await pebble.root();
+  const answer = await get({ origin: webOrigin(server), ca });
+  assertMatch(answer, /^HTTP\/1\.1 200 /);
+  assertStringIncludes(answer, "Strict-Transport-Security: max-age=2592000\r\n");
+  assertStringIncludes(answer, "\r\n\r\nthe site");
+  const status = await server.runClient(["--status"]);
+  assertMatch(status.stdout, /^https {4}its certificate is valid to 20\d\d-/m);
+  // A sync of the whole ring does not delete the certificate.
+  const all = await server.runClient(["--sync", "public", "--yes"]);
+  assertEquals(all.code, 0, all.stderr);
+  assertEquals(all.stdout.includes("certificates"), false);
+}, needsPebble);
+
+testOnMachine("a site keeps its certificate when the secret of its server changes", async (machine) => {
+  const { ip } = machine;
+  const plainPort = freePort(ip);
+  await using pebble = await Pebble.start({ ip, httpPort: plainPort });
+  const secretFile = machine.path("ring.secret");
+  const start = async () => {
+    const { stdout } = await machine.run(["secret"]);
+    await Deno.writeTextFile(secretFile, stdout, { mode: 0o600 });
     const server = await machine.startServer([
-      ...[
-        "--domain",
-        "example.org=site/",
-        "--agree",
-        "--email",
-        "ada@example.org",
-        "--hsts",
-        "30d",
-      ],
+      ...["--domain", "example.org", "--agree", "--secret-file", secretFile],
       ...["--acme", pebble.url, "--acme-ca", pebble.authorityPath],
       ...["--http-ip", ip, "--http-port", "0", "--plain-port", `${plainPort}`],
     ]);
-    await Deno.mkdir(machine.path("public"));
-    await Deno.writeTextFile(machine.path("public/index.html"), "the site");
-    const put = await server.runClient(["--sync", "public", "--to", "site/"]);
-    assertEquals(put.code, 0, put.stderr);
     await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid to"), {
       what: "a certificate",
     });
-    const ca = await pebble.root();
-    const answer = await get({ origin: webOrigin(server), ca });
-    assertMatch(answer, /^HTTP\/1\.1 200 /);
-    assertStringIncludes(answer, "Strict-Transport-Security: max-age=2592000\r\n");
-    assertStringIncludes(answer, "\r\n\r\nthe site");
-    const status = await server.runClient(["--status"]);
-    assertMatch(status.stdout, /^https {4}its certificate is valid to 20\d\d-/m);
-    // A sync of the whole ring does not delete the certificate.
-    const all = await server.runClient(["--sync", "public", "--yes"]);
-    assertEquals(all.code, 0, all.stderr);
-    assertEquals(all.stdout.includes("certificates"), false);
-  },
-  needsPebble,
-);
-
-testOnMachine(
-  "a site keeps its certificate when the secret of its server changes",
-  async (machine) => {
-    const { ip } = machine;
-    const plainPort = freePort(ip);
-    await using pebble = await Pebble.start({ ip, httpPort: plainPort });
-    const secretFile = machine.path("ring.secret");
-    const start = async () => {
-      const { stdout } = await machine.run(["secret"]);
-      await Deno.writeTextFile(secretFile, stdout, { mode: 0o600 });
-      const server = await machine.startServer([
-        ...["--domain", "example.org", "--agree", "--secret-file", secretFile],
-        ...["--acme", pebble.url, "--acme-ca", pebble.authorityPath],
-        ...["--http-ip", ip, "--http-port", "0", "--plain-port", `${plainPort}`],
-      ]);
-      await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid to"), {
-        what: "a certificate",
-      });
-      return server;
-    };
-    await (await start()).stop("SIGTERM");
-    const server = await start();
-    assertEquals(server.stderr.includes("Orders a certificate"), false);
-    assertMatch(
-      await get({ origin: webOrigin(server), ca: await pebble.root() }),
-      /^HTTP\/1\.1 200 /,
-    );
-  },
-  needsPebble,
-);
+    return server;
+  };
+  await (await start()).stop("SIGTERM");
+  const server = await start();
+  assertEquals(server.stderr.includes("Orders a certificate"), false);
+  assertMatch(await get({ origin: webOrigin(server), ca: await pebble.root() }), /^HTTP\/1\.1 200 /);
+}, needsPebble);
 
 /**
  * Requests the first page over TLS, and returns the raw answer. Fails unless the certificate is signed by
@@ -96,18 +77,16 @@ function get({ origin, ca }: { origin: string; ca: string }): Promise<string> {
   });
 }
 
-testOnMachine(
-  "a public site that listens on loopback warns that no other machine can join",
-  async (machine) => {
-    const server = await machine.startServer([
-      ...["--domain", "example.org", "--agree", "--acme", `https://${machine.ip}:1/`],
-      ...["--http-ip", machine.ip, "--http-port", "0", "--plain-port", "0"],
-    ]);
-    await eventually(() => /Other machines cannot join it.* --ip/.test(server.stderr), {
-      what: "a warning",
-    });
-  },
-);
+testOnMachine("a public site that listens on loopback warns that no other machine can join", async (machine) => {
+  const server = await machine.startServer([...[
+    "--domain",
+    "example.org",
+    "--agree",
+    "--acme",
+    `https://${machine.ip}:1/`,
+  ], ...["--http-ip", machine.ip, "--http-port", "0", "--plain-port", "0"]]);
+  await eventually(() => /Other machines cannot join it.* --ip/.test(server.stderr), { what: "a warning" });
+});
 
 testOnMachine("wrong flags for a public site are refused in a sentence", async (machine) => {
   const free = ["--http-ip", machine.ip, "--http-port", "0", "--plain-port", "0"];
@@ -140,9 +119,7 @@ testOnMachine(
       ...["--http-port", "0", "--plain-port", "0"],
     ]);
     const secretFile = machine.path("ring-data", `${first.port}`, "secret");
-    const second = await machine.startServer([
-      ...["--prev-port", `${first.port}`, "--secret-file", secretFile],
-    ]);
+    const second = await machine.startServer([...["--prev-port", `${first.port}`, "--secret-file", secretFile]]);
     const run = (server: ServerProcess, ...args: readonly string[]) =>
       server.runClient(args, { env: { RING_SECRET_FILE: secretFile } });
     for (const name of ["mia", "shop"]) {

@@ -53,10 +53,7 @@ testOnMachine("an --ip that ring may not use: the error says how to allow it", a
   const server = machine.spawnServer(["--memory"], { ip: "127.0.0.9", program });
   await assertFails(server, { code: 1, message: /Cannot use 127\.0\.0\.9.*; add --public/ });
   const fixed = machine.spawnServer(["--memory", "--public"], { ip: "127.0.0.9", program });
-  await assertFails(fixed, {
-    code: 1,
-    message: /RING_NET=127\.0\.0\.9 npx -y deno@[\d.]+ task compile/,
-  });
+  await assertFails(fixed, { code: 1, message: /RING_NET=127\.0\.0\.9 npx -y deno@[\d.]+ task compile/ });
 }, { ignore: needs("env").ignore || Deno.env.has("RING_EXECUTABLE") });
 
 testOnMachine("a server with --ip 0.0.0.0 needs --advertise", async (machine) => {
@@ -75,9 +72,7 @@ testOnMachine("a server gives up if the previous one is silent for 10 s", async 
   const conns: Deno.Conn[] = [];
   const accepting = acceptAll(mute, conns);
   const begun = performance.now();
-  const servers = ["5001", "5000"].map((port) =>
-    machine.spawnServer(["--memory", "--prev-port", port])
-  );
+  const servers = ["5001", "5000"].map((port) => machine.spawnServer(["--memory", "--prev-port", port]));
   for (const [index, server] of servers.entries()) {
     assertEquals(await server.exited, 5, server.transcript);
     const port = ["5001", "5000"][index];

@@ -59,36 +59,30 @@ testOnRing("--get downloads the files that exist, and names those that do not", 
   assertEquals([taken.code, taken.stderr], [1, 'ring: Cannot write "taken/a": it is a folder\n']);
   assertEquals(await read(machine, "taken"), { "taken/css2": "This is css2" });
   const folder = await server.runClient(["--get", "css"]);
-  assertEquals([folder.code, folder.stderr], [
-    3,
-    'ring: Cannot get "css": it is a folder; use ring get css/ -o FOLDER\n',
-  ]);
+  assertEquals(
+    [folder.code, folder.stderr],
+    [3, 'ring: Cannot get "css": it is a folder; use ring get css/ -o FOLDER\n'],
+  );
   const missing = await server.runClient(["--get", "none/", "-o", "out"]);
   assertEquals(missing.code, 3);
   const same = await server.runClient(["--get", "css/a.css", "x/a.css", "-o", "out"]);
   assertEquals(same.code, 2);
 });
 
-testOnRing(
-  "--delete deletes files and folders, and reports names that do not exist",
-  async (ring) => {
-    const { first: server } = ring;
-    await putSite(ring);
-    const folder = await server.runClient(["--delete", "css"]);
-    assertEquals([folder.code, folder.stderr], [
-      3,
-      'ring: Cannot delete "css": it is a folder; use ring delete css/\n',
-    ]);
-    assertEquals((await server.runClient(["--delete", "css/", "a"])).code, 0);
-    assertEquals((await server.runClient(["--list"])).stdout, "css2\nü/é\n");
-    const { code, stdout } = await server.runClient(["--delete", "css2", "none"]);
-    assertEquals([code, withoutPlace(stdout)], [1, "deleted css2, 1 server\n"]);
-    const missing = 'ring: Cannot find "none/": the ring has no such folder\n';
-    const got = await server.runClient(["--get", "none/", "ü/", "-o", "out"]);
-    assertEquals([got.code, got.stderr], [1, missing]);
-    const gone = await server.runClient(["--delete", "ü/", "none/"]);
-    assertEquals([gone.code, gone.stderr], [1, missing]);
-    assertEquals((await server.runClient(["--list"])).stdout, "");
-    assertEquals((await server.runClient(["--delete", "a/", "none/"])).code, 3);
-  },
-);
+testOnRing("--delete deletes files and folders, and reports names that do not exist", async (ring) => {
+  const { first: server } = ring;
+  await putSite(ring);
+  const folder = await server.runClient(["--delete", "css"]);
+  assertEquals([folder.code, folder.stderr], [3, 'ring: Cannot delete "css": it is a folder; use ring delete css/\n']);
+  assertEquals((await server.runClient(["--delete", "css/", "a"])).code, 0);
+  assertEquals((await server.runClient(["--list"])).stdout, "css2\nü/é\n");
+  const { code, stdout } = await server.runClient(["--delete", "css2", "none"]);
+  assertEquals([code, withoutPlace(stdout)], [1, "deleted css2, 1 server\n"]);
+  const missing = 'ring: Cannot find "none/": the ring has no such folder\n';
+  const got = await server.runClient(["--get", "none/", "ü/", "-o", "out"]);
+  assertEquals([got.code, got.stderr], [1, missing]);
+  const gone = await server.runClient(["--delete", "ü/", "none/"]);
+  assertEquals([gone.code, gone.stderr], [1, missing]);
+  assertEquals((await server.runClient(["--list"])).stdout, "");
+  assertEquals((await server.runClient(["--delete", "a/", "none/"])).code, 3);
+});

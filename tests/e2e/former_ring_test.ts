@@ -42,11 +42,7 @@ async function prepare(machine: Machine, trialEnv: Readonly<Record<string, strin
   return { live, join: ["--join", stdout.trim()] };
 }
 
-const trials = {
-  "no secret": {},
-  "another secret": { RING_SECRET: Secret.generate() },
-  "the same secret": env,
-};
+const trials = { "no secret": {}, "another secret": { RING_SECRET: Secret.generate() }, "the same secret": env };
 
 for (const [kind, trialEnv] of Object.entries(trials)) {
   testOnMachine(`a script joins without the files of a trial with ${kind}`, async (machine) => {
@@ -78,39 +74,32 @@ testOnMachine("--merge takes the files of a trial along", async (machine) => {
 });
 
 for (const [answer, expected] of [["y", merged], ["", untouched]] as const) {
-  testOnMachine(
-    `a terminal asks whether to merge, and the answer is "${answer}"`,
-    async (machine) => {
-      const { live, join } = await prepare(machine);
-      const line = `exec script -qefc "$*" /dev/null < <(while echo '${answer}'; do sleep 1; done)`;
-      const joined = machine.spawnServer([...trialFlags, ...join], {
-        program: ["bash", "-c", line, "sh", ...ringCommand()],
-        env: { NO_COLOR: "1" },
-      });
-      await joined.waitForLine(/Merge them\?/);
-      await joined.waitForLine(/^ring \S+ -> \S+ -> /);
-      await eventually(async () => (await shownAt(live)).join() === expected.join());
-    },
-    needsProgram("script"),
-  );
+  testOnMachine(`a terminal asks whether to merge, and the answer is "${answer}"`, async (machine) => {
+    const { live, join } = await prepare(machine);
+    const line = `exec script -qefc "$*" /dev/null < <(while echo '${answer}'; do sleep 1; done)`;
+    const joined = machine.spawnServer([...trialFlags, ...join], {
+      program: ["bash", "-c", line, "sh", ...ringCommand()],
+      env: { NO_COLOR: "1" },
+    });
+    await joined.waitForLine(/Merge them\?/);
+    await joined.waitForLine(/^ring \S+ -> \S+ -> /);
+    await eventually(async () => (await shownAt(live)).join() === expected.join());
+  }, needsProgram("script"));
 }
 
-testOnMachine(
-  "a server returns to its ring with a new invitation after the secret has changed",
-  async (machine) => {
-    const old = { RING_SECRET: Secret.generate() };
-    const first = await machine.startServer(["--data", "live"], { env: old });
-    const second = await machine.startServer([...trialFlags, "--prev-port", "4043"], { env: old });
-    await first.stop("SIGTERM");
-    await eventually(async () => await send(second, "PUT diary.txt away", old.RING_SECRET) === 201);
-    await second.stop("SIGTERM");
-    await Deno.writeTextFile(machine.path("live/secret"), secret);
-    const live = await machine.startServer(["--data", "live"]);
-    const { stdout } = await machine.run(["invite", ...live.clientFlags], { env });
-    await machine.startServer([...trialFlags, "--join", stdout.trim()]);
-    await eventually(async () => (await shownAt(live)).includes("away"));
-  },
-);
+testOnMachine("a server returns to its ring with a new invitation after the secret has changed", async (machine) => {
+  const old = { RING_SECRET: Secret.generate() };
+  const first = await machine.startServer(["--data", "live"], { env: old });
+  const second = await machine.startServer([...trialFlags, "--prev-port", "4043"], { env: old });
+  await first.stop("SIGTERM");
+  await eventually(async () => await send(second, "PUT diary.txt away", old.RING_SECRET) === 201);
+  await second.stop("SIGTERM");
+  await Deno.writeTextFile(machine.path("live/secret"), secret);
+  const live = await machine.startServer(["--data", "live"]);
+  const { stdout } = await machine.run(["invite", ...live.clientFlags], { env });
+  await machine.startServer([...trialFlags, "--join", stdout.trim()]);
+  await eventually(async () => (await shownAt(live)).includes("away"));
+});
 
 testOnMachine("a server uses RING_SECRET, unless it has another secret", async (machine) => {
   const first = await machine.startServer([], { env: { ...env, RING_PRIVAT: "true" } });

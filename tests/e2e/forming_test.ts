@@ -36,9 +36,7 @@ testOnMachine("each server is inserted after the server that it names", async (m
 
 testOnMachine("servers that join at once at different servers form one ring", async (machine) => {
   const ring = await machine.startRing(2);
-  const newcomers = ["4043", "4044", "4043", "4044"].map((port) =>
-    machine.spawnServer(["--prev-port", port])
-  );
+  const newcomers = ["4043", "4044", "4043", "4044"].map((port) => machine.spawnServer(["--prev-port", port]));
   await waitForOneRing([...ring, ...newcomers]);
 });
 
@@ -48,16 +46,13 @@ testOnMachine("two servers started at the same moment get two ports", async (mac
   assertEquals(both.map((server) => server.port).toSorted(), [4043, 4044]);
 });
 
-testOnMachine(
-  "two servers that each name the other one as previous server form one ring",
-  async (machine) => {
-    const ports = ["4043", "4044", "4045"];
-    const servers = ports.map((port, index) =>
-      machine.spawnServer(["--port", port, "--prev-port", ports[(index + 1) % 3] ?? ""])
-    );
-    await waitForOneRing(servers);
-  },
-);
+testOnMachine("two servers that each name the other one as previous server form one ring", async (machine) => {
+  const ports = ["4043", "4044", "4045"];
+  const servers = ports.map((port, index) =>
+    machine.spawnServer(["--port", port, "--prev-port", ports[(index + 1) % 3] ?? ""])
+  );
+  await waitForOneRing(servers);
+});
 
 testOnMachine("--prev-ip without --prev-port means port 4043", async (machine) => {
   const first = await machine.startServer();
@@ -82,19 +77,15 @@ testOnMachine("a server waits for the previous one to start, and logs it once", 
   assertMatch(early.stderr, /^\S+ \[WRN\] ring: No answer from \S+:4043 yet; trying for 10 s\n$/);
 });
 
-testOnMachine(
-  "the other servers use the address that a server sets with --advertise",
-  async (machine) => {
-    const first = await machine.startServer();
-    const second = await machine.startServer(
-      ["--port", "0", "--advertise", "localhost", "--prev-ip", machine.ip],
-      { ip: "127.0.0.1" },
-    );
-    const advertised = `localhost:${second.port}`;
-    await eventually(() => first.circle().length === 2, { what: "a ring of two" });
-    assertEquals(first.circle(), [first.address, advertised]);
-    assertEquals(second.circle(), [advertised, first.address]);
-    const put = await first.runClient(["--put", "-", "--as", "a"], { stdin: "a" });
-    assertEquals(withoutPlace(put.stdout), "put a 1 B, 2 copies\n");
-  },
-);
+testOnMachine("the other servers use the address that a server sets with --advertise", async (machine) => {
+  const first = await machine.startServer();
+  const second = await machine.startServer(["--port", "0", "--advertise", "localhost", "--prev-ip", machine.ip], {
+    ip: "127.0.0.1",
+  });
+  const advertised = `localhost:${second.port}`;
+  await eventually(() => first.circle().length === 2, { what: "a ring of two" });
+  assertEquals(first.circle(), [first.address, advertised]);
+  assertEquals(second.circle(), [advertised, first.address]);
+  const put = await first.runClient(["--put", "-", "--as", "a"], { stdin: "a" });
+  assertEquals(withoutPlace(put.stdout), "put a 1 B, 2 copies\n");
+});

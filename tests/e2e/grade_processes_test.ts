@@ -34,17 +34,11 @@ function onStore(statement: string): readonly [string, string] {
   return [store, `${store}        ${statement}\n`];
 }
 
-Deno.test(
-  "answers may have a BOM, CRLF, empty lines and spaces, and come in pieces",
-  programs,
-  async () => {
-    const pieces =
-      '["\\ufeff", " \\r\\n ", json.dumps(outbox)[:1], json.dumps(outbox)[1:], " \\r\\n\\n"]';
-    const printed =
-      `for piece in ${pieces}: sys.stdout.buffer.write(piece.encode()); sys.stdout.flush()`;
-    assertEquals(await gradeChanged([answer, printed]), ["holds", "holds"]);
-  },
-);
+Deno.test("answers may have a BOM, CRLF, empty lines and spaces, and come in pieces", programs, async () => {
+  const pieces = '["\\ufeff", " \\r\\n ", json.dumps(outbox)[:1], json.dumps(outbox)[1:], " \\r\\n\\n"]';
+  const printed = `for piece in ${pieces}: sys.stdout.buffer.write(piece.encode()); sys.stdout.flush()`;
+  assertEquals(await gradeChanged([answer, printed]), ["holds", "holds"]);
+});
 
 Deno.test("a program may print any amount to stderr", programs, async () => {
   const change = onStore('print("é" * 1000000, file=sys.stderr)');

@@ -13,17 +13,13 @@ import type { Machine } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
 import { needsProgram } from "./web_front.ts";
 
-const tools: Readonly<Record<string, string>> = {
-  ...{ python: "python3", javascript: "node", java: "javac", go: "gofmt" },
-};
+const tools: Readonly<Record<string, string>> = { python: "python3", javascript: "node", java: "javac", go: "gofmt" };
 
 /** Writes files into the machine's folder, and makes their folders. */
 async function writeFiles(machine: Machine, files: Readonly<Record<string, string>>) {
   for (const [name, text] of Object.entries(files)) {
     await Deno.mkdir(machine.path(name, ".."), { recursive: true });
-    await Deno.writeTextFile(machine.path(name), text, {
-      mode: text.startsWith("#!") ? 0o755 : 0o644,
-    });
+    await Deno.writeTextFile(machine.path(name), text, { mode: text.startsWith("#!") ? 0o755 : 0o644 });
   }
 }
 
@@ -32,30 +28,26 @@ function sourceOfTask(number: number): string {
 }
 
 for (const { name, file } of languages) {
-  testOnMachine(
-    `in ${name}, the template gets a story, and the solution holds`,
-    async (machine) => {
-      const written = await machine.run(["grade", "--template", name]);
-      assertEquals([written.code, written.stderr], [0, ""]);
-      assertStringIncludes(written.stdout, `ring grade ${file}`);
-      const first = await machine.run(["grade", file]);
-      assertEquals([first.code, first.stderr], [1, ""]);
-      assertStringIncludes(first.stdout, "3.00 s  reader1 asks A: GET dog.txt → null\n");
-      assertStringIncludes(first.stdout, `file://${machine.path("ring-lab.html")}\n`);
+  testOnMachine(`in ${name}, the template gets a story, and the solution holds`, async (machine) => {
+    const written = await machine.run(["grade", "--template", name]);
+    assertEquals([written.code, written.stderr], [0, ""]);
+    assertStringIncludes(written.stdout, `ring grade ${file}`);
+    const first = await machine.run(["grade", file]);
+    assertEquals([first.code, first.stderr], [1, ""]);
+    assertStringIncludes(first.stdout, "3.00 s  reader1 asks A: GET dog.txt → null\n");
+    assertStringIncludes(first.stdout, `file://${machine.path("ring-lab.html")}\n`);
 
-      // As an editor on Windows saves it, and under the name of a student.
-      const path = fileURLToPath(new URL(`../grade/solutions/${file}`, import.meta.url));
-      const copy = file.replace(/^node/i, "Zoë Smith_test");
-      const text = await Deno.readTextFile(path);
-      await Deno.writeTextFile(machine.path(copy), `\ufeff${text.replaceAll("\n", "\r\n")}`);
-      const last = await machine.run(["grade", copy, "--runs", "2"]);
-      assertEquals([last.code, last.stderr], [0, ""]);
-      assertStringIncludes(last.stdout, "All ten tasks hold.");
-      const left = [...Deno.readDirSync(machine.directory)].map(({ name }) => name);
-      assertEquals(left.sort(), [copy, file, "ring-lab.html"].sort());
-    },
-    needsProgram(tools[name] ?? name),
-  );
+    // As an editor on Windows saves it, and under the name of a student.
+    const path = fileURLToPath(new URL(`../grade/solutions/${file}`, import.meta.url));
+    const copy = file.replace(/^node/i, "Zoë Smith_test");
+    const text = await Deno.readTextFile(path);
+    await Deno.writeTextFile(machine.path(copy), `\ufeff${text.replaceAll("\n", "\r\n")}`);
+    const last = await machine.run(["grade", copy, "--runs", "2"]);
+    assertEquals([last.code, last.stderr], [0, ""]);
+    assertStringIncludes(last.stdout, "All ten tasks hold.");
+    const left = [...Deno.readDirSync(machine.directory)].map(({ name }) => name);
+    assertEquals(left.sort(), [copy, file, "ring-lab.html"].sort());
+  }, needsProgram(tools[name] ?? name));
 }
 
 testOnMachine("the manual shows the real story of its example", async (machine) => {
@@ -158,22 +150,18 @@ for (const { tool, source, files, names } of neighbours) {
   }, needsProgram(tool));
 }
 
-testOnMachine(
-  "a Python program finds its own modules, and crashes in its own file",
-  async (machine) => {
-    await writeFiles(machine, {
-      "ada/main.py": "import queue\nraise ValueError(queue.own)\n",
-      "ada/queue.py": "own = 'ada'\n",
-      "bob.py": "import mine\nraise ValueError(mine.own + __name__)\n",
-      "mine.py": "own = 'bob'\n",
-    });
-    assertStringIncludes((await machine.run(["grade", "ada"])).stdout, "ValueError: ada");
-    const { stdout } = await machine.run(["grade", "bob.py"]);
-    assertStringIncludes(stdout, "ValueError: bob__main__");
-    assert(stdout.includes('bob.py", line 2') && !stdout.includes("run_python"), stdout);
-  },
-  needsProgram("python3"),
-);
+testOnMachine("a Python program finds its own modules, and crashes in its own file", async (machine) => {
+  await writeFiles(machine, {
+    "ada/main.py": "import queue\nraise ValueError(queue.own)\n",
+    "ada/queue.py": "own = 'ada'\n",
+    "bob.py": "import mine\nraise ValueError(mine.own + __name__)\n",
+    "mine.py": "own = 'bob'\n",
+  });
+  assertStringIncludes((await machine.run(["grade", "ada"])).stdout, "ValueError: ada");
+  const { stdout } = await machine.run(["grade", "bob.py"]);
+  assertStringIncludes(stdout, "ValueError: bob__main__");
+  assert(stdout.includes('bob.py", line 2') && !stdout.includes("run_python"), stdout);
+}, needsProgram("python3"));
 
 testOnMachine("a program gets none of the user's secrets", async (machine) => {
   const script = 'read -r line; echo "secret=$RING_SECRET own=$OWN"';
@@ -183,27 +171,18 @@ testOnMachine("a program gets none of the user's secrets", async (machine) => {
   assertStringIncludes(stdout, "`secret= own=1`");
 });
 
-testOnMachine(
-  "Ctrl-C ends the programs and their children, and removes all files",
-  async (machine) => {
-    await writeFiles(machine, { "tmp/keep": "" });
-    const pidOf = () => Deno.readTextFile(machine.path("pid")).catch(() => "");
-    const { code, stdout } = await machine.run(
-      ["grade", "--", "sh", "-c", "sleep 600 & echo $! >pid; wait"],
-      {
-        env: { TMPDIR: machine.path("tmp") },
-        until: eventually(async () => (await pidOf()).endsWith("\n")).then(() => {}),
-      },
-    );
-    assertEquals([code, stdout], [130, ""]);
-    assertEquals([...Deno.readDirSync(machine.path("tmp"))].length, 1);
-    const ps = new Deno.Command("ps", { args: ["-o", "stat=", "-p", (await pidOf()).trim()] });
-    await eventually(async () =>
-      /^(Z.*)?$/.test(new TextDecoder().decode((await ps.output()).stdout).trim())
-    );
-  },
-  needsProgram("ps"),
-);
+testOnMachine("Ctrl-C ends the programs and their children, and removes all files", async (machine) => {
+  await writeFiles(machine, { "tmp/keep": "" });
+  const pidOf = () => Deno.readTextFile(machine.path("pid")).catch(() => "");
+  const { code, stdout } = await machine.run(["grade", "--", "sh", "-c", "sleep 600 & echo $! >pid; wait"], {
+    env: { TMPDIR: machine.path("tmp") },
+    until: eventually(async () => (await pidOf()).endsWith("\n")).then(() => {}),
+  });
+  assertEquals([code, stdout], [130, ""]);
+  assertEquals([...Deno.readDirSync(machine.path("tmp"))].length, 1);
+  const ps = new Deno.Command("ps", { args: ["-o", "stat=", "-p", (await pidOf()).trim()] });
+  await eventually(async () => /^(Z.*)?$/.test(new TextDecoder().decode((await ps.output()).stdout).trim()));
+}, needsProgram("ps"));
 
 testOnMachine("mistakes on the command line get one sentence", async (machine) => {
   await writeFiles(machine, { "node.py": "mine", "two/node.py": "", "two/node.go": "" });
@@ -227,23 +206,16 @@ testOnMachine("mistakes on the command line get one sentence", async (machine) =
   assertEquals(await Deno.readTextFile(machine.path("node.py")), "mine");
 });
 
-testOnMachine(
-  "the errors of a compiler are shown with the name of the student's file",
-  async (machine) => {
-    await writeFiles(machine, { "ada.go": "package main\n\nfunc main() { missing() }\n" });
-    const { code, stderr } = await machine.run(["grade", "ada.go"]);
-    assertEquals(code, 1);
-    assertMatch(stderr, /^ring: Cannot start ada.go. go failed: ada.go:3:.* undefined: missing/);
-  },
-  needsProgram("gofmt"),
-);
+testOnMachine("the errors of a compiler are shown with the name of the student's file", async (machine) => {
+  await writeFiles(machine, { "ada.go": "package main\n\nfunc main() { missing() }\n" });
+  const { code, stderr } = await machine.run(["grade", "ada.go"]);
+  assertEquals(code, 1);
+  assertMatch(stderr, /^ring: Cannot start ada.go. go failed: ada.go:3:.* undefined: missing/);
+}, needsProgram("gofmt"));
 
-testOnMachine(
-  "a build with fixed permissions names the way out",
-  async (machine) => {
-    const program = [Deno.execPath(), "run", "--no-config", ...runtimeFlags(), ringBundle("ring")];
-    const { code, stderr } = await machine.run(["grade", "--", "cat"], { program });
-    assertEquals(code, 1);
-    assertStringIncludes(stderr, "without --fixed");
-  },
-);
+testOnMachine("a build with fixed permissions names the way out", async (machine) => {
+  const program = [Deno.execPath(), "run", "--no-config", ...runtimeFlags(), ringBundle("ring")];
+  const { code, stderr } = await machine.run(["grade", "--", "cat"], { program });
+  assertEquals(code, 1);
+  assertStringIncludes(stderr, "without --fixed");
+});

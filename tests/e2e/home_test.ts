@@ -34,8 +34,9 @@ class Shell {
   }
 
   async #run(command: string): Promise<string> {
-    const [program, ...words] = command.replace(/^sudo /, "").split(" ")
-      .map((word) => word.replace(/^(~|\/mnt)/, this.machine.directory));
+    const [program, ...words] = command.replace(/^sudo /, "").split(" ").map((word) =>
+      word.replace(/^(~|\/mnt)/, this.machine.directory)
+    );
     assertMatch(program ?? "", /(^|\/)ring$/);
     const until = words[0] === "mirror" && { until: /equal with the ring/ };
     const { code, stdout, stderr } = await this.machine.run(words, { env: this.#env, ...until });
@@ -57,63 +58,53 @@ class Shell {
   }
 }
 
-testOnMachine(
-  "the manual leads from nothing to a site, documents, an album and a backup",
-  async (machine) => {
-    await using atHome = await Machine.create();
-    await using laptop = await Machine.create();
-    await using webhook = new FakeWebhook();
-    const rented = new Shell(machine, {
-      RING_IP: machine.ip,
-      RING_SECRET_FILE: machine.path("secret"),
-    });
-    Deno.writeTextFileSync(machine.path("secret"), Secret.generate(), { mode: 0o600 });
-    const home = new Shell(atHome, { RING_IP: atHome.ip, RING_HIDDEN: "true" });
-    const shells = new Map([
-      ["# on the rented machine", rented],
-      ["# at home", home],
-      ["# on the laptop", new Shell(laptop)],
-    ]);
-    for (const name of ["site/index.html", "Documents/tax.txt", "Pictures/summer/a.jpg"]) {
-      Deno.mkdirSync(dirname(laptop.path(name)), { recursive: true });
-      Deno.writeTextFileSync(laptop.path(name), name);
+testOnMachine("the manual leads from nothing to a site, documents, an album and a backup", async (machine) => {
+  await using atHome = await Machine.create();
+  await using laptop = await Machine.create();
+  await using webhook = new FakeWebhook();
+  const rented = new Shell(machine, { RING_IP: machine.ip, RING_SECRET_FILE: machine.path("secret") });
+  Deno.writeTextFileSync(machine.path("secret"), Secret.generate(), { mode: 0o600 });
+  const home = new Shell(atHome, { RING_IP: atHome.ip, RING_HIDDEN: "true" });
+  const shells = new Map([
+    ["# on the rented machine", rented],
+    ["# at home", home],
+    ["# on the laptop", new Shell(laptop)],
+  ]);
+  for (const name of ["site/index.html", "Documents/tax.txt", "Pictures/summer/a.jpg"]) {
+    Deno.mkdirSync(dirname(laptop.path(name)), { recursive: true });
+    Deno.writeTextFileSync(laptop.path(name), name);
+  }
+
+  const page = await Deno.readTextFile(new URL("../../docs/home.md", import.meta.url));
+  const outputs = new Map<string, string>();
+  const found = (command: string, pattern: RegExp) => pattern.exec(outputs.get(command) ?? "")?.[1] ?? "";
+  for (const [, place = "", lines = ""] of page.matchAll(/^```sh\n(.*?)\n(.*?)\n```$/gms)) {
+    const shell = shells.get(place);
+    assert(shell !== undefined, place);
+    for (const line of lines.split("\n")) {
+      const typed = line.replace("203.0.113.7", machine.ip).replace("https://ntfy.sh/TOPIC", webhook.url).replace(
+        "INVITATION",
+        found("sudo ring invite", /(\S+\/\w{20,})/),
+      );
+      outputs.set(line, await shell.type(typed));
     }
+  }
 
-    const page = await Deno.readTextFile(new URL("../../docs/home.md", import.meta.url));
-    const outputs = new Map<string, string>();
-    const found = (command: string, pattern: RegExp) =>
-      pattern.exec(outputs.get(command) ?? "")?.[1] ?? "";
-    for (const [, place = "", lines = ""] of page.matchAll(/^```sh\n(.*?)\n(.*?)\n```$/gms)) {
-      const shell = shells.get(place);
-      assert(shell !== undefined, place);
-      for (const line of lines.split("\n")) {
-        const typed = line.replace("203.0.113.7", machine.ip)
-          .replace("https://ntfy.sh/TOPIC", webhook.url)
-          .replace("INVITATION", found("sudo ring invite", /(\S+\/\w{20,})/));
-        outputs.set(line, await shell.type(typed));
-      }
-    }
+  const password = found("ring key add grandma --read album/", /password\s+(\S+)/);
+  const statusOf = async (name: string, login?: string) => {
+    const headers = login === undefined ? {} : { Authorization: `Basic ${btoa(login)}` };
+    const answer = await fetch(`http://${machine.ip}:8043/${name}`, { headers });
+    await answer.body?.cancel();
+    return answer.status;
+  };
+  const names = ["index.html", "album/summer/a.jpg", "Documents/tax.txt"];
+  assertEquals(await Promise.all(names.map((name) => statusOf(name))), [200, 401, 401]);
+  const asGuest = await Promise.all(names.slice(1).map((name) => statusOf(name, `grandma:${password}`)));
+  assertEquals(asGuest, [200, 403]);
 
-    const password = found("ring key add grandma --read album/", /password\s+(\S+)/);
-    const statusOf = async (name: string, login?: string) => {
-      const headers = login === undefined ? {} : { Authorization: `Basic ${btoa(login)}` };
-      const answer = await fetch(`http://${machine.ip}:8043/${name}`, { headers });
-      await answer.body?.cancel();
-      return answer.status;
-    };
-    const names = ["index.html", "album/summer/a.jpg", "Documents/tax.txt"];
-    assertEquals(await Promise.all(names.map((name) => statusOf(name))), [200, 401, 401]);
-    const asGuest = await Promise.all(
-      names.slice(1).map((name) => statusOf(name, `grandma:${password}`)),
-    );
-    assertEquals(asGuest, [200, 403]);
-
-    await home.type(home.written.get("/etc/cron.d/ring")?.replace(/^.* root /, "") ?? "");
-    const [night] = Deno.readDirSync(atHome.path("backup/ring")).filter(({ isDirectory }) =>
-      isDirectory
-    );
-    for (const name of names) Deno.statSync(atHome.path("backup/ring", night?.name ?? "", name));
-    assertMatch(await rented.type("sudo ring status"), /^backup .*backup\/ring: last complete/m);
-    await eventually(() => webhook.tests.length === 2, { what: "a test message of each server" });
-  },
-);
+  await home.type(home.written.get("/etc/cron.d/ring")?.replace(/^.* root /, "") ?? "");
+  const [night] = Deno.readDirSync(atHome.path("backup/ring")).filter(({ isDirectory }) => isDirectory);
+  for (const name of names) Deno.statSync(atHome.path("backup/ring", night?.name ?? "", name));
+  assertMatch(await rented.type("sudo ring status"), /^backup .*backup\/ring: last complete/m);
+  await eventually(() => webhook.tests.length === 2, { what: "a test message of each server" });
+});

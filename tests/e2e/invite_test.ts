@@ -1,11 +1,5 @@
 /** `ring invite` and `ring join`: one line connects two machines. */
-import {
-  assert,
-  assertEquals,
-  assertMatch,
-  assertNotEquals,
-  assertStringIncludes,
-} from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { needsOwnNetwork, OwnNetwork } from "../own_network.ts";
 import { type CommandResult, type Machine, ringCommand, waitForRing } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
@@ -52,9 +46,7 @@ testOnMachine(
     const second = await start("two", two, ["--join", line]);
     await waitForRing([first, second]);
     const secrets = await Promise.all(
-      ["one", "two"].map((folder) =>
-        Deno.readTextFile(machine.path(folder, "ring-data/4043/secret"))
-      ),
+      ["one", "two"].map((folder) => Deno.readTextFile(machine.path(folder, "ring-data/4043/secret"))),
     );
     assertEquals(secrets[0], secrets[1]);
 
@@ -86,11 +78,7 @@ testOnMachine(
     // A restarted server needs neither flags nor the invitation.
     await second.stop("SIGTERM");
     const [command = "", ...words] = inFolder(program, machine.path("two"));
-    const child = new Deno.Command(command, {
-      args: [...words, "server"],
-      stdout: "piped",
-      stderr: "null",
-    }).spawn();
+    const child = new Deno.Command(command, { args: [...words, "server"], stdout: "piped", stderr: "null" }).spawn();
     const output = child.stdout.pipeThrough(new TextDecoderStream());
     let text = "";
     for await (const chunk of output) {
@@ -105,23 +93,18 @@ testOnMachine(
   needsNetwork,
 );
 
-testOnMachine(
-  "a server that listens on all addresses can be reached at its --advertise address",
-  async (machine) => {
-    // 100.64.0.0/10 is the network of Tailscale. Neither address needs --public.
-    const [one, two] = ["10.77.0.1", "100.64.7.2"];
-    await using network = await OwnNetwork.open([one, two]);
-    const program = network.within(ringCommand());
-    const start = (ip: string, args: readonly string[]) =>
-      machine.startServer(args, { ip, program });
-    const first = await start("0.0.0.0", ["--advertise", one, "--data", "one"]);
-    const line = lineIn(`${await first.waitForLine(/^join /)}\n`);
-    const second = await start(two, ["--join", line, "--port", "4044", "--data", "two"]);
-    await second.waitForLine(/^ring 100\.64\.7\.2:4044 -> 10\.77\.0\.1:4043 -> /);
-    await first.waitForLine(/^ring 10\.77\.0\.1:4043 -> 100\.64\.7\.2:4044 -> /);
-  },
-  needsNetwork,
-);
+testOnMachine("a server that listens on all addresses can be reached at its --advertise address", async (machine) => {
+  // 100.64.0.0/10 is the network of Tailscale. Neither address needs --public.
+  const [one, two] = ["10.77.0.1", "100.64.7.2"];
+  await using network = await OwnNetwork.open([one, two]);
+  const program = network.within(ringCommand());
+  const start = (ip: string, args: readonly string[]) => machine.startServer(args, { ip, program });
+  const first = await start("0.0.0.0", ["--advertise", one, "--data", "one"]);
+  const line = lineIn(`${await first.waitForLine(/^join /)}\n`);
+  const second = await start(two, ["--join", line, "--port", "4044", "--data", "two"]);
+  await second.waitForLine(/^ring 100\.64\.7\.2:4044 -> 10\.77\.0\.1:4043 -> /);
+  await first.waitForLine(/^ring 10\.77\.0\.1:4043 -> 100\.64\.7\.2:4044 -> /);
+}, needsNetwork);
 
 testOnMachine(
   "on a terminal, the line that adds another machine is a command: people copy it as a whole",
@@ -143,52 +126,41 @@ function inFolder(command: readonly string[], folder: string): readonly string[]
   return ["env", `--chdir=${folder}`, ...command];
 }
 
-testOnMachine(
-  "an invitation that cannot work is refused with an explanation",
-  async (machine) => {
-    const flags = await secretFlags(machine, "ring.secret");
-    const server = await machine.startServer(flags);
-    const inviteWith = async (args: readonly string[]) => {
-      const place = ["--ip", machine.ip, "--port", `${server.port}`];
-      return await machine.run(["invite", ...place, ...args]);
-    };
-    const { stdout, stderr, code } = await inviteWith(flags);
-    assertEquals(code, 0, stderr);
-    assertStringIncludes(stderr, "Only this machine can use it");
-    const line = stdout.trim();
-    const foreign = await inviteWith(await secretFlags(machine, "other.secret"));
-    assertMatch(foreign.stderr, /has another secret/);
-    const none = await inviteWith([]);
-    assertMatch(none.stderr, /^ring: Cannot invite, as there is no secret/);
-    assertStringIncludes(none.stderr, "A server on a loopback address has no secret");
+testOnMachine("an invitation that cannot work is refused with an explanation", async (machine) => {
+  const flags = await secretFlags(machine, "ring.secret");
+  const server = await machine.startServer(flags);
+  const inviteWith = async (args: readonly string[]) => {
+    const place = ["--ip", machine.ip, "--port", `${server.port}`];
+    return await machine.run(["invite", ...place, ...args]);
+  };
+  const { stdout, stderr, code } = await inviteWith(flags);
+  assertEquals(code, 0, stderr);
+  assertStringIncludes(stderr, "Only this machine can use it");
+  const line = stdout.trim();
+  const foreign = await inviteWith(await secretFlags(machine, "other.secret"));
+  assertMatch(foreign.stderr, /has another secret/);
+  const none = await inviteWith([]);
+  assertMatch(none.stderr, /^ring: Cannot invite, as there is no secret/);
+  assertStringIncludes(none.stderr, "A server on a loopback address has no secret");
 
-    const mistyped = line.slice(0, -1) + (line.endsWith("0") ? "1" : "0");
-    const join = (line: string) => machine.run(["client", "--join", line]);
-    const typing = await join(mistyped);
-    assertEquals(typing.code, 2);
-    assertMatch(typing.stderr, /has a typing error/);
-    const gone = await machine.run([
-      "server",
-      "--ip",
-      machine.ip,
-      "--join",
-      line,
-      "--prev-port",
-      "1",
-    ]);
-    assertEquals(gone.code, 2);
-    assertMatch(gone.stderr, /--join and --prev-port cannot be given together/);
+  const mistyped = line.slice(0, -1) + (line.endsWith("0") ? "1" : "0");
+  const join = (line: string) => machine.run(["client", "--join", line]);
+  const typing = await join(mistyped);
+  assertEquals(typing.code, 2);
+  assertMatch(typing.stderr, /has a typing error/);
+  const gone = await machine.run(["server", "--ip", machine.ip, "--join", line, "--prev-port", "1"]);
+  assertEquals(gone.code, 2);
+  assertMatch(gone.stderr, /--join and --prev-port cannot be given together/);
 
-    const newcomer = machine.spawnServer(["--join", line]);
-    await newcomer.waitForLine(/^ring .* -> .* -> /);
-    assert(newcomer.stdout.includes(server.address));
-    await server.stop("SIGTERM");
-    await newcomer.stop("SIGTERM");
-    const late = await join(line);
-    assertEquals(late.code, 5);
-    assertMatch(late.stderr, /^ring: Cannot join at .*check that the server is running/);
-  },
-);
+  const newcomer = machine.spawnServer(["--join", line]);
+  await newcomer.waitForLine(/^ring .* -> .* -> /);
+  assert(newcomer.stdout.includes(server.address));
+  await server.stop("SIGTERM");
+  await newcomer.stop("SIGTERM");
+  const late = await join(line);
+  assertEquals(late.code, 5);
+  assertMatch(late.stderr, /^ring: Cannot join at .*check that the server is running/);
+});
 
 async function secretFlags(machine: Machine, name: string): Promise<readonly string[]> {
   const { stdout } = await machine.run(["secret"]);

@@ -12,27 +12,24 @@ const largeMiB = 192;
 /** The memory limit for each server: enough for an idle one, but not with the whole file in memory. */
 const memoryMiBMax = 192;
 
-testOnMachine(
-  "a server that joins a ring with large files needs little memory",
-  async (machine) => {
-    // With the flags of the executable.
-    const options = { program: ringCommand() };
-    const first = await machine.startServer([], options);
-    {
-      using file = await Deno.create(machine.path("large"));
-      await file.truncate(largeMiB * 2 ** 20);
-    }
-    const put = await first.runClient(["--put", "large"]);
-    assertEquals(put.code, 0, put.stderr);
-    const second = await machine.startServer(["--prev-port", `${first.port}`], options);
-    await untilAlive(second);
-    assertEquals((await statusOf(second)).bytes, largeMiB * 2 ** 20);
-    for (const server of [first, second]) {
-      const peak = await residentMiB(server.pid, "VmHWM");
-      assert(peak < memoryMiBMax, `${server.address} took ${peak} MiB`);
-    }
-  },
-);
+testOnMachine("a server that joins a ring with large files needs little memory", async (machine) => {
+  // With the flags of the executable.
+  const options = { program: ringCommand() };
+  const first = await machine.startServer([], options);
+  {
+    using file = await Deno.create(machine.path("large"));
+    await file.truncate(largeMiB * 2 ** 20);
+  }
+  const put = await first.runClient(["--put", "large"]);
+  assertEquals(put.code, 0, put.stderr);
+  const second = await machine.startServer(["--prev-port", `${first.port}`], options);
+  await untilAlive(second);
+  assertEquals((await statusOf(second)).bytes, largeMiB * 2 ** 20);
+  for (const server of [first, second]) {
+    const peak = await residentMiB(server.pid, "VmHWM");
+    assert(peak < memoryMiBMax, `${server.address} took ${peak} MiB`);
+  }
+});
 
 const filesCount = 5000;
 /**
@@ -58,10 +55,7 @@ testOnMachine("a join that was interrupted fetches only the missing files", asyn
   const { web } = JSON.parse(stdout).members[0];
   const metrics = await (await fetch(`${web}_ring/metrics`)).text();
   const brought = Number(/^ring_repaired_records_total (\d+)$/m.exec(metrics)?.[1]);
-  assert(
-    brought <= filesCount - held + againMax,
-    `fetched ${brought} files, although it had ${held} already`,
-  );
+  assert(brought <= filesCount - held + againMax, `fetched ${brought} files, although it had ${held} already`);
 });
 
 async function fill({ address }: ServerProcess): Promise<void> {

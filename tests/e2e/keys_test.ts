@@ -11,8 +11,7 @@ testOnMachine("a key works at every server until it is removed", async (machine)
   const flags = ["--secret-file", path];
   const [first, second] = await machine.startRing(2, flags);
   if (first === undefined || second === undefined) throw new Error("There is no ring");
-  const key = (...words: readonly string[]) =>
-    machine.run(["key", ...words, ...first.clientFlags, ...flags]);
+  const key = (...words: readonly string[]) => machine.run(["key", ...words, ...first.clientFlags, ...flags]);
 
   const made = await key("add", "ada", "--write", "photos", "--read", "docs/", "--read", "x y/");
   assertEquals(made.code, 0, made.stderr);
@@ -32,10 +31,7 @@ testOnMachine("a key works at every server until it is removed", async (machine)
   const log = await first.runClient(["--log", ...flags]);
   assertMatch(log.stdout, / ada .*photos\/a\.txt/);
 
-  assertMatch(
-    (await key("list")).stdout,
-    /^\S+ \S+ {2}ada {2}write \/photos\/ {2}read \/docs\/ {2}read \/x y\/\n$/,
-  );
+  assertMatch((await key("list")).stdout, /^\S+ \S+ {2}ada {2}write \/photos\/ {2}read \/docs\/ {2}read \/x y\/\n$/);
   const deploy = (...words: readonly string[]) =>
     machine.run([...words, ...second.clientFlags], { env: { RING_SECRET: password } });
   await Deno.mkdir(machine.path("site"));
@@ -61,7 +57,8 @@ testOnMachine("a key works at every server until it is removed", async (machine)
   await eventually(async () => await put("photos/b.txt") === 401);
   const secret = (await Deno.readTextFile(path)).trim();
   const share = await fetch(webUrl(second, "_ring/share?folder=inbox/&kind=add&name=bob&days=2"), {
-    ...{ method: "POST", headers: { "Authorization": `Bearer ${secret}` } },
+    method: "POST",
+    headers: { "Authorization": `Bearer ${secret}` },
   });
   assertEquals(share.status, 200, await share.text());
   const listed = /^\S+ \S+ {2}bob {2}add \/inbox\/ {2}until \d{4}-\d\d-\d\d \d\d:\d\d\n$/;

@@ -36,28 +36,19 @@ testOnMachine("ring lab --lessons serves the file as it is at each request", asy
   assertMatch(stderr, /^ring: Cannot read the lessons in "week3.txt": line 1: "changed" .*\n$/);
 });
 
-testOnMachine(
-  "ring lab --out writes the lab and the lessons, but over no other page",
-  async (machine) => {
-    await Deno.writeTextFile(machine.path("week3.txt"), await readExampleLessons());
-    const { code, stdout } = await machine.run([
-      "lab",
-      "--out",
-      "www/lab",
-      "--lessons",
-      "week3.txt",
-    ]);
-    assertEquals(code, 0);
-    assertMatch(stdout, / index\.html\?lessons=week3\.txt /);
-    const names = [...Deno.readDirSync(machine.path("www", "lab"))].map(({ name }) => name);
-    assertEquals(names.sort(), ["index.html", "lab.css", "lab.js", "week3.txt"]);
-    assertEquals((await machine.run(["lab", "--out", "www/lab"])).code, 0);
-    await Deno.writeTextFile(machine.path("www", "index.html"), "our course");
-    const refused = await machine.run(["lab", "--out", "www"]);
-    assertMatch(refused.stderr, /has an index.html that is not the lab/);
-    assertEquals(await Deno.readTextFile(machine.path("www", "index.html")), "our course");
-  },
-);
+testOnMachine("ring lab --out writes the lab and the lessons, but over no other page", async (machine) => {
+  await Deno.writeTextFile(machine.path("week3.txt"), await readExampleLessons());
+  const { code, stdout } = await machine.run(["lab", "--out", "www/lab", "--lessons", "week3.txt"]);
+  assertEquals(code, 0);
+  assertMatch(stdout, / index\.html\?lessons=week3\.txt /);
+  const names = [...Deno.readDirSync(machine.path("www", "lab"))].map(({ name }) => name);
+  assertEquals(names.sort(), ["index.html", "lab.css", "lab.js", "week3.txt"]);
+  assertEquals((await machine.run(["lab", "--out", "www/lab"])).code, 0);
+  await Deno.writeTextFile(machine.path("www", "index.html"), "our course");
+  const refused = await machine.run(["lab", "--out", "www"]);
+  assertMatch(refused.stderr, /has an index.html that is not the lab/);
+  assertEquals(await Deno.readTextFile(machine.path("www", "index.html")), "our course");
+});
 
 async function read(url: string): Promise<string | undefined> {
   try {

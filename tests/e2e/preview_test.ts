@@ -20,9 +20,7 @@ async function preview(
   server: ServerProcess,
   ...flags: readonly string[]
 ): Promise<{ preview: string; id: string; deleted: readonly string[] }> {
-  const { code, stdout, stderr } = await server.runClient([
-    ...["--sync", "site", "--preview", "--json", ...flags],
-  ]);
+  const { code, stdout, stderr } = await server.runClient([...["--sync", "site", "--preview", "--json", ...flags]]);
   assertEquals(code, 0, stderr);
   return JSON.parse(stdout);
 }
@@ -73,10 +71,7 @@ testOnRing(
     await putText(second, "a", "3");
     const { code, stderr } = await first.runClient(["--publish", id]);
     assertEquals(code, 1);
-    assertMatch(
-      stderr,
-      /^ring: Nothing was changed, .* since the preview was made: "a"\. Make the /,
-    );
+    assertMatch(stderr, /^ring: Nothing was changed, .* since the preview was made: "a"\. Make the /);
     assertEquals([await getText(first, "a"), (await listNames(first)).length], ["3", 1]);
   },
 );
@@ -89,10 +84,7 @@ testOnRing(
     const { id } = await preview(first);
     const refused = await first.runClient(["--publish", id]);
     assertEquals(refused.code, 1);
-    assertMatch(
-      refused.stderr,
-      /^ring: Nothing was published, as this would delete 1 of 1 file .*--yes/,
-    );
+    assertMatch(refused.stderr, /^ring: Nothing was published, as this would delete 1 of 1 file .*--yes/);
     assertEquals((await first.runClient(["--publish", id, "--yes"])).code, 0);
     assertEquals(await listNames(first), []);
     // A preview is also made if nothing differs.

@@ -22,13 +22,12 @@ class Doors {
   }
 
   /** Sends a request with the secret, and asserts that it succeeds. */
-  async send(
-    request: string,
-    { body, ...headers }: Readonly<Record<string, string>> = {},
-  ): Promise<HttpAnswer> {
+  async send(request: string, { body, ...headers }: Readonly<Record<string, string>> = {}): Promise<HttpAnswer> {
     const [method = "", target = ""] = request.split(" ");
     const answer = await ask(portOf(this.ring), {
-      ...{ method, target, headers: { ...secretFields, ...headers } },
+      method,
+      target,
+      headers: { ...secretFields, ...headers },
       ...(body !== undefined && { body }),
     });
     assertEquals(answer.status < 300, true, `${request}: ${answer.status} ${answer.text}`);
@@ -36,10 +35,7 @@ class Doors {
   }
 
   /** Sends a signed request to S3, and asserts that it succeeds. */
-  async sign(
-    request: string,
-    { body, ...headers }: Readonly<Record<string, string>> = {},
-  ): Promise<HttpAnswer> {
+  async sign(request: string, { body, ...headers }: Readonly<Record<string, string>> = {}): Promise<HttpAnswer> {
     const [method = "", target = ""] = request.split(" ");
     const answer = await this.s3({ method, target, headers, ...(body !== undefined && { body }) });
     assertEquals(answer.status < 300, true, `${request}: ${answer.status} ${answer.text}`);
@@ -199,11 +195,7 @@ const cases: readonly Case[] = [
       assertEquals(await doors.status(`${s}/club/2026/may.txt`, ada), 401);
       await doors.send(`MOVE /${b}/2026/`, { Destination: `/${b}-open/` });
     },
-    ({ b, s }) => ({
-      [`${s}/2026/may.txt`]: 401,
-      [`${b}-open/may.txt`]: 401,
-      [`${s}/index.html`]: 200,
-    }),
+    ({ b, s }) => ({ [`${s}/2026/may.txt`]: 401, [`${b}-open/may.txt`]: 401, [`${s}/index.html`]: 200 }),
   ],
   [
     "MOVE and COPY of one file",
@@ -216,12 +208,7 @@ const cases: readonly Case[] = [
       await doors.send(`MOVE /${s}/copy.txt~`, { Destination: `/${s}/copy.txt` });
       await doors.send(`COPY /${s}/moved.txt`, { Destination: `/${s}/again.txt` });
     },
-    ({ s }) => ({
-      [`${s}/copy.txt`]: 401,
-      [`${s}/moved.txt`]: 401,
-      [`${s}/again.txt`]: 401,
-      [`${s}/index.html`]: 200,
-    }),
+    ({ s }) => ({ [`${s}/copy.txt`]: 401, [`${s}/moved.txt`]: 401, [`${s}/again.txt`]: 401, [`${s}/index.html`]: 200 }),
   ],
   [
     "restore of a page that a private file has replaced",
@@ -244,12 +231,7 @@ const cases: readonly Case[] = [
       await copy(`/${s}/old.txt`, `${b}/a.txt?versionId=${version}`);
       await copy(`/${s}/twice.txt`, `${s}/old.txt`);
     },
-    ({ s }) => ({
-      [`${s}/copy.txt`]: 401,
-      [`${s}/old.txt`]: 401,
-      [`${s}/twice.txt`]: 401,
-      [`${s}/opened.txt`]: 200,
-    }),
+    ({ s }) => ({ [`${s}/copy.txt`]: 401, [`${s}/old.txt`]: 401, [`${s}/twice.txt`]: 401, [`${s}/opened.txt`]: 200 }),
   ],
   [
     "`ring move` of a private folder, of a folder in it, and of one with a password",
@@ -270,9 +252,7 @@ const cases: readonly Case[] = [
     async (doors, { b, s }) => {
       const target = `/${s}/parts.txt`;
       const [id] = textsIn(await doors.sign(`POST ${target}?uploads`), "UploadId");
-      const part = await doors.sign(`PUT ${target}?partNumber=1&uploadId=${id}`, {
-        "x-amz-copy-source": `${b}/a.txt`,
-      });
+      const part = await doors.sign(`PUT ${target}?partNumber=1&uploadId=${id}`, { "x-amz-copy-source": `${b}/a.txt` });
       const etag = textsIn(part, "ETag")[0] ?? "";
       await doors.sign(`POST ${target}?uploadId=${id}`, {
         body: `<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>${etag}</ETag>` +
@@ -307,15 +287,7 @@ const cases: readonly Case[] = [
       await doors.run("sync", folder, "--to", `${s}/`, "--keep");
       assertEquals(await doors.status(`${s}/a.txt`), 401);
       await write("newer");
-      const made = await doors.run(
-        "sync",
-        folder,
-        "--to",
-        `${s}/`,
-        "--keep",
-        "--preview",
-        "--json",
-      );
+      const made = await doors.run("sync", folder, "--to", `${s}/`, "--keep", "--preview", "--json");
       const { id, preview } = JSON.parse(made);
       const opened = await ask(portOf(doors.ring), new URL(preview).pathname);
       const [Cookie = ""] = opened.header("set-cookie")?.split(";") ?? [];
@@ -400,8 +372,7 @@ const cases: readonly Case[] = [
     "files that leave a folder with a password and come back: the password opens them again",
     async (doors, { s }) => {
       const [club, away] = [`${s}/club/`, `${s}-away/`];
-      const move = (from: string, to: string) =>
-        doors.send(`MOVE /${from}`, { Destination: `/${to}` });
+      const move = (from: string, to: string) => doors.send(`MOVE /${from}`, { Destination: `/${to}` });
       await doors.send(`PUT /${club}sub/b.txt`, { body: "plan B" });
       const statuses = async (...names: readonly string[]) => {
         const found = [];
@@ -464,9 +435,7 @@ const cases: readonly Case[] = [
       const listed = await doors.run("private");
       assertStringIncludes(listed, `private  ${s}/index.html\nprivate  ${s}/new/\n`);
     },
-    ({ s }) => ({
-      ...{ [`${s}/index.html`]: 401, [`${s}/new/a.txt`]: 401, [`${s}/new/later.txt`]: 401 },
-    }),
+    ({ s }) => ({ [`${s}/index.html`]: 401, [`${s}/new/a.txt`]: 401, [`${s}/new/later.txt`]: 401 }),
   ],
   [
     "ring private, which lists exceptions and ends them; ring public, which names what stays closed",
@@ -476,10 +445,7 @@ const cases: readonly Case[] = [
       await doors.run("private", `${b}/`, `${s}/index.html`);
       const notes = async (place: string) => (await doors.runWithNotes("public", place)).stderr;
       assertStringIncludes(await notes(`${s}/`), `read 1 file: "${s}/index.html"`);
-      assertStringIncludes(
-        await notes(`${s}/club/plan.txt`),
-        "A password in _headers opens 1 file",
-      );
+      assertStringIncludes(await notes(`${s}/club/plan.txt`), "A password in _headers opens 1 file");
     },
     ({ b, s }) => ({ [`${b}/a.txt`]: 401, [`${s}/index.html`]: 401 }),
   ],
@@ -495,11 +461,7 @@ const cases: readonly Case[] = [
       await doors.run("restore", `${s}/team/`, "--from", `old-${s}/`);
       await doors.run("restore", `${s}/club/`, "--from", `old-${s}/`);
     },
-    ({ s }) => ({
-      [`${s}/team/a.txt`]: 401,
-      [`${s}/club/plan.txt`]: 401,
-      [`${s}/index.html`]: 200,
-    }),
+    ({ s }) => ({ [`${s}/team/a.txt`]: 401, [`${s}/club/plan.txt`]: 401, [`${s}/index.html`]: 200 }),
   ],
   [
     "a backup whose _headers lacks the password of newer files",

@@ -13,10 +13,7 @@ export async function cpuSeconds(pid: number): Promise<number> {
 }
 
 /** The resident memory of a process in MiB: now (`VmRSS`), at its peak (`VmHWM`), or now without files (`RssAnon`). */
-export async function residentMiB(
-  pid: number,
-  field: "VmRSS" | "VmHWM" | "RssAnon",
-): Promise<number> {
+export async function residentMiB(pid: number, field: "VmRSS" | "VmHWM" | "RssAnon"): Promise<number> {
   const status = await readProc(`${pid}/status`);
   const kibibytes = new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)?.[1];
   return Number(kibibytes) / 1024;

@@ -89,8 +89,7 @@ testOnMachine("a private file stays private when many named files replace it", a
     const { code, stderr } = await machine.run([...words, ...server.clientFlags, ...flags]);
     assertEquals(code, 0, stderr);
   }
-  const isPublic = async (name: string) =>
-    await (await fetch(webUrl(server, name))).text() === name;
+  const isPublic = async (name: string) => await (await fetch(webUrl(server, name))).text() === name;
   assertEquals([await isPublic("7.txt"), await isPublic("8.txt")], [false, true]);
 });
 

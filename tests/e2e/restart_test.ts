@@ -1,13 +1,6 @@
 /** Servers come back with their data: files, identity and place in the ring, with no flags. */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
-import {
-  deleteFile,
-  getText,
-  listNames,
-  putText,
-  statusOf,
-  waitForSameDigest,
-} from "./direct_client.ts";
+import { deleteFile, getText, listNames, putText, statusOf, waitForSameDigest } from "./direct_client.ts";
 import { waitForRing } from "./ring_process.ts";
 import { testOnMachine } from "./test_on_machine.ts";
 
@@ -35,16 +28,12 @@ testOnMachine("a ring survives if all servers are killed and started again", asy
   for (const [index, server] of servers.entries()) await putText(server, `file-${index}`);
   const before = await Promise.all(servers.map(statusOf));
   await Promise.all(servers.map((server) => server.stop("SIGKILL")));
-  const back = await Promise.all(
-    [4043, 4044, 4045].map((port) => machine.startServer(["--port", `${port}`])),
-  );
+  const back = await Promise.all([4043, 4044, 4045].map((port) => machine.startServer(["--port", `${port}`])));
   await waitForRing(back);
   const after = await Promise.all(back.map(statusOf));
   assertEquals(after.map(({ id }) => id), before.map(({ id }) => id));
   assertEquals(after.map(({ digest }) => digest), before.map(({ digest }) => digest));
-  const got = await Promise.all(
-    back.map((server, index) => getText(server, `file-${(index + 1) % 3}`)),
-  );
+  const got = await Promise.all(back.map((server, index) => getText(server, `file-${(index + 1) % 3}`)));
   assertEquals(got, ["file-1", "file-2", "file-0"]);
 });
 
@@ -102,20 +91,17 @@ testOnMachine("a server whose old port is taken waits until it is free", async (
   assertEquals([back.port, await getText(back, "a")], [4043, "a"]);
 });
 
-testOnMachine(
-  "a server that had a port other than the default gets it again without flags",
-  async (machine) => {
-    const other = Deno.listen({ hostname: machine.ip, port: 4043 });
-    const servers = [await machine.startServer(), await machine.startServer(["--data", "data"])];
-    assertEquals(servers.map(({ port }) => port), [4044, 4045]);
-    const ids = await Promise.all(servers.map(async (server) => (await statusOf(server)).id));
-    await Promise.all(servers.map((server) => server.stop("SIGTERM")));
-    other.close();
-    const back = [await machine.startServer(), await machine.startServer(["--data", "data"])];
-    assertEquals(back.map(({ port }) => port), [4044, 4045]);
-    assertEquals(await Promise.all(back.map(async (server) => (await statusOf(server)).id)), ids);
-  },
-);
+testOnMachine("a server that had a port other than the default gets it again without flags", async (machine) => {
+  const other = Deno.listen({ hostname: machine.ip, port: 4043 });
+  const servers = [await machine.startServer(), await machine.startServer(["--data", "data"])];
+  assertEquals(servers.map(({ port }) => port), [4044, 4045]);
+  const ids = await Promise.all(servers.map(async (server) => (await statusOf(server)).id));
+  await Promise.all(servers.map((server) => server.stop("SIGTERM")));
+  other.close();
+  const back = [await machine.startServer(), await machine.startServer(["--data", "data"])];
+  assertEquals(back.map(({ port }) => port), [4044, 4045]);
+  assertEquals(await Promise.all(back.map(async (server) => (await statusOf(server)).id)), ids);
+});
 
 testOnMachine("two servers that restart with swapped addresses form one ring", async (machine) => {
   const servers = await machine.startRing(2);
@@ -136,8 +122,7 @@ testOnMachine("a server that runs on a copy of another one's data stops", async 
   const first = await machine.startServer();
   await putText(first, "a");
   await first.stop("SIGTERM");
-  await new Deno.Command("cp", { args: ["-r", "ring-data/4043", "copy"], cwd: machine.directory })
-    .output();
+  await new Deno.Command("cp", { args: ["-r", "ring-data/4043", "copy"], cwd: machine.directory }).output();
   const original = await machine.startServer();
   const copy = machine.spawnServer(["--port", "4044", "--data", "copy"]);
   assertEquals(await copy.exited, 1, copy.transcript);

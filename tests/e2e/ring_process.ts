@@ -96,10 +96,7 @@ export class Machine implements AsyncDisposable {
   }
 
   /** Runs `ring server` with `args` at this machine's address. Does not wait until it is ready. */
-  spawnServer(
-    args: readonly string[] = [],
-    { ip = this.ip, program, env }: ServerOptions = {},
-  ): ServerProcess {
+  spawnServer(args: readonly string[] = [], { ip = this.ip, program, env }: ServerOptions = {}): ServerProcess {
     const child = this.#spawn(["server", "--ip", ip, ...args], { stdin: "null", program, env });
     const server = new ServerProcess(child, this);
     this.#servers.push(server);
@@ -107,10 +104,7 @@ export class Machine implements AsyncDisposable {
   }
 
   /** Runs `ring server`, and waits until it is in a ring, which may consist of this server alone. */
-  async startServer(
-    args: readonly string[] = [],
-    options?: ServerOptions,
-  ): Promise<ServerProcess> {
+  async startServer(args: readonly string[] = [], options?: ServerOptions): Promise<ServerProcess> {
     const server = this.spawnServer(args, options);
     await server.waitForLine(/^ring /, { withinMs: startMsMax });
     return server;
@@ -139,11 +133,7 @@ export class Machine implements AsyncDisposable {
     args: readonly string[],
     { stdin, env, until, isUnread, program, withinMs = runMsMax }: RunOptions = {},
   ): Promise<CommandResult> {
-    const child = this.#spawn(args, {
-      stdin: stdin === undefined ? "null" : "piped",
-      env,
-      program,
-    });
+    const child = this.#spawn(args, { stdin: stdin === undefined ? "null" : "piped", env, program });
     let isLate = false;
     const timer = setTimeout(() => {
       isLate = true;
@@ -222,10 +212,7 @@ async function interruptAt(child: Deno.ChildProcess, pattern: RegExp): Promise<O
 /** Closes the stdout of a process early, and waits until it ends. */
 async function unread(child: Deno.ChildProcess): Promise<Output> {
   await child.stdout.cancel();
-  const [{ code }, stderr] = await Promise.all([
-    child.status,
-    new Response(child.stderr).bytes(),
-  ]);
+  const [{ code }, stderr] = await Promise.all([child.status, new Response(child.stderr).bytes()]);
   return { code, stdout: new Uint8Array(), stderr };
 }
 
@@ -262,8 +249,7 @@ export class ServerProcess {
 
   /** The lines on stdout that are complete; with `--log-format json`, their messages. */
   get lines(): readonly string[] {
-    return this.#stdout.split("\n").slice(0, -1)
-      .map((line) => line.startsWith("{") ? JSON.parse(line).message : line);
+    return this.#stdout.split("\n").slice(0, -1).map((line) => line.startsWith("{") ? JSON.parse(line).message : line);
   }
 
   /** Whether the server has printed its address. */
@@ -376,10 +362,10 @@ export async function waitForRing(
   options: { withinMs?: number } = {},
 ): Promise<void> {
   const order = servers.map((server) => server.address);
-  await eventually(
-    () => servers.every((server, index) => isSame(server.circle(), rotate(order, index))),
-    { what: `the ring ${order.join(" -> ")}`, ...options },
-  );
+  await eventually(() => servers.every((server, index) => isSame(server.circle(), rotate(order, index))), {
+    what: `the ring ${order.join(" -> ")}`,
+    ...options,
+  });
 }
 
 /** Waits until all `servers` have printed the same ring in any order, and returns them in that order. */
@@ -451,10 +437,7 @@ function randomLoopback(): string {
 }
 
 /** Writes to the stdin of a process. Ignores the error if the process does not read everything. */
-async function feed(
-  child: Deno.ChildProcess,
-  text: string | Uint8Array<ArrayBuffer>,
-): Promise<void> {
+async function feed(child: Deno.ChildProcess, text: string | Uint8Array<ArrayBuffer>): Promise<void> {
   const bytes = typeof text === "string" ? new TextEncoder().encode(text) : text;
   try {
     await ReadableStream.from([bytes]).pipeTo(child.stdin);
@@ -463,10 +446,7 @@ async function feed(
   }
 }
 
-async function readText(
-  stream: ReadableStream<Uint8Array<ArrayBuffer>>,
-  take: (text: string) => void,
-): Promise<void> {
+async function readText(stream: ReadableStream<Uint8Array<ArrayBuffer>>, take: (text: string) => void): Promise<void> {
   for await (const text of stream.pipeThrough(new TextDecoderStream())) take(text);
 }
 

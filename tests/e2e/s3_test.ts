@@ -48,20 +48,17 @@ async function assertStored(server: ServerProcess): Promise<void> {
   assertEquals(sha256(await film.bytes()), sha256(bytes));
 }
 
-testOnMachine(
-  "an S3 upload can continue after the server that received its parts was killed",
-  async (machine) => {
-    const [first, second, third] = await machine.startRing(3);
-    assert(first && second && third);
-    const upload = await begin(first);
-    const parts = [await sendPart(first, upload, 1), await sendPart(first, upload, 2)];
-    first.kill("SIGKILL");
-    await waitForRing([second, third]);
-    parts.push(await sendPart(second, upload, 3));
-    await complete(third, upload, parts);
-    await assertStored(second);
-  },
-);
+testOnMachine("an S3 upload can continue after the server that received its parts was killed", async (machine) => {
+  const [first, second, third] = await machine.startRing(3);
+  assert(first && second && third);
+  const upload = await begin(first);
+  const parts = [await sendPart(first, upload, 1), await sendPart(first, upload, 2)];
+  first.kill("SIGKILL");
+  await waitForRing([second, third]);
+  parts.push(await sendPart(second, upload, 3));
+  await complete(third, upload, parts);
+  await assertStored(second);
+});
 
 testOnMachine(
   "an S3 upload can be completed after the server that was joining its parts was killed",

@@ -78,10 +78,7 @@ testOnMachine(
     const flags = await makeSecret(machine, "ring.secret");
     await Deno.chmod(machine.path("ring.secret"), 0o644);
     const server = await machine.startServer(flags);
-    assertMatch(
-      server.stderr,
-      /Other users of this machine can read the secret in .*: run chmod 600 /,
-    );
+    assertMatch(server.stderr, /Other users of this machine can read the secret in .*: run chmod 600 /);
     await Deno.writeTextFile(machine.path("short"), "short\n");
     const short = await machine.run(["client", "--status", "--secret-file", machine.path("short")]);
     assertEquals(short.code, 1);
@@ -89,32 +86,27 @@ testOnMachine(
   },
 );
 
-testOnMachine(
-  "`ring login` prints a link that logs a browser in, ends logins, and moves the page",
-  async (machine) => {
-    const flags = await makeSecret(machine, "ring.secret");
-    const server = await machine.startServer(["--private", ...flags]);
-    const login = await machine.run(["login", ...server.clientFlags, ...flags]);
-    assertEquals(login.code, 0, login.stderr);
-    const answer = await fetch(login.stdout.trim());
-    await answer.body?.cancel();
-    const [cookie = ""] = answer.headers.getSetCookie();
-    const page = await fetch(`${pageOrigin(server)}/_ring/status.json`, {
-      headers: { "Cookie": cookie },
-    });
-    await page.body?.cancel();
-    assertEquals([answer.status, page.status], [200, 200]);
-    await eventually(() => /\[INF\] web: 127\.0\.0\.1 has logged in$/m.test(server.stderr));
+testOnMachine("`ring login` prints a link that logs a browser in, ends logins, and moves the page", async (machine) => {
+  const flags = await makeSecret(machine, "ring.secret");
+  const server = await machine.startServer(["--private", ...flags]);
+  const login = await machine.run(["login", ...server.clientFlags, ...flags]);
+  assertEquals(login.code, 0, login.stderr);
+  const answer = await fetch(login.stdout.trim());
+  await answer.body?.cancel();
+  const [cookie = ""] = answer.headers.getSetCookie();
+  const page = await fetch(`${pageOrigin(server)}/_ring/status.json`, { headers: { "Cookie": cookie } });
+  await page.body?.cancel();
+  assertEquals([answer.status, page.status], [200, 200]);
+  await eventually(() => /\[INF\] web: 127\.0\.0\.1 has logged in$/m.test(server.stderr));
 
-    const run = async (...words: string[]) =>
-      (await machine.run(["login", ...words, ...server.clientFlags, ...flags])).stdout;
-    const [, id = ""] = /^(\w{10}) .* 127\.0\.0\.1 {2}Deno\n$/.exec(await run("list")) ?? [];
-    assertEquals(await run("end", id), `ended ${id}\n`);
-    await run("shared");
-    const listed = await machine.run(["login", "list", ...server.clientFlags, ...flags]);
-    assertStringIncludes(listed.stderr, "older version are not listed");
-    assertEquals(new URL(await run()).origin, new URL(webUrl(server, "")).origin);
-    await run("separate");
-    assertEquals(new URL(await run()).origin, pageOrigin(server));
-  },
-);
+  const run = async (...words: string[]) =>
+    (await machine.run(["login", ...words, ...server.clientFlags, ...flags])).stdout;
+  const [, id = ""] = /^(\w{10}) .* 127\.0\.0\.1 {2}Deno\n$/.exec(await run("list")) ?? [];
+  assertEquals(await run("end", id), `ended ${id}\n`);
+  await run("shared");
+  const listed = await machine.run(["login", "list", ...server.clientFlags, ...flags]);
+  assertStringIncludes(listed.stderr, "older version are not listed");
+  assertEquals(new URL(await run()).origin, new URL(webUrl(server, "")).origin);
+  await run("separate");
+  assertEquals(new URL(await run()).origin, pageOrigin(server));
+});

@@ -89,10 +89,7 @@ testOnMachine(
     await machine.startServer(["--port", "4044"]);
     const time = /^\d{4}-\d\d-\d\dT[\d:.]+Z \[INF\] /.source;
     for (
-      const line of [
-        `ring: ${address} is back$`,
-        "server: 127\\.0\\.0\\.1 has replaced 2 files and deleted 1 file$",
-      ]
+      const line of [`ring: ${address} is back$`, "server: 127\\.0\\.0\\.1 has replaced 2 files and deleted 1 file$"]
     ) {
       await eventually(() => new RegExp(time + line, "m").test(first.stderr), { what: line });
     }

@@ -6,9 +6,7 @@ import { fuzzHttp, judge } from "../fuzz/http.ts";
 import { fuzzMember } from "../fuzz/member.ts";
 import { fuzzServer } from "../fuzz/server.ts";
 
-const permissions = {
-  ignore: needs("net", "read", "write", "run", "env").ignore || Deno.build.os !== "linux",
-};
+const permissions = { ignore: needs("net", "read", "write", "run", "env").ignore || Deno.build.os !== "linux" };
 const lines: string[] = [];
 const options = { seed: "test", print: (line: string) => lines.push(line) };
 

@@ -25,17 +25,14 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
   });
 }
 
-testOnMachine(
-  "SIGHUP does not end a server without a terminal, for example under nohup",
-  async (machine) => {
-    const server = await machine.startServer();
-    server.kill("SIGHUP");
-    await eventually(() => server.stderr.includes("SIGHUP: there is no file to open again"), {
-      what: "SIGHUP in the log",
-    });
-    assertEquals((await server.runClient(["--status"])).code, 0);
-  },
-);
+testOnMachine("SIGHUP does not end a server without a terminal, for example under nohup", async (machine) => {
+  const server = await machine.startServer();
+  server.kill("SIGHUP");
+  await eventually(() => server.stderr.includes("SIGHUP: there is no file to open again"), {
+    what: "SIGHUP in the log",
+  });
+  assertEquals((await server.runClient(["--status"])).code, 0);
+});
 
 testOnMachine("SIGTERM ends a server that is alone in its ring", async (machine) => {
   const server = await machine.startServer();
@@ -76,10 +73,7 @@ testOnMachine("a second signal ends a server immediately, even during a PUT", as
   const body = new HaltingBody(sampleBytes(1024 * 1024));
   const client = await RingClient.connect(server.address, { timeoutMs });
   try {
-    const answer = client.put("large", { size: body.size, body }).then(
-      () => "done",
-      () => "failed",
-    );
+    const answer = client.put("large", { size: body.size, body }).then(() => "done", () => "failed");
     await body.halfSent;
     await askToStop(server);
     // Sends the signal repeatedly, because the kernel may merge two signals into one.

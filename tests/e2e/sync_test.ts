@@ -4,12 +4,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { eventually } from "../eventually.ts";
 import { getText, listNames, putText } from "./direct_client.ts";
 import { haltingBytes, HaltingLink } from "./halting_link.ts";
-import {
-  type CommandResult,
-  type Machine,
-  type ServerProcess,
-  withoutPlace,
-} from "./ring_process.ts";
+import { type CommandResult, type Machine, type ServerProcess, withoutPlace } from "./ring_process.ts";
 import { webUrl } from "./web_front.ts";
 import { shareRing, testOnMachine } from "./test_on_machine.ts";
 
@@ -106,10 +101,7 @@ testOnRing(
     for (const flags of [[], ["--yes"], ["--dry-run"]]) {
       const refused = await server.runClient(["--sync", "site", ...flags]);
       assertEquals(refused.code, 1);
-      assertMatch(
-        refused.stderr,
-        /^ring: Nothing was synced, as "site" has no files to upload: .* ring delete \/$/m,
-      );
+      assertMatch(refused.stderr, /^ring: Nothing was synced, as "site" has no files to upload: .* ring delete \/$/m);
     }
     assertEquals(await names(server), ".env d");
     assertEquals((await server.runClient(["--delete", "/", "--yes"])).code, 0);
@@ -120,12 +112,7 @@ testOnRing(
 testOnRing(
   "a page that was opened before a sync can still load its old scripts from every server",
   async ({ machine, first, second }) => {
-    await save(machine, {
-      "a-3f9a2c1b.js": "old",
-      "b.js": "b",
-      "old.html": "old",
-      "index.html": "i",
-    });
+    await save(machine, { "a-3f9a2c1b.js": "old", "b.js": "b", "old.html": "old", "index.html": "i" });
     await sync(first);
     await save(machine, { "a-3f9a2c1b.js": undefined, "old.html": undefined, "a-new.js": "new" });
     await sync(first);
@@ -155,10 +142,7 @@ testOnRing(
     await Deno.writeFile(machine.path("site/.ringignore"), new Uint8Array([0x63, 0xe9]));
     const refused = await server.runClient(["--sync", "site"]);
     assertEquals(refused.code, 1);
-    assertMatch(
-      refused.stderr,
-      /^ring: Cannot read the rules in "site\/\.ringignore": save them as UTF-8\n$/,
-    );
+    assertMatch(refused.stderr, /^ring: Cannot read the rules in "site\/\.ringignore": save them as UTF-8\n$/);
   },
 );
 
@@ -168,17 +152,18 @@ testOnRing(
     await putText(server, ".htaccess", "old");
     const key = generateKeyPairSync("ed25519").privateKey.export({ type: "pkcs8", format: "pem" });
     await save(machine, {
-      ...{ "index.html": "1", ".htaccess": "new", ".nojekyll": "", ".vscode/sftp.json": "{}" },
-      ...{ "key.pem": `${key}`, "keys.html": `<p>A key looks like this:<pre>${key}</pre>` },
+      "index.html": "1",
+      ".htaccess": "new",
+      ".nojekyll": "",
+      ".vscode/sftp.json": "{}",
+      "key.pem": `${key}`,
+      "keys.html": `<p>A key looks like this:<pre>${key}</pre>`,
     });
     const { code, stderr } = await server.runClient(["--sync", "site"]);
     const [others, keys] = stderr.split("\n");
     assertEquals(code, 1);
     assertMatch(others ?? "", /^ring: Left out 2 .*: "\.vscode\/", "\.nojekyll"; .*: !\.nojekyll$/);
-    assertMatch(
-      keys ?? "",
-      /^ring: Left out 1 file with a private key .*: "key\.pem"; .*: !key\.pem$/,
-    );
+    assertMatch(keys ?? "", /^ring: Left out 1 file with a private key .*: "key\.pem"; .*: !key\.pem$/);
     assertEquals(await names(server), ".htaccess index.html keys.html");
     assertEquals(await getText(server, ".htaccess"), "new");
     await save(machine, { ".ringignore": "!.nojekyll\nkey.pem", ".htaccess": undefined });
@@ -187,17 +172,14 @@ testOnRing(
   },
 );
 
-testOnRing(
-  "syncing a file instead of a folder is refused, and deletes nothing",
-  async ({ machine, first: server }) => {
-    await save(machine, { a: "1", b: "2" });
-    await sync(server);
-    const { code, stderr } = await server.runClient(["--sync", "site/a"]);
-    assertEquals(code, 2);
-    assertMatch(stderr, /"site\/a", as it is a file: use ring put/);
-    assertEquals(await names(server), "a b");
-  },
-);
+testOnRing("syncing a file instead of a folder is refused, and deletes nothing", async ({ machine, first: server }) => {
+  await save(machine, { a: "1", b: "2" });
+  await sync(server);
+  const { code, stderr } = await server.runClient(["--sync", "site/a"]);
+  assertEquals(code, 2);
+  assertMatch(stderr, /"site\/a", as it is a file: use ring put/);
+  assertEquals(await names(server), "a b");
+});
 
 testOnRing("a sync keeps unusual names as they are", async ({ machine, first: server }) => {
   const odd = ["100%.txt", "a b", "#1", "?x=1", "-v", "it's", "ü/é", "[a]*"];
@@ -234,10 +216,7 @@ testOnRing(
     await save(machine, { a: "1", b: "2", late: "old" });
     await sync(server);
     await save(machine, { late: undefined });
-    const { code, stderr } = await syncAround(
-      { machine, server },
-      () => save(machine, { late: "new" }),
-    );
+    const { code, stderr } = await syncAround({ machine, server }, () => save(machine, { late: "new" }));
     assertEquals([code, await getText(server, "late")], [0, "old"], stderr);
     await sync(server);
     assertEquals(await getText(server, "late"), "new");
@@ -267,16 +246,10 @@ testOnRing(
     for (const who of ["ada", "bob"]) {
       await Deno.mkdir(machine.path(who));
       for (const name of files) {
-        await Deno.writeTextFile(
-          machine.path(who, name),
-          `${name} of ${who}`,
-        );
+        await Deno.writeTextFile(machine.path(who, name), `${name} of ${who}`);
       }
     }
-    const codes = await Promise.all([
-      first.runClient(["--sync", "ada"]),
-      second.runClient(["--sync", "bob"]),
-    ]);
+    const codes = await Promise.all([first.runClient(["--sync", "ada"]), second.runClient(["--sync", "bob"])]);
     for (const { code, stderr } of codes) {
       assertEquals(code, 0);
       if (stderr !== "") {
@@ -294,54 +267,40 @@ testOnRing(
   },
 );
 
-testOnRing(
-  "--to syncs one folder of the ring, and does not change the others",
-  async ({ machine, first: server }) => {
-    await putText(server, "other", "other");
-    await save(machine, { a: "1", "b/c": "2" });
-    await sync(server, "--to", "docs");
-    assertEquals(await names(server), "docs/a docs/b/c other");
-    await save(machine, { b: undefined });
-    await save(machine, { b: "a file now" });
-    await sync(server, "--to", "/docs/");
-    assertEquals(await names(server), "docs/a docs/b other");
-  },
-);
+testOnRing("--to syncs one folder of the ring, and does not change the others", async ({ machine, first: server }) => {
+  await putText(server, "other", "other");
+  await save(machine, { a: "1", "b/c": "2" });
+  await sync(server, "--to", "docs");
+  assertEquals(await names(server), "docs/a docs/b/c other");
+  await save(machine, { b: undefined });
+  await save(machine, { b: "a file now" });
+  await sync(server, "--to", "/docs/");
+  assertEquals(await names(server), "docs/a docs/b other");
+});
 
-testOnRing(
-  "if a file cannot be uploaded, the other files are still synced",
-  async ({ machine, first: server }) => {
-    await save(machine, { "old.css": "old", "index.html": "old", a: "a", b: "b" });
-    await sync(server);
-    // Names in a ring cannot contain a backslash.
-    await save(machine, {
-      "old.css": undefined,
-      "new.css": "new",
-      "index.html": "new",
-      "x\\y": "x",
-    });
-    const { code, stderr } = await server.runClient(["--sync", "site"]);
-    assertEquals(code, 1);
-    assertMatch(stderr, /x\\\\?y.*backslash/);
-    assertEquals(await getText(server, "index.html"), "new");
-    assertEquals(await names(server), "a b index.html new.css");
-  },
-);
+testOnRing("if a file cannot be uploaded, the other files are still synced", async ({ machine, first: server }) => {
+  await save(machine, { "old.css": "old", "index.html": "old", a: "a", b: "b" });
+  await sync(server);
+  // Names in a ring cannot contain a backslash.
+  await save(machine, { "old.css": undefined, "new.css": "new", "index.html": "new", "x\\y": "x" });
+  const { code, stderr } = await server.runClient(["--sync", "site"]);
+  assertEquals(code, 1);
+  assertMatch(stderr, /x\\\\?y.*backslash/);
+  assertEquals(await getText(server, "index.html"), "new");
+  assertEquals(await names(server), "a b index.html new.css");
+});
 
-testOnMachine(
-  "if the disk of the ring is full, a sync changes nothing",
-  async (machine) => {
-    const server = await machine.startServer(["--max-files", "2"]);
-    await save(machine, { "old.css": "old", "index.html": "old" });
-    await sync(server);
-    await save(machine, { "old.css": undefined, "new.css": "new", "index.html": "new" });
-    const { code, stderr } = await server.runClient(["--sync", "site", "--yes"]);
-    assertEquals(code, 1);
-    assertMatch(stderr, /Nothing was changed because of these errors\. Run the command again/);
-    assertEquals(await getText(server, "index.html"), "old");
-    assertEquals(await names(server), "index.html old.css");
-  },
-);
+testOnMachine("if the disk of the ring is full, a sync changes nothing", async (machine) => {
+  const server = await machine.startServer(["--max-files", "2"]);
+  await save(machine, { "old.css": "old", "index.html": "old" });
+  await sync(server);
+  await save(machine, { "old.css": undefined, "new.css": "new", "index.html": "new" });
+  const { code, stderr } = await server.runClient(["--sync", "site", "--yes"]);
+  assertEquals(code, 1);
+  assertMatch(stderr, /Nothing was changed because of these errors\. Run the command again/);
+  assertEquals(await getText(server, "index.html"), "old");
+  assertEquals(await names(server), "index.html old.css");
+});
 
 testOnRing(
   "two syncs at the same time do not mix, even if they change different files",
@@ -362,14 +321,10 @@ testOnRing(
       await save(machine, { ...sites.old, "menu.html": "new menu.html" });
       await sync(first, "--yes");
       const results = await Promise.all(
-        folders.map((folder, index) =>
-          [first, second][index]?.runClient(["--sync", folder, "--yes"])
-        ),
+        folders.map((folder, index) => [first, second][index]?.runClient(["--sync", folder, "--yes"])),
       );
       assertEquals(results.map((result) => result?.code), [0, 0]);
-      const found = await Promise.all(
-        (await listNames(first)).map(async (name) => [name, await getText(first, name)]),
-      );
+      const found = await Promise.all((await listNames(first)).map(async (name) => [name, await getText(first, name)]));
       const site = found.length === pages.length ? sites.old : sites.new;
       assertEquals(Object.fromEntries(found), site);
     }

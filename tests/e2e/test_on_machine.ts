@@ -65,11 +65,10 @@ export function testOnMachine(
  * const testOnRing = shareRing(2); testOnRing("a file is stored on both servers", async ({ first, second }) => {});
  * ```
  */
-export function shareRing(size: number, flags: readonly string[] = []): (
-  name: string,
-  body: (ring: SharedRing) => Promise<void>,
-  options?: { ignore?: boolean },
-) => void {
+export function shareRing(
+  size: number,
+  flags: readonly string[] = [],
+): (name: string, body: (ring: SharedRing) => Promise<void>, options?: { ignore?: boolean }) => void {
   isRingShared = true;
   let ring: SharedRing | undefined;
   const stop = async () => {

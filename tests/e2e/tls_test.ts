@@ -14,10 +14,10 @@ const withCurl = { ignore: needsOpenssl.ignore || needsProgram("curl").ignore };
 /** Returns the flags for a new certificate, which the authority issues for this machine. */
 async function makeFlags(authority: Authority, machine: Machine, name = "a"): Promise<string[]> {
   await authority.issue(name, { hosts: [`IP:${machine.ip}`] });
-  return [
-    ...["--tls-cert", authority.path(`${name}.pem`), "--tls-key", authority.path(`${name}.key`)],
-    ...["--tls-ca", authority.path("ca.pem")],
-  ];
+  return [...["--tls-cert", authority.path(`${name}.pem`), "--tls-key", authority.path(`${name}.key`)], ...[
+    "--tls-ca",
+    authority.path("ca.pem"),
+  ]];
 }
 
 async function makeSecret(machine: Machine): Promise<string[]> {
@@ -115,9 +115,7 @@ testOnMachine(
     for (let count = 0; count < 400; count++) await file.write(large);
     await curl(...ca, "-T", machine.path("large"), webUrl(first, "large"));
     await curl(...ca, "-o", machine.path("got"), webUrl(second, "large"));
-    const [sent, got] = await Promise.all(
-      ["large", "got"].map((name) => Deno.readFile(machine.path(name))),
-    );
+    const [sent, got] = await Promise.all(["large", "got"].map((name) => Deno.readFile(machine.path(name))));
     assertEquals(got?.length, sent?.length);
     assert(got?.every((byte, index) => byte === sent?.[index]));
 
@@ -172,10 +170,7 @@ testOnMachine(
     await Deno.writeTextFile(authority.path("a.key"), "nonsense");
     server.kill("SIGHUP");
     await eventually(() =>
-      /SIGHUP: the server keeps its old certificate: Cannot use the key in .*a\.key": it holds no/
-        .test(
-          server.stderr,
-        )
+      /SIGHUP: the server keeps its old certificate: Cannot use the key in .*a\.key": it holds no/.test(server.stderr)
     );
     assertEquals(await shown(), after);
     await makeFlags(authority, machine, "b");
@@ -202,63 +197,48 @@ async function showsSerial({ address }: ServerProcess, authority: Authority): Pr
   return text;
 }
 
-testOnMachine(
-  "a server with an invalid certificate does not start, and says why",
-  async (machine) => {
-    await using authority = await Authority.create();
-    const flags = await makeFlags(authority, machine);
-    const elsewhere = await authority.issue("elsewhere", { hosts: ["DNS:elsewhere.example"] });
-    assert(elsewhere.key !== "");
-    await authority.issue("expired", { hosts: [`IP:${machine.ip}`], days: -1 });
-    const named = (certificate: string, key = certificate) => [
-      ...["--tls-cert", authority.path(`${certificate}.pem`)],
-      ...["--tls-key", authority.path(`${key}.key`)],
-    ];
-    const cases: [readonly string[], number, RegExp][] = [
-      [
-        ["--tls-cert", authority.path("a.pem")],
-        2,
-        /--tls-cert can only be given together with --tls-key/,
-      ],
-      [flags.slice(4), 2, /--tls-ca can only be given together with --tls-cert/],
-      [named("none"), 1, /Cannot read the certificate in .*: there is no such file/],
-      [named("a", "elsewhere"), 1, /Cannot use the key in .*: it is not the key of the cert/],
-      [named("expired"), 1, /Cannot use the certificate in .*: it expired on \d{4}-\d\d-\d\d$/m],
-      [named("elsewhere"), 1, /it is for DNS:elsewhere\.example, and others connect to 127\./],
-    ];
-    for (const [used, code, text] of cases) {
-      const server = machine.spawnServer(used);
-      assertEquals(await server.exited, code, server.transcript);
-      assertMatch(server.stderr, text);
-    }
-    await Deno.chmod(authority.path("a.key"), 0o644);
-    const server = await machine.startServer(flags);
-    assertMatch(
-      server.stderr,
-      /Other users of this machine can read the key in .*: run chmod 600 /,
-    );
-  },
-  needsOpenssl,
-);
+testOnMachine("a server with an invalid certificate does not start, and says why", async (machine) => {
+  await using authority = await Authority.create();
+  const flags = await makeFlags(authority, machine);
+  const elsewhere = await authority.issue("elsewhere", { hosts: ["DNS:elsewhere.example"] });
+  assert(elsewhere.key !== "");
+  await authority.issue("expired", { hosts: [`IP:${machine.ip}`], days: -1 });
+  const named = (
+    certificate: string,
+    key = certificate,
+  ) => [...["--tls-cert", authority.path(`${certificate}.pem`)], ...["--tls-key", authority.path(`${key}.key`)]];
+  const cases: [readonly string[], number, RegExp][] = [
+    [["--tls-cert", authority.path("a.pem")], 2, /--tls-cert can only be given together with --tls-key/],
+    [flags.slice(4), 2, /--tls-ca can only be given together with --tls-cert/],
+    [named("none"), 1, /Cannot read the certificate in .*: there is no such file/],
+    [named("a", "elsewhere"), 1, /Cannot use the key in .*: it is not the key of the cert/],
+    [named("expired"), 1, /Cannot use the certificate in .*: it expired on \d{4}-\d\d-\d\d$/m],
+    [named("elsewhere"), 1, /it is for DNS:elsewhere\.example, and others connect to 127\./],
+  ];
+  for (const [used, code, text] of cases) {
+    const server = machine.spawnServer(used);
+    assertEquals(await server.exited, code, server.transcript);
+    assertMatch(server.stderr, text);
+  }
+  await Deno.chmod(authority.path("a.key"), 0o644);
+  const server = await machine.startServer(flags);
+  assertMatch(server.stderr, /Other users of this machine can read the key in .*: run chmod 600 /);
+}, needsOpenssl);
 
-testOnMachine(
-  "a new server that the ring does not trust ends with exit code 5, and says why",
-  async (machine) => {
-    await using authority = await Authority.create();
-    await using other = await Authority.create();
-    const flags = await makeFlags(authority, machine);
-    const first = await machine.startServer(flags);
-    const cases: [readonly string[], RegExp][] = [
-      [[], /^ring: Cannot join the ring of .*This ring speaks TLS/m],
-      [await makeFlags(other, machine), /^ring: Cannot join the ring of .*not of the authority/m],
-    ];
-    for (const [used, text] of cases) {
-      const newcomer = machine.spawnServer(["--prev-port", `${first.port}`, ...used]);
-      assertEquals(await newcomer.exited, 5);
-      assertMatch(newcomer.stderr, text);
-    }
-    await eventually(() => /Refused 127\..*This ring speaks TLS/.test(first.stderr));
-    assertEquals(first.circle().length, 1);
-  },
-  needsOpenssl,
-);
+testOnMachine("a new server that the ring does not trust ends with exit code 5, and says why", async (machine) => {
+  await using authority = await Authority.create();
+  await using other = await Authority.create();
+  const flags = await makeFlags(authority, machine);
+  const first = await machine.startServer(flags);
+  const cases: [readonly string[], RegExp][] = [
+    [[], /^ring: Cannot join the ring of .*This ring speaks TLS/m],
+    [await makeFlags(other, machine), /^ring: Cannot join the ring of .*not of the authority/m],
+  ];
+  for (const [used, text] of cases) {
+    const newcomer = machine.spawnServer(["--prev-port", `${first.port}`, ...used]);
+    assertEquals(await newcomer.exited, 5);
+    assertMatch(newcomer.stderr, text);
+  }
+  await eventually(() => /Refused 127\..*This ring speaks TLS/.test(first.stderr));
+  assertEquals(first.circle().length, 1);
+}, needsOpenssl);

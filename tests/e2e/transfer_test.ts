@@ -17,9 +17,7 @@ testOnRing(
     await Deno.writeTextFile(machine.path("a.txt"), "Hello\n");
     const put = await first.runClient(["--put", "a.txt"]);
     const place = `http://${machine.ip}:8043/a.txt`;
-    assertEquals([put.code, put.stdout, put.stderr], [
-      ...[0, `put a.txt 6 B, 3 copies\n${place}\n`, ""],
-    ]);
+    assertEquals([put.code, put.stdout, put.stderr], [...[0, `put a.txt 6 B, 3 copies\n${place}\n`, ""]]);
     const again = await first.runClient(["--put", "a.txt"]);
     assertMatch(again.stdout, /copies\nto take this back: ring undo \w{10}\nhttp/);
     for (const server of servers) assertEquals(await getText(server, "a.txt"), "Hello\n");
@@ -58,10 +56,7 @@ testOnRing("--put - --as NAME uploads stdin", async ({ first, second }) => {
 
 testOnRing("an empty file can be uploaded and downloaded", async ({ machine, first, second }) => {
   await Deno.writeTextFile(machine.path("empty"), "");
-  assertEquals(
-    withoutPlace((await first.runClient(["--put", "empty"])).stdout),
-    "put empty 0 B, 3 copies\n",
-  );
+  assertEquals(withoutPlace((await first.runClient(["--put", "empty"])).stdout), "put empty 0 B, 3 copies\n");
   const got = await second.runClient(["--get", "empty", "-o", "copy"]);
   assertEquals([got.code, got.stdout], [0, "got empty 0 B, in copy\n"]);
   assertEquals((await Deno.stat(machine.path("copy"))).size, 0);
@@ -73,10 +68,7 @@ testOnRing(
   async ({ first, second }) => {
     for (const name of oddNames) {
       const put = await first.runClient(["--put", "-", `--as=${name}`], { stdin: name });
-      assertEquals([withoutPlace(put.stdout), put.stderr], [
-        `put ${name} ${size(name)} B, 3 copies\n`,
-        "",
-      ]);
+      assertEquals([withoutPlace(put.stdout), put.stderr], [`put ${name} ${size(name)} B, 3 copies\n`, ""]);
       assertEquals((await second.runClient([`--get=${name}`])).stdout, name);
     }
     const listed = (await second.runClient(["--list"])).stdout;
@@ -86,16 +78,13 @@ testOnRing(
   },
 );
 
-testOnRing(
-  "a binary file of more than 64 KiB is printed unchanged on stdout",
-  async ({ machine, first, second }) => {
-    const bytes = sampleBytes(64 * 1024 + 1);
-    await Deno.writeFile(machine.path("b.bin"), bytes);
-    assertEquals((await first.runClient(["--put", "b.bin"])).code, 0);
-    const got = await second.runClient(["--get", "b.bin"]);
-    assertEquals(sha256(got.bytes), sha256(bytes));
-  },
-);
+testOnRing("a binary file of more than 64 KiB is printed unchanged on stdout", async ({ machine, first, second }) => {
+  const bytes = sampleBytes(64 * 1024 + 1);
+  await Deno.writeFile(machine.path("b.bin"), bytes);
+  assertEquals((await first.runClient(["--put", "b.bin"])).code, 0);
+  const got = await second.runClient(["--get", "b.bin"]);
+  assertEquals(sha256(got.bytes), sha256(bytes));
+});
 
 testOnRing(
   "a file of 40 MiB can be uploaded to one server, and downloaded from another",

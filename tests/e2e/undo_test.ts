@@ -39,26 +39,20 @@ testOnMachine("undo restores a deleted folder, also on a killed server", async (
   }
 });
 
-testOnMachine(
-  "undo brings back all files but one whose name has become a folder",
-  async (machine) => {
-    const server = await machine.startServer();
-    for (const name of ["a", "b", "latest"]) await putText(server, name);
-    await run(server, "--delete", "a", "b", "latest");
-    const [id = ""] = (await run(server, "--log")).split(" ");
-    await putText(server, "latest/notes.txt");
-    const partly = await server.runClient(["--undo", id]);
-    assertEquals(partly.code, 1);
-    assertMatch(
-      partly.stderr,
-      /^ring: "latest" stays as it is: there is a folder "latest"; delete /,
-    );
-    assertEquals(await listNames(server), ["a", "b", "latest/notes.txt"]);
-    await run(server, "--delete", "latest/");
-    await run(server, "--undo", id);
-    assertEquals(await listNames(server), ["a", "b", "latest"]);
-  },
-);
+testOnMachine("undo brings back all files but one whose name has become a folder", async (machine) => {
+  const server = await machine.startServer();
+  for (const name of ["a", "b", "latest"]) await putText(server, name);
+  await run(server, "--delete", "a", "b", "latest");
+  const [id = ""] = (await run(server, "--log")).split(" ");
+  await putText(server, "latest/notes.txt");
+  const partly = await server.runClient(["--undo", id]);
+  assertEquals(partly.code, 1);
+  assertMatch(partly.stderr, /^ring: "latest" stays as it is: there is a folder "latest"; delete /);
+  assertEquals(await listNames(server), ["a", "b", "latest/notes.txt"]);
+  await run(server, "--delete", "latest/");
+  await run(server, "--undo", id);
+  assertEquals(await listNames(server), ["a", "b", "latest"]);
+});
 
 testOnMachine(
   "undo keeps the later changes of others, and old versions can be read, restored and purged",
@@ -100,10 +94,7 @@ testOnMachine(
     assertNotEquals((await first.runClient(["--get", "a", "--at", undoId])).code, 0);
     assertMatch(await run(first, "--versions", "a"), /^deleted .* purge a\n$/);
     assertEquals((await first.runClient(["--purge", "a"])).code, 3);
-    assertMatch(
-      (await first.runClient(["--undo"])).stderr,
-      / is "purge a", which cannot be undone/,
-    );
+    assertMatch((await first.runClient(["--undo"])).stderr, / is "purge a", which cannot be undone/);
     assertEquals(await listNames(first), ["b"]);
   },
 );
@@ -116,49 +107,31 @@ testOnMachine("an undo that would delete the whole site needs --yes", async (mac
   await run(server, "--undo");
   const refused = await server.runClient(["--undo"]);
   assertEquals(refused.code, 1);
-  assertMatch(
-    refused.stderr,
-    /^ring: Nothing was undone, as this would delete 2 of 2 files in the ring; add --yes/,
-  );
+  assertMatch(refused.stderr, /^ring: Nothing was undone, as this would delete 2 of 2 files in the ring; add --yes/);
   assertEquals(await listNames(server), ["a", "b"]);
   await run(server, "--undo", "--yes");
   assertEquals(await listNames(server), []);
 });
 
-testOnMachine(
-  "if the ring keeps no versions, scripts need --yes to delete folders",
-  async (machine) => {
-    const server = await machine.startServer(["--keep-versions", "0"]);
-    for (const name of ["css/a", "css/b", "c"]) await putText(server, name, name);
-    const refused = await server.runClient(["--delete", "css/"]);
-    assertEquals(refused.code, 1);
-    assertMatch(
-      refused.stderr,
-      /^ring: Nothing was deleted, as this would delete 2 files: "css\/a", .*--yes/,
-    );
-    await Deno.mkdir(machine.path("site"));
-    await Deno.writeTextFile(machine.path("site/c"), "c");
-    const notSynced = await server.runClient(["--sync", "site"]);
-    assertEquals(notSynced.code, 1);
-    assertMatch(
-      notSynced.stderr,
-      /^ring: Nothing was synced, as this would delete 2 of 3 files .* add --yes/,
-    );
-    const undo = await server.runClient(["--undo"]);
-    assertMatch(
-      undo.stderr,
-      /^ring: .* this server keeps no older versions \(--keep-versions 0\)\n$/,
-    );
-    const restore = await server.runClient(["--restore", "css/", "--at", "1 hour ago"]);
-    assertMatch(
-      restore.stderr,
-      /^ring: Cannot restore css\/ as of \w{3} .*: this server has older/,
-    );
-    const stdout = await run(server, "--delete", "css/", "--yes");
-    assertMatch(stdout, /^deleted css\/\w, 1 server\ndeleted css\/\w, 1 server\nhttp/);
-    assertEquals(await listNames(server), ["c"]);
-  },
-);
+testOnMachine("if the ring keeps no versions, scripts need --yes to delete folders", async (machine) => {
+  const server = await machine.startServer(["--keep-versions", "0"]);
+  for (const name of ["css/a", "css/b", "c"]) await putText(server, name, name);
+  const refused = await server.runClient(["--delete", "css/"]);
+  assertEquals(refused.code, 1);
+  assertMatch(refused.stderr, /^ring: Nothing was deleted, as this would delete 2 files: "css\/a", .*--yes/);
+  await Deno.mkdir(machine.path("site"));
+  await Deno.writeTextFile(machine.path("site/c"), "c");
+  const notSynced = await server.runClient(["--sync", "site"]);
+  assertEquals(notSynced.code, 1);
+  assertMatch(notSynced.stderr, /^ring: Nothing was synced, as this would delete 2 of 3 files .* add --yes/);
+  const undo = await server.runClient(["--undo"]);
+  assertMatch(undo.stderr, /^ring: .* this server keeps no older versions \(--keep-versions 0\)\n$/);
+  const restore = await server.runClient(["--restore", "css/", "--at", "1 hour ago"]);
+  assertMatch(restore.stderr, /^ring: Cannot restore css\/ as of \w{3} .*: this server has older/);
+  const stdout = await run(server, "--delete", "css/", "--yes");
+  assertMatch(stdout, /^deleted css\/\w, 1 server\ndeleted css\/\w, 1 server\nhttp/);
+  assertEquals(await listNames(server), ["c"]);
+});
 
 testOnMachine("a command says what an undo could not bring back", async (machine) => {
   const server = await machine.startServer(["--max-bytes", "1MB"]);
@@ -199,10 +172,7 @@ testOnMachine(
     await send("PUT", "site", signed);
     await send("PUT", "site/a.css", signed, "a {}");
     await send("MOVE", "site/", { "Destination": "/moved/" });
-    assertMatch(
-      await run(server, "--log"),
-      /^\w{10} .* move site\/ to moved\/ \(Deno\): 1 put, 1 deleted\n/,
-    );
+    assertMatch(await run(server, "--log"), /^\w{10} .* move site\/ to moved\/ \(Deno\): 1 put, 1 deleted\n/);
     await run(server, "--undo");
     assertEquals(await listNames(server), ["site/a.css"]);
     await run(server, "--delete", "site/");
@@ -217,8 +187,15 @@ testOnMachine("undo waits until the server has finished a large change", async (
   const steps = [{ item: "a", replaces: "" as const }];
   const plans: ClientAnswer[] = [busy, busy, { type: "PLAN", status: 200, steps }];
   const status: ClientAnswer = {
-    ...{ type: "STATUS", status: 200, version: "test", id: "a".repeat(32), address: "127.0.0.1:1" },
-    ...{ members: [], files: 0, bytes: 0, digest: "0".repeat(64) },
+    type: "STATUS",
+    status: 200,
+    version: "test",
+    id: "a".repeat(32),
+    address: "127.0.0.1:1",
+    members: [],
+    files: 0,
+    bytes: 0,
+    digest: "0".repeat(64),
   };
   const script = answering(({ type }) =>
     (type === "PLAN" ? plans.shift() : type === "STATUS" ? status : undefined) ??
@@ -228,10 +205,7 @@ testOnMachine("undo waits until the server has finished a large change", async (
     const port = address.split(":")[1] ?? "";
     const args = ["client", "--ip", "127.0.0.1", "--port", port, "--undo", "--dry-run"];
     const { code, stdout, stderr } = await machine.run(args);
-    assertEquals([code, stderr], [
-      0,
-      "ring: Waiting until the server has finished the last change\n",
-    ]);
+    assertEquals([code, stderr], [0, "ring: Waiting until the server has finished the last change\n"]);
     assertMatch(stdout, /^would delete a$/m);
   });
 });

@@ -50,10 +50,7 @@ class ServiceMachine implements AsyncDisposable {
   }
 
   /** Runs `ring upgrade` for a new program with this content. */
-  async upgrade(
-    program: string | Uint8Array,
-    ...args: readonly string[]
-  ): Promise<CommandResult> {
+  async upgrade(program: string | Uint8Array, ...args: readonly string[]): Promise<CommandResult> {
     const { machine } = this;
     const content = typeof program === "string" ? new TextEncoder().encode(program) : program;
     await Deno.writeFile(machine.path("new"), content);
@@ -137,8 +134,13 @@ testOnMachine("ring upgrade replaces the program only if the new one works", asy
 
   const program = Deno.realPathSync(machine.path("bin/ring"));
   assertEquals(JSON.parse((await service.upgrade(old, "--json")).stdout), {
-    ...{ ok: true, command: "upgrade", program, oldProgram: `${program}.old` },
-    ...{ files: 0, converts: false, restarted: true },
+    ok: true,
+    command: "upgrade",
+    program,
+    oldProgram: `${program}.old`,
+    files: 0,
+    converts: false,
+    restarted: true,
   });
   const check = async (flag: string) => (await machine.run(["upgrade", "--check", flag])).stdout;
   assertEquals([JSON.parse(await check("--json")).files, await check("--quiet")], [0, ""]);
@@ -152,9 +154,7 @@ testOnMachine("ring upgrade refuses a folder in place of the new program", async
 testOnMachine("ring upgrade suggests sudo if it cannot read the data", async (machine) => {
   await Deno.mkdir(machine.path("data"), { mode: 0 });
   // Root can read every folder, unless it drops this capability.
-  const limits = Deno.uid() === 0
-    ? ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]
-    : [];
+  const limits = Deno.uid() === 0 ? ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] : [];
   const program = [...limits, ...ringCommand("upgrade")];
   const { stderr } = await machine.run(["upgrade", "--check", "--data", "data"], { program });
   assertEquals(stderr, 'ring: Cannot read "data": permission denied; run this command with sudo\n');

@@ -10,19 +10,12 @@ const testOnRing = shareRing(3);
 
 const large = sampleBytes(200_000);
 
-testOnRing(
-  "--verify reports each server of an undamaged ring: exit code 0",
-  async ({ machine, servers, first }) => {
-    await putSamples(machine, first);
-    const { code, stdout, stderr } = await machine.runClient(["--verify"]);
-    const lines = servers.map(({ address }) => `${address}   3 records checked, no damage\n`);
-    assertEquals([code, stdout, stderr], [
-      0,
-      `${lines.join("")}All 3 servers have the same files.\n`,
-      "",
-    ]);
-  },
-);
+testOnRing("--verify reports each server of an undamaged ring: exit code 0", async ({ machine, servers, first }) => {
+  await putSamples(machine, first);
+  const { code, stdout, stderr } = await machine.runClient(["--verify"]);
+  const lines = servers.map(({ address }) => `${address}   3 records checked, no damage\n`);
+  assertEquals([code, stdout, stderr], [0, `${lines.join("")}All 3 servers have the same files.\n`, ""]);
+});
 
 testOnMachine("--verify on a single server does not mention other servers", async (machine) => {
   const [server] = await ringWithFiles(machine, 1);
@@ -30,8 +23,7 @@ testOnMachine("--verify on a single server does not mention other servers", asyn
   assertEquals(code, 0);
   assertEquals(
     stdout,
-    `${server?.address}   3 records checked, no damage\n` +
-      "This is the only server of its ring.\n",
+    `${server?.address}   3 records checked, no damage\n` + "This is the only server of its ring.\n",
   );
 });
 
@@ -42,10 +34,7 @@ testOnRing("--verify restores a large file that one server's disk has lost", asy
   await Deno.remove(path);
   const { code, stdout, stderr } = await first.runClient(["--verify"]);
   assertEquals([code, stderr], [0, ""]);
-  assertEquals(
-    stdout.split("\n")[1],
-    `${second.address}   3 records checked; 1 damaged and repaired: "large"`,
-  );
+  assertEquals(stdout.split("\n")[1], `${second.address}   3 records checked; 1 damaged and repaired: "large"`);
   assertEquals(sha256(await Deno.readFile(path)), sha256(large));
   assertMatch(second.stderr, /"large" was damaged or missing on this disk, and was repaired/);
 });
@@ -65,64 +54,51 @@ testOnMachine("--verify repairs flipped bits on several servers", async (machine
   const { code, stdout } = await first.runClient(["--verify", "--json"]);
   const { ok, equal, servers } = JSON.parse(stdout);
   assertEquals([code, ok, equal], [0, true, true]);
-  const found = servers.map((server: { damaged: string[]; lost: string[] }) => [
-    server.damaged,
-    server.lost,
-  ]);
+  const found = servers.map((server: { damaged: string[]; lost: string[] }) => [server.damaged, server.lost]);
   assertEquals(found, [[[], []], [["small"], []], [["large"], []]]);
   assertEquals(sha256(await Deno.readFile(path)), sha256(large));
   assertEquals(await getText(again, "small"), "small");
 });
 
-testOnRing(
-  "--verify names a file that is lost on all servers: exit code 1",
-  async ({ machine, servers, first }) => {
-    await putSamples(machine, first);
-    for (const server of servers) await Deno.remove(pathOf(machine, server));
-    const { code, stdout, stderr } = await machine.runClient(["--verify"]);
-    assertEquals(code, 1);
-    for (const [index, { address }] of servers.entries()) {
-      assertEquals(
-        stdout.split("\n")[index],
-        `${address}   3 records checked; 1 damaged and lost: "large"`,
-      );
-      assertEquals(
-        stderr.split("\n")[index],
-        `ring: ${address} has lost 1 file, and no other server has a copy: run --verify ` +
-          'again, use `ring restore / --lost --from BACKUP`, or upload again: "large"',
-      );
-    }
-    await first.runClient(["--put", "large"]);
-    assertEquals((await machine.runClient(["--verify"])).code, 0);
-  },
-);
-
-testOnMachine(
-  "--verify names a dead server: exit code 1",
-  async (machine) => {
-    const [first, second, third] = await ringWithFiles(machine, 3);
-    assert(first && second && third);
-    await second.stop("SIGKILL");
-    await waitForRing([first, third]);
-    const { code, stdout, stderr } = await first.runClient(["--verify"]);
-    assertEquals(code, 1);
-    assertEquals(stdout.split("\n").slice(0, 3), [
-      `${first.address}   3 records checked, no damage`,
-      `${second.address}   dead, not checked`,
-      `${third.address}   3 records checked, no damage`,
-    ]);
-    assertMatch(
-      stderr,
-      new RegExp(
-        `^ring: ${second.address} is dead: start it again, or remove it from the list with ` +
-          "--forget [0-9a-f]{8}\n$",
-      ),
+testOnRing("--verify names a file that is lost on all servers: exit code 1", async ({ machine, servers, first }) => {
+  await putSamples(machine, first);
+  for (const server of servers) await Deno.remove(pathOf(machine, server));
+  const { code, stdout, stderr } = await machine.runClient(["--verify"]);
+  assertEquals(code, 1);
+  for (const [index, { address }] of servers.entries()) {
+    assertEquals(stdout.split("\n")[index], `${address}   3 records checked; 1 damaged and lost: "large"`);
+    assertEquals(
+      stderr.split("\n")[index],
+      `ring: ${address} has lost 1 file, and no other server has a copy: run --verify ` +
+        'again, use `ring restore / --lost --from BACKUP`, or upload again: "large"',
     );
-    await first.runClient(["--forget", second.address]);
-    const without = await first.runClient(["--verify", "--json"]);
-    assertEquals([without.code, JSON.parse(without.stdout).servers.length], [0, 2]);
-  },
-);
+  }
+  await first.runClient(["--put", "large"]);
+  assertEquals((await machine.runClient(["--verify"])).code, 0);
+});
+
+testOnMachine("--verify names a dead server: exit code 1", async (machine) => {
+  const [first, second, third] = await ringWithFiles(machine, 3);
+  assert(first && second && third);
+  await second.stop("SIGKILL");
+  await waitForRing([first, third]);
+  const { code, stdout, stderr } = await first.runClient(["--verify"]);
+  assertEquals(code, 1);
+  assertEquals(stdout.split("\n").slice(0, 3), [
+    `${first.address}   3 records checked, no damage`,
+    `${second.address}   dead, not checked`,
+    `${third.address}   3 records checked, no damage`,
+  ]);
+  assertMatch(
+    stderr,
+    new RegExp(
+      `^ring: ${second.address} is dead: start it again, or remove it from the list with ` + "--forget [0-9a-f]{8}\n$",
+    ),
+  );
+  await first.runClient(["--forget", second.address]);
+  const without = await first.runClient(["--verify", "--json"]);
+  assertEquals([without.code, JSON.parse(without.stdout).servers.length], [0, 2]);
+});
 
 testOnMachine("--verify gives up on a server that hangs: exit code 1", async (machine) => {
   const [first, second] = await ringWithFiles(machine, 2);
@@ -171,10 +147,7 @@ function pathOf(machine: Machine, { port }: ServerProcess): string {
 function flipSmallBody(machine: Machine, { port }: ServerProcess): void {
   using database = new DatabaseSync(machine.path("ring-data", `${port}`, "ring.db"));
   // These texts differ by one bit.
-  const [whole = "", flipped = ""] = ["small", "smalm"].map((text) =>
-    new TextEncoder().encode(text)
-  );
-  const { changes } = database.prepare("UPDATE records SET body = ? WHERE body = ?")
-    .run(flipped, whole);
+  const [whole = "", flipped = ""] = ["small", "smalm"].map((text) => new TextEncoder().encode(text));
+  const { changes } = database.prepare("UPDATE records SET body = ? WHERE body = ?").run(flipped, whole);
   assertEquals(Number(changes), 1);
 }

@@ -38,11 +38,7 @@ export function pageOrigin(server: ServerProcess): string {
  *
  * @throws {Error} if the server does not store the file.
  */
-export async function putOverWeb(
-  server: ServerProcess,
-  name: string,
-  body: Uint8Array<ArrayBuffer>,
-): Promise<string> {
+export async function putOverWeb(server: ServerProcess, name: string, body: Uint8Array<ArrayBuffer>): Promise<string> {
   const response = await fetch(webUrl(server, name), { method: "PUT", body });
   const text = await response.text();
   const etag = response.headers.get("etag");

@@ -38,23 +38,19 @@ testOnRing("curl gets the same file and ETag from every server", async ({ machin
   }
 }, needsProgram("curl"));
 
-testOnRing(
-  "curl can revalidate a file at another server with the same ETag",
-  async ({ machine, servers }) => {
-    const [first, ...others] = servers;
-    assert(first);
-    await putFiles(servers);
-    const etag = machine.path("etag");
-    const save = ["-sS", "-o", machine.path("got"), "--etag-save", etag];
-    assertEquals((await run("curl", [...save, webUrl(first, "page.html")])).code, 0);
-    for (const server of others) {
-      const compare = ["-sS", "-w", "%{http_code} %{size_download}", "--etag-compare", etag];
-      const { stdout } = await run("curl", [...compare, webUrl(server, "page.html")]);
-      assertEquals(new TextDecoder().decode(stdout), "304 0");
-    }
-  },
-  needsProgram("curl"),
-);
+testOnRing("curl can revalidate a file at another server with the same ETag", async ({ machine, servers }) => {
+  const [first, ...others] = servers;
+  assert(first);
+  await putFiles(servers);
+  const etag = machine.path("etag");
+  const save = ["-sS", "-o", machine.path("got"), "--etag-save", etag];
+  assertEquals((await run("curl", [...save, webUrl(first, "page.html")])).code, 0);
+  for (const server of others) {
+    const compare = ["-sS", "-w", "%{http_code} %{size_download}", "--etag-compare", etag];
+    const { stdout } = await run("curl", [...compare, webUrl(server, "page.html")]);
+    assertEquals(new TextDecoder().decode(stdout), "304 0");
+  }
+}, needsProgram("curl"));
 
 testOnRing("wget gets the same file and ETag from every server", async ({ machine, servers }) => {
   await putFiles(servers);
@@ -70,50 +66,43 @@ testOnRing("wget gets the same file and ETag from every server", async ({ machin
   }
 }, needsProgram("wget"));
 
-testOnRing(
-  "wget can continue an interrupted download at another server",
-  async ({ machine, servers }) => {
-    const [first, , third] = servers;
-    assert(first && third);
-    await putFiles(servers);
-    const bytes = files.get("large.bin");
-    assert(bytes);
-    await Deno.writeFile(machine.path("large.bin"), bytes.subarray(0, 1_000_000));
-    const rest = await wget(machine, ["-S", "-c", webUrl(third, "large.bin")]);
-    assertEquals(rest.code, 0, rest.stderr);
-    assertMatch(rest.stderr, /HTTP\/1\.1 206 /);
-    assertMatch(rest.stderr, /Content-Range: bytes 1000000-2999999\/3000000/);
-    assertEquals(sha256(await Deno.readFile(machine.path("large.bin"))), sha256(bytes));
-    // wget sets the file's date from Last-Modified, and asks the next server only for a newer version.
-    const newer = await wget(machine, ["-S", "-N", webUrl(first, "large.bin")]);
-    assertEquals(newer.code, 0, newer.stderr);
-    assertMatch(newer.stderr, /HTTP\/1\.1 304 /);
-  },
-  needsProgram("wget"),
-);
+testOnRing("wget can continue an interrupted download at another server", async ({ machine, servers }) => {
+  const [first, , third] = servers;
+  assert(first && third);
+  await putFiles(servers);
+  const bytes = files.get("large.bin");
+  assert(bytes);
+  await Deno.writeFile(machine.path("large.bin"), bytes.subarray(0, 1_000_000));
+  const rest = await wget(machine, ["-S", "-c", webUrl(third, "large.bin")]);
+  assertEquals(rest.code, 0, rest.stderr);
+  assertMatch(rest.stderr, /HTTP\/1\.1 206 /);
+  assertMatch(rest.stderr, /Content-Range: bytes 1000000-2999999\/3000000/);
+  assertEquals(sha256(await Deno.readFile(machine.path("large.bin"))), sha256(bytes));
+  // wget sets the file's date from Last-Modified, and asks the next server only for a newer version.
+  const newer = await wget(machine, ["-S", "-N", webUrl(first, "large.bin")]);
+  assertEquals(newer.code, 0, newer.stderr);
+  assertMatch(newer.stderr, /HTTP\/1\.1 304 /);
+}, needsProgram("wget"));
 
-testOnRing(
-  "a file can be downloaded in ranges from all servers at the same time",
-  async ({ servers, first }) => {
-    const bytes = sampleBytes(20_000_003);
-    const etag = await putOverWeb(first, "large.bin", bytes);
-    const ranges = splitEvenly(bytes.length, 8);
-    const parts = await Promise.all(ranges.map(async ([start, end], index) => {
-      const server = servers[index % servers.length];
-      assert(server);
-      const headers = { "Range": `bytes=${start}-${end - 1}`, "If-Range": etag };
-      return await fetchPart(webUrl(server, "large.bin"), headers);
-    }));
-    for (const [index, { contentRange }] of parts.entries()) {
-      const [start = 0, end = 0] = ranges[index] ?? [];
-      assertEquals(contentRange, `bytes ${start}-${end - 1}/${bytes.length}`);
-    }
-    assertAllEqual(parts.map((part) => part.validators));
-    assertEquals(parts[0]?.validators[1], etag);
-    const whole = new Uint8Array(await new Blob(parts.map((part) => part.body)).arrayBuffer());
-    assertEquals([whole.length, sha256(whole)], [bytes.length, sha256(bytes)]);
-  },
-);
+testOnRing("a file can be downloaded in ranges from all servers at the same time", async ({ servers, first }) => {
+  const bytes = sampleBytes(20_000_003);
+  const etag = await putOverWeb(first, "large.bin", bytes);
+  const ranges = splitEvenly(bytes.length, 8);
+  const parts = await Promise.all(ranges.map(async ([start, end], index) => {
+    const server = servers[index % servers.length];
+    assert(server);
+    const headers = { "Range": `bytes=${start}-${end - 1}`, "If-Range": etag };
+    return await fetchPart(webUrl(server, "large.bin"), headers);
+  }));
+  for (const [index, { contentRange }] of parts.entries()) {
+    const [start = 0, end = 0] = ranges[index] ?? [];
+    assertEquals(contentRange, `bytes ${start}-${end - 1}/${bytes.length}`);
+  }
+  assertAllEqual(parts.map((part) => part.validators));
+  assertEquals(parts[0]?.validators[1], etag);
+  const whole = new Uint8Array(await new Blob(parts.map((part) => part.body)).arrayBuffer());
+  assertEquals([whole.length, sha256(whole)], [bytes.length, sha256(bytes)]);
+});
 
 /** Puts each file at another server. */
 async function putFiles(servers: readonly ServerProcess[]): Promise<void> {
@@ -126,11 +115,10 @@ async function putFiles(servers: readonly ServerProcess[]): Promise<void> {
 }
 
 /** Downloads a part of a file, and asserts that the answer has status 206. */
-async function fetchPart(url: string, headers: Readonly<Record<string, string>>): Promise<{
-  body: ArrayBuffer;
-  contentRange: string | null;
-  validators: readonly (string | null)[];
-}> {
+async function fetchPart(
+  url: string,
+  headers: Readonly<Record<string, string>>,
+): Promise<{ body: ArrayBuffer; contentRange: string | null; validators: readonly (string | null)[] }> {
   const response = await fetch(url, { headers });
   const body = await response.arrayBuffer();
   assertEquals(response.status, 206);

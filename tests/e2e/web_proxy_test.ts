@@ -94,9 +94,7 @@ testOnRing(
     }
     const folder = await fetch(`${nginx.url}direct/docs`);
     assertEquals(folder.url, `${nginx.url}direct/docs/`);
-    const links = [...(await folder.text()).matchAll(/href="([^"]+)"/g)].map(([, link = ""]) =>
-      link
-    );
+    const links = [...(await folder.text()).matchAll(/href="([^"]+)"/g)].map(([, link = ""]) => link);
     const led = links.map((link) => new URL(link, folder.url).href.replace(nginx.url, ""));
     assertEquals(led, ["direct/", "direct/docs/a%3Ab%20%231.txt", "direct/docs/more/"]);
     for (const path of led) assertEquals((await get(nginx.url + path)).status, 200, path);
@@ -128,11 +126,7 @@ function assertPart({ status, headers, body }: Got, expected: Uint8Array): void 
  * Repeats a request until the proxy reports this cache status, because a slow test cannot control when an entry
  * expires.
  */
-async function getFromCache(
-  url: string,
-  cache: string,
-  headers: Readonly<Record<string, string>> = {},
-): Promise<Got> {
+async function getFromCache(url: string, cache: string, headers: Readonly<Record<string, string>> = {}): Promise<Got> {
   return await eventually(async () => {
     const got = await get(url, headers);
     return got.cache === cache && got;

@@ -44,13 +44,9 @@ testOnRing("an interrupted upload is stored on no server", async (ring) => {
     using connection = await HttpConnection.open(webPort(first), machine.ip);
     await connection.send("PUT /half HTTP/1.1\r\nHost: a\r\nContent-Length: 2000000\r\n\r\n");
     await connection.send(sampleBytes(1_000_000));
-    await eventually(() => bodies(first) === 1 && bodies(second) === 1, {
-      what: "the body to arrive at both servers",
-    });
+    await eventually(() => bodies(first) === 1 && bodies(second) === 1, { what: "the body to arrive at both servers" });
   }
-  await eventually(() => bodies(first) === 0 && bodies(second) === 0, {
-    what: "the removal of the incomplete bodies",
-  });
+  await eventually(() => bodies(first) === 0 && bodies(second) === 0, { what: "the removal of the incomplete bodies" });
   for (const server of servers) assertEquals((await curl([webUrl(server, "half")])).status, 404);
 }, needsProgram("curl"));
 
@@ -74,9 +70,7 @@ testOnMachine("a file above --max-file is refused before its body is sent", asyn
   const put = await curl(["-T", machine.path("large"), webUrl(server, "large")]);
   assertEquals(put.status, 413);
   using connection = await HttpConnection.open(webPort(server), machine.ip);
-  await connection.send(
-    "PUT /large HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1000001\r\n\r\n",
-  );
+  await connection.send("PUT /large HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1000001\r\n\r\n");
   const answer = await connection.receive("PUT");
   assertEquals([answer.status, answer.interim], [413, []]);
 }, needsProgram("curl"));
@@ -106,39 +100,29 @@ testOnMachine("SIGTERM lets a server complete a running HTTP upload first", asyn
   assertEquals([got.status, sha256(got.body)], [200, sha256(bytes)]);
 }, needsProgram("curl"));
 
-testOnMachine(
-  "each server reports the web addresses of all servers, and its own metrics",
-  async (machine) => {
-    const servers = await machine.startRing(3, ["-v", "--log-format", "json"]);
-    const [first, second] = servers;
-    assert(first && second);
-    await eventually(async () => (await curl([webUrl(second, "_ring/ready")])).status === 200, {
-      what: "the server to be ready",
-    });
-    await curl(["-X", "PUT", "--data-binary", "hello", webUrl(second, "a.txt")]);
-    const status = JSON.parse(text(await curl([webUrl(first, "_ring/status.json")])));
-    assertEquals(
-      status.members.map(({ web }: { web: string }) => web),
-      servers.map((server) => webUrl(server, "")),
-    );
-    const metrics = text(await curl([webUrl(second, "_ring/metrics")]));
-    assertMatch(metrics, /^ring_http_requests_total\{method="PUT",status="201"\} 1$/m);
-    assertMatch(metrics, /^ring_members\{status="alive"\} 3$/m);
-    assertMatch(metrics, /^ring_circles_total\{about="WRITE"\} 1$/m);
-    assertMatch(metrics, /^ring_files 1$/m);
-    assertMatch(metrics, /^ring_check_duration_seconds_count [1-9]/m);
-    const entry = await eventually(
-      () => second.stderr.split("\n").find((line) => /PUT/.test(line)),
-      {
-        what: "the request in the log",
-      },
-    );
-    const { category, message } = JSON.parse(entry);
-    assertEquals(category, "http");
-    assertMatch(message, /^127\.\S+:\d+ PUT "\/a\.txt" 201 \d+ bytes \d+\.\d ms$/);
-  },
-  needsProgram("curl"),
-);
+testOnMachine("each server reports the web addresses of all servers, and its own metrics", async (machine) => {
+  const servers = await machine.startRing(3, ["-v", "--log-format", "json"]);
+  const [first, second] = servers;
+  assert(first && second);
+  await eventually(async () => (await curl([webUrl(second, "_ring/ready")])).status === 200, {
+    what: "the server to be ready",
+  });
+  await curl(["-X", "PUT", "--data-binary", "hello", webUrl(second, "a.txt")]);
+  const status = JSON.parse(text(await curl([webUrl(first, "_ring/status.json")])));
+  assertEquals(status.members.map(({ web }: { web: string }) => web), servers.map((server) => webUrl(server, "")));
+  const metrics = text(await curl([webUrl(second, "_ring/metrics")]));
+  assertMatch(metrics, /^ring_http_requests_total\{method="PUT",status="201"\} 1$/m);
+  assertMatch(metrics, /^ring_members\{status="alive"\} 3$/m);
+  assertMatch(metrics, /^ring_circles_total\{about="WRITE"\} 1$/m);
+  assertMatch(metrics, /^ring_files 1$/m);
+  assertMatch(metrics, /^ring_check_duration_seconds_count [1-9]/m);
+  const entry = await eventually(() => second.stderr.split("\n").find((line) => /PUT/.test(line)), {
+    what: "the request in the log",
+  });
+  const { category, message } = JSON.parse(entry);
+  assertEquals(category, "http");
+  assertMatch(message, /^127\.\S+:\d+ PUT "\/a\.txt" 201 \d+ bytes \d+\.\d ms$/);
+}, needsProgram("curl"));
 
 testOnMachine("a server does not start if its --http-port is taken", async (machine) => {
   const first = await machine.startServer();

@@ -24,14 +24,13 @@ async function change(
   options?: ChangeOptions,
 ): Promise<Readonly<Record<string, string | number>>> {
   const { refused } = await backend.changeFiles(files, options);
-  return Object.fromEntries(
-    [...refused].map(([name, { status, error }]) => [name, error ?? status]),
-  );
+  return Object.fromEntries([...refused].map(([name, { status, error }]) => [name, error ?? status]));
 }
 
 function namesIn(backend: FakeBackend): string {
-  return backend.store.scan({ limit: 100, tombstones: false }).map(({ name }) => name)
-    .filter((name) => !name.startsWith("from/")).join(" ");
+  return backend.store.scan({ limit: 100, tombstones: false }).map(({ name }) => name).filter((name) =>
+    !name.startsWith("from/")
+  ).join(" ");
 }
 
 /** Whether the ring can change many files at one moment. It cannot while it has a server of an older version. */
@@ -89,11 +88,7 @@ Deno.test("one by one, passwords come first, then styles, pages and deletions", 
 Deno.test("if the ring cannot store the styles, the pages and the old files stay", async () => {
   const backend = new FakeBackend();
   backend.keepsMore = false;
-  const files = [
-    deletionOf(backend, "old.css"),
-    copyOf(backend, "index.html", "1"),
-    copyOf(backend, "new.css", "2"),
-  ];
+  const files = [deletionOf(backend, "old.css"), copyOf(backend, "index.html", "1"), copyOf(backend, "new.css", "2")];
   backend.answer = { status: 507, error: "There is no room" };
   const refused = await change(backend, files);
   assertEquals(Object.keys(refused).toSorted(), ["index.html", "new.css", "old.css"]);
@@ -103,24 +98,15 @@ Deno.test("if the ring cannot store the styles, the pages and the old files stay
 Deno.test("an undo leaves out files whose folder is in a bucket now", async () => {
   const backend = new FakeBackend();
   const files = [copyOf(backend, "films/a", "1"), copyOf(backend, "b", "2")];
-  Object.assign(backend, {
-    folderOf: (name: string) => ({ hasRecords: !name.startsWith("films/") }),
-  });
+  Object.assign(backend, { folderOf: (name: string) => ({ hasRecords: !name.startsWith("films/") }) });
   const refused = await change(backend, files, { isInRing: true });
   assertEquals(refused, {
-    "films/a":
-      '"films/a" is in a bucket, and cannot change together with files of the ring: change them one by one',
+    "films/a": '"films/a" is in a bucket, and cannot change together with files of the ring: change them one by one',
   });
   assertEquals(namesIn(backend), "b");
 });
 
-const conflicts: [
-  why: string,
-  stored: string[],
-  put: string[],
-  deleted: string[],
-  found: string[],
-][] = [
+const conflicts: [why: string, stored: string[], put: string[], deleted: string[], found: string[]][] = [
   ["a file cannot have the name of a folder", ["a/b"], ["a", "c"], [], ["a"]],
   ["of the same list, too", [], ["a", "a/b"], [], ["a", "a/b"]],
   ["a folder whose files are deleted ends", ["a/b"], ["a"], ["a/b"], []],

@@ -94,11 +94,7 @@ Deno.test("BodyCache lends no body that is too large, missing or damaged", async
 Deno.test("BodyCache reports a disk error, and lends nothing", async () => {
   const cache = new BodyCache();
   const broken = new Source("broken", 10, new Error("input/output error"));
-  await assertRejects(
-    async () => await cache.lend(broken, broken.open),
-    Error,
-    "input/output error",
-  );
+  await assertRejects(async () => await cache.lend(broken, broken.open), Error, "input/output error");
   assertEquals([broken.closed, cache.lent], [1, 0]);
 });
 

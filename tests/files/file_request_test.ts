@@ -63,9 +63,7 @@ for (const isCurrent of [true, false]) {
     assertEquals([answer.status, answer.item], [200, decomposed]);
     const writes = ring.asked.filter((ask) => ask.type !== "GET");
     assertEquals(writes.map(({ more }) => more), ["{}", "{}"]);
-    const left = ring.store.scan({ limit: 9, tombstones: false }).map((
-      { name, size },
-    ) => [name, size]);
+    const left = ring.store.scan({ limit: 9, tombstones: false }).map(({ name, size }) => [name, size]);
     assertEquals(left, [[composed, 0]]);
   });
 
@@ -85,8 +83,7 @@ for (const isCurrent of [true, false]) {
   Deno.test(`a DELETE leaves neither form, ${where}`, async () => {
     const ring = ringWith(composed, decomposed);
     ring.isCurrent = isCurrent;
-    const remove = async () =>
-      (await requestForms(ring, { type: "DELETE", item: composed })).answer.status;
+    const remove = async () => (await requestForms(ring, { type: "DELETE", item: composed })).answer.status;
     assertEquals([await remove(), await remove()], [200, 404]);
     assertEquals(ring.store.scan({ limit: 9, tombstones: false }), []);
   });
@@ -111,8 +108,7 @@ Deno.test("a conditional write finds the file under another form", async () => {
     for (const asked of [composed, decomposed]) {
       const ring = ringWith(stored);
       const { stamp = "" } = ring.look(stored) ?? {};
-      const status = async (ask: Parameters<typeof requestForms>[1]) =>
-        (await requestForms(ring, ask)).answer.status;
+      const status = async (ask: Parameters<typeof requestForms>[1]) => (await requestForms(ring, ask)).answer.status;
       assertEquals(await status({ type: "DELETE", item: asked, replaces: `${stamp}0` }), 412);
       assertEquals(await status({ ...put(asked), replaces: `${stamp}0` }), 412);
       assertEquals(ring.look(stored)?.stamp, stamp);

@@ -29,10 +29,7 @@ class Past {
 
   constructor({ versions, ...options }: MemoryStoreOptions = {}) {
     const date = () => begin + this.#second * secondMs;
-    this.store = new MemoryStore(undefined, {
-      ...options,
-      versions: { ...versions, date, evenMs: 0 },
-    });
+    this.store = new MemoryStore(undefined, { ...options, versions: { ...versions, date, evenMs: 0 } });
     this.history = new History((read) => read(this.store));
   }
 
@@ -233,10 +230,7 @@ Deno.test("repeated undos undo everything that a client has done", async () => {
       past.write(name, text, { by: alice, command });
     }
     for (;;) {
-      const { status, command, steps } = await past.history.planUndo(
-        { undo: "", after: "" },
-        alice,
-      );
+      const { status, command, steps } = await past.history.planUndo({ undo: "", after: "" }, alice);
       if (status === 404) break;
       assertEquals(steps.some(({ changed, lost }) => changed || lost), false);
       const undo = { by: alice, command: idAt(past.second), what: `undo ${command}` };
@@ -410,8 +404,9 @@ Deno.test("undo deletes a new file, even if a file of the same change has lost i
   const undo = idAt(past.second);
   const more = encodeMore({ by: alice, command: undo, what: "sync" });
   const stamp = begin + past.second * secondMs + 500;
-  const writes = Object.entries({ a: 4000, new: 10 })
-    .map(([name, size]) => inline(name, { stamp, body: new Uint8Array(size) }));
+  const writes = Object.entries({ a: 4000, new: 10 }).map(([name, size]) =>
+    inline(name, { stamp, body: new Uint8Array(size) })
+  );
   past.store.write(writes.map((write) => ({ ...write, record: { ...write.record, more } })));
   const { steps } = await past.history.planUndo({ undo, after: "" }, alice);
   assertEquals(steps.map(({ item, to, lost }) => [item, to, lost]).sort(), [
@@ -447,33 +442,31 @@ Deno.test("a restore returns to the files of any time, also for only one folder 
 });
 
 Deno.test("the log counts each write once, page by page", async () => {
-  await fc.assert(
-    fc.asyncProperty(writes, fc.integer({ min: 1, max: 5 }), async (writes, limit) => {
-      const past = new Past();
-      const ids = new Map<string, string>();
-      const expected = new Map<string, number>();
-      for (const { by, isNewCommand, name, text } of writes) {
-        if (isNewCommand || !ids.has(by)) {
-          ids.set(by, idAt(past.second, by === alice ? "aa" : "bb"));
-        }
-        const command = ids.get(by) ?? "";
-        past.write(name, text, { by, command });
-        if (!name.startsWith("_ring/")) expected.set(command, (expected.get(command) ?? 0) + 1);
+  await fc.assert(fc.asyncProperty(writes, fc.integer({ min: 1, max: 5 }), async (writes, limit) => {
+    const past = new Past();
+    const ids = new Map<string, string>();
+    const expected = new Map<string, number>();
+    for (const { by, isNewCommand, name, text } of writes) {
+      if (isNewCommand || !ids.has(by)) {
+        ids.set(by, idAt(past.second, by === alice ? "aa" : "bb"));
       }
-      const seen = new Map<string, LoggedCommand>();
-      let before: string | undefined;
-      do {
-        const page = await past.history.log({ limit, ...(before === undefined ? {} : { before }) });
-        for (const command of page.commands) {
-          if (!seen.has(command.id)) seen.set(command.id, command);
-        }
-        assertEquals(page.next === undefined || page.next !== before, true);
-        before = page.next;
-      } while (before !== undefined);
-      const counts = [...seen].map(([id, { put, deleted }]) => [id, put + deleted] as const);
-      assertEquals(new Map(counts), expected);
-    }),
-  );
+      const command = ids.get(by) ?? "";
+      past.write(name, text, { by, command });
+      if (!name.startsWith("_ring/")) expected.set(command, (expected.get(command) ?? 0) + 1);
+    }
+    const seen = new Map<string, LoggedCommand>();
+    let before: string | undefined;
+    do {
+      const page = await past.history.log({ limit, ...(before === undefined ? {} : { before }) });
+      for (const command of page.commands) {
+        if (!seen.has(command.id)) seen.set(command.id, command);
+      }
+      assertEquals(page.next === undefined || page.next !== before, true);
+      before = page.next;
+    } while (before !== undefined);
+    const counts = [...seen].map(([id, { put, deleted }]) => [id, put + deleted] as const);
+    assertEquals(new Map(counts), expected);
+  }));
 });
 
 Deno.test("the log has the client and description of each command, and groups writes without a command ID", async () => {
@@ -487,7 +480,13 @@ Deno.test("the log has the client and description of each command, and groups wr
   assertEquals(commands, [
     { id: "", from: at(5), until: at(6), put: 1, deleted: 1, names: ["x", "y"] },
     {
-      ...{ id: command, by: alice, what: "sync", from: at(1), until: at(4), put: 4, deleted: 0 },
+      id: command,
+      by: alice,
+      what: "sync",
+      from: at(1),
+      until: at(4),
+      put: 4,
+      deleted: 0,
       names: ["site/a", "site/b", "site/c"],
       folder: "site/",
     },
@@ -520,8 +519,7 @@ Deno.test("a large command that loses its own versions does not end the history 
   const [step] = await all((after) => history.planUndo({ undo: changed, after }, bob));
   assertEquals([step?.item, step?.to?.size], ["notes", 1]);
   assertEquals((await history.planUndo({ undo: added, after: "" }, bob)).steps[0]?.lost, undefined);
-  const lost = (await all((after) => history.planUndo({ undo: large, after }, alice)))
-    .filter(({ lost }) => lost);
+  const lost = (await all((after) => history.planUndo({ undo: large, after }, alice))).filter(({ lost }) => lost);
   assertEquals(lost.length > 0 && lost.length < 12, true);
 
   const at = begin + second * secondMs;
@@ -529,10 +527,7 @@ Deno.test("a large command that loses its own versions does not end the history 
   assertEquals(refused.status, 410);
   const steps = await all((after) => history.planRestore({ prefix: "", at, after, partial: true }));
   assertEquals(steps.find(({ item }) => item === "notes")?.to?.size, 1);
-  assertEquals(
-    steps.filter(({ lost }) => lost).map(({ item }) => item),
-    lost.map(({ item }) => item).sort(),
-  );
+  assertEquals(steps.filter(({ lost }) => lost).map(({ item }) => item), lost.map(({ item }) => item).sort());
 });
 
 Deno.test("a page of the log ends early among entries of dropped versions, and the next one goes on", async () => {

@@ -107,11 +107,7 @@ function note(name: string, write: { readonly stamp: Stamp; readonly content: st
   if (write.stamp >= (newest.get(name)?.stamp ?? "")) newest.set(name, write);
 }
 
-async function read(
-  isWeb: boolean,
-  { address, web }: BystanderTask["servers"][number],
-  name: string,
-): Promise<void> {
+async function read(isWeb: boolean, { address, web }: BystanderTask["servers"][number], name: string): Promise<void> {
   const text = isWeb ? await readWeb(web + name) : await readRing(address, name);
   const expected = newest.get(name)?.content;
   if (text === expected) return;

@@ -86,9 +86,7 @@ export function judge(bytes: Uint8Array, random: Random, meter?: AllocationMeter
   }
   const asked = meter?.take() ?? 0;
   if (asked > Math.max(allocationBytesMin, 2 * bytes.length)) {
-    throw new Error(
-      `${asked} bytes of memory were allocated after only ${bytes.length} bytes of the frame`,
-    );
+    throw new Error(`${asked} bytes of memory were allocated after only ${bytes.length} bytes of the frame`);
   }
   return outcome;
 }
@@ -115,10 +113,7 @@ function pickDecoder(random: Random): Decode {
   ]).decode;
 }
 
-function judgeFrame(
-  { value, size }: Extract<FrameEvent, { type: "frame" }>,
-  decode: Decode,
-): Outcome {
+function judgeFrame({ value, size }: Extract<FrameEvent, { type: "frame" }>, decode: Decode): Outcome {
   if (depthOf(value) > jsonDepthMax) {
     throw new Error(`The decoder accepted JSON that is nested ${depthOf(value)} deep`);
   }

@@ -19,10 +19,7 @@ export interface DecoderResult {
 }
 
 /** Judges frames; ends at the first that fails. */
-export function runDecoder(
-  { seed, first, end }: DecoderRun,
-  meter?: AllocationMeter,
-): DecoderResult {
+export function runDecoder({ seed, first, end }: DecoderRun, meter?: AllocationMeter): DecoderResult {
   const counts = new Map<Outcome, number>();
   for (let number = first; number < end; number++) {
     const { bytes, changes, random } = makeFrame(seed, number);

@@ -26,8 +26,9 @@ Deno.test("the same seed and number give the same frame, others give another one
 });
 
 Deno.test("an unchanged frame is accepted by the decoder for its type", () => {
-  const frames = Array.from({ length: 5000 }, (_, number) => makeFrame("test", number))
-    .filter(({ changes }) => changes.length === 0);
+  const frames = Array.from({ length: 5000 }, (_, number) => makeFrame("test", number)).filter(({ changes }) =>
+    changes.length === 0
+  );
   assert(frames.length > 100);
   for (const { bytes, random } of frames) {
     const tries = Array.from({ length: 50 }, () => judge(bytes, random));

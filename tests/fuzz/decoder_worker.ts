@@ -2,10 +2,7 @@
 import { AllocationMeter } from "./decoder_oracle.ts";
 import { type DecoderRun, runDecoder } from "./decoder_run.ts";
 
-declare const self: {
-  onmessage: (event: MessageEvent<DecoderRun>) => void;
-  postMessage: (message: unknown) => void;
-};
+declare const self: { onmessage: (event: MessageEvent<DecoderRun>) => void; postMessage: (message: unknown) => void };
 
 self.onmessage = ({ data }) => {
   // Most frames are refused with an error, and collecting its stack trace takes longer than refusing the frame.

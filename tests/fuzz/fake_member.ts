@@ -54,13 +54,7 @@ export class FakeMember implements AsyncDisposable {
 
   /** Joins the ring after the server at an address. */
   async join(address: string): Promise<void> {
-    await this.send(address, {
-      type: "INSERT",
-      from: this.id,
-      incarnation: 1,
-      address: this.address,
-      position: "",
-    });
+    await this.send(address, { type: "INSERT", from: this.id, incarnation: 1, address: this.address, position: "" });
     await eventually(() => this.#members.has(this.id), { what: "a place on the circle" });
   }
 
@@ -109,11 +103,7 @@ export class FakeMember implements AsyncDisposable {
   async #serve(connection: FrameConnection): Promise<void> {
     this.#connections.add(connection);
     try {
-      for (
-        let received = await connection.receive();
-        received !== undefined;
-        received = await connection.receive()
-      ) {
+      for (let received = await connection.receive(); received !== undefined; received = await connection.receive()) {
         if (received.size !== undefined) await connection.readBody(bodyBytesMax);
         this.#take(connection, received.value, received.size);
       }

@@ -40,10 +40,9 @@ export function fuzzFlood({ seed, frames, print }: CampaignOptions): Promise<rea
 
 /** Opens connections to the ring ports and the web fronts in turn, holds them open, and closes them. */
 async function wave(target: Target, count: number): Promise<number> {
-  const ports = target.servers.flatMap(({ address, web }) => [
-    parseAddress(address)?.port ?? 0,
-    Number(new URL(web).port),
-  ]);
+  const ports = target.servers.flatMap((
+    { address, web },
+  ) => [parseAddress(address)?.port ?? 0, Number(new URL(web).port)]);
   const connections: Deno.TcpConn[] = [];
   try {
     for (let index = 0; index < count; index++) {
@@ -65,8 +64,7 @@ async function connect(port: number): Promise<Deno.TcpConn | undefined> {
   try {
     return await connectTcp({ host: "127.0.0.1", port, signal: timeout.signal });
   } catch (error) {
-    const isRefused = error instanceof Deno.errors.ConnectionRefused || isReset(error) ||
-      timeout.signal.aborted;
+    const isRefused = error instanceof Deno.errors.ConnectionRefused || isReset(error) || timeout.signal.aborted;
     if (isRefused) return undefined;
     throw error;
   } finally {

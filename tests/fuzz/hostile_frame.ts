@@ -38,10 +38,7 @@ export function makeFrame(seed: string, number: number, cast?: Cast): NumberedFr
 function changedText(maker: MessageMaker, random: Random): HostileFrame {
   const { text, body } = write(maker.any());
   const changes = draw(textNames, random);
-  const changed = changes.reduce(
-    (before, name) => textMutations[name]?.(before, random) ?? "",
-    text,
-  );
+  const changed = changes.reduce((before, name) => textMutations[name]?.(before, random) ?? "", text);
   return { bytes: withBody(frameOf(changed), body), changes };
 }
 
@@ -65,10 +62,7 @@ function spliced(maker: MessageMaker, random: Random): HostileFrame {
 }
 
 function noise(random: Random): HostileFrame {
-  const bytes = Uint8Array.from(
-    { length: random.integer(noiseBytesMax) },
-    () => random.integer(256),
-  );
+  const bytes = Uint8Array.from({ length: random.integer(noiseBytesMax) }, () => random.integer(256));
   return { bytes, changes: ["noise"] };
 }
 

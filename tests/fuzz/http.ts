@@ -82,8 +82,9 @@ class Attack {
  * refusal.
  */
 export function judge(answer: string, isRefused: boolean): string | undefined {
-  const statuses = [...answer.matchAll(/HTTP\/1\.1 (\d{3}) /g)].map(([, status]) => Number(status))
-    .filter((status) => status >= 200);
+  const statuses = [...answer.matchAll(/HTTP\/1\.1 (\d{3}) /g)].map(([, status]) => Number(status)).filter((status) =>
+    status >= 200
+  );
   if (statuses.includes(500)) return `it was answered 500: ${answer.slice(0, 500)}`;
   if (!isRefused) return undefined;
   if (statuses.length > 1) return `it was answered ${statuses.length} times: ${statuses}`;
@@ -116,9 +117,7 @@ async function exchange(port: number, bytes: Uint8Array): Promise<string> {
   } catch (error) {
     // A server that refuses a request may reset the connection while the client is still sending.
     if (isLate) {
-      throw new Error(`the server was silent for ${silenceMsMax} ms, and did not close`, {
-        cause: error,
-      });
+      throw new Error(`the server was silent for ${silenceMsMax} ms, and did not close`, { cause: error });
     }
   } finally {
     clearTimeout(timer);

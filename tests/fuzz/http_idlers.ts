@@ -30,15 +30,10 @@ const kinds: readonly { name: string; begin: string; drip: string }[] = [
   },
   {
     name: "slow chunks",
-    begin:
-      "PUT /hostile/slow HTTP/1.1\r\nHost: ring\r\nTransfer-Encoding: chunked\r\n\r\nffff\r\nhe",
+    begin: "PUT /hostile/slow HTTP/1.1\r\nHost: ring\r\nTransfer-Encoding: chunked\r\n\r\nffff\r\nhe",
     drip: "",
   },
-  {
-    name: "unread answers",
-    begin: "GET /hostile/large HTTP/1.1\r\nHost: ring\r\n\r\n".repeat(3),
-    drip: "",
-  },
+  { name: "unread answers", begin: "GET /hostile/large HTTP/1.1\r\nHost: ring\r\n\r\n".repeat(3), drip: "" },
 ];
 
 /** A summary for the log, and an error for each connection that no server has closed. */
@@ -58,17 +53,15 @@ export async function holdOpen(target: Target, length: "long" | "short"): Promis
   const began = performance.now();
   const ports = target.servers.map((server) => Number(new URL(server.web).port));
   const failures: string[] = [];
-  await Promise.all(
-    kinds.flatMap(({ name, begin, drip }) =>
-      Array.from({ length: idlersCount }, async (_, index) => {
-        const port = ports[index % ports.length] ?? 0;
-        const isEnded = await idle(port, { begin, drip, length });
-        if (!isEnded && length === "long") {
-          failures.push(`A server did not close a connection with ${name}`);
-        }
-      })
-    ),
-  );
+  await Promise.all(kinds.flatMap(({ name, begin, drip }) =>
+    Array.from({ length: idlersCount }, async (_, index) => {
+      const port = ports[index % ports.length] ?? 0;
+      const isEnded = await idle(port, { begin, drip, length });
+      if (!isEnded && length === "long") {
+        failures.push(`A server did not close a connection with ${name}`);
+      }
+    })
+  ));
   const seconds = ((performance.now() - began) / 1000).toFixed(1);
   const names = kinds.map(({ name }) => name).join(", ");
   return { failures, text: `${idlersCount} each of ${names}: all gone after ${seconds} s` };

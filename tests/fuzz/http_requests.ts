@@ -20,14 +20,7 @@ const targetLength = 100_000;
 const badLengths = ["-1", "+5", "5 5", "0x5", "1e3", "5,6", "", "18446744073709551621", "５"];
 
 /** Invalid values of `Transfer-Encoding`. */
-const badCodings = [
-  "xchunked",
-  "chunked, chunked",
-  "identity, chunked",
-  "gzip",
-  "chunked\x0b",
-  ",",
-];
+const badCodings = ["xchunked", "chunked, chunked", "identity, chunked", "gzip", "chunked\x0b", ","];
 
 /** Invalid chunk sizes. */
 const badChunks = ["zz", "-1", "+5", "0x5", " 5", "ffffffffffffffff1", "5\x00", "5\n", ""];
@@ -55,15 +48,9 @@ const badVersions = ["HTTP/0.9", "HTTP/1.9", "HTTP/2.0", "HTTP/9.9", "http/1.1",
 export const hostileRequests: readonly HostileRequest[] = [
   refused("conflicting lengths", () => put("Content-Length: 5", "Content-Length: 6") + "hello"),
   refused("a length twice", () => put("Content-Length: 5", "Content-Length: 5") + "hello"),
-  refused(
-    "a length in chunks",
-    () => put("Content-Length: 5", "Transfer-Encoding: chunked") + `0\r\n\r\n${smuggled}`,
-  ),
+  refused("a length in chunks", () => put("Content-Length: 5", "Transfer-Encoding: chunked") + `0\r\n\r\n${smuggled}`),
   refused("a bad length", (random) => put(`Content-Length: ${random.pick(badLengths)}`) + smuggled),
-  refused(
-    "a bad coding",
-    (random) => put(`Transfer-Encoding: ${random.pick(badCodings)}`) + `0\r\n\r\n${smuggled}`,
-  ),
+  refused("a bad coding", (random) => put(`Transfer-Encoding: ${random.pick(badCodings)}`) + `0\r\n\r\n${smuggled}`),
   refused("a bad chunk", (random) => chunked(`${random.pick(badChunks)}\r\nhello\r\n0\r\n\r\n`)),
   refused("a chunk that is too long", () => chunked("5\r\nhello world\r\n0\r\n\r\n")),
   refused("chunks without an end", () => chunked("5\r\nhello\r\n")),
@@ -87,15 +74,9 @@ export const hostileRequests: readonly HostileRequest[] = [
   refused("a frame of the ring", () => '\x00\x00\x00\x11{"type":"STATUS"}'),
   refused("noise", (random) => noise(random)),
   refused("an upload that is cut off", () => put("Content-Length: 100000") + "x".repeat(5000)),
-  taken(
-    "a thousand ranges",
-    () => get("/", `Range: bytes=${lines(1000, (n) => `${n}-${n}`).join(",")}`),
-  ),
+  taken("a thousand ranges", () => get("/", `Range: bytes=${lines(1000, (n) => `${n}-${n}`).join(",")}`)),
   taken("a hundred pipelined requests", () => get("/hostile").repeat(100)),
-  taken(
-    "a HEAD with a body",
-    () => "HEAD / HTTP/1.1\r\nHost: ring\r\nContent-Length: 5\r\n\r\nhello",
-  ),
+  taken("a HEAD with a body", () => "HEAD / HTTP/1.1\r\nHost: ring\r\nContent-Length: 5\r\n\r\nhello"),
   taken("a changed request", (random) => changed(random)),
 ];
 

@@ -11,13 +11,7 @@ import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
 import { encodeMessage } from "../../lib/protocol/wire/messages.ts";
 import { emptySha256, type FileRecord, pageRecordsMax } from "../../lib/ring/file_record.ts";
 import { type Member, membersMax } from "../../lib/ring/membership/member.ts";
-import {
-  type Circle,
-  type Command,
-  type MemberMessage,
-  type Page,
-  visitsMax,
-} from "../../lib/ring/message.ts";
+import { type Circle, type Command, type MemberMessage, type Page, visitsMax } from "../../lib/ring/message.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
 import type { Random } from "../../lib/simulator/random.ts";
 
@@ -66,28 +60,18 @@ export const lies: Readonly<Record<string, Lie>> = {
     say({ type: "INSERTED", ...to(liar), stamp: lastStamp, members: dead(liar) }),
   "CHECK with a wrong clock": (liar) => {
     const wall = liar.random.pick([0, Number.MAX_SAFE_INTEGER]) ?? 0;
-    return say({
-      type: "CHECK",
-      ...to(liar),
-      ...sequence(liar),
-      list: digest,
-      files: digest,
-      wall,
-    });
+    return say({ type: "CHECK", ...to(liar), ...sequence(liar), list: digest, files: digest, wall });
   },
   "CHECKED that nobody asked for": (liar) => {
     const state = { list: digest, files: digest, wall: 0, members: dead(liar) };
     return say({ type: "CHECKED", ...to(liar), ...sequence(liar), ...state });
   },
-  "ASK about the receiver, and others": (liar) =>
-    say({ type: "ASK", ...to(liar), suspect: another(liar).id }),
+  "ASK about the receiver, and others": (liar) => say({ type: "ASK", ...to(liar), suspect: another(liar).id }),
   "VOUCH for anybody": (liar) => say({ type: "VOUCH", ...to(liar), suspect: another(liar).id }),
-  "UPDATE that names the receiver dead": (liar) =>
-    update(liar, [{ ...liar.receiver, status: "dead" }]),
+  "UPDATE that names the receiver dead": (liar) => update(liar, [{ ...liar.receiver, status: "dead" }]),
   "UPDATE that names others dead": (liar) => update(liar, dead(liar)),
   "UPDATE with the last incarnation": (liar) => update(liar, raised(liar, Number.MAX_SAFE_INTEGER)),
-  "UPDATE with a higher incarnation": (liar) =>
-    update(liar, raised(liar, another(liar).incarnation + 1)),
+  "UPDATE with a higher incarnation": (liar) => update(liar, raised(liar, another(liar).incarnation + 1)),
   "UPDATE with rolled-back incarnations": (liar) => update(liar, raised(liar, 0)),
   "UPDATE with 1,536 visits": (liar) => update(liar, [], { visited: visits(liar, visitsMax) }),
   "UPDATE with 10,000 visits": (liar) => {
@@ -96,8 +80,7 @@ export const lies: Readonly<Record<string, Lie>> = {
     return [encodeFrame({ type: "UPDATE", ...to(liar), hop: 1, circle, stamp, members: [] })];
   },
   "UPDATE of a forged creator": (liar) => update(liar, [], { creator: another(liar).id }),
-  "UPDATE of a creator that is not there": (liar) =>
-    update(liar, [], { creator: liar.random.hex(32) }),
+  "UPDATE of a creator that is not there": (liar) => update(liar, [], { creator: liar.random.hex(32) }),
   "UPDATE that visits nobody, over and over": (liar) =>
     update(liar, [], { sequence: 1, attempt: liar.random.integer(1e9), visited: [] }),
   "WRITE with the last stamp": (liar) => write(liar, { stamp: lastStamp }),
@@ -111,44 +94,26 @@ export const lies: Readonly<Record<string, Lie>> = {
   "WRITE with a body of another hash": (liar) => {
     const body = new Uint8Array(10);
     const errand = writeCommand(liar, { sha256: digest, size: body.length });
-    return say({
-      type: "FORWARD",
-      ...to(liar),
-      ...sequence(liar),
-      circle: circleOf(liar),
-      errand,
-      body,
-    });
+    return say({ type: "FORWARD", ...to(liar), ...sequence(liar), circle: circleOf(liar), errand, body });
   },
   "FIND that has found another file": (liar) =>
-    forward(liar, {
-      type: "FIND",
-      item: "good/1",
-      found: { record: recordOf(liar, {}), holder: liar.self },
-    }),
+    forward(liar, { type: "FIND", item: "good/1", found: { record: recordOf(liar, {}), holder: liar.self } }),
   "FIND that visits nobody, over and over": (liar) =>
-    forward(liar, { type: "FIND", item: "hostile/none" }, {
-      sequence: 2,
-      attempt: liar.random.integer(1e9),
-      visited: [],
-    }),
-  "FIND of a forged creator": (liar) =>
-    forward(liar, { type: "FIND", item: "good/1" }, { creator: another(liar).id }),
+    forward(
+      liar,
+      { type: "FIND", item: "hostile/none" },
+      { sequence: 2, attempt: liar.random.integer(1e9), visited: [] },
+    ),
+  "FIND of a forged creator": (liar) => forward(liar, { type: "FIND", item: "good/1" }, { creator: another(liar).id }),
   "SURVEY in which everybody has spoken": (liar) => {
     const one = { id: liar.self, list: digest, files: digest, isSettled: true };
     const surveys = new Array<typeof one>(membersMax).fill(one);
     return forward(liar, { type: "SURVEY", upTo: stampAt(Date.now(), liar), surveys });
   },
-  "COLLECT of all that will ever be": (liar) =>
-    forward(liar, { type: "COLLECT", upTo: lastStamp, list: liar.list }),
+  "COLLECT of all that will ever be": (liar) => forward(liar, { type: "COLLECT", upTo: lastStamp, list: liar.list }),
   "COLLECT that no SURVEY went before": (liar) =>
-    forward(liar, {
-      type: "COLLECT",
-      upTo: stampAt(Date.now() + 900 * yearMs, liar),
-      list: liar.list,
-    }),
-  "ACK of others' hops": (liar) =>
-    say({ type: "ACK", ...to(liar), hop: liar.random.integer(10_000) }),
+    forward(liar, { type: "COLLECT", upTo: stampAt(Date.now() + 900 * yearMs, liar), list: liar.list }),
+  "ACK of others' hops": (liar) => say({ type: "ACK", ...to(liar), hop: liar.random.integer(10_000) }),
   "REPORT about no circle": (liar) =>
     say({
       type: "REPORT",
@@ -171,21 +136,15 @@ export const lies: Readonly<Record<string, Lie>> = {
   "MISSED, over and over": (liar) => say({ type: "MISSED", ...to(liar) }),
   "REFUSE as a stranger": (liar) => say(refuse(liar, 403, liar.self)),
   "REFUSE as another than others": (liar) => say(refuse(liar, 421, another(liar).id)),
-  "REFUSE as the older of two": (liar) =>
-    say({ ...refuse(liar, 409, liar.receiver.id), uptime: 2 ** 50 }),
+  "REFUSE as the older of two": (liar) => say({ ...refuse(liar, 409, liar.receiver.id), uptime: 2 ** 50 }),
   "BODY that is cut off": (liar) => body(liar, { size: 1_000_000, sent: 100 }),
   "BODY without a record": (liar) => body(liar, { size: 1000, sent: 1000 }),
   "BODY of the largest size": (liar) => body(liar, { size: Number.MAX_SAFE_INTEGER, sent: 1000 }),
-  "FETCH of what nobody has": ({ random }) => [
-    encodeFrame({ type: "FETCH", sha256: random.hex(64) }),
-  ],
+  "FETCH of what nobody has": ({ random }) => [encodeFrame({ type: "FETCH", sha256: random.hex(64) })],
 };
 
 /** A page that promises more pages, with records whose bodies no server has. */
-export function lyingPage(
-  random: Random,
-  envelope: { from: string; to: string; sequence: number },
-): Page {
+export function lyingPage(random: Random, envelope: { from: string; to: string; sequence: number }): Page {
   const length = random.integer(pageRecordsMax);
   const records = Array.from({ length }, (_, n): FileRecord => ({
     name: `hostile/${random.hex(8)}/${n}`,
@@ -231,36 +190,21 @@ function circleOf({ self, random }: Liar, changes: Partial<Circle> = {}): Circle
 
 function visits({ random }: Liar, length: number): Circle["visited"] {
   const start = random.hex(24);
-  return Array.from({ length }, (_, n) => ({
-    id: start + n.toString(16).padStart(8, "0"),
-    deed: "passed" as const,
-  }));
+  return Array.from({ length }, (_, n) => ({ id: start + n.toString(16).padStart(8, "0"), deed: "passed" as const }));
 }
 
-function update(
-  liar: Liar,
-  members: readonly Member[],
-  changes: Partial<Circle> = {},
-): readonly Uint8Array[] {
+function update(liar: Liar, members: readonly Member[], changes: Partial<Circle> = {}): readonly Uint8Array[] {
   const { hop } = sequence(liar);
   const circle = circleOf(liar, changes);
   return say({ type: "UPDATE", ...to(liar), hop, circle, stamp: stampZero, members });
 }
 
-function forward(
-  liar: Liar,
-  errand: Command,
-  changes: Partial<Circle> = {},
-): readonly Uint8Array[] {
+function forward(liar: Liar, errand: Command, changes: Partial<Circle> = {}): readonly Uint8Array[] {
   const { hop } = sequence(liar);
   return say({ type: "FORWARD", ...to(liar), hop, circle: circleOf(liar, changes), errand });
 }
 
-function write(
-  liar: Liar,
-  record: Partial<FileRecord>,
-  changes: Partial<Circle> = {},
-): readonly Uint8Array[] {
+function write(liar: Liar, record: Partial<FileRecord>, changes: Partial<Circle> = {}): readonly Uint8Array[] {
   return forward(liar, writeCommand(liar, record), changes);
 }
 
@@ -278,9 +222,7 @@ function stampAt(millis: number, { self }: Liar): string {
   return `${millis.toString(16).padStart(12, "0")}-0000-${self}`;
 }
 
-function refuse(liar: Liar, status: 403 | 409 | 421, intended: string): MemberMessage & {
-  type: "REFUSE";
-} {
+function refuse(liar: Liar, status: 403 | 409 | 421, intended: string): MemberMessage & { type: "REFUSE" } {
   return { type: "REFUSE", ...to(liar), status, intended, error: "It is not so" };
 }
 

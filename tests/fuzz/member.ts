@@ -15,9 +15,7 @@ const lieMs = 2;
 const restMsMax = 500;
 
 /** Runs the campaign, and returns the errors that it found. */
-export function fuzzMember(
-  { seed, frames, print }: CampaignOptions,
-): Promise<readonly string[]> {
+export function fuzzMember({ seed, frames, print }: CampaignOptions): Promise<readonly string[]> {
   return besiege({
     seed,
     print,
@@ -59,13 +57,7 @@ async function lie(
       const receiver = current(random.pick(honest), member.members);
       if (receiver === undefined) continue;
       const all = honest.map((one) => current(one, member.members) ?? one);
-      const liar = {
-        random,
-        self: member.id,
-        receiver,
-        honest: all,
-        list: member.listOf(receiver.id),
-      };
+      const liar = { random, self: member.id, receiver, honest: all, list: member.listOf(receiver.id) };
       await member.lie(receiver.address, ...make(liar));
       await new Promise((resolve) => setTimeout(resolve, lieMs));
     }

@@ -5,13 +5,7 @@
  * server, and come from a member that it knows. A campaign needs more than ten thousand messages per second, so this
  * code draws few random numbers, and repeats long texts.
  */
-import {
-  bucketCount,
-  bucketDigits,
-  emptySha256,
-  type FileRecord,
-  pageRecordsMax,
-} from "../../lib/ring/file_record.ts";
+import { bucketCount, bucketDigits, emptySha256, type FileRecord, pageRecordsMax } from "../../lib/ring/file_record.ts";
 import { type Member, memberStatuses } from "../../lib/ring/membership/member.ts";
 import {
   type BodyMessage,
@@ -43,13 +37,7 @@ export const anybody: Cast = {
 };
 
 /** All messages that a frame can contain. */
-export type Message =
-  | MemberMessage
-  | ClientRequest
-  | BodyMessage
-  | FetchMessage
-  | ClientAnswer
-  | FetchAnswer;
+export type Message = MemberMessage | ClientRequest | BodyMessage | FetchMessage | ClientAnswer | FetchAnswer;
 
 const bodyBytesMax = 64;
 const listLengthMax = 4;
@@ -123,17 +111,19 @@ export class MessageMaker {
       case 2:
         return { type: "CHECK", ...envelope, sequence, ...this.#state() };
       case 3:
-        return this.#with({ type: "CHECKED", ...envelope, sequence, ...this.#state() }, {
-          members: this.members(),
-        });
+        return this.#with({ type: "CHECKED", ...envelope, sequence, ...this.#state() }, { members: this.members() });
       case 4:
         return { type: "ASK", ...envelope, suspect: this.id() };
       case 5:
         return { type: "VOUCH", ...envelope, suspect: this.id() };
       case 6:
         return {
-          ...{ type: "UPDATE" as const, ...envelope, hop, circle: this.circle() },
-          ...{ stamp: this.stamp(), members: this.members() },
+          type: "UPDATE" as const,
+          ...envelope,
+          hop,
+          circle: this.circle(),
+          stamp: this.stamp(),
+          members: this.members(),
         };
       case 7:
       case 8:
@@ -142,17 +132,15 @@ export class MessageMaker {
       case 10:
         return { type: "ACK", ...envelope, hop };
       case 11:
-        return this.#with({
-          type: "REPORT",
-          ...envelope,
-          circle: this.#circleName(),
-          deed: this.#deed(),
-        }, { members: this.members() });
+        return this.#with(
+          { type: "REPORT", ...envelope, circle: this.#circleName(), deed: this.#deed() },
+          { members: this.members() },
+        );
       case 12:
-        return this.#with({ type: "PAGE", ...envelope, sequence, records: this.#records() }, {
-          next: this.name(),
-          partial: true as const,
-        });
+        return this.#with(
+          { type: "PAGE", ...envelope, sequence, records: this.#records() },
+          { next: this.name(), partial: true as const },
+        );
       case 13:
         return { type: "MISSED", ...envelope };
       default:
@@ -216,9 +204,7 @@ export class MessageMaker {
   #refuse(envelope: { from: string; to: string }): MemberMessage {
     const status = this.#random.pick([403, 409, 421] as const) ?? 403;
     const [intended, error] = [this.#maybe(this.id()) ?? "", this.#sentence()] as const;
-    return this.#with({ type: "REFUSE", ...envelope, status, intended, error }, {
-      since: this.count(),
-    });
+    return this.#with({ type: "REFUSE", ...envelope, status, intended, error }, { since: this.count() });
   }
 
   #compare(envelope: { from: string; to: string }): MemberMessage {
@@ -295,17 +281,7 @@ export class MessageMaker {
   #status(): ClientAnswer {
     const [id, address, digest] = [this.id(), this.#address(), this.digest()];
     const [files, bytes, members] = [this.count(), this.count(), this.members()];
-    return {
-      type: "STATUS",
-      status: 200,
-      version: "0.1.0",
-      id,
-      address,
-      members,
-      files,
-      bytes,
-      digest,
-    };
+    return { type: "STATUS", status: 200, version: "0.1.0", id, address, members, files, bytes, digest };
   }
 
   #state() {
@@ -324,9 +300,7 @@ export class MessageMaker {
   }
 
   #records(): FileRecord[] {
-    const length = this.#random.chance(fullListChance)
-      ? pageRecordsMax
-      : this.#random.integer(listLengthMax);
+    const length = this.#random.chance(fullListChance) ? pageRecordsMax : this.#random.integer(listLengthMax);
     const record = this.record();
     return Array.from({ length }, () => record);
   }

@@ -77,13 +77,11 @@ export type ByteMutation = (bytes: Uint8Array, random: Random) => Uint8Array;
 /** All text mutations, by name. */
 export const textMutations: Readonly<Record<string, TextMutation>> = {
   number: (text, random) => replaceAt(text, random, { pattern: /-?\d+/g, by: numbers }),
-  value: (text, random) =>
-    replaceAt(text, random, { pattern: /(?<=:)("[^"]*"|\d+|true)/g, by: values }),
+  value: (text, random) => replaceAt(text, random, { pattern: /(?<=:)("[^"]*"|\d+|true)/g, by: values }),
   duplicateKey: (text, random) => text.replace("{", `{${random.pick(keys)}`),
   nesting: nest,
   longText: (text, random) => text.replace(/[a-z]"/, `${"x".repeat(random.integer(5000))}"`),
-  manyItems: (text, random) =>
-    text.replace(/\[([^[\]]+)\]/, (_, item) => `[${repeat(item, random)}]`),
+  manyItems: (text, random) => text.replace(/\[([^[\]]+)\]/, (_, item) => `[${repeat(item, random)}]`),
   noKey: (text, random) => replaceAt(text, random, { pattern: /"\w+":("[^"]*"|\d+),?/g, by: [""] }),
 };
 
@@ -139,11 +137,7 @@ function lengthOf(length: number): Uint8Array {
 }
 
 /** Replaces a random match of a pattern. */
-function replaceAt(
-  text: string,
-  random: Random,
-  { pattern, by }: { pattern: RegExp; by: readonly string[] },
-): string {
+function replaceAt(text: string, random: Random, { pattern, by }: { pattern: RegExp; by: readonly string[] }): string {
   const places = [...text.matchAll(pattern)];
   const place = random.pick(places);
   if (place === undefined) return text;
@@ -164,11 +158,7 @@ function repeat(item: string, random: Random): string {
   return Array.from({ length: times }, () => item).join(",");
 }
 
-function changeBytes(
-  bytes: Uint8Array,
-  random: Random,
-  change: (byte: number) => number,
-): Uint8Array {
+function changeBytes(bytes: Uint8Array, random: Random, change: (byte: number) => number): Uint8Array {
   const changed = bytes.slice();
   for (let times = random.between(1, 4); times > 0; times--) {
     // Rarely changes the length field, because the decoder refuses a wrong length before it reads anything else.

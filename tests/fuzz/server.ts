@@ -25,9 +25,7 @@ const framesPerConnection = 20;
 const framesTimedMin = 10_000;
 
 /** Runs the campaign, and returns the errors that it found. */
-export function fuzzServer(
-  { seed, frames, print }: CampaignOptions,
-): Promise<readonly string[]> {
+export function fuzzServer({ seed, frames, print }: CampaignOptions): Promise<readonly string[]> {
   return besiege({
     seed,
     print,
@@ -68,11 +66,7 @@ class Attack {
   #next = 0;
   #connections = 0;
 
-  constructor(
-    target: Target,
-    seed: string,
-    { frames, cast }: { frames: number; cast: Cast },
-  ) {
+  constructor(target: Target, seed: string, { frames, cast }: { frames: number; cast: Cast }) {
     this.#target = target;
     this.#seed = seed;
     this.#frames = frames;
@@ -108,8 +102,7 @@ class Attack {
   /** Sends valid frames until one is invalid, and reads until the server closes the connection. */
   async #useConnection(): Promise<void> {
     const { servers } = this.#target;
-    const { host = "", port = 0 } =
-      parseAddress(servers[this.#connections++ % servers.length]?.address ?? "") ?? {};
+    const { host = "", port = 0 } = parseAddress(servers[this.#connections++ % servers.length]?.address ?? "") ?? {};
     using connection = await Deno.connect({ hostname: host, port });
     const frames: Uint8Array[] = [];
     for (let count = 0; count < framesPerConnection && this.#next < this.#frames; count++) {
@@ -126,10 +119,9 @@ class Attack {
 
 /** Whether a mutation has created the address of another host, to which a server might connect. */
 function leadsElsewhere(bytes: Uint8Array, { addresses }: Cast): boolean {
-  return [...new TextDecoder().decode(bytes).matchAll(/"address":"([^"]*)"/g)]
-    .some(([, address = ""]) =>
-      parseAddress(address) !== undefined && !addresses.includes(address)
-    );
+  return [...new TextDecoder().decode(bytes).matchAll(/"address":"([^"]*)"/g)].some(([, address = ""]) =>
+    parseAddress(address) !== undefined && !addresses.includes(address)
+  );
 }
 
 /** Whether the frame is valid, so that the server keeps the connection open. */

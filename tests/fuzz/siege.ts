@@ -63,10 +63,7 @@ function lateness({ times }: BystanderResult, { isTimed }: Siege): string[] {
 }
 
 /** Finds acknowledged files that are missing or different at any server. */
-async function findLosses(
-  target: Target,
-  { contents }: BystanderResult,
-): Promise<readonly string[]> {
+async function findLosses(target: Target, { contents }: BystanderResult): Promise<readonly string[]> {
   const losses: string[] = [];
   for (const { address } of target.servers) {
     const client = await RingClient.connect(address, { timeoutMs: 10_000 });

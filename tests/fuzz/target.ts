@@ -74,9 +74,7 @@ export class Target implements AsyncDisposable {
       const statuses = await this.statuses().catch(() => undefined);
       if (statuses === undefined) return false;
       const ours = new Set(statuses.map(({ id }) => id));
-      const strangers = statuses.flatMap(({ members }) => members).filter(({ id }) =>
-        !ours.has(id)
-      );
+      const strangers = statuses.flatMap(({ members }) => members).filter(({ id }) => !ours.has(id));
       await this.#forget(strangers);
       return strangers.length === 0 && areOne(statuses, ours.size);
     }, { withinMs: healMsMax, what: "one ring, all alive and equal" }).catch(async (error) => {
@@ -118,9 +116,7 @@ export class Target implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const closed = await Promise.allSettled(
-      this.servers.map((server) => server[Symbol.asyncDispose]()),
-    );
+    const closed = await Promise.allSettled(this.servers.map((server) => server[Symbol.asyncDispose]()));
     for (const result of closed) if (result.status === "rejected") throw result.reason;
   }
 
@@ -158,8 +154,7 @@ function describeView({ members, files, digest }: StatusAnswer): string {
 function areOne(statuses: readonly StatusAnswer[], count: number): boolean {
   const [first] = statuses;
   return statuses.every(({ members, digest }) =>
-    members.length === count && members.every(({ status }) => status === "alive") &&
-    digest === first?.digest
+    members.length === count && members.every(({ status }) => status === "alive") && digest === first?.digest
   );
 }
 
@@ -182,9 +177,7 @@ function grown(before: Usage | undefined, after: Usage | undefined): string[] {
   if (before === undefined || after === undefined) return ["its usage is unknown"];
   const noise = { held: heldNoiseBytes, openFiles: 0 };
   const names = ["held", "openFiles"] as const;
-  const over = names.filter((name) =>
-    after[name] - before[name] > Math.max(growthMax * before[name], noise[name])
-  );
+  const over = names.filter((name) => after[name] - before[name] > Math.max(growthMax * before[name], noise[name]));
   const texts = over.map((name) => `${name} was ${before[name]}, and is ${after[name]}`);
   if (after.temporary > before.temporary) texts.push("there are bodies that belong to no record");
   if (after.resident > residentBytesMax) texts.push(`${after.resident} bytes are resident`);

@@ -9,7 +9,11 @@ type Span = readonly [asked: number, answered?: number];
 
 function exchange(request: Request, [asked, answered]: Span, text: string | null): Exchange {
   return {
-    ...{ client: "client1", server: "A", request, isFinal: true, asked: { at: 0, index: asked } },
+    client: "client1",
+    server: "A",
+    request,
+    isFinal: true,
+    asked: { at: 0, index: asked },
     ...(answered !== undefined && { answer: { at: 0, index: answered, text } }),
   };
 }
@@ -28,27 +32,16 @@ function recordingOf(exchanges: readonly Exchange[]): Recording {
 
 const histories: readonly (readonly [string, Exchange[], { reads: boolean; kept: boolean }])[] = [
   ["no file before any write", [get(null, 1, 2)], { reads: true, kept: true }],
-  ["no file during the first write", [put("x", 1, 4), get(null, 2, 3)], {
-    reads: true,
-    kept: true,
-  }],
+  ["no file during the first write", [put("x", 1, 4), get(null, 2, 3)], { reads: true, kept: true }],
   ["no file after a write", [put("x", 1, 2), get(null, 3, 4)], { reads: false, kept: false }],
   ["a write in progress", [put("x", 1, 4), get("x", 2, 3)], { reads: true, kept: true }],
   ["a write of the future", [get("x", 1, 2), put("x", 3, 4)], { reads: false, kept: false }],
-  ["a replaced text", [put("x", 1, 2), put("y", 3, 4), get("x", 5, 6)], {
-    reads: false,
+  ["a replaced text", [put("x", 1, 2), put("y", 3, 4), get("x", 5, 6)], { reads: false, kept: true }],
+  ["the first of two overlapping writes", [put("x", 1, 3), put("y", 2, 4), get("x", 5, 6)], {
+    reads: true,
     kept: true,
   }],
-  [
-    "the first of two overlapping writes",
-    [put("x", 1, 3), put("y", 2, 4), get("x", 5, 6)],
-    { reads: true, kept: true },
-  ],
-  [
-    "a write whose server has died",
-    [put("x", 1), put("y", 2, 3), get("x", 4, 5)],
-    { reads: true, kept: true },
-  ],
+  ["a write whose server has died", [put("x", 1), put("y", 2, 3), get("x", 4, 5)], { reads: true, kept: true }],
 ];
 
 for (const [name, exchanges, expected] of histories) {

@@ -8,12 +8,7 @@ import { firstBroken } from "./script_program.ts";
 Deno.test("a film has the servers, and what each knows at which time", async () => {
   const { servers, states, endsAt } = filmOf(await firstBroken(template));
   assertEquals(servers, [["A", 0, endsAt + 1], ["B", 1_000, endsAt + 1]]);
-  assertEquals(states, [[0, "A", "A", ""], [1_000, "B", "B", ""], [
-    2_000,
-    "B",
-    "B",
-    'dog.txt "red 1"',
-  ]]);
+  assertEquals(states, [[0, "A", "A", ""], [1_000, "B", "B", ""], [2_000, "B", "B", 'dog.txt "red 1"']]);
 });
 
 Deno.test("a link contains the whole film, and is short even for the last task", async () => {

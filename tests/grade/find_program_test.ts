@@ -23,29 +23,25 @@ function programAmong(files: string): string {
   }
 }
 
-Deno.test(
-  "a folder's program is found under every usual name",
-  needs("read", "write", "env"),
-  () => {
-    for (
-      const [files, program] of [
-        ["main.py", "main.py"],
-        ["Node.py notes.txt", "Node.py"],
-        ["ring.JS ._ring.JS", "ring.JS"],
-        ["node.py Node.py main.py", "node.py"],
-        ["a.py main.py", "main.py"],
-        ["node* node.go+", "node"],
-        ["Json.java Server.java+", "Server.java"],
-        ["a.go b.go+ go.mod", "b.go"],
-        ["broken.go", "broken.go"],
-        ["server* server.rs", "server"],
-        ["ada.py* notes.txt*", "ada.py"],
-        ["homework/src/main.py __MACOSX/a.py", "homework/src/main.py"],
-      ] as const
-    ) {
-      assertEquals(programAmong(files), program, files);
-    }
-    assertStringIncludes(programAmong("a.py b.py"), "both a.py and b.py: name one");
-    assertStringIncludes(programAmong("a/node.py b/node.py"), "no program");
-  },
-);
+Deno.test("a folder's program is found under every usual name", needs("read", "write", "env"), () => {
+  for (
+    const [files, program] of [
+      ["main.py", "main.py"],
+      ["Node.py notes.txt", "Node.py"],
+      ["ring.JS ._ring.JS", "ring.JS"],
+      ["node.py Node.py main.py", "node.py"],
+      ["a.py main.py", "main.py"],
+      ["node* node.go+", "node"],
+      ["Json.java Server.java+", "Server.java"],
+      ["a.go b.go+ go.mod", "b.go"],
+      ["broken.go", "broken.go"],
+      ["server* server.rs", "server"],
+      ["ada.py* notes.txt*", "ada.py"],
+      ["homework/src/main.py __MACOSX/a.py", "homework/src/main.py"],
+    ] as const
+  ) {
+    assertEquals(programAmong(files), program, files);
+  }
+  assertStringIncludes(programAmong("a.py b.py"), "both a.py and b.py: name one");
+  assertStringIncludes(programAmong("a/node.py b/node.py"), "no program");
+});

@@ -10,9 +10,7 @@ import { bugs } from "./bugs.ts";
 import { edit, firstBroken, gradeScript, scriptProgram, solution } from "./script_program.ts";
 
 function verdictsOf(results: readonly Result[]): readonly string[] {
-  return results.map((result) =>
-    result.verdict === "broken" ? result.violation.text : result.verdict
-  );
+  return results.map((result) => result.verdict === "broken" ? result.violation.text : result.verdict);
 }
 
 Deno.test("the solution holds in all tasks", async () => {
@@ -91,10 +89,7 @@ Deno.test("a film has no states if asking for them changes the run", async () =>
 });
 
 Deno.test("a program that compares versions as texts breaks task 6, whatever the seed", async () => {
-  const source = edit(solution, [
-    ": file.number > old.number",
-    ": `${file.number}` > `${old.number}`",
-  ]);
+  const source = edit(solution, [": file.number > old.number", ": `${file.number}` > `${old.number}`"]);
   for (const seed of ["a", "b", "c"]) {
     const { task, violation } = await firstBroken(source, { seed, shrinks: false });
     assertEquals([task.number, violation.rule], [6, "reads"]);

@@ -32,9 +32,7 @@ function playWith(
     };
   };
   const program = { take, releaseAll() {}, stopAll: () => Promise.resolve({ hasSurplus: false }) };
-  return play({ seed: "s", steps: [...twoServers, ...steps], calmMs: 1_000, finalRequests: [] }, {
-    program,
-  });
+  return play({ seed: "s", steps: [...twoServers, ...steps], calmMs: 1_000, finalRequests: [] }, { program });
 }
 
 Deno.test("messages keep their order and their fields, and name their true sender", async () => {
@@ -54,9 +52,7 @@ Deno.test("a cut loses the messages that would arrive during it, but no timers",
     [{ kind: "cut", at: 900, servers: ["A"], ms: 1_000 }],
     (me, message) =>
       me === "A" &&
-      (message["type"] === "START"
-        ? [500, 895, 1_500, 1_895].map((after) => ({ to: "A", after }))
-        : [{ to: "B" }]),
+      (message["type"] === "START" ? [500, 895, 1_500, 1_895].map((after) => ({ to: "A", after })) : [{ to: "B" }]),
   );
   const fates = events.map(({ kind }) => kind).filter((kind) => ["arrival", "loss"].includes(kind));
   assertEquals(fates, ["arrival", "loss", "loss", "arrival"]);
@@ -66,25 +62,17 @@ Deno.test("a client waits for its answer before it asks again", async () => {
   const { exchanges } = await playWith(
     [askA(100), askA(101)],
     (_, { type }) =>
-      type === "NEXT"
-        ? [{ to: "A", type: "LATER", after: 300 }]
-        : type === "LATER" && [{ to: "client1" }],
+      type === "NEXT" ? [{ to: "A", type: "LATER", after: 300 }] : type === "LATER" && [{ to: "client1" }],
   );
-  assertEquals(exchanges.map(({ asked, answer }) => [asked.at, answer?.at]), [[100, 400], [
-    400,
-    700,
-  ]]);
+  assertEquals(exchanges.map(({ asked, answer }) => [asked.at, answer?.at]), [[100, 400], [400, 700]]);
 });
 
 Deno.test("a dead server gets no timers, and owes no answers", async () => {
   let timers = 0;
-  const recording = await playWith(
-    [askA(100), { kind: "kill", at: 200, server: "A" }],
-    (_, { type }) => {
-      if (type === "LATER") timers++;
-      return type === "NEXT" && [{ to: "A", type: "LATER", after: 300 }];
-    },
-  );
+  const recording = await playWith([askA(100), { kind: "kill", at: 200, server: "A" }], (_, { type }) => {
+    if (type === "LATER") timers++;
+    return type === "NEXT" && [{ to: "A", type: "LATER", after: 300 }];
+  });
   assertEquals([timers, findViolation(recording, [])], [0, undefined]);
 });
 

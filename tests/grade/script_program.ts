@@ -14,10 +14,7 @@ const defaults = { tasks, seed, runs, shrinks: true };
 /** A program whose instances are closures. */
 export function scriptProgram(source: string): Program {
   // Leaves out the loop that reads stdin.
-  const main = new Function(
-    "console",
-    source.replace(/^import\("node:fs"\)[^]*/m, "return answer;"),
-  );
+  const main = new Function("console", source.replace(/^import\("node:fs"\)[^]*/m, "return answer;"));
   const all: Instance[] = [];
   let taken = 0;
   return {
@@ -31,10 +28,7 @@ export function scriptProgram(source: string): Program {
 }
 
 /** Grades a program with the defaults of the command. */
-export function gradeScript(
-  source: string,
-  options: Partial<GradeOptions> = {},
-): Promise<Result[]> {
+export function gradeScript(source: string, options: Partial<GradeOptions> = {}): Promise<Result[]> {
   return Array.fromAsync(grade(scriptProgram(source), { ...defaults, ...options }));
 }
 

@@ -90,7 +90,9 @@ export class Actor {
     const [ip = "", port = ""] = this.server.address.split(":");
     noteCommand(words);
     return startCommand(words, {
-      ...{ RING_IP: ip, RING_PORT: port, RING_SECRET: this.person.login?.password ?? "" },
+      RING_IP: ip,
+      RING_PORT: port,
+      RING_SECRET: this.person.login?.password ?? "",
       ...variables,
     });
   }
@@ -128,9 +130,9 @@ export class Actor {
     const sent = { ...request, fields: { ...this.#program, ...fields } };
     const answer = await this.server.sendS3(this.person, sent, this.#options.lane ?? 0);
     const [bucket = "", ...key] = name.split("/");
-    const options = Object.entries({ bucket, key: key.join("/"), ...query, ...fields })
-      .filter(([, value]) => value !== "")
-      .map(([option, value]) => ` --${optionOf(option)} ${quote(value)}`);
+    const options = Object.entries({ bucket, key: key.join("/"), ...query, ...fields }).filter(([, value]) =>
+      value !== ""
+    ).map(([option, value]) => ` --${optionOf(option)} ${quote(value)}`);
     const input = body === undefined ? "" : ` --body <(printf %s ${dataOf(body)})`;
     return this.#answered(`aws s3api ${operation}${options.join("")}${input}`, answer);
   }
@@ -172,8 +174,7 @@ function printCommandOf(content: Content): string {
 function dataOf(body: string): string {
   const large = contentsIn(body).find(isLarge);
   const parts = large === undefined ? [body] : body.split(textOf(large).trimEnd());
-  const escape = (text: string) =>
-    text.replaceAll("\r", "\\r").replaceAll("\n", "\\n").replaceAll("'", "\\'");
+  const escape = (text: string) => text.replaceAll("\r", "\\r").replaceAll("\n", "\\n").replaceAll("'", "\\'");
   return parts.map((part) => `$'${escape(part)}'`).join(large && `"$( ${printLarge(large)})"`);
 }
 

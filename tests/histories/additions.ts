@@ -4,9 +4,7 @@ import type { Evidence } from "./rules.ts";
 import type { View } from "./view.ts";
 
 /** The folders that a link has filled beyond its limit, and the unfinished uploads that somebody sees. */
-export function* wrongAdditions(
-  { person, intent, result, before, after }: Evidence,
-): Generator<string> {
+export function* wrongAdditions({ person, intent, result, before, after }: Evidence): Generator<string> {
   for (const name of result.shown ?? []) yield `a list has ${name} of an unfinished upload`;
   if (intent.hasReservedRoom) return;
   const { place = "", bytes = Infinity } = person.grant ?? {};
@@ -15,6 +13,8 @@ export function* wrongAdditions(
 }
 
 function bytesIn({ files }: View, place: string): number {
-  return [...files].filter(([name]) => isWithin(name, place))
-    .reduce((sum, [, { content }]) => sum + textOf(content).length, 0);
+  return [...files].filter(([name]) => isWithin(name, place)).reduce(
+    (sum, [, { content }]) => sum + textOf(content).length,
+    0,
+  );
 }

@@ -40,8 +40,7 @@ export function tryBrowsers(servers: readonly Server[], model: Model): Promise<B
   const closed = model.files.values().find((file) => !model.readersOf(file).has("stranger"));
   const visit = async (browser: Browser, server: Server, origin: Origin) => {
     const fields = { ...userAgent, cookie: browser.cookie };
-    const get = (path: string) =>
-      server.send(visitors.stranger, { method: "GET", path, fields, origin });
+    const get = (path: string) => server.send(visitors.stranger, { method: "GET", path, fields, origin });
     const list = await get("_ring/logins.json");
     const file = closed && await get(encodePath(closed.name));
     const got = [

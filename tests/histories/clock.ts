@@ -23,11 +23,7 @@ const lookMs = { busy: 5, idleMin: 20, idleMax: 250 };
 /** How long {@linkcode waitUntil} waits, in milliseconds without the skipped ones. */
 const patienceMs = 15_000;
 
-const real = {
-  now: Date.now,
-  setTimeout: globalThis.setTimeout,
-  clearTimeout: globalThis.clearTimeout,
-};
+const real = { now: Date.now, setTimeout: globalThis.setTimeout, clearTimeout: globalThis.clearTimeout };
 
 const origin = real.now();
 let lastReading = origin;
@@ -92,7 +88,8 @@ Object.assign(globalThis, {
   setTimeout: (call: (...args: unknown[]) => void, ms = 0, ...args: unknown[]) =>
     new Timer(() => call(...args), ms, false),
   setInterval: (call: () => void, ms = 0) => new Timer(call, ms, true),
-  ...{ clearTimeout: stop, clearInterval: stop },
+  clearTimeout: stop,
+  clearInterval: stop,
 });
 Object.assign(Deno, { unrefTimer() {} });
 AbortSignal.timeout = (ms) => {
@@ -128,10 +125,7 @@ export function resetClock(): void {
  *
  * @throws {Error} If it does not hold in time. `what` completes "Timeout while waiting until".
  */
-export async function waitUntil(
-  what: string,
-  condition: () => boolean | Promise<boolean>,
-): Promise<void> {
+export async function waitUntil(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
   const end = passedMs + patienceMs;
   while (!await condition()) {
     if (passedMs > end) throw new Error(`Timeout while waiting until ${what}`);

@@ -19,8 +19,7 @@ export function noteRequest({ method, path: target, fields = {} }: HttpRequest):
     used.add("S3 POST /BUCKET/KEY from a form");
   } else if (fields["x-amz-date"] !== undefined) {
     const place = path === "" ? "/" : path.includes("/") ? "/BUCKET/KEY" : "/BUCKET";
-    const parameter = query?.split("&").map((part) => part.split("=")[0] ?? "")
-      .find((name) => !details.includes(name));
+    const parameter = query?.split("&").map((part) => part.split("=")[0] ?? "").find((name) => !details.includes(name));
     const source = fields["x-amz-copy-source"] === undefined ? "" : " from x-amz-copy-source";
     used.add(`S3 ${method} ${place}${parameter === undefined ? "" : `?${parameter}`}${source}`);
   } else used.add(/^_ring\/[^/]*\/?/.exec(path)?.[0] ?? method);

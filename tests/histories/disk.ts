@@ -21,7 +21,11 @@ function useTwins(owner: object, names: readonly string[]): void {
 }
 
 useTwins(Deno.FsFile.prototype, ["read", "write", "seek", "stat", "sync", "syncData", "truncate"]);
-useTwins(Deno, [
-  ...["open", "stat", "lstat", "realPath", "readFile", "readTextFile"],
-  ...["mkdir", "rename", "copyFile", "remove", "chmod", "utime"],
-]);
+useTwins(Deno, [...["open", "stat", "lstat", "realPath", "readFile", "readTextFile"], ...[
+  "mkdir",
+  "rename",
+  "copyFile",
+  "remove",
+  "chmod",
+  "utime",
+]]);

@@ -10,15 +10,7 @@
 import { stampMillis } from "../../lib/ring/stamp.ts";
 import { cookiesIn, type HttpAnswer } from "./http_connection.ts";
 import type { Model, Preview, Version } from "./model.ts";
-import {
-  type Content,
-  contentsIn,
-  encodePath,
-  isWithin,
-  mountedFolder,
-  parentOf,
-  site,
-} from "./names.ts";
+import { type Content, contentsIn, encodePath, isWithin, mountedFolder, parentOf, site } from "./names.ts";
 import { isWriterOf, type Person, visitors } from "./people.ts";
 import { pictureDoor } from "./photos.ts";
 import type { Setup } from "./script.ts";
@@ -82,12 +74,10 @@ const previewsMax = 2;
 const html = { accept: "text/html" };
 
 const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
+  { name: "GET", isExact: true, ask: ({ server, person }, name) => server.get(person, encodePath(name)) },
   {
-    ...{ name: "GET", isExact: true },
-    ask: ({ server, person }, name) => server.get(person, encodePath(name)),
-  },
-  {
-    ...{ name: "GET of the other form of Unicode", isExact: true },
+    name: "GET of the other form of Unicode",
+    isExact: true,
     ask: ({ server, person }, name) =>
       name.normalize("NFD") !== name && server.get(person, encodePath(name.normalize("NFD"))),
   },
@@ -113,8 +103,7 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
   {
     name: "the address of a page",
     ask: ({ server, person }, name) =>
-      name.endsWith(".html") &&
-      server.get(person, encodePath(name.replace(/(index)?\.html$/, "")), html),
+      name.endsWith(".html") && server.get(person, encodePath(name.replace(/(index)?\.html$/, "")), html),
   },
   {
     name: "the page for missing files",
@@ -127,7 +116,8 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
       model.files.has("_redirects") && server.get(person, `via/${encodePath(name)}`),
   },
   {
-    ...{ name: "S3", isExact: true },
+    name: "S3",
+    isExact: true,
     ask: ({ server, person }, name) =>
       usesS3(person) && name.includes("/") && server.sendS3(person, { method: "GET", name }),
   },
@@ -142,7 +132,8 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
       person.grant?.hidesPlaces && server.get(person, encodePath(name), { "x-amz-date": "0" }),
   },
   {
-    ...{ name: pictureDoor, isExact: true },
+    name: pictureDoor,
+    isExact: true,
     ask: ({ server, person }, name) => isKnown(person) && server.get(person, pictureOf(name)),
   },
   {
@@ -156,7 +147,8 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
       name.endsWith("y.txt") && server.get(person, `_ring/zip?name=${encodePath(name)}`),
   },
   {
-    ...{ name: "the ring's port", isExact: true },
+    name: "the ring's port",
+    isExact: true,
     ask: ({ server, person }, name) => person.login && server.download(person, name),
   },
 ];
@@ -165,10 +157,7 @@ const versionDoors: readonly Door<Version, HttpAnswer | string>[] = [
   {
     name: "/_ring/at/",
     ask: ({ server, person }, { name, stamp }) =>
-      server.get(
-        person,
-        `_ring/at/${new Date(stampMillis(stamp)).toISOString()}/${encodePath(name)}`,
-      ),
+      server.get(person, `_ring/at/${new Date(stampMillis(stamp)).toISOString()}/${encodePath(name)}`),
   },
   {
     name: "the small picture of a version",
@@ -178,54 +167,58 @@ const versionDoors: readonly Door<Version, HttpAnswer | string>[] = [
   {
     name: "a version of S3",
     ask: ({ server, person }, { name, stamp: versionId }) =>
-      usesS3(person) && name.includes("/") &&
-      server.sendS3(person, { method: "GET", name, query: { versionId } }),
+      usesS3(person) && name.includes("/") && server.sendS3(person, { method: "GET", name, query: { versionId } }),
   },
   {
-    ...{ name: "a version at the ring's port", isExact: true },
-    ask: ({ server, person }, { name, stamp }) =>
-      person.login && server.download(person, name, stamp),
+    name: "a version at the ring's port",
+    isExact: true,
+    ask: ({ server, person }, { name, stamp }) => person.login && server.download(person, name, stamp),
   },
 ];
 
 /** Each lists the files of one folder; or with `isDeep`, all files of the ring without those in a bucket. */
 const listDoors: readonly (Door<string, readonly string[]> & { readonly isDeep?: true })[] = [
   {
-    ...{ name: "files.json", isDeep: true, isExact: true },
+    name: "files.json",
+    isDeep: true,
+    isExact: true,
     ask: async ({ server, person }) => namesIn(await server.get(person, "_ring/files.json")),
   },
   {
-    ...{ name: "a search", isDeep: true },
-    ask: async ({ server, person }) =>
-      namesIn(await server.get(person, "_ring/files.json?search=.")),
+    name: "a search",
+    isDeep: true,
+    ask: async ({ server, person }) => namesIn(await server.get(person, "_ring/files.json?search=.")),
   },
   {
-    ...{ name: "the list at the ring's port", isDeep: true, isExact: true },
+    name: "the list at the ring's port",
+    isDeep: true,
+    isExact: true,
     ask: ({ server, person }) =>
-      person.login && server
-        .ask(person, (client) => Array.fromAsync(client.list(), ({ name }) => name))
-        .then((names) => names ?? []),
+      person.login &&
+      server.ask(person, (client) => Array.fromAsync(client.list(), ({ name }) => name)).then((names) => names ?? []),
   },
   {
-    ...{ name: "folder.json", isExact: true },
+    name: "folder.json",
+    isExact: true,
     ask: async ({ server, person }, folder) =>
-      namesIn(await server.get(person, `_ring/folder.json?name=${folder}`))
-        .map((leaf) => folder + leaf),
+      namesIn(await server.get(person, `_ring/folder.json?name=${folder}`)).map((leaf) => folder + leaf),
   },
   {
-    ...{ name: "PROPFIND", isExact: true },
+    name: "PROPFIND",
+    isExact: true,
     ask: async ({ server, person }, path) =>
-      namesIn(await server.send(person, { method: "PROPFIND", path, fields: { depth: "1" } }))
-        .map(decodeURIComponent),
+      namesIn(await server.send(person, { method: "PROPFIND", path, fields: { depth: "1" } })).map(decodeURIComponent),
   },
   {
-    ...{ name: "a list of S3", isExact: true },
+    name: "a list of S3",
+    isExact: true,
     ask: ({ server, person }, folder) => {
       const [bucket = ""] = folder.split("/");
       const query = { "list-type": "2", prefix: folder.slice(bucket.length + 1) };
-      return usesS3(person) && bucket !== "" && server
-        .sendS3(person, { method: "GET", name: bucket, query })
-        .then((answer) => namesIn(answer).map((key) => `${bucket}/${key}`));
+      return usesS3(person) && bucket !== "" &&
+        server.sendS3(person, { method: "GET", name: bucket, query }).then((answer) =>
+          namesIn(answer).map((key) => `${bucket}/${key}`)
+        );
     },
   },
 ];
@@ -251,9 +244,7 @@ export async function tryDoors(round: Round): Promise<Sightings> {
 function enterPreviews({ server, model }: Round): Promise<PreviewDoor[]> {
   return Promise.all(
     [...model.previews.values()].slice(-previewsMax).map(async (preview) => {
-      const entered = cookiesIn(
-        await server.get(visitors.stranger, `_ring/preview/${preview.hash}/`),
-      );
+      const entered = cookiesIn(await server.get(visitors.stranger, `_ring/preview/${preview.hash}/`));
       const ask = ({ person }: Visit, name: string) => {
         const cookie = [entered, person.fields.cookie].filter(Boolean).join("; ");
         return entered !== "" && server.get(person, encodePath(name), { cookie });
@@ -282,17 +273,17 @@ function askForFile(
   return [
     ...fileDoors.flatMap((door) => knock(round, { door, subject: name, mayGet }).map(noting(door))),
     ...previews.flatMap(({ preview, ...door }) =>
-      knock(round, {
-        ...{ door, subject: name },
-        mayGet: (person) => mayGet(person, preview.lines.get(name)),
-      }).map(noting(door, { preview }))
+      knock(round, { door, subject: name, mayGet: (person) => mayGet(person, preview.lines.get(name)) }).map(
+        noting(door, { preview }),
+      )
     ),
-    ...version === undefined ? [] : versionDoors.flatMap((door) =>
-      knock(round, {
-        ...{ door, subject: version },
-        mayGet: (person) => isWriterOf(person, name) && !version.isPurged,
-      }).map(noting(door, { version }))
-    ),
+    ...version === undefined
+      ? []
+      : versionDoors.flatMap((door) =>
+        knock(round, { door, subject: version, mayGet: (person) => isWriterOf(person, name) && !version.isPurged }).map(
+          noting(door, { version }),
+        )
+      ),
   ];
 }
 
@@ -300,17 +291,15 @@ function askForLists(round: Round): Promise<Listed>[] {
   const { model, names } = round;
   return listDoors.flatMap((door) =>
     [...door.isDeep ? [""] : new Set(names.map(parentOf))].flatMap((folder) => {
-      const isListed = (name: string) =>
-        door.isDeep ? !name.startsWith(mountedFolder) : parentOf(name) === folder;
+      const isListed = (name: string) => door.isDeep ? !name.startsWith(mountedFolder) : parentOf(name) === folder;
       const files = names.filter(isListed).flatMap((name) => model.files.get(name) ?? []);
       const mayGet = (person: Person) => files.every((file) => model.mayRead(person, file));
       const covers = (name: string) => door.isExact === true && isListed(name);
-      return knock(round, { door, subject: folder, mayGet })
-        .map(async ([person, found]) => {
-          // S3 and a bucket keep the form of Unicode in which an object was uploaded.
-          const names = (await found).map((name) => name.normalize());
-          return { person, door: door.name, names, covers };
-        });
+      return knock(round, { door, subject: folder, mayGet }).map(async ([person, found]) => {
+        // S3 and a bucket keep the form of Unicode in which an object was uploaded.
+        const names = (await found).map((name) => name.normalize());
+        return { person, door: door.name, names, covers };
+      });
     })
   );
 }
@@ -329,8 +318,7 @@ function knock<Subject, Answer>(
   let isAdmitted = false;
   for (const person of [...people.slice(start), ...people.slice(0, start)]) {
     const isAllowed = mayGet(person);
-    const answer = !(isAllowed && isAdmitted) &&
-      door.ask({ server, person, model, setup }, subject);
+    const answer = !(isAllowed && isAdmitted) && door.ask({ server, person, model, setup }, subject);
     if (!answer) continue;
     answers.push([person, answer]);
     isAdmitted ||= isAllowed;

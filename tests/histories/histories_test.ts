@@ -26,8 +26,9 @@ Deno.test("histories of the whole product hold", permissions, async (test) => {
     assertHolds(played);
     assertComplete(played, tour);
     assertEquals(listUnused(used), []);
-    const needless = Object.keys(exemptions)
-      .filter((feature) => used.includes(feature) || !listFeatures().includes(feature));
+    const needless = Object.keys(exemptions).filter((feature) =>
+      used.includes(feature) || !listFeatures().includes(feature)
+    );
     assertEquals(needless, []);
   });
 

@@ -66,9 +66,7 @@ const guestsMax = 2;
 const choicesMax = 1000;
 
 /** Plays the history of a seed. */
-export async function playSeed(
-  { seed, steps, isQuick, hasMirrors, isLarge }: Seeded,
-): Promise<Played> {
+export async function playSeed({ seed, steps, isQuick, hasMirrors, isLarge }: Seeded): Promise<Played> {
   const random = new Random(`${hasMirrors ? "mirrors" : "history"} ${seed}`);
   const ring = hasMirrors ? chooseMirrorSetup(random) : chooseSetup(random);
   const setup: Setup = {
@@ -114,20 +112,20 @@ function chooseSetup(random: Random): Setup {
   };
 }
 
-function chooseLargeFiles(
-  random: Random,
-  share: number,
-): Pick<Setup, "hasLargeFiles" | "hasBreaks"> {
+function chooseLargeFiles(random: Random, share: number): Pick<Setup, "hasLargeFiles" | "hasBreaks"> {
   if (!random.chance(share)) return {};
   return { hasLargeFiles: true, ...(random.chance(0.5) && { hasBreaks: true }) };
 }
 
 /** Chooses a step; `undefined` if the kind that it has chosen has nothing to act on. */
 function chooseStep(dice: Dice): Step | undefined {
-  const name = dueKind(dice) ?? dice.weighted(
-    [...kinds].filter(([name]) => !isOptional(name) || !dice.lacks(name))
-      .map(([name, { weight }]) => ({ name, weight })),
-  ).name;
+  const name = dueKind(dice) ??
+    dice.weighted(
+      [...kinds].filter(([name]) => !isOptional(name) || !dice.lacks(name)).map(([name, { weight }]) => ({
+        name,
+        weight,
+      })),
+    ).name;
   try {
     const at = dice.setup.servers > 1 && dice.chance(0.5) && { at: 1 };
     return { id: dice.id, do: name, ...at, ...kinds.get(name)?.choose(dice) };
@@ -189,14 +187,15 @@ class History implements AsyncDisposable {
   /** The sightings at servers that were catching up during the step. */
   readonly #early: Sightings[] = [];
   #view: View = {
-    ...{ files: new Map(), stored: [], leftovers: [], commands: new Map() },
-    ...{ tombstones: new Set(), privateFolders: new Set() },
+    files: new Map(),
+    stored: [],
+    leftovers: [],
+    commands: new Map(),
+    tombstones: new Set(),
+    privateFolders: new Set(),
   };
 
-  private constructor(
-    setup: Setup,
-    parts: { ring: Ring; store: Server | undefined; resources: AsyncDisposableStack },
-  ) {
+  private constructor(setup: Setup, parts: { ring: Ring; store: Server | undefined; resources: AsyncDisposableStack }) {
     this.model = new Model({ isPrivate: setup.isPrivate === true });
     this.#setup = setup;
     this.#kept = new KeptContents(setup);
@@ -242,7 +241,9 @@ class History implements AsyncDisposable {
   get played(): Played {
     return {
       script: { setup: this.#setup, steps: this.#steps },
-      ...{ transcript: this.#transcript, findings: this.#findings, refused: this.#refused },
+      transcript: this.#transcript,
+      findings: this.#findings,
+      refused: this.#refused,
     };
   }
 
@@ -257,9 +258,7 @@ class History implements AsyncDisposable {
     if (person === undefined) return;
     const { machines } = this;
     const scene = this.#sceneFor(step, { server, person });
-    const plan = machines
-      ? planBesideMirrors(step, { ...scene, machines })
-      : kind?.plan(step, scene);
+    const plan = machines ? planBesideMirrors(step, { ...scene, machines }) : kind?.plan(step, scene);
     if (plan === undefined) return;
     this.#steps.push(step);
     try {
@@ -280,8 +279,12 @@ class History implements AsyncDisposable {
   #sceneFor({ id }: Step, { server, person }: { server: Server; person: Person }): Scene {
     const { model } = this;
     return {
-      ...{ setup: this.#setup, ring: this.#ring, store: this.#store },
-      ...{ model, files: model.files, view: this.#view },
+      setup: this.#setup,
+      ring: this.#ring,
+      store: this.#store,
+      model,
+      files: model.files,
+      view: this.#view,
       actor: new Actor({ id, server, person, transcript: this.#transcript }),
       tryDoorsEarly: (server) => this.#tryDoorsEarly(server, id),
     };
@@ -295,8 +298,7 @@ class History implements AsyncDisposable {
     await server.disconnect();
     const early = ({ door }: { door: string }) => `${door} of ${server.name}, which is catching up`;
     // It has the versions that were purged meanwhile until it has caught up (docs/undo.md).
-    const isLate = ({ person, name, version }: Sent) =>
-      version?.isPurged && isWriterOf(person, name);
+    const isLate = ({ person, name, version }: Sent) => version?.isPurged && isWriterOf(person, name);
     this.#early.push({
       sent: sent.filter((one) => !isLate(one)).map((one) => ({
         ...one,
@@ -326,11 +328,9 @@ class History implements AsyncDisposable {
     // the ring had already, is kept for five minutes, in case a record needs it.
     const keepsBodies = this.#setup.servers > 1 || this.machines !== undefined ||
       model.steps.values().some((past) => past.do === "upload" && past.command === undefined);
-    const purged = [...model.ended, ...model.files.values()]
-      .filter(({ name, isPurged }) => plan.purges && isWithin(name, plan.purges) && !isPurged).map((
-        { content },
-      ) => content)
-      .filter((content) => !keepsBodies || !content.startsWith("large"));
+    const purged = [...model.ended, ...model.files.values()].filter(({ name, isPurged }) =>
+      plan.purges && isWithin(name, plan.purges) && !isPurged
+    ).map(({ content }) => content).filter((content) => !keepsBodies || !content.startsWith("large"));
     for (const server of this.#ring.live) {
       // With little room, compaction decides which versions stay.
       if (purged.length > 0 || this.#setup.hasLittleRoom) await server.finishCompaction();
@@ -347,7 +347,13 @@ class History implements AsyncDisposable {
     // A guest who deletes the shared folder has had the right to do that.
     const acting = { ...person };
     const wrongLinks = await followLinks({
-      ...{ step, person, intent: plan, isOk: result.isOk, before, after, model },
+      step,
+      person,
+      intent: plan,
+      isOk: result.isOk,
+      before,
+      after,
+      model,
       server: this.#ring.at(step.id),
       ring: this.#ring,
     });
@@ -359,8 +365,12 @@ class History implements AsyncDisposable {
     const isOneCommand = commands.size === 1 && changed.length > 0 && writes.length > 0 &&
       !plan.otherWrites && !plan.purges && !plan.hasSeveralCommands && continued.length === 0;
     model.steps.set(id, {
-      ...{ time, before: filesBefore, after: model.files, viewBefore: before },
-      ...{ do: isByMirror ? "mirror" : step.do, by: person.name },
+      time,
+      before: filesBefore,
+      after: model.files,
+      viewBefore: before,
+      do: isByMirror ? "mirror" : step.do,
+      by: person.name,
       command: isOneCommand ? [...commands][0] : undefined,
     });
     const hasNewRule = (done.privacy ?? done.opens ?? done.closes ?? done.purges) !== undefined ||
@@ -376,23 +386,21 @@ class History implements AsyncDisposable {
       ? { sent: [], listed: [] }
       : await this.#tryDoors(step, { ...plan, names });
     const early = this.#early.splice(0);
-    const heard = plan.listener === undefined ? [] : [
-      { person: plan.listener, door: "events", names: result.heard ?? [], covers: () => false },
-    ];
-    const read = plan.reads === undefined ? [] : [
-      { ...plan.reads, door: "the step", contents: contentsIn(result.text), isExact: false },
-    ];
+    const heard = plan.listener === undefined
+      ? []
+      : [{ person: plan.listener, door: "events", names: result.heard ?? [], covers: () => false }];
+    const read = plan.reads === undefined
+      ? []
+      : [{ ...plan.reads, door: "the step", contents: contentsIn(result.text), isExact: false }];
     return {
-      ...{
-        setup: this.#setup,
-        person: acting,
-        intent: { ...plan, ...closing },
-        result,
-        before,
-        after,
-        model,
-        views,
-      },
+      setup: this.#setup,
+      person: acting,
+      intent: { ...plan, ...closing },
+      result,
+      before,
+      after,
+      model,
+      views,
       sent: [...early.flatMap(({ sent }) => sent), ...sent, ...read],
       listed: [...early.flatMap(({ listed }) => listed), ...listed, ...heard],
       wrongLinks,
@@ -404,9 +412,7 @@ class History implements AsyncDisposable {
         hasChangedFiles: changed.length > 0 || hasNewRule,
       }),
       // A full ring cannot store a report.
-      wrongReports: this.#setup.hasLittleRoom
-        ? []
-        : await findWrongReports(this.#ring.at(step.id), model),
+      wrongReports: this.#setup.hasLittleRoom ? [] : await findWrongReports(this.#ring.at(step.id), model),
       mirrors: this.machines?.follow({ before, after, views: views.values(), isByMirror }),
       visits: await tryBrowsers(this.#ring.live, model),
       crashes: this.#ring.servers.flatMap(({ crashes }) => crashes),

@@ -49,8 +49,7 @@ export class KeptContents {
   /** Returns the contents that are gone without a reason. */
   follow(step: EndedStep): readonly string[] {
     const { model, views } = step;
-    const confirmed = [...model.ended, ...model.files.values()]
-      .filter(({ name }) => !name.startsWith(mountedFolder));
+    const confirmed = [...model.ended, ...model.files.values()].filter(({ name }) => !name.startsWith(mountedFolder));
     const findings: string[] = [];
     for (const [server, view] of views) {
       const givenUp = this.#givenUp.getOrInsertComputed(server, () => new Set());
@@ -69,10 +68,7 @@ export class KeptContents {
     return findings;
   }
 
-  #reasonFor(
-    version: Version,
-    { server, step }: { server: string; step: EndedStep },
-  ): string | undefined {
+  #reasonFor(version: Version, { server, step }: { server: string; step: EndedStep }): string | undefined {
     const { name, content, endedAt, isPurged } = version;
     const { model, result, views } = step;
     if (isPurged) return "purge";
@@ -113,16 +109,13 @@ export class KeptContents {
       ...[last, ...views.values()].flatMap((view) => view?.stored ?? []),
     ];
     const versions = new Map(known.map((one) => [keyOf(one), one.content]));
-    const contents = [...versions].filter(([key]) => !current.has(key)).map(([, content]) =>
-      content
-    );
+    const contents = [...versions].filter(([key]) => !current.has(key)).map(([, content]) => content);
     const versionBytes = bytesOf([...contents, ...written]) + rowBytes * versions.size;
     const files = [last, views.get(server)].flatMap((view) => [...view?.files ?? []]);
     const fileBytes = bytesOf([
       ...new Map(files.map(([name, file]) => [keyOf({ ...file, name }), file.content])).values(),
     ]);
-    return versionBytes >
-      littleRoomBytes / 10 + Math.max(0, littleRoomBytes - fileBytes - unseenBytes);
+    return versionBytes > littleRoomBytes / 10 + Math.max(0, littleRoomBytes - fileBytes - unseenBytes);
   }
 }
 

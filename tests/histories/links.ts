@@ -70,8 +70,7 @@ function dueAfter({ step, intent, isOk, before, after }: Played, { place, kind }
   if (step.do === "race") return undefined;
   if (has.length > 0) {
     // WebDAV removes the destination first.
-    const isReplaced = step.via === "dav" && step.to !== undefined &&
-      place.startsWith(step.to.replace(/\/?$/, "/"));
+    const isReplaced = step.via === "dav" && step.to !== undefined && place.startsWith(step.to.replace(/\/?$/, "/"));
     // A guest who removes the shared folder cannot delete the rule files in it.
     const isRemoved = step.do === "delete" && isFolder(place) && step.place === place;
     return isReplaced || isRemoved ? undefined : true;
@@ -118,10 +117,11 @@ async function findUnnamed({ server, after }: Played, { place }: Grant): Promise
   if (!isFolder(place)) return [];
   const { text } = await server.get(server.owner, `_ring/shares.json?folder=${encodePath(place)}`);
   const named: readonly string[] = JSON.parse(text).place?.privateInside ?? [];
-  return [...after.privateFolders]
-    .filter((folder) => folder !== place && isWithin(folder, place) && !named.includes(folder))
-    .filter((folder) => namesAt(after, folder).length > 0)
-    .map((folder) => `the dialog for ${place} does not name ${folder}`);
+  return [...after.privateFolders].filter((folder) =>
+    folder !== place && isWithin(folder, place) && !named.includes(folder)
+  ).filter((folder) => namesAt(after, folder).length > 0).map((folder) =>
+    `the dialog for ${place} does not name ${folder}`
+  );
 }
 
 /** A new link that leads to a hidden server, although another one runs. Guests in other networks could not open it. */

@@ -85,9 +85,7 @@ async function replayFile(path: string): Promise<boolean> {
 
 /** Plays histories with each planted bug whose name has this text, until its rule fails. Returns whether all are found. */
 async function huntBugs(text: string, options: Options): Promise<boolean> {
-  const chosen = (options.hasMirrors ? mirrorBugs : plantedBugs).filter(({ name }) =>
-    name.includes(text)
-  );
+  const chosen = (options.hasMirrors ? mirrorBugs : plantedBugs).filter(({ name }) => name.includes(text));
   const waiting = chosen.values();
   let found = 0;
   await Promise.all(Array.from({ length: options.jobs }, async () => {
@@ -140,14 +138,7 @@ async function playSeeds(
     await using player = new Player();
     let spentMs = 0;
     for (const seed of waiting) {
-      const { played, cpuMs } = await player.run({
-        type: "seed",
-        seed,
-        steps,
-        isQuick,
-        hasMirrors,
-        isLarge,
-      });
+      const { played, cpuMs } = await player.run({ type: "seed", seed, steps, isQuick, hasMirrors, isLarge });
       spentMs = cpuMs;
       all.push(played);
       if (performance.now() > progressAt) {

@@ -18,24 +18,8 @@
  */
 import type { Browser } from "./browsers.ts";
 import { type Author, authorOf } from "./guest_files.ts";
-import {
-  type Content,
-  isFolder,
-  isWithin,
-  leafOf,
-  type Member,
-  mountedFolder,
-  parentOf,
-  passwordIn,
-} from "./names.ts";
-import {
-  everybody,
-  isBeforeLink,
-  isReaderOf,
-  isWriterOf,
-  type Person,
-  type Visitor,
-} from "./people.ts";
+import { type Content, isFolder, isWithin, leafOf, type Member, mountedFolder, parentOf, passwordIn } from "./names.ts";
+import { everybody, isBeforeLink, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
 import { type PutBy, putByAfter } from "./spared_files.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
 import { changedNames, type View } from "./view.ts";
@@ -205,8 +189,7 @@ export class PlaceRules {
 
   #passwordsAt(name: string) {
     // A rule for `/a/*` also applies to `/a`, unless its `_headers` is in `a/`.
-    return this.#passwords
-      .filter(({ site, folder }) => isWithin(name, site) && isWithin(`${name}/`, folder));
+    return this.#passwords.filter(({ site, folder }) => isWithin(name, site) && isWithin(`${name}/`, folder));
   }
 }
 
@@ -253,8 +236,7 @@ export class Model {
     const { name, content } = version;
     const hasPasswords = leafOf(name) === "_headers" && passwordIn(content) !== undefined;
     const isGranted = (hasPasswords ? isWriterOf : isReaderOf)(person, name);
-    return (isGranted && !isBeforeLink(person, version)) ||
-      this.readersOf(version).has(person.visitor);
+    return (isGranted && !isBeforeLink(person, version)) || this.readersOf(version).has(person.visitor);
   }
 
   /** The readers that a version takes along when it is copied. */
@@ -264,8 +246,7 @@ export class Model {
 
   /** The older versions of a file and the current one, without those that were purged. */
   versionsOf(name: string): Version[] {
-    return [...this.ended, ...this.files.values()]
-      .filter((version) => version.name === name && !version.isPurged);
+    return [...this.ended, ...this.files.values()].filter((version) => version.name === name && !version.isPurged);
   }
 
   /** The lines that a preview has for these contents. `files` are all files as it shows them. */
@@ -280,8 +261,7 @@ export class Model {
       return new PlaceRules(shown, this.rules);
     });
     return new Map(writes.flatMap(({ name, content }) => {
-      const readers = possible
-        .map((rules) => rules.readersAt(name).intersection(this.#inheritedAt(name, rules)))
+      const readers = possible.map((rules) => rules.readersAt(name).intersection(this.#inheritedAt(name, rules)))
         .reduce((one, other) => one.union(other));
       if (!readers.has("stranger")) this.guarded.add(name);
       if (content === undefined) return [];
@@ -290,24 +270,16 @@ export class Model {
   }
 
   /** Follows a step that has led from one view to the next. `intent` has only the writes if the step has failed. */
-  apply(
-    intent: Intent,
-    { before, after, person }: { before: View; after: View; person: Person },
-  ): void {
+  apply(intent: Intent, { before, after, person }: { before: View; after: View; person: Person }): void {
     const [earlier, files] = [this.rules, new Map(this.files)];
-    const rules = new PlaceRules(after.files, {
-      ...placesAfter(earlier, intent),
-      closedByRing: after.privateFolders,
-    });
+    const rules = new PlaceRules(after.files, { ...placesAfter(earlier, intent), closedByRing: after.privateFolders });
     const privacy = intent.privacy ?? this.privacy.after(intent);
     const changed = changedNames(before, after);
     const writes = [...intent.otherWrites ?? [], ...intent.writes ?? []];
     for (const name of changed) {
       const file = after.files.get(name);
       // In a race, both writers may have this content.
-      const fitting = writes.filter((write) =>
-        write.name === name && write.content === file?.content
-      );
+      const fitting = writes.filter((write) => write.name === name && write.content === file?.content);
       const write = fitting.at(-1);
       if (file === undefined) {
         files.delete(name);
@@ -319,8 +291,9 @@ export class Model {
       const isPublishing = source !== undefined && source.name !== name &&
         this.privacy.hides(source.name) && !privacy.hides(name);
       const isUnpublished = isPublishing && privacy.hides(parentOf(name));
-      const inherited = (isPublishing && !isUnpublished ? nobody : this.#carriedTo(name, source))
-        .intersection(write?.isRestored ? everybody : this.#inheritedAt(name, rules));
+      const inherited = (isPublishing && !isUnpublished ? nobody : this.#carriedTo(name, source)).intersection(
+        write?.isRestored ? everybody : this.#inheritedAt(name, rules),
+      );
       // The ring may close a folder to protect the copies in it. That narrows neither them nor a version that returns.
       const byOwner = !inherited.has("stranger") || write?.isRestored === true;
       const readers = inherited.intersection(rules.readersAt(name, { byOwner }));
@@ -331,18 +304,21 @@ export class Model {
       const isRace = (intent.otherWrites ?? []).length > 0;
       // In a race, the other writer may have replaced or deleted the file first.
       const earlierFiles = [this.files.get(name), ...isRace && write ? [undefined] : []];
-      const authors = (isRace && write ? fitting : [write])
-        .flatMap((one) => earlierFiles.map((replaced) => authorOf(one, { replaced, isByLink })));
+      const authors = (isRace && write ? fitting : [write]).flatMap((one) =>
+        earlierFiles.map((replaced) => authorOf(one, { replaced, isByLink }))
+      );
       const author = authors.reduce((one, other) => one === other ? one : "either");
-      const putBy = putByAfter(write, {
-        replaced: this.files.get(name),
-        ended: this.ended,
-        person,
-        isRace,
-      });
+      const putBy = putByAfter(write, { replaced: this.files.get(name), ended: this.ended, person, isRace });
       const isFromBucket = source?.isFromBucket || source?.name.startsWith(mountedFolder) === true;
       files.set(name, {
-        ...{ name, content, stamp, isFromBucket, author, isData, putBy, isUnpublished },
+        name,
+        content,
+        stamp,
+        isFromBucket,
+        author,
+        isData,
+        putBy,
+        isUnpublished,
         readers: isImplied ? everybody : readers,
       });
     }
@@ -432,8 +408,9 @@ export class Model {
       const [had, has] = [earlier.membersAt(version.name), this.rules.membersAt(version.name)];
       const isOnlyPassword = !version.readers.isDisjointFrom(had) && !had.isSubsetOf(has);
       // In a folder that the ring has closed, the file keeps its password for the way back.
-      const isClosed = this.rules.closedByRing.difference(this.rules.closed).values()
-        .some((folder) => isWithin(version.name, folder));
+      const isClosed = this.rules.closedByRing.difference(this.rules.closed).values().some((folder) =>
+        isWithin(version.name, folder)
+      );
       version.readers = isOnlyPassword && !isClosed ? everybody : version.readers.union(has);
     }
   }

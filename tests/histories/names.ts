@@ -25,10 +25,11 @@ export const asset = "app.3f9a2c1b.js";
 export const usualLeaves: readonly string[] = ["x.txt", "x.txt", "x.txt", "x.txt", "y.txt"];
 
 /** The names of files that some histories lack. `sub` is also a folder, and `café` has both forms of Unicode. */
-export const specialLeaves: readonly string[] = [
-  ...[asset, asset, "index.html", "404.html"],
-  ...["sub", "caf\u00e9.txt", "cafe\u0301.txt"],
-];
+export const specialLeaves: readonly string[] = [...[asset, asset, "index.html", "404.html"], ...[
+  "sub",
+  "caf\u00e9.txt",
+  "cafe\u0301.txt",
+]];
 
 /** The names of the files that change the answers for other files. */
 export const ruleLeaves: readonly string[] = ["_headers", "_redirects", "404.html"];
@@ -119,9 +120,7 @@ export function areSimilar(one: Content, other: Content): boolean {
 /** A command that prints a large content. */
 export function printLarge(content: Content): string {
   const { first, changed } = layoutOf(content);
-  return `(echo '# [[${content}]]'; seq ${first} ${
-    first + largeLines - 1
-  } | sed '${changed}s/^/-/')`;
+  return `(echo '# [[${content}]]'; seq ${first} ${first + largeLines - 1} | sed '${changed}s/^/-/')`;
 }
 
 const numbersByFirst = new Map<number, string>();

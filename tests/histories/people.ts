@@ -73,10 +73,7 @@ export function isWriterOf({ grant, link }: Person, name: string): boolean {
 }
 
 /** Whether a version was deleted or replaced before the link of a person was made. */
-export function isBeforeLink(
-  { pastFrom = 0 }: Person,
-  { endedAt = Infinity }: { readonly endedAt?: number },
-): boolean {
+export function isBeforeLink({ pastFrom = 0 }: Person, { endedAt = Infinity }: { readonly endedAt?: number }): boolean {
   return endedAt <= pastFrom;
 }
 

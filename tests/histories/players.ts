@@ -3,10 +3,11 @@ import { fileURLToPath } from "node:url";
 import type { Played, Script, Seeded } from "./script.ts";
 
 /** A task for a player. */
-export type Job =
-  | { readonly type: "seed" } & Seeded
-  | { readonly type: "replay"; readonly script: Script; readonly isQuick?: boolean }
-  | { readonly type: "shrink"; readonly played: Played };
+export type Job = { readonly type: "seed" } & Seeded | {
+  readonly type: "replay";
+  readonly script: Script;
+  readonly isQuick?: boolean;
+} | { readonly type: "shrink"; readonly played: Played };
 
 /** The result of a job. */
 export interface Report {
@@ -32,24 +33,17 @@ export class Player implements AsyncDisposable {
   /** With `bug`, the product has the planted bug of this name. */
   constructor({ bug }: { readonly bug?: string } = {}) {
     // The commands must find no ring and no keys of the person who runs the histories.
-    const variables = Object.entries(Deno.env.toObject())
-      .filter(([name]) => !/^(RING_|AWS_|XDG_CONFIG_HOME)/.test(name));
+    const variables = Object.entries(Deno.env.toObject()).filter(([name]) =>
+      !/^(RING_|AWS_|XDG_CONFIG_HOME)/.test(name)
+    );
     const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
     this.#child = new Deno.Command(Deno.execPath(), {
       // Deno permits /dev/shm only together with all other permissions.
-      args: [
-        "run",
-        "--allow-all",
-        v8Flags,
-        "--preload",
-        pathOf("./plant.ts"),
-        pathOf("./player.ts"),
-      ],
-      ...{
-        clearEnv: true,
-        env: { ...Object.fromEntries(variables), NO_COLOR: "1", PLANTED_BUG: bug ?? "" },
-      },
-      ...{ stdin: "piped", stdout: "piped" },
+      args: ["run", "--allow-all", v8Flags, "--preload", pathOf("./plant.ts"), pathOf("./player.ts")],
+      clearEnv: true,
+      env: { ...Object.fromEntries(variables), NO_COLOR: "1", PLANTED_BUG: bug ?? "" },
+      stdin: "piped",
+      stdout: "piped",
     }).spawn();
     this.#jobs = this.#child.stdin.getWriter();
     this.#reports = linesOf(this.#child.stdout);

@@ -66,8 +66,7 @@ function* wrongChanges({ result, intent, person, before, after }: Evidence): Gen
     if (rankOf(readers) === 2 && rankOf(was) < 2 && !opened.includes(name)) {
       yield `it does not say that everybody can now read ${name}`;
     }
-    const isExposed = intent.closes !== undefined && isWithin(name, intent.closes) &&
-      rankOf(readers) === 2;
+    const isExposed = intent.closes !== undefined && isWithin(name, intent.closes) && rankOf(readers) === 2;
     if (isExposed && !result.text.includes("Everybody can still read")) {
       yield `it does not say that everybody can still read ${name}`;
     }
@@ -82,12 +81,10 @@ function* wrongChanges({ result, intent, person, before, after }: Evidence): Gen
 
 /** The files that the line with this beginning names: in quotes, or on lines of their own below it. */
 function namesAfter(text: string, start: string): string[] {
-  const [, quoted = "", below = ""] =
-    new RegExp(`${start} \\d+ files?:(.*)((?:\\n(?:ring: )?  .*)*)`).exec(text) ?? [];
-  return [
-    ...quoted.matchAll(/"([^"]+)"/g),
-    ...below.matchAll(/ {2}(\S.*?)(?:, which was closed as .*)?$/gm),
-  ].map(([, name = ""]) => name);
+  const [, quoted = "", below = ""] = new RegExp(`${start} \\d+ files?:(.*)((?:\\n(?:ring: )?  .*)*)`).exec(text) ?? [];
+  return [...quoted.matchAll(/"([^"]+)"/g), ...below.matchAll(/ {2}(\S.*?)(?:, which was closed as .*)?$/gm)].map((
+    [, name = ""],
+  ) => name);
 }
 
 /** 2 for everybody, 1 for people with a password, and 0 for no visitor. */

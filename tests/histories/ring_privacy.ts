@@ -17,9 +17,7 @@ export class RingPrivacy {
   }
 
   /** The privacy after the owner has opened or closed a place in the ring. */
-  after(
-    { opens, closes, keepsOpened }: { opens?: string; closes?: string; keepsOpened?: boolean },
-  ): RingPrivacy {
+  after({ opens, closes, keepsOpened }: { opens?: string; closes?: string; keepsOpened?: boolean }): RingPrivacy {
     if (opens !== undefined && this.hides(opens)) {
       return new RingPrivacy(true, [...this.published, opens]);
     }

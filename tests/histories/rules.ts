@@ -12,15 +12,7 @@ import { wrongGuestFiles } from "./guest_files.ts";
 import { keptMs } from "./kept_contents.ts";
 import type { MirrorFindings } from "./mirrors/machines.ts";
 import type { Intent, Model, Version, Write } from "./model.ts";
-import {
-  asset,
-  type Content,
-  foldersOf,
-  isWithin,
-  leafOf,
-  mountedFolder,
-  parentOf,
-} from "./names.ts";
+import { asset, type Content, foldersOf, isWithin, leafOf, mountedFolder, parentOf } from "./names.ts";
 import { isBeforeLink, isReaderOf, isWriterOf, type Person } from "./people.ts";
 import { wrongPictures, wrongPlaces } from "./photos.ts";
 import { wrongSentences } from "./printed_readers.ts";
@@ -250,10 +242,7 @@ function isKept({ isPurged, endedAt = 0 }: Version, { hasLittleRoom }: Setup): b
 }
 
 /** The contents and names that some of the people have got, and may not have. */
-function* leaksTo(
-  { sent, listed, model }: Evidence,
-  isChosen: (person: Person) => boolean,
-): Generator<string> {
+function* leaksTo({ sent, listed, model }: Evidence, isChosen: (person: Person) => boolean): Generator<string> {
   for (const one of sent) {
     const { person, door, name, contents } = one;
     if (contents.length === 0 || !isChosen(person)) continue;
@@ -289,10 +278,7 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
 }
 
 /** The files that are not as they should be after these writes. */
-function* wrongFiles(
-  { person, before, after, result }: Evidence,
-  writes: readonly Write[],
-): Generator<string> {
+function* wrongFiles({ person, before, after, result }: Evidence, writes: readonly Write[]): Generator<string> {
   const due = new Map(writes.map((write) => [write.name, write]));
   for (const name of new Set([...changedNames(before, after), ...due.keys()])) {
     const [had, has] = [before.files.get(name)?.content, after.files.get(name)?.content];
@@ -303,24 +289,17 @@ function* wrongFiles(
     const now = `${name} has ${has ?? "nothing"}`;
     if (has === content) {
       // A file that was moved is named by its new name.
-      const names = [
-        name,
-        ...writes.filter(({ source }) => source?.name === name).map((to) => to.name),
-      ];
+      const names = [name, ...writes.filter(({ source }) => source?.name === name).map((to) => to.name)];
       const isNamed = has === had || names.some((name) => result.text.normalize().includes(name));
       if (!result.isOk && !isNamed) yield `it fails, and does not say that ${now}`;
     } else if (has !== had || (result.isOk && !isOptional && !isHidden)) {
-      yield `it ${result.isOk ? "succeeds" : "fails"}, but ${now} instead of ${
-        content ?? "nothing"
-      }`;
+      yield `it ${result.isOk ? "succeeds" : "fails"}, but ${now} instead of ${content ?? "nothing"}`;
     }
   }
 }
 
 /** The files that have too few readers, or too many for what the step has said. */
-function* wrongReaders(
-  { intent, result, before, after, model }: Evidence,
-): Generator<string> {
+function* wrongReaders({ intent, result, before, after, model }: Evidence): Generator<string> {
   const { opens, closes }: Intent = result.isOk ? intent : {};
   const { mayClose, returnsTo } = intent;
   const changed = changedNames(before, after);
@@ -332,8 +311,7 @@ function* wrongReaders(
     const isOpen = has.has("stranger");
 
     // A file may be private by itself in a folder that is opened, unless it has always been in that private folder.
-    const isOpened = name === opens ||
-      (parentOf(name) === opens && isInPrivateFolder(after, opens));
+    const isOpened = name === opens || (parentOf(name) === opens && isInPrivateFolder(after, opens));
     const isPlain = !model.guarded.has(name) && !mayClose;
     if (!isOpen && (isOpened || isPlain) && model.readersOf(file).has("stranger")) {
       yield `only ${listOf(has)} reads ${name}, which should be public`;

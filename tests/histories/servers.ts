@@ -16,12 +16,7 @@ import { DiskStore } from "../../lib/storage/disk_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { hurry, skip, waitUntil } from "./clock.ts";
 import { noteRequest } from "./coverage.ts";
-import {
-  type Fields,
-  type HttpAnswer,
-  HttpConnection,
-  type HttpRequest,
-} from "./http_connection.ts";
+import { type Fields, type HttpAnswer, HttpConnection, type HttpRequest } from "./http_connection.ts";
 import { encodePath, site } from "./names.ts";
 import { type Person, personWithKey, visitors } from "./people.ts";
 import { littleRoomBytes, type Setup } from "./script.ts";
@@ -139,8 +134,7 @@ export class Server {
   async whenCatchingUp(count: number): Promise<void> {
     await waitUntil(`${this.name} is catching up`, async () => {
       const { members = [], id } = await this.ask(this.owner, (client) => client.status()) ?? {};
-      return members.filter(isLive).length >= count &&
-        members.find((member) => member.id === id)?.status === "joining";
+      return members.filter(isLive).length >= count && members.find((member) => member.id === id)?.status === "joining";
     });
   }
 
@@ -193,15 +187,22 @@ export class Server {
     const [path, date] = [encodePath(name), signatureDate(Date.now())];
     const payload = hash("sha256", body ?? "", "hex");
     const fields: Record<string, string> = {
-      ...{ host: this.url.host, "x-amz-content-sha256": payload, "x-amz-date": date },
+      host: this.url.host,
+      "x-amz-content-sha256": payload,
+      "x-amz-date": date,
       ...request.fields,
     };
     if (login !== undefined) {
       const signed = Object.entries(fields).sort(([a], [b]) => a < b ? -1 : 1);
       const scope = [date.slice(0, 8), "us-east-1", "s3", "aws4_request"];
       const signature = signContent(login.password, {
-        ...{ method, path: `/${path}`, parameters: Object.entries(query) },
-        ...{ fields: signed, payload, date, scope },
+        method,
+        path: `/${path}`,
+        parameters: Object.entries(query),
+        fields: signed,
+        payload,
+        date,
+        scope,
       });
       fields.authorization = `AWS4-HMAC-SHA256 Credential=${login.user}/${scope.join("/")}, ` +
         `SignedHeaders=${signed.map(([name]) => name).join(";")}, Signature=${signature}`;
@@ -215,13 +216,9 @@ export class Server {
    * Asks at the ring's port; `undefined` if the server refuses. The connection stays open, also when the key of the person
    * is removed.
    */
-  async ask<Result>(
-    person: Person,
-    request: (client: RingClient) => Promise<Result>,
-  ): Promise<Result | undefined> {
+  async ask<Result>(person: Person, request: (client: RingClient) => Promise<Result>): Promise<Result | undefined> {
     const secret = clientSecretIn(person.login?.password ?? "");
-    const connecting = this.#clients.get(person) ??
-      RingClient.connect(this.address, { secret, timeoutMs: 60_000 });
+    const connecting = this.#clients.get(person) ?? RingClient.connect(this.address, { secret, timeoutMs: 60_000 });
     this.#clients.set(person, connecting);
     let client: RingClient | undefined;
     try {
@@ -330,10 +327,7 @@ export class Ring implements AsyncDisposable {
     const first = this.at(0);
     first.crashes.push(...server.crashes);
     // Otherwise the ring would keep all tombstones for it.
-    await first.send(first.owner, {
-      method: "POST",
-      path: `_ring/forget?member=${server.address}`,
-    });
+    await first.send(first.owner, { method: "POST", path: `_ring/forget?member=${server.address}` });
   }
 
   async #startServer(
@@ -346,7 +340,9 @@ export class Ring implements AsyncDisposable {
     const previous = reachable ?? members[0];
     const number = ++this.#startedCount;
     const server = new Server(`server ${number}`, {
-      ...{ ip, port: 0, secret: this.#secret },
+      ip,
+      port: 0,
+      secret: this.#secret,
       web: { ip, port: 0, ...(hasDomain && { domains: [site], plainPort: 0 }) },
       ...(this.#folder !== undefined && { dataDirectory: () => `${this.#folder}/data${number}` }),
       ...(this.#setup.hasSeparatePage && { separatesPage: (isNewRing) => isNewRing }),
@@ -376,20 +372,15 @@ export class Ring implements AsyncDisposable {
     for (const server of live) {
       await waitUntil(`${server.name} has caught up`, async () => {
         const { text } = await server.get(server.owner, "_ring/status.json");
-        const { members, isReady }: { members: { status: string }[]; isReady: boolean } = JSON
-          .parse(text);
+        const { members, isReady }: { members: { status: string }[]; isReady: boolean } = JSON.parse(text);
         if (this.#setup.hasSeparatePage && !server.hasSeparatePage) return false;
         return isReady && members.filter(({ status }) => status === "alive").length === live.length;
       });
       if (live.length === 1) return;
       // A server plans a restore only when it has fetched the versions that it has missed.
-      const plan = (client: RingClient) =>
-        client.plan({ prefix: "", at: Date.now(), partial: true });
+      const plan = (client: RingClient) => client.plan({ prefix: "", at: Date.now(), partial: true });
       const hasVersions = () => hurry("a server plans", server.ask(server.owner, plan));
-      await waitUntil(
-        `${server.name} has all versions`,
-        async () => await hasVersions() !== undefined,
-      );
+      await waitUntil(`${server.name} has all versions`, async () => await hasVersions() !== undefined);
     }
   }
 

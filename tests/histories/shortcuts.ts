@@ -7,8 +7,7 @@ import type { Mutant } from "../simulator/mutants/mutant.ts";
 /** All shortcuts. */
 export const shortcuts: readonly Mutant[] = [
   {
-    name:
-      "connections to the ring's port prove the secret without TLS, as those of older releases do",
+    name: "connections to the ring's port prove the secret without TLS, as those of older releases do",
     file: "lib/protocol/wire/opening.ts",
     find: "credentials === undefined && party === undefined",
     replace: "credentials === undefined && party?.invitation === undefined",
@@ -73,11 +72,7 @@ export const shortcuts: readonly Mutant[] = [
   remembering("lib/protocol/records/facts.ts", "factsOf", "({ more }) => more"),
   remembering("lib/protocol/wire/secret.ts", "hashOf", "(text) => text"),
   remembering("lib/protocol/wire/secret.ts", "hmacOf", "(key, text) => `${key} ${text}`"),
-  remembering(
-    "lib/protocol/s3/aws_signature.ts",
-    "hmac",
-    "(key, text) => `${key.toHex()} ${text}`",
-  ),
+  remembering("lib/protocol/s3/aws_signature.ts", "hmac", "(key, text) => `${key.toHex()} ${text}`"),
   remembering("lib/files/access/basic_auth.ts", "pairIn", "(field) => field"),
   remembering("lib/web/auth/client_network.ts", "isPublicAddress", "(text) => text"),
   remembering("lib/certificate/certificate.ts", "makeSelfSignedCertificate", "() => 1"),

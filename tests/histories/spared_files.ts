@@ -20,21 +20,17 @@ export type PutBy = `deploy ${string}` | "person" | "either" | undefined;
 
 /** The kinds of steps that remove no folder. */
 const keepingKinds: ReadonlySet<string> = new Set(
-  "put add edit sync preview publish private public password key link revoke mkdir read program"
-    .split(" "),
+  "put add edit sync preview publish private public password key link revoke mkdir read program".split(" "),
 );
 
 /** The owner of a file after a write. Without a write, only its permission has changed. */
-export function putByAfter(
-  write: Write | undefined,
-  { replaced, ended, person, isRace }: {
-    readonly replaced: Version | undefined;
-    /** The versions that were replaced or deleted before. */
-    readonly ended: readonly Version[];
-    readonly person: Person;
-    readonly isRace: boolean;
-  },
-): PutBy {
+export function putByAfter(write: Write | undefined, { replaced, ended, person, isRace }: {
+  readonly replaced: Version | undefined;
+  /** The versions that were replaced or deleted before. */
+  readonly ended: readonly Version[];
+  readonly person: Person;
+  readonly isRace: boolean;
+}): PutBy {
   const before = replaced?.putBy;
   if (write === undefined) return before;
   const { name, content, source, putBy, isRestored } = write;
@@ -76,8 +72,7 @@ export function planDeletions(
     const { putBy } = model.files.get(name) ?? {};
     // A mounted bucket stores no owners: all of the folder that the user has named is the deploy's.
     const counts = (place: string) => !name.startsWith(mountedFolder) || place.length > to.length;
-    const isClaimed = putBy === "person" ||
-      claimed.some((place) => isWithin(name, place) && counts(place));
+    const isClaimed = putBy === "person" || claimed.some((place) => isWithin(name, place) && counts(place));
     if (isDeploy(putBy) && `deploy ${to}`.startsWith(putBy ?? "")) deleted.push({ name });
     else if (isClaimed && putBy !== "either") spares.push(name);
     else deleted.push({ name, isOptional: putBy === "either" || mayBeClaimed(name, scene) });
@@ -103,9 +98,7 @@ function mayBeClaimed(name: string, { model, actor: { server: { store } } }: Sce
 }
 
 /** The spared files that a deploy has deleted, or does not mention. */
-export function* wrongDeletions(
-  { intent, result, before, after, person }: Evidence,
-): Generator<string> {
+export function* wrongDeletions({ intent, result, before, after, person }: Evidence): Generator<string> {
   const { spares = [] } = intent;
   for (const name of spares) {
     const [had, has] = [before.files.get(name)?.content, after.files.get(name)?.content];

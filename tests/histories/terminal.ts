@@ -36,10 +36,7 @@ function collect(bytes: Uint8Array): number {
 }
 
 /** Starts a command. Only one may run at a time. */
-export function startCommand(
-  words: readonly string[],
-  variables: Readonly<Record<string, string>>,
-): Running {
+export function startCommand(words: readonly string[], variables: Readonly<Record<string, string>>): Running {
   for (const [name, value] of Object.entries(variables)) Deno.env.set(name, value);
   output = "";
   interruptions.clear();

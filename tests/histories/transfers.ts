@@ -18,37 +18,31 @@ export class Transfers implements Disposable {
     const { bytes } = this;
     const directions = new WeakMap<FrameConnection, Direction | undefined>();
     this.#replaced.use(
-      replaceMethod(
-        FrameConnection.prototype,
-        "receive",
-        (receive) =>
-          async function (this: FrameConnection) {
-            const received = await receive.call(this);
-            directions.set(this, received && directionOf(received.value, received.size));
-            return received;
-          },
-      ),
+      replaceMethod(FrameConnection.prototype, "receive", (receive) =>
+        async function (this: FrameConnection) {
+          const received = await receive.call(this);
+          directions.set(this, received && directionOf(received.value, received.size));
+          return received;
+        }),
     );
     this.#replaced.use(
-      replaceMethod(
-        FrameConnection.prototype,
-        "body",
-        (body) =>
-          async function* (this: FrameConnection) {
-            const direction = directions.get(this);
-            if (direction === undefined) return yield* body.call(this);
-            let left = breaks ? breakBytes : Infinity;
-            for await (const chunk of body.call(this)) {
-              const part = chunk.subarray(0, left);
-              bytes[direction] += part.length;
-              left -= part.length;
-              if (part.length > 0) yield part;
-              if (part.length === chunk.length) continue;
-              this.close();
-              throw new ConnectionError("the line is broken");
+      replaceMethod(FrameConnection.prototype, "body", (body) =>
+        async function* (this: FrameConnection) {
+          const direction = directions.get(this);
+          if (direction === undefined) return yield* body.call(this);
+          let left = breaks ? breakBytes : Infinity;
+          for await (const chunk of body.call(this)) {
+            const part = chunk.subarray(0, left);
+            bytes[direction] += part.length;
+            left -= part.length;
+            if (part.length > 0) {
+              yield part;
             }
-          },
-      ),
+            if (part.length === chunk.length) continue;
+            this.close();
+            throw new ConnectionError("the line is broken");
+          }
+        }),
     );
   }
 

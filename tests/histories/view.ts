@@ -86,9 +86,9 @@ export async function look(
       return { name, stamp, content: contentOf(sha256), hasBody };
     }),
   );
-  const mounted =
-    (store?.store.scan({ prefix: storeBucket, limit: recordsMax, tombstones: false }) ?? [])
-      .map((record) => ({ ...record, name: record.name.replace(storeBucket, mountedFolder) }));
+  const mounted = (store?.store.scan({ prefix: storeBucket, limit: recordsMax, tombstones: false }) ?? []).map((
+    record,
+  ) => ({ ...record, name: record.name.replace(storeBucket, mountedFolder) }));
   const records = [...listed, ...mounted].filter(({ name }) => !isOwnFile(name));
   const members = [...new Set(stored.flatMap(({ content }) => passwordIn(content)?.member ?? []))];
   const files = records.filter(({ deleted }) => !deleted).map(async (record) => {
@@ -106,17 +106,13 @@ export async function look(
     files: new Map(await Promise.all(files)),
     stored,
     isAtLimit: server.store.versionBytes > 0.9 * server.store.versionBytesMax,
-    ...{ leftovers, leftPictures },
+    leftovers,
+    leftPictures,
     tombstones: new Set(listed.filter(({ deleted }) => deleted).map(({ name }) => name)),
     commands: new Map(
-      listed.filter(({ name }) => !isOwnFile(name)).map((
-        record,
-      ) => [record.stamp, originOf(record).command ?? ""]),
+      listed.filter(({ name }) => !isOwnFile(name)).map((record) => [record.stamp, originOf(record).command ?? ""]),
     ),
-    privateFolders: new Set(
-      listed.filter(isClosing)
-        .flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder),
-    ),
+    privateFolders: new Set(listed.filter(isClosing).flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder)),
   };
 }
 
@@ -142,8 +138,7 @@ async function hasRightBody({ store }: Server, sha256: string): Promise<boolean>
 
 /** The names of the files that differ between two views, in their content or only in their record. */
 export function changedNames(before: View, after: View): string[] {
-  return namesIn(before, after)
-    .filter((name) => before.files.get(name)?.stamp !== after.files.get(name)?.stamp);
+  return namesIn(before, after).filter((name) => before.files.get(name)?.stamp !== after.files.get(name)?.stamp);
 }
 
 /** Describes how a view differs from the one that is expected: in contents, readers and marks, and in private folders. */

@@ -27,11 +27,7 @@ const actions = fc.array(
   { maxLength: 20 },
 ).map((list) => list.sort((a, b) => a.at - b.at));
 const subject: fc.Arbitrary<Experiment["subject"]> = fc.oneof(
-  fc.record({
-    type: fc.constant("ring"),
-    servers: fc.constant(5),
-    minCopies: fc.integer({ min: 1, max: 5 }),
-  }),
+  fc.record({ type: fc.constant("ring"), servers: fc.constant(5), minCopies: fc.integer({ min: 1, max: 5 }) }),
   fc.record({ type: fc.constant("seed"), kind: fc.constantFrom("plain", "links", "contest") }),
   fc.record({
     type: fc.constant("seed"),

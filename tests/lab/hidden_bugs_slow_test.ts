@@ -32,9 +32,9 @@ for (const [index, { shortest }] of hiddenBugs.entries()) {
   Deno.test(`hidden bug ${index + 1} is solved by its shortest experiment and its guarantee`, () => {
     assertEquals(findBug(`${index + 1}`)?.key, key);
     // A race needs luck, so the student tries at several moments.
-    const found = [0, 100, 200, 300, 400].values()
-      .map((wait) => play(hunt, { answer, steps: [wait, ...stepsOf(shortest), longMs] }))
-      .find(({ attempt }) => attempt.phase === "observe");
+    const found = [0, 100, 200, 300, 400].values().map((wait) =>
+      play(hunt, { answer, steps: [wait, ...stepsOf(shortest), longMs] })
+    ).find(({ attempt }) => attempt.phase === "observe");
     assert(found !== undefined, "No guarantee breaks");
     const { attempt, timeline } = found;
     assertEquals(answerIn(hunt, timeline.run), answer);
@@ -43,10 +43,7 @@ for (const [index, { shortest }] of hiddenBugs.entries()) {
   });
 
   Deno.test(`the shortest experiment for hidden bug ${index + 1} needs the bug, and every action`, () => {
-    const shorter = shortest.map((_, at) => ({
-      ...hunt.experiment,
-      actions: shortest.toSpliced(at, 1),
-    }));
+    const shorter = shortest.map((_, at) => ({ ...hunt.experiment, actions: shortest.toSpliced(at, 1) }));
     for (const experiment of [...shorter, { ...freshRing(), actions: shortest }]) {
       const run = new Run(experiment);
       run.advance(longMs);
@@ -67,10 +64,7 @@ Deno.test({
 });
 
 Deno.test("a link to an experiment with a hidden bug does not name the bug", () => {
-  const experiment = {
-    ...readLink("bug=3").experiment,
-    actions: [{ at: 5, action: action("mend") }],
-  };
+  const experiment = { ...readLink("bug=3").experiment, actions: [{ at: 5, action: action("mend") }] };
   assertEquals(writeLink({ experiment, at: 9 }), "ring=4&seed=1&bug=3&do=5.mend&at=9");
   for (const link of ["bug=0", "bug=8", "bug=03"]) {
     assertThrows(() => readLink(link), LinkError, "the hidden ones are 1 to 7");

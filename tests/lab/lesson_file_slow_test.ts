@@ -31,10 +31,7 @@ Deno.test({
     const lesson = read(await readExampleLessons());
     const { attempt, timeline } = play(lesson, {
       answer: "Only the side with three servers",
-      steps: [
-        ...[action("part", "ABC"), 20_000, action("put", "A", item), 5000],
-        ...[action("put", "E", item), 5000],
-      ],
+      steps: [...[action("part", "ABC"), 20_000, action("put", "A", item), 5000], ...[action("put", "E", item), 5000]],
     });
     assertEquals(attempt.phase, "solved");
     assertEquals(timeline.run.answers.map(({ answer }) => answer.status), [201, 503]);
@@ -70,8 +67,7 @@ Deno.test("each goal is reached by its steps, and not by waiting", () => {
   assertEquals(cases.length, goalSentences.length);
   for (const [goal, start, steps] of cases) {
     const lesson = read(`${shortest.replace("a write is confirmed", goal)}Start: ${start}`);
-    const phaseAfter = (steps: Steps) =>
-      play(lesson, { answer: "Yes", steps: [...steps, 15_000] }).attempt.phase;
+    const phaseAfter = (steps: Steps) => play(lesson, { answer: "Yes", steps: [...steps, 15_000] }).attempt.phase;
     assertEquals([phaseAfter([]), phaseAfter(steps)], ["experiment", "solved"], goal);
   }
 });
@@ -84,8 +80,7 @@ Deno.test("a lesson starts at the moment of a pasted link, without the actions a
 });
 
 Deno.test("a file is read the same, however an editor has saved it", () => {
-  const utf16 = (text: string) =>
-    new Uint8Array(Uint16Array.from(text, (letter) => letter.charCodeAt(0)).buffer);
+  const utf16 = (text: string) => new Uint8Array(Uint16Array.from(text, (letter) => letter.charCodeAt(0)).buffer);
   for (
     const variant of [
       `\ufeff${shortest}`,
@@ -103,8 +98,9 @@ Deno.test("a file is read the same, however an editor has saved it", () => {
 
 Deno.test("text stays as it was typed", () => {
   const special = fc.constantFrom("<b>&amp;</b>", "no", "007", "a: b # c", '"x\\n"', "Right: $&");
-  const line = fc.string({ unit: "grapheme", minLength: 1 })
-    .filter((text) => text === text.trim() && !text.includes("\ufffd"));
+  const line = fc.string({ unit: "grapheme", minLength: 1 }).filter((text) =>
+    text === text.trim() && !text.includes("\ufffd")
+  );
   fc.assert(
     fc.property(fc.oneof(special, line), (text) => {
       assertEquals(read(`${shortest}Text: ${text}\n  ${text}`).text, `${text} ${text}`);

@@ -31,9 +31,7 @@ for (const [index, { title }] of lessons.entries()) {
 Deno.test("a run solves nothing before the question is answered", () => {
   const { lesson, solution } = lessonNumber(1);
   const attempt = new Attempt(lesson);
-  assertEquals([attempt.watch(play(lesson, solution).timeline.run), attempt.phase], [
-    ...[false, "predict"],
-  ]);
+  assertEquals([attempt.watch(play(lesson, solution).timeline.run), attempt.phase], [...[false, "predict"]]);
 });
 
 Deno.test("after a wrong prediction the question is asked until the answer matches the run", () => {
@@ -62,11 +60,7 @@ Deno.test("the write that loses in lesson 7 is kept as an older version, as the 
 Deno.test("a run does not count if its ring is not that of the lesson", () => {
   const { lesson, solution } = lessonNumber(1);
   const { experiment, at } = play(lesson, solution).timeline.run.moment;
-  for (
-    const change of [{ seed: 2 }, { bug: "deaf" }, {
-      subject: readLink("ring=5").experiment.subject,
-    }]
-  ) {
+  for (const change of [{ seed: 2 }, { bug: "deaf" }, { subject: readLink("ring=5").experiment.subject }]) {
     const run = new Run({ ...experiment, ...change });
     run.advance(at + 5000);
     assertEquals([lesson.isDone(run), answerIn(lesson, run)], [true, undefined]);
@@ -78,9 +72,7 @@ Deno.test("each lesson has a link", () => {
   for (const lesson of course.all) {
     const link = course.linkTo(lesson);
     const isNumbered = course.numbered.includes(lesson);
-    assert(
-      lesson === (isNumbered ? course.lessonAt(link) : course.huntFor(readLink(link).experiment)),
-    );
+    assert(lesson === (isNumbered ? course.lessonAt(link) : course.huntFor(readLink(link).experiment)));
   }
   assertThrows(() => course.lessonAt("lesson=11"), LinkError, "from 1 to 10");
 });

@@ -33,24 +33,9 @@ const full = { status: "joining", full: true } as const;
 const sentences: readonly [string, readonly Member[], readonly Member[], string][] = [
   ["a full disk", changed(2, full), circle, "4045 is full: it takes no files until there is room."],
   ["room again", circle, changed(2, full), "4045 has room again, and every file."],
-  [
-    "a death",
-    changed(1, { status: "dead" }),
-    circle,
-    "4044 stopped answering; 4043 now checks 4045.",
-  ],
-  [
-    "a departure",
-    changed(0, { status: "left" }),
-    circle,
-    "4043 left the ring; 4045 now checks 4044.",
-  ],
-  [
-    "doubt",
-    changed(2, { status: "suspect" }),
-    circle,
-    "4045 does not answer. The others ask it again.",
-  ],
+  ["a death", changed(1, { status: "dead" }), circle, "4044 stopped answering; 4043 now checks 4045."],
+  ["a departure", changed(0, { status: "left" }), circle, "4043 left the ring; 4045 now checks 4044."],
+  ["doubt", changed(2, { status: "suspect" }), circle, "4045 does not answer. The others ask it again."],
   ["relief", circle, changed(2, { status: "suspect" }), "4045 answers again."],
   [
     "a return",
@@ -59,12 +44,7 @@ const sentences: readonly [string, readonly Member[], readonly Member[], string]
     "4044 is back, and fetches what it has missed.",
   ],
   ["a full copy", circle, changed(1, { status: "joining" }), "4044 has every file now."],
-  [
-    "a newcomer",
-    circle,
-    circle.slice(0, 2),
-    "4045 joined the ring after 4044, and fetches every file.",
-  ],
+  ["a newcomer", circle, circle.slice(0, 2), "4045 joined the ring after 4044, and fetches every file."],
 ];
 
 for (const [what, members, previous, sentence] of sentences) {

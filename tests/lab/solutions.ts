@@ -17,14 +17,8 @@ export interface Solution {
 export const solutions: readonly Solution[] = [
   { answer: "All four", steps: [action("put", "B", item), 5000, action("get", "D", item), 5000] },
   { answer: "Within 2 seconds", steps: [action("kill", "B"), 5000, action("kill", "C"), 5000] },
-  {
-    answer: "After 2 to 10 seconds",
-    steps: [action("stop", "C"), action("put", "A", item), 15_000],
-  },
-  {
-    answer: "It is confirmed with fewer copies",
-    steps: [action("put", "A", item), action("kill", "C"), 10_000],
-  },
+  { answer: "After 2 to 10 seconds", steps: [action("stop", "C"), action("put", "A", item), 15_000] },
+  { answer: "It is confirmed with fewer copies", steps: [action("put", "A", item), action("kill", "C"), 10_000] },
   {
     answer: "It is confirmed with fewer copies",
     steps: [action("part", "AB"), 10_000, action("put", "A", item), 10_000],
@@ -39,10 +33,7 @@ export const solutions: readonly Solution[] = [
   },
   {
     answer: "That server deletes it, too",
-    steps: [
-      ...[action("kill", "C"), 5000, action("delete", "A", item), 5000],
-      ...[action("start", "C"), 5000],
-    ],
+    steps: [...[action("kill", "C"), 5000, action("delete", "A", item), 5000], ...[action("start", "C"), 5000]],
   },
   {
     answer: "On all three servers",

@@ -60,9 +60,7 @@ Deno.test("an action after going back discards the later actions", () => {
 });
 
 Deno.test("a seed gives the same run in the lab as in the simulator", () => {
-  const experiment: Experiment = {
-    ...{ subject: { type: "seed", kind: "plain" }, seed: 11, bug: "", actions: [] },
-  };
+  const experiment: Experiment = { subject: { type: "seed", kind: "plain" }, seed: 11, bug: "", actions: [] };
   const timeline = new Timeline(experiment);
   timeline.seek(3_000_000);
   assertEquals([timeline.run.isOver, timeline.run.broken], [true, undefined]);
@@ -95,18 +93,7 @@ Deno.test("an action is performed even if it breaks a promise at once", () => {
 });
 
 Deno.test("random actions break no promise, and a link to them leads to the same state", () => {
-  const types = [
-    "put",
-    "get",
-    "delete",
-    "kill",
-    "start",
-    "stop",
-    "go",
-    "leave",
-    "cut",
-    "join",
-  ] as const;
+  const types = ["put", "get", "delete", "kill", "start", "stop", "go", "leave", "cut", "join"] as const;
   const more = ["fill", "empty", "clock", "add", "part", "mend"] as const;
   const step = fc.record({
     type: fc.constantFrom(...types, ...types, ...more),
@@ -123,9 +110,7 @@ Deno.test("random actions break no promise, and a link to them leads to the same
       }
       timeline.seek(timeline.now + 12_000);
       assertEquals(timeline.run.broken, undefined);
-      const { experiment, at } = readLink(
-        writeLink({ experiment: timeline.experiment, at: timeline.now }),
-      );
+      const { experiment, at } = readLink(writeLink({ experiment: timeline.experiment, at: timeline.now }));
       assertEquals(stateOf(new Timeline(experiment, at)), stateOf(timeline));
     }),
     { seed: 22, numRuns: 60 },
@@ -142,13 +127,7 @@ Deno.test("tend() finishes the snapshots after a limited number of calls", () =>
 
 Deno.test("the link to a failed seed leads to the moment of the failure", () => {
   const lines = ["   0.004 A   starts", "  15.123 !   durable: it is gone"];
-  const failed = {
-    seed: 7,
-    kind: "contest",
-    check: "durable",
-    message: "it is gone",
-    lines,
-  } as const;
+  const failed = { seed: 7, kind: "contest", check: "durable", message: "it is gone", lines } as const;
   const faults = [{ number: 2, name: "kill one", at: 9000 }];
   const { experiment, at } = readLink(linkTo({ ...failed, faults, faultsDrawn: 3 }));
   assertEquals(experiment.subject, { type: "seed", kind: "contest", faults: [2] });

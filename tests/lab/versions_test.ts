@@ -40,14 +40,9 @@ Deno.test("each of two writers has a colour, and the later version ends up on ev
 Deno.test("a deletion is a version, too", () => {
   const run = new Run({
     ...freshRing(),
-    actions: [
-      { at: 500, action: action("put", "A", item) },
-      { at: 2000, action: action("delete", "B", item) },
-    ],
+    actions: [{ at: 500, action: action("put", "A", item) }, { at: 2000, action: action("delete", "B", item) }],
   });
   run.advance(4000);
-  const found = versionsOf(run).map(({ writer, deleted, holders }) => [
-    ...[writer, deleted, holders.length],
-  ]);
+  const found = versionsOf(run).map(({ writer, deleted, holders }) => [...[writer, deleted, holders.length]]);
   assertEquals(found, [["B", true, 4], ["A", false, 0]]);
 });

@@ -4,14 +4,7 @@ import { LinkError, writeLink } from "../../lib/lab/experiment.ts";
 import { bugHunts } from "../../lib/lab/hidden_bugs.ts";
 import { lessons } from "../../lib/lab/lessons.ts";
 import { reviewLesson } from "../../lib/lab/review.ts";
-import {
-  decodeWork,
-  mergeLesson,
-  noWork,
-  readWorkLink,
-  type Work,
-  writeWorkLink,
-} from "../../lib/lab/work.ts";
+import { decodeWork, mergeLesson, noWork, readWorkLink, type Work, writeWorkLink } from "../../lib/lab/work.ts";
 import fc from "../property.ts";
 import { anyText } from "../protocol/any_text.ts";
 import { play, solutions } from "./solutions.ts";
@@ -19,8 +12,7 @@ import { play, solutions } from "./solutions.ts";
 /** The work of a student who has solved every lesson. */
 function solveAll(): Work {
   return lessons.reduce((work, lesson, index) => {
-    const { answers, solution } =
-      play(lesson, solutions[index] ?? { answer: "", steps: [] }).attempt;
+    const { answers, solution } = play(lesson, solutions[index] ?? { answer: "", steps: [] }).attempt;
     assert(solution !== undefined);
     return mergeLesson(work, { title: lesson.title, answers, link: writeLink(solution) });
   }, { ...noWork, name: "Ada" });

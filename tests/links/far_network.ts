@@ -128,10 +128,7 @@ export class FarNetwork implements AsyncDisposable {
     await this.#resources.disposeAsync();
   }
 
-  async #addMachine(
-    index: number,
-    { kind, congestionControl }: FarNetworkOptions,
-  ): Promise<void> {
+  async #addMachine(index: number, { kind, congestionControl }: FarNetworkOptions): Promise<void> {
     const [namespace, name] = [this.#namespace(index), `${this.#name}t${index}`];
     await runCommand(["ip", "netns", "add", namespace]);
     this.#resources.defer(() => runCommand(["ip", "netns", "delete", namespace]));
@@ -183,11 +180,7 @@ export class FarNetwork implements AsyncDisposable {
     const isBroken = this.#broken.some((pair) => pair.includes(from) && pair.includes(to));
     const isTaken = isBroken || sender.link.send(packet, { bytes, now: performance.now() });
     const { sent } = sender;
-    sender.sent = {
-      packets: sent.packets + 1,
-      bytes: sent.bytes + bytes,
-      dropped: sent.dropped + (isTaken ? 0 : 1),
-    };
+    sender.sent = { packets: sent.packets + 1, bytes: sent.bytes + bytes, dropped: sent.dropped + (isTaken ? 0 : 1) };
   }
 
   #namespace(machine: number): string {

@@ -21,11 +21,10 @@ const timeoutMs = 120_000;
 const plainPort = 5000;
 
 /** The command that runs `transfer.ts`; its arguments are appended. */
-const transfer: readonly string[] = [
-  ...[Deno.execPath(), "run", "-A", "--quiet"],
-  ...["--config", fileURLToPath(new URL("../../deno.json", import.meta.url))],
-  fileURLToPath(new URL("transfer.ts", import.meta.url)),
-];
+const transfer: readonly string[] = [...[Deno.execPath(), "run", "-A", "--quiet"], ...[
+  "--config",
+  fileURLToPath(new URL("../../deno.json", import.meta.url)),
+], fileURLToPath(new URL("transfer.ts", import.meta.url))];
 
 /** The exit code, duration and output of a command. */
 export interface CommandResult {
@@ -98,9 +97,7 @@ export class FarRing implements AsyncDisposable {
   static async open(options: FarRingOptions): Promise<FarRing> {
     const { servers: count, kind, congestionControl, directory } = options;
     await using resources = new AsyncDisposableStack();
-    const network = resources.use(
-      await FarNetwork.open({ machines: count + 1, kind, congestionControl }),
-    );
+    const network = resources.use(await FarNetwork.open({ machines: count + 1, kind, congestionControl }));
     const encryption = options.isEncrypted
       ? await encrypt(resources.use(await Authority.create()), network.addresses)
       : undefined;
@@ -224,13 +221,8 @@ export class FarRing implements AsyncDisposable {
   /** Runs a command on the machine of a server, which need not run. */
   #spawn(place: ServerProcess | undefined, command: readonly string[]): Deno.ChildProcess {
     const [program = "", ...args] = [...this.network.prefix(place?.index ?? 0), ...command];
-    return new Deno.Command(program, {
-      args,
-      cwd: this.directory,
-      stdin: "null",
-      stdout: "piped",
-      stderr: "piped",
-    }).spawn();
+    return new Deno.Command(program, { args, cwd: this.directory, stdin: "null", stdout: "piped", stderr: "piped" })
+      .spawn();
   }
 
   /** Counts the lines in all logs so far that match `pattern`. */
@@ -252,10 +244,7 @@ export class FarRing implements AsyncDisposable {
 }
 
 /** Makes one certificate for all addresses, because all servers run on this machine. */
-async function encrypt(
-  authority: Authority,
-  addresses: readonly string[],
-): Promise<Encryption> {
+async function encrypt(authority: Authority, addresses: readonly string[]): Promise<Encryption> {
   await authority.issue("ring", { hosts: addresses.map((address) => `IP:${address}`) });
   const [certificate, key] = [authority.path("ring.pem"), authority.path("ring.key")];
   return {

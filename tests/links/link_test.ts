@@ -20,10 +20,7 @@ Deno.test("a packet arrives after the time for sending its bits and the delay", 
 
 Deno.test("a packet with a shorter delay does not overtake the one before it", () => {
   const chances = [0.5, 1, 0.5, 0].values();
-  const link = new Link<string>(
-    { ...perfect, delayMs: 80, jitterMs: 20 },
-    () => chances.next().value ?? 0,
-  );
+  const link = new Link<string>({ ...perfect, delayMs: 80, jitterMs: 20 }, () => chances.next().value ?? 0);
   link.send("slow", { bytes, now: 0 });
   link.send("fast", { bytes, now: 10 });
   assertEquals(link.receive(99), []);

@@ -37,9 +37,7 @@ const kind = {
 const named = (Array.isArray(flags.work) ? flags.work : []).map(String);
 for (const name of named) if (!works.has(name)) refuse(`There is no work called ${name}`);
 if (flags.source !== true) Deno.env.set("RING_EXECUTABLE", resolve(String(flags.ring ?? "ring")));
-const logs = flags.logs === undefined
-  ? await Deno.makeTempDir({ prefix: "ring-links-" })
-  : resolve(String(flags.logs));
+const logs = flags.logs === undefined ? await Deno.makeTempDir({ prefix: "ring-links-" }) : resolve(String(flags.logs));
 if (flags.json !== true) console.log(`logs  ${logs}`);
 const stop = new AbortController();
 const stopped = new Promise((resolve) => stop.signal.addEventListener("abort", resolve));

@@ -44,11 +44,7 @@ export async function runReturn({ ring, measure }: Bench): Promise<void> {
       const isWrong = count.fewCopies + count.oldVersions + count.failed > 0;
       return {
         ...count,
-        ...(isWrong
-          ? {
-            fault: clients.failure || "writes had too few copies, or reads returned old versions",
-          }
-          : {}),
+        ...(isWrong ? { fault: clients.failure || "writes had too few copies, or reads returned old versions" } : {}),
       };
     });
     await measure("  until the ring is whole", async () => {
@@ -76,13 +72,17 @@ class Clients {
   }
 
   async run(): Promise<void> {
-    await Promise.all(this.#servers.flatMap((server) => [
-      ...Array.from(
-        { length: writersPerServer },
-        (_, writer) => this.#write(server, `return/${server.index}-${writer}`),
-      ),
-      ...Array.from({ length: readersPerServer }, () => this.#read(server)),
-    ]));
+    await Promise.all(
+      this.#servers.flatMap((
+        server,
+      ) => [
+        ...Array.from(
+          { length: writersPerServer },
+          (_, writer) => this.#write(server, `return/${server.index}-${writer}`),
+        ),
+        ...Array.from({ length: readersPerServer }, () => this.#read(server)),
+      ]),
+    );
   }
 
   async #write(server: ServerProcess, name: string): Promise<void> {

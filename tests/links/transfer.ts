@@ -39,10 +39,7 @@ async function send([hostname = "", port = "", bytes = ""]: readonly string[]): 
 
 async function get([address = "", name = "", directory]: readonly string[]): Promise<void> {
   const credentials = directory === undefined ? undefined : await readCredentials(directory);
-  const client = await RingClient.connect(address, {
-    timeoutMs,
-    ...(credentials && { credentials }),
-  });
+  const client = await RingClient.connect(address, { timeoutMs, ...(credentials && { credentials }) });
   const { body } = await client.get(name);
   for await (const _chunk of body);
   client.close();

@@ -75,10 +75,7 @@ export class TunDevice implements Disposable {
 }
 
 /** Waits until one of the devices has a packet, but at most for the given whole number of milliseconds. */
-export async function waitForPacket(
-  devices: readonly TunDevice[],
-  withinMs: number,
-): Promise<void> {
+export async function waitForPacket(devices: readonly TunDevice[], withinMs: number): Promise<void> {
   const polled = new DataView(new ArrayBuffer(devices.length * pollBytes));
   devices.forEach(({ descriptor }, index) => {
     polled.setInt32(index * pollBytes, descriptor, true);

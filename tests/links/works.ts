@@ -38,12 +38,7 @@ export const works: ReadonlyMap<string, Work> = new Map([
 
 /** The baseline: sends the same amounts of data as the other tasks over one plain TCP connection. */
 async function runTcp({ ring, measure }: Bench): Promise<void> {
-  const sizes = {
-    "63 KiB": 63 * 1024,
-    "200 KiB": 200 * 1024,
-    "6 MB": 6_000_000,
-    "20 MB": largeBytes,
-  };
+  const sizes = { "63 KiB": 63 * 1024, "200 KiB": 200 * 1024, "6 MB": 6_000_000, "20 MB": largeBytes };
   for (const [size, bytes] of Object.entries(sizes)) {
     await measure(`plain TCP, ${size}`, async () => ({ seconds: await ring.sendPlain(bytes) }));
   }
@@ -68,10 +63,7 @@ async function runPuts({ ring, measure }: Bench): Promise<void> {
   }
   for (const [size, all] of times) {
     const longest = Math.max(...all).toFixed(2);
-    await measure(
-      `put ${size} KiB, warm`,
-      () => Promise.resolve({ seconds: median(all), longest }),
-    );
+    await measure(`put ${size} KiB, warm`, () => Promise.resolve({ seconds: median(all), longest }));
   }
   client.close();
 }
@@ -164,10 +156,7 @@ async function runFull({ ring, lastsMs, measure }: Bench): Promise<void> {
     const { suspected, dead } = await countVerdicts(ring);
     const verdicts = { suspected: suspected - before.suspected, dead: dead - before.dead };
     const isWrong = failed + verdicts.suspected + verdicts.dead > 0;
-    return {
-      ...{ done, failed, ...verdicts },
-      ...(isWrong ? { fault: failure || "healthy servers were suspected" } : {}),
-    };
+    return { done, failed, ...verdicts, ...(isWrong ? { fault: failure || "healthy servers were suspected" } : {}) };
   });
 }
 
@@ -178,10 +167,7 @@ async function runJoin({ ring, measure }: Bench): Promise<void> {
     await ring.newcomer.start({ previous: ring.first });
     await ring.waitUntilWhole();
     const complaints = await ring.countLogged(/No answer/);
-    return {
-      complaints,
-      ...(complaints > 0 ? { fault: "a log reports that servers do not answer" } : {}),
-    };
+    return { complaints, ...(complaints > 0 ? { fault: "a log reports that servers do not answer" } : {}) };
   });
 }
 
@@ -204,9 +190,7 @@ async function prepare(
  * Measures how long it takes until all servers have the same files. This should already be so when the client gets
  * its answer.
  */
-async function measureUntilEqual(
-  { ring, measure }: Pick<Bench, "ring" | "measure">,
-): Promise<void> {
+async function measureUntilEqual({ ring, measure }: Pick<Bench, "ring" | "measure">): Promise<void> {
   await measure("  until all are equal", async () => {
     await ring.waitUntilEqual();
     return {};

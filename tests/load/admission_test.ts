@@ -17,11 +17,7 @@ Deno.test("Admission limits the connections from one address, and still accepts 
 Deno.test("Admission limits all connections, except those of members of the ring", () => {
   const isMember = (address: string) => address === "member";
   const admission = new Admission({ connectionsMax: 3, perAddressMax: 2, isMember });
-  assertEquals(["a", "b", "c"].map((address) => admission.enter(address)), [
-    undefined,
-    undefined,
-    undefined,
-  ]);
+  assertEquals(["a", "b", "c"].map((address) => admission.enter(address)), [undefined, undefined, undefined]);
   assertEquals(admission.isFull, true);
   assertEquals(["d", "member", "member", "member"].map((address) => admission.enter(address)), [
     "connections",
@@ -35,10 +31,7 @@ Deno.test("Admission limits all connections, except those of members of the ring
 
 Deno.test("by default, Admission accepts half of all connections from one address", () => {
   const half = new Admission({ connectionsMax: 4 });
-  assertEquals(
-    ["a", "a", "a"].map((address) => half.enter(address)).at(-1),
-    "connections_per_address",
-  );
+  assertEquals(["a", "a", "a"].map((address) => half.enter(address)).at(-1), "connections_per_address");
   const any = new Admission({ connectionsMax: 4, perAddressMax: 0 });
   assertEquals(["a", "a", "a", "a", "a"].map((address) => any.enter(address)), [
     ...Array.from({ length: 4 }, () => undefined),

@@ -11,8 +11,7 @@ import { commandTime } from "../../lib/protocol/records/command_id.ts";
 Deno.test("the changes of each client are counted together", () => {
   const reported: ClientChanges[] = [];
   const counter = new ChangeCounter((changes) => reported.push(changes));
-  const note = (type: "PUT" | "DELETE", item: string, status = 200) =>
-    counter.note({ type, item, status });
+  const note = (type: "PUT" | "DELETE", item: string, status = 200) => counter.note({ type, item, status });
   handleFor({ by: "10.0.0.1" }, () => {
     note("PUT", "a");
     note("PUT", "new", 201);

@@ -7,14 +7,13 @@ function filesOf(...names: string[]): { name: string; file: File }[] {
 }
 
 Deno.test("secrets and version control in a folder are left out, and named", () => {
-  const { wanted, note } = chooseFiles(filesOf(
-    ...["site/index.html", "site/.env", "site/.git/config", "site/.git/HEAD"],
-    ...["site/a/.DS_Store", "site/.well-known/security.txt"],
-  ));
-  assertEquals(wanted.map(({ name }) => name), [
-    "site/index.html",
-    "site/.well-known/security.txt",
-  ]);
+  const { wanted, note } = chooseFiles(
+    filesOf(...["site/index.html", "site/.env", "site/.git/config", "site/.git/HEAD"], ...[
+      "site/a/.DS_Store",
+      "site/.well-known/security.txt",
+    ]),
+  );
+  assertEquals(wanted.map(({ name }) => name), ["site/index.html", "site/.well-known/security.txt"]);
   assertEquals(note, "Left out, as not meant for the web: .env, .git/ and .DS_Store.");
 });
 

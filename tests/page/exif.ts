@@ -23,9 +23,7 @@ export function segment(type: number, content: Uint8Array): number[] {
 }
 
 /** The segment of Exif: a TIFF file with three lists of fields, followed by two texts and the preview. */
-export function exifSegment(
-  { preview, date = "", zone = "", orientation = 1, isLittle = true }: Exif,
-): number[] {
+export function exifSegment({ preview, date = "", zone = "", orientation = 1, isLittle = true }: Exif): number[] {
   const at = { photo: 8, details: 40, small: 72, date: 104, zone: 124, preview: 132 };
   const lists: readonly (readonly [at: number, fields: readonly Field[], next: number])[] = [
     [at.photo, [[0x0112, orientation, 2], [0x8769, at.details, 4]], at.small],

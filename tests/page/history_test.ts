@@ -9,8 +9,13 @@ type Change = Parameters<typeof describeChanges>[0][number];
 /** A command, the `index`th before now. */
 function command(index: number, change: Partial<Command>): Command {
   return {
-    ...{ id: `${index}`.padStart(10, "0"), by: "10.0.0.7", until: new Date(-index).toISOString() },
-    ...{ put: 0, deleted: 0, names: [], ...change },
+    id: `${index}`.padStart(10, "0"),
+    by: "10.0.0.7",
+    until: new Date(-index).toISOString(),
+    put: 0,
+    deleted: 0,
+    names: [],
+    ...change,
   };
 }
 
@@ -36,9 +41,7 @@ Deno.test("authorOf() says You, the name of a key, or the name of a machine", ()
   const members = [{ ...attic, address: "10.0.0.1:4043" }];
   const client = "10.0.0.7";
   const authors = (status: { client: string; user?: string }, hasSecret: boolean) =>
-    [client, "10.0.0.1", "fd00::8", "Anna"].map((by) =>
-      authorOf(by, { status, members, hasSecret })
-    );
+    [client, "10.0.0.1", "fd00::8", "Anna"].map((by) => authorOf(by, { status, members, hasSecret }));
   assertEquals(authors({ client }, true), ["You", "You (attic)", "You (fd00::8)", "Anna"]);
   assertEquals(authors({ client, user: "Anna" }, true), [client, "attic", "fd00::8", "You"]);
   assertEquals(authors({ client }, false), ["You", "attic", "fd00::8", "Anna"]);
@@ -56,13 +59,7 @@ Deno.test("describeCommands() offers Undo, except for undone commands and purges
   ];
   const undoable = (commands: readonly Command[]) =>
     describeCommands(commands, true).map(({ undo }) => undo !== undefined);
-  assertEquals(undoable([undo, deletion, purge, unnamed, other]), [
-    true,
-    false,
-    false,
-    false,
-    true,
-  ]);
+  assertEquals(undoable([undo, deletion, purge, unnamed, other]), [true, false, false, false, true]);
   // The deletion is in effect again.
   assertEquals(undoable([undoOfUndo, undo, deletion]), [true, false, true]);
   assertEquals(describeCommands([other], false)[0]?.undo, undefined);
@@ -70,23 +67,23 @@ Deno.test("describeCommands() offers Undo, except for undone commands and purges
 
 Deno.test("describeChanges() groups servers that have changed at the same time", () => {
   const change = (at: number, id: string, status: Change["status"]): Change => ({
-    ...{ at, id, address: `10.0.0.${id}:4043`, status },
+    at,
+    id,
+    address: `10.0.0.${id}:4043`,
+    status,
   });
   const names = new Map([["1", "10.0.0.1"], ["2", "10.0.0.2"]]);
   const minute = 60_000;
-  const changes = [
-    ...[change(0, "1", "dead"), change(9, "2", "dead"), change(minute, "1", "joining")],
-    ...[change(minute + 5, "1", "alive"), change(9 * minute, "3", "joining")],
-  ];
-  assertEquals(describeChanges(changes, names).map(({ text }) => text), [
-    ...["2 servers stopped answering", "10.0.0.1 came back", "10.0.0.1 caught up"],
-    "10.0.0.3:4043 joined",
-  ]);
-  const restarts = [
-    change(0, "1", "joining"),
-    change(5, "2", "joining"),
-    change(9, "1", "joining"),
-  ];
+  const changes = [...[change(0, "1", "dead"), change(9, "2", "dead"), change(minute, "1", "joining")], ...[
+    change(minute + 5, "1", "alive"),
+    change(9 * minute, "3", "joining"),
+  ]];
+  assertEquals(describeChanges(changes, names).map(({ text }) => text), [...[
+    "2 servers stopped answering",
+    "10.0.0.1 came back",
+    "10.0.0.1 caught up",
+  ], "10.0.0.3:4043 joined"]);
+  const restarts = [change(0, "1", "joining"), change(5, "2", "joining"), change(9, "1", "joining")];
   assertEquals(describeChanges(restarts, names).map(({ text, more }) => `${text}: ${more}`), [
     "2 servers joined: 10.0.0.1, 10.0.0.2",
   ]);

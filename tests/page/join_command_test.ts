@@ -19,9 +19,13 @@ Deno.test("joinCommand() gives the flags that another server of the ring takes",
   ] as const;
   for (const [address, scheme, hasSecret, flags] of commands) {
     const member = {
-      ...{ id: "a", incarnation: 1, status: "alive", position: "8", address } as const,
+      id: "a",
+      incarnation: 1,
+      status: "alive",
+      position: "8",
+      address,
       web: `${scheme}://${address}/`,
-    };
+    } as const;
     assertEquals(joinCommand(member, { hasSecret }), `ring server ${flags}`);
     const invited = joinCommand(member, { hasSecret: true, takesInvitations: true });
     assertEquals(invited, "ring server --join INVITATION");

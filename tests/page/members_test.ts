@@ -28,34 +28,32 @@ Deno.test("mergeLists() keeps the same record of each server as the core", () =>
       const known = best.get(record.id);
       best.set(record.id, known === undefined ? record : mergeMember(known, record));
     }
-    const expected = [...best.values()].filter(({ status }) => status !== "forgotten")
-      .toSorted((a, b) => a.position < b.position ? -1 : 1);
+    const expected = [...best.values()].filter(({ status }) => status !== "forgotten").toSorted((a, b) =>
+      a.position < b.position ? -1 : 1
+    );
     assertEquals(mergeLists(lists), expected);
   }));
 });
 
 Deno.test("shortNames() returns the shortest names that distinguish the servers", () => {
-  const names = (...addresses: readonly string[]) => [
-    ...shortNames(addresses.map((address, index) => ({ ...circle[0]!, address, id: `${index}` })))
-      .values(),
-  ];
+  const names = (
+    ...addresses: readonly string[]
+  ) => [...shortNames(addresses.map((address, index) => ({ ...circle[0]!, address, id: `${index}` }))).values()];
   assertEquals(names("127.0.1.1:4043", "127.0.1.1:4044"), ["4043", "4044"]);
   assertEquals(names("10.0.0.7:4043", "10.0.0.8:4043"), ["10.0.0.7", "10.0.0.8"]);
   assertEquals(names("a.example:4043", "b.example:4043"), ["a", "b"]);
   assertEquals(names("www.a.example:1", "www.b.example:1"), ["www.a.example", "www.b.example"]);
   const homes = ["3f9a2c1b", "0a6c008f"];
   assertEquals(names(...homes.map((id) => hideAddress("192.168.1.10:4043", id))), homes);
-  assertEquals(names("10.0.0.7:1", "10.0.0.7:2", "10.0.0.8:1"), [
-    ...["10.0.0.7:1", "10.0.0.7:2", "10.0.0.8"],
-  ]);
+  assertEquals(names("10.0.0.7:1", "10.0.0.7:2", "10.0.0.8:1"), [...["10.0.0.7:1", "10.0.0.7:2", "10.0.0.8"]]);
 });
 
 Deno.test("shortNames() prefers the names of servers, and tells equal ones apart", () => {
   const members = ["attic", "pi", "pi", undefined].map((name, index) => ({
-    ...{ ...circle[0]!, id: `${index}`, address: `10.0.0.${index}:4043` },
+    ...circle[0]!,
+    id: `${index}`,
+    address: `10.0.0.${index}:4043`,
     ...(name !== undefined && { name }),
   }));
-  assertEquals([...shortNames(members).values()], [
-    ...["attic", "pi (10.0.0.1)", "pi (10.0.0.2)", "10.0.0.3"],
-  ]);
+  assertEquals([...shortNames(members).values()], [...["attic", "pi (10.0.0.1)", "pi (10.0.0.2)", "10.0.0.3"]]);
 });

@@ -1,12 +1,6 @@
 /** Which changes of the ring are news, and how the page describes them. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import {
-  describeEnding,
-  describeNews,
-  isEnding,
-  NewsWatch,
-  type Told,
-} from "../../lib/page/news.js";
+import { describeEnding, describeNews, isEnding, NewsWatch, type Told } from "../../lib/page/news.js";
 
 type Status = "alive" | "suspect" | "dead" | "left" | "full";
 
@@ -41,10 +35,10 @@ function play(
 }
 
 Deno.test("a server that is gone for 30 seconds is news, once, and so is its return", () => {
-  assertEquals(
-    play({ 0: ["alive", "alive"], 60: ["alive", "dead"], 300: ["alive", "alive"] }),
-    ["90: b has not answered since 07:53", "330: b is back since 07:57"],
-  );
+  assertEquals(play({ 0: ["alive", "alive"], 60: ["alive", "dead"], 300: ["alive", "alive"] }), [
+    "90: b has not answered since 07:53",
+    "330: b is back since 07:57",
+  ]);
 });
 
 Deno.test("a server that is restarted within 30 seconds is no news", () => {
@@ -103,9 +97,7 @@ Deno.test("a certificate ends when it should have been renewed, also one with a 
   const day = 86_400_000;
   const endsIn = (days: number, life: number) =>
     isEnding({ from: date + (days - life) * day, until: date + days * day }, date);
-  assertEquals([endsIn(11, 90), endsIn(9, 90), endsIn(2, 6), endsIn(1, 6)], [
-    ...[false, true, false, true],
-  ]);
+  assertEquals([endsIn(11, 90), endsIn(9, 90), endsIn(2, 6), endsIn(1, 6)], [...[false, true, false, true]]);
   const { title } = describeEnding({ hosts: "a.example", until: date + 9 * day }, date);
   assertEquals(title, "The certificate of a.example ends on 29 Dec 2026");
 });

@@ -49,16 +49,14 @@ Deno.test({
     withServer(async (origin) => {
       const linksOf = async (path: string) => {
         const text = await (await fetch(origin + path)).text();
-        return [...text.matchAll(/(?:href|src)="(?!data:|#)([^"]+)"/g)]
-          .map(([, link = ""]) => new URL(link, `http://proxy.test/files${path}`).pathname);
+        return [...text.matchAll(/(?:href|src)="(?!data:|#)([^"]+)"/g)].map(([, link = ""]) =>
+          new URL(link, `http://proxy.test/files${path}`).pathname
+        );
       };
       const links = await linksOf("/_ring/");
       assert(links.includes("/files/_ring/page.js"));
       for (const path of ["/", "/?a=b", "/_ring/?x"]) assertEquals(await linksOf(path), links);
-      assertEquals([isPagePath("/_ring/../page.ts"), isPagePath("/_ring/status.json")], [
-        false,
-        false,
-      ]);
+      assertEquals([isPagePath("/_ring/../page.ts"), isPagePath("/_ring/status.json")], [false, false]);
     }),
 });
 
@@ -89,9 +87,7 @@ Deno.test({
       const etag = first.headers.get("etag") ?? "";
       assertEquals(first.headers.get("cache-control"), "no-cache");
       for (const header of [etag, `W/${etag}`, `"other", ${etag}`, "*"]) {
-        const again = await fetch(`${origin}/_ring/page.js`, {
-          headers: { "If-None-Match": header },
-        });
+        const again = await fetch(`${origin}/_ring/page.js`, { headers: { "If-None-Match": header } });
         assertEquals([again.status, await again.text()], [304, ""]);
         assertEquals(again.headers.get("etag"), etag);
       }
@@ -109,10 +105,7 @@ Deno.test({
       const url = `${origin}/_ring/page.css`;
       const { byteLength } = await (await fetch(url)).arrayBuffer();
       const [plain, small] = await Promise.all(["identity", "gzip, br"].map(async (coding) => {
-        const { headers } = await fetch(url, {
-          method: "HEAD",
-          headers: { "Accept-Encoding": coding },
-        });
+        const { headers } = await fetch(url, { method: "HEAD", headers: { "Accept-Encoding": coding } });
         assertEquals(headers.get("vary"), "Accept-Encoding");
         return { length: Number(headers.get("content-length")), etag: headers.get("etag") };
       }));

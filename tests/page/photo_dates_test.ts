@@ -22,10 +22,7 @@ function photo(exif: Partial<Exif>): Uint8Array<ArrayBuffer> {
 Deno.test("the date of a photo is in the zone that it names, or else in that of the device", () => {
   const date = "2024:07:14 15:30:00";
   for (const isLittle of [true, false]) {
-    assertEquals(
-      findDate(photo({ date, zone: "-04:00", isLittle })),
-      Date.UTC(2024, 6, 14, 19, 30),
-    );
+    assertEquals(findDate(photo({ date, zone: "-04:00", isLittle })), Date.UTC(2024, 6, 14, 19, 30));
   }
   assertEquals(findDate(photo({ date })), new Date(2024, 6, 14, 15, 30).getTime());
   // Cameras whose clock was never set write these.
@@ -38,13 +35,17 @@ Deno.test("another file has no date, and a damaged file has none or a valid one"
   assertEquals(findDate(new Uint8Array(0)), undefined);
   assertEquals(findDate(encoder.encode("This is no JPEG file")), undefined);
   const whole = photo({ date: "2024:07:14 15:30:00" });
-  fc.assert(fc.property(
-    fc.nat(whole.length),
-    fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { maxLength: 6 }),
-    (length, changes) => {
-      const damaged = whole.slice();
-      for (const [at, byte] of changes) damaged[at] = byte;
-      assert((findDate(damaged.subarray(0, length)) ?? 1) > 0);
-    },
-  ));
+  fc.assert(
+    fc.property(
+      fc.nat(whole.length),
+      fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { maxLength: 6 }),
+      (length, changes) => {
+        const damaged = whole.slice();
+        for (const [at, byte] of changes) {
+          damaged[at] = byte;
+        }
+        assert((findDate(damaged.subarray(0, length)) ?? 1) > 0);
+      },
+    ),
+  );
 });

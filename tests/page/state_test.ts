@@ -42,17 +42,16 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
     { servers: servers(20, (index) => index > 0 ? silent : {}), ...stored },
     ...["alarm", "1 of 20 servers answers", "the only copy that can be reached"] as const,
   ],
-  "the server is gone that the page came from": [
-    { servers: servers(3, (index) => index === 0 ? silent : {}), ...stored, silentSince: now },
-    ...["warn", "10.0.0.1 does not answer, and this page came from it", "is from 07:52"] as const,
-  ],
-  "no server answers any more": [
-    {
-      servers: servers(2, () => silent).map(({ href: _, ...server }) => server),
-      ...{ now, silentSince: now },
-    },
-    ...["warn", "No server answers", "Is this device online?"] as const,
-  ],
+  "the server is gone that the page came from": [{
+    servers: servers(3, (index) => index === 0 ? silent : {}),
+    ...stored,
+    silentSince: now,
+  }, ...["warn", "10.0.0.1 does not answer, and this page came from it", "is from 07:52"] as const],
+  "no server answers any more": [{
+    servers: servers(2, () => silent).map(({ href: _, ...server }) => server),
+    now,
+    silentSince: now,
+  }, ...["warn", "No server answers", "Is this device online?"] as const],
   "the only server is silent that the page can ask": [
     { servers: servers(2, () => silent), now, silentSince: now },
     ...["warn", "10.0.0.1 does not answer, and this page came from it", "may answer"] as const,
@@ -61,41 +60,23 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
     { servers: servers(3, (index) => index === 2 ? { state: "full" } : {}), ...stored },
     ...["late", "10.0.0.3 is full, and takes no new files", "2 servers instead of 3"] as const,
   ],
-  "somebody looks at the past": [
-    {
-      servers: servers(3),
-      ...stored,
-      past: { at: now - 1440 * minute, folder: "photos/", files: 12 },
-    },
-    ...["past", "As it was yesterday at 07:52", "12 files in photos/ then."] as const,
-  ],
-  "one is slow": [
-    {
-      servers: servers(
-        3,
-        (index) => index === 2 ? { state: "slow", answerMs: 840 } : { answerMs: 3 },
-      ),
-      ...stored,
-    },
-    ...["late", "10.0.0.3 is slow", "It answers in 840 ms, the others in 3.0 ms."] as const,
-  ],
-  "one is joining": [
-    {
-      servers: servers(4, (index) => index === 3 ? { state: "joining", share: 0.62 } : {}),
-      ...stored,
-    },
-    ...["calm", "4 servers, one of them catching up", "10.0.0.4 has 62 % of the files."] as const,
-  ],
-  "one has left": [
-    {
-      servers: servers(
-        3,
-        (index) => index === 2 ? { state: "left", since: now - 1440 * minute } : {},
-      ),
-      ...stored,
-    },
-    ...["calm", "Both servers are up to date", "10.0.0.3 has left (yesterday 07:52)."] as const,
-  ],
+  "somebody looks at the past": [{
+    servers: servers(3),
+    ...stored,
+    past: { at: now - 1440 * minute, folder: "photos/", files: 12 },
+  }, ...["past", "As it was yesterday at 07:52", "12 files in photos/ then."] as const],
+  "one is slow": [{
+    servers: servers(3, (index) => index === 2 ? { state: "slow", answerMs: 840 } : { answerMs: 3 }),
+    ...stored,
+  }, ...["late", "10.0.0.3 is slow", "It answers in 840 ms, the others in 3.0 ms."] as const],
+  "one is joining": [{
+    servers: servers(4, (index) => index === 3 ? { state: "joining", share: 0.62 } : {}),
+    ...stored,
+  }, ...["calm", "4 servers, one of them catching up", "10.0.0.4 has 62 % of the files."] as const],
+  "one has left": [{
+    servers: servers(3, (index) => index === 2 ? { state: "left", since: now - 1440 * minute } : {}),
+    ...stored,
+  }, ...["calm", "Both servers are up to date", "10.0.0.3 has left (yesterday 07:52)."] as const],
   "there is one server": [
     { servers: servers(1), ...stored, joinCommand: "ring server --prev-port 4043" },
     ...["late", "1 server, and no second copy", "One line on another machine"] as const,
@@ -140,22 +121,13 @@ Deno.test("describeState() says what to do whenever somebody has to do something
 });
 
 Deno.test("describeState() does not mistake a port for the name of a server", () => {
-  const ports = servers(
-    3,
-    (index) => ({ name: `${4043 + index}`, ...(index === 1 ? silent : {}) }),
-  );
-  assertEquals(
-    describeState({ servers: ports, now }).title,
-    "Server 4044 has not answered since 07:43",
-  );
+  const ports = servers(3, (index) => ({ name: `${4043 + index}`, ...(index === 1 ? silent : {}) }));
+  assertEquals(describeState({ servers: ports, now }).title, "Server 4044 has not answered since 07:43");
 });
 
 Deno.test("guests learn only whether their page works, and nothing about servers", () => {
   const server = { name: "attic", address: "10.0.0.2:4043", equality: "equal" } as const;
-  const servers = [
-    { ...server, isOwn: true, state: "alive" },
-    { ...server, isOwn: false, state: "dead" },
-  ] as const;
+  const servers = [{ ...server, isOwn: true, state: "alive" }, { ...server, isOwn: false, state: "dead" }] as const;
   assertEquals(describeState({ servers, isGuest: true }).tone, "calm");
   const { tone, title } = describeState({ servers, isGuest: true, silentSince: 0 });
   assertEquals([tone, title], ["warn", "These files cannot be reached now"]);

@@ -56,9 +56,7 @@ Deno.test("a file whose place cannot be found for certain is refused, and a docu
     film(track("meta", box("gpmd"))),
     film(track("meta", box("mebx", "com.apple.quicktime.location.ISO6709"))),
     film(box("gps ")),
-    ...["II*\0 a raw photo", "\x1aE\xdf\xa3 Matroska", "GIF89a XMP DataXMP"].map((one) =>
-      join(one)
-    ),
+    ...["II*\0 a raw photo", "\x1aE\xdf\xa3 Matroska", "GIF89a XMP DataXMP"].map((one) => join(one)),
   ];
   for (const file of refused) assertEquals(await send(file), undefined);
   assertEquals(await send(join("unknown"), { contentType: "video/mp2t" }), undefined);
@@ -70,15 +68,19 @@ Deno.test("a file whose place cannot be found for certain is refused, and a docu
 
 Deno.test("a damaged file is sent with its size, or is refused", async () => {
   const all = [jpeg(), webp, heic(), film(), png([2, 2], () => [0, 0, 0, 0])];
-  await fc.assert(fc.asyncProperty(
-    fc.constantFrom(...all),
-    fc.array(fc.tuple(fc.nat(600), fc.constantFrom(0, 1, 8, 0x7f, 0xff)), { maxLength: 6 }),
-    fc.nat(1200),
-    async (sample, changes, length) => {
-      const damaged = Buffer.from(sample.subarray(0, length));
-      for (const [at, byte] of changes) damaged[at % sample.length] = byte;
-      assertEquals((await send(damaged) ?? damaged).length, damaged.length);
-      assert(Date.parse(await readDate(new BytesReader(damaged)) ?? taken) > 0);
-    },
-  ));
+  await fc.assert(
+    fc.asyncProperty(
+      fc.constantFrom(...all),
+      fc.array(fc.tuple(fc.nat(600), fc.constantFrom(0, 1, 8, 0x7f, 0xff)), { maxLength: 6 }),
+      fc.nat(1200),
+      async (sample, changes, length) => {
+        const damaged = Buffer.from(sample.subarray(0, length));
+        for (const [at, byte] of changes) {
+          damaged[at % sample.length] = byte;
+        }
+        assertEquals((await send(damaged) ?? damaged).length, damaged.length);
+        assert(Date.parse(await readDate(new BytesReader(damaged)) ?? taken) > 0);
+      },
+    ),
+  );
 });

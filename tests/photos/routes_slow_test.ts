@@ -45,33 +45,35 @@ async function openAlbum(choices = "") {
   return { ...site, act, guest };
 }
 
-testWithNet(
-  "an archive has the files of a link as they were put, and goes on after a break",
-  async () => {
-    await using album = await openAlbum();
-    const { guest, backend } = album;
-    const whole = await guest("/_ring/zip?name=");
-    assertStringIncludes(`${whole.header("content-disposition")}`, "trip.zip");
-    for (const [name, bytes] of Object.entries(files)) {
-      assertEquals(whole.bytes.includes(name), name.startsWith("trip/"), name);
-      if (name.startsWith("trip/")) assert(whole.bytes.includes(bytes), name);
-    }
-    const headers = { "Range": "bytes=5000-", "If-Range": `${whole.header("etag")}` };
-    const rest = await guest("/_ring/zip?name=trip/&name=trip/a.jpg", { headers });
-    assert(rest.status === 206 && rest.bytes.equals(whole.bytes.subarray(5000)));
-    backend.put("trip/new.txt", "new");
-    assertEquals((await guest("/_ring/zip?name=trip/", { headers })).status, 200);
-    const statuses = {
-      ...{ "name=other/": 404, "name=other/d.jpg": 404, "name=../a": 400, "name=_ring/": 404 },
-      ...{ "name=trip/&zone=Mars": 400, "selection=0": 410, "": 404 },
-    };
-    for (const [query, status] of Object.entries(statuses)) {
-      assertEquals((await guest(`/_ring/zip?${query}`)).status, status, query);
-    }
-    assertEquals((await album.ask("/_ring/zip?name=trip/")).status, 401);
-    assertEquals(backend.openBodies, 0);
-  },
-);
+testWithNet("an archive has the files of a link as they were put, and goes on after a break", async () => {
+  await using album = await openAlbum();
+  const { guest, backend } = album;
+  const whole = await guest("/_ring/zip?name=");
+  assertStringIncludes(`${whole.header("content-disposition")}`, "trip.zip");
+  for (const [name, bytes] of Object.entries(files)) {
+    assertEquals(whole.bytes.includes(name), name.startsWith("trip/"), name);
+    if (name.startsWith("trip/")) assert(whole.bytes.includes(bytes), name);
+  }
+  const headers = { "Range": "bytes=5000-", "If-Range": `${whole.header("etag")}` };
+  const rest = await guest("/_ring/zip?name=trip/&name=trip/a.jpg", { headers });
+  assert(rest.status === 206 && rest.bytes.equals(whole.bytes.subarray(5000)));
+  backend.put("trip/new.txt", "new");
+  assertEquals((await guest("/_ring/zip?name=trip/", { headers })).status, 200);
+  const statuses = {
+    "name=other/": 404,
+    "name=other/d.jpg": 404,
+    "name=../a": 400,
+    "name=_ring/": 404,
+    "name=trip/&zone=Mars": 400,
+    "selection=0": 410,
+    "": 404,
+  };
+  for (const [query, status] of Object.entries(statuses)) {
+    assertEquals((await guest(`/_ring/zip?${query}`)).status, status, query);
+  }
+  assertEquals((await album.ask("/_ring/zip?name=trip/")).status, 401);
+  assertEquals(backend.openBodies, 0);
+});
 
 testWithNet("a server that has not sent the start of an archive sends the same rest", async () => {
   await using one = await openAlbum();
@@ -139,9 +141,7 @@ testWithNet("a link that leaves out places does so at every door", async () => {
     { headers: { "X-Amz-Date": "20240714T133000Z" } },
   ];
   // The owner's requests fill the caches first.
-  for (
-    const target of ["/trip/a.jpg", "/trip/b.jpg", "/trip/day/film.mp4", "/_ring/zip?name=trip/"]
-  ) {
+  for (const target of ["/trip/a.jpg", "/trip/b.jpg", "/trip/day/film.mp4", "/_ring/zip?name=trip/"]) {
     for (const request of requests) {
       assertStringIncludes((await album.ask({ target, headers: owner })).text, "SECRET");
       const { status, bytes } = await guest(target, request);
@@ -195,10 +195,7 @@ Deno.test({
     };
     const stored = () => [...Deno.readDirSync(`${folder}/pictures`)].map(({ name }) => name);
     const noise = randomBytes(3 * 400 * 400);
-    const photo = png(
-      [400, 400],
-      (x, y) => [...noise.subarray(3 * (400 * y + x)).subarray(0, 3), 255],
-    );
+    const photo = png([400, 400], (x, y) => [...noise.subarray(3 * (400 * y + x)).subarray(0, 3), 255]);
 
     // A text, and a small file that would need 14 GB.
     for (const bad of [join("no photo"), pngWith([60_000, 60_000], new Uint8Array(1e6))]) {

@@ -6,9 +6,7 @@ import { exifSegment, segment } from "../page/exif.ts";
 /** Joins texts, with one byte for each letter, and bytes. */
 export function join(...parts: readonly (string | ArrayLike<number>)[]): Buffer {
   return Buffer.concat(
-    parts.map((part) =>
-      typeof part === "string" ? Buffer.from(part, "latin1") : Uint8Array.from(part)
-    ),
+    parts.map((part) => typeof part === "string" ? Buffer.from(part, "latin1") : Uint8Array.from(part)),
   );
 }
 
@@ -79,10 +77,7 @@ function riff(type: string, content: Uint8Array): Buffer {
 
 export const webp = riff(
   "RIFF",
-  join(
-    ...["WEBP", riff("VP8 ", join("PIXELS.")), riff("EXIF", join(tiff))],
-    riff("XMP ", join("SECRET")),
-  ),
+  join(...["WEBP", riff("VP8 ", join("PIXELS.")), riff("EXIF", join(tiff))], riff("XMP ", join("SECRET"))),
 );
 
 /** A box of a film or of a HEIC file. */
@@ -111,8 +106,10 @@ export function film(...more: readonly Buffer[]): Buffer {
 
 /** A HEIC file with a picture, Exif and XMP. */
 export function heic(): Buffer {
-  const items = [["hvc1", "PIXELS"], ["Exif", join(big(6), "Exif\0\0", tiff)], ["mime", "SECRET"]]
-    .map(([type = "", content = ""], index) => ({ id: index + 1, type, bytes: join(content) }));
+  const items = [["hvc1", "PIXELS"], ["Exif", join(big(6), "Exif\0\0", tiff)], ["mime", "SECRET"]].map((
+    [type = "", content = ""],
+    index,
+  ) => ({ id: index + 1, type, bytes: join(content) }));
   const head = (start: number) =>
     join(
       box("ftyp", "heic"),

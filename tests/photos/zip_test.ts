@@ -55,12 +55,8 @@ Deno.test({
     await file.seek(large.size, Deno.SeekMode.Start);
     await file.write(await bytesOf(zip, large.size));
     const unzip = (...args: string[]) =>
-      new Deno.Command("/usr/bin/unzip", { args, cwd: folder, env: { LC_ALL: "C.UTF-8" } })
-        .output();
-    assertStringIncludes(
-      new TextDecoder().decode((await unzip("-l", "a.zip")).stdout),
-      "5000000000",
-    );
+      new Deno.Command("/usr/bin/unzip", { args, cwd: folder, env: { LC_ALL: "C.UTF-8" } }).output();
+    assertStringIncludes(new TextDecoder().decode((await unzip("-l", "a.zip")).stdout), "5000000000");
     assertEquals((await unzip("a.zip", "trip/*")).code, 0);
     for (const { name, size, modified } of small) {
       const found = await Deno.stat(`${folder}/${name}`);

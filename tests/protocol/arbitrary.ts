@@ -1,12 +1,7 @@
 /** Random messages of every type, from one server to another or to a client, for fast-check. */
 import { nameError } from "../../lib/protocol/records/name.ts";
 import { encodeMore } from "../../lib/protocol/records/origin.ts";
-import {
-  bucketCount,
-  bucketDigits,
-  emptySha256,
-  type FileRecord,
-} from "../../lib/ring/file_record.ts";
+import { bucketCount, bucketDigits, emptySha256, type FileRecord } from "../../lib/ring/file_record.ts";
 import { memberStatuses } from "../../lib/ring/membership/member.ts";
 import { deliveryStatuses } from "../../lib/ring/message.ts";
 import type { MemberMessage } from "../../lib/ring/message.ts";
@@ -15,11 +10,7 @@ import fc from "../property.ts";
 import { anyText } from "./any_text.ts";
 
 function hex(digits: number): fc.Arbitrary<string> {
-  return fc.string({
-    unit: fc.constantFrom(..."0123456789abcdef"),
-    minLength: digits,
-    maxLength: digits,
-  });
+  return fc.string({ unit: fc.constantFrom(..."0123456789abcdef"), minLength: digits, maxLength: digits });
 }
 
 const id = hex(32);
@@ -33,15 +24,11 @@ const sentence = anyText({ maxLength: 60 });
 const more = sentence.map((what) => encodeMore({ what }));
 const address = fc.oneof(
   fc.tuple(fc.ipV4(), fc.integer({ min: 1, max: 65535 })).map(([host, port]) => `${host}:${port}`),
-  fc.tuple(fc.ipV6(), fc.integer({ min: 1, max: 65535 })).map(([host, port]) =>
-    `[${host}]:${port}`
-  ),
+  fc.tuple(fc.ipV6(), fc.integer({ min: 1, max: 65535 })).map(([host, port]) => `[${host}]:${port}`),
 );
 const name = fc.oneof(
   fc.constantFrom("__proto__", "constructor", "index.html"),
-  fc.string({ unit: "grapheme", minLength: 1, maxLength: 30 }).filter((text) =>
-    nameError(text) === undefined
-  ),
+  fc.string({ unit: "grapheme", minLength: 1, maxLength: 30 }).filter((text) => nameError(text) === undefined),
 );
 const position = fc.integer({ min: 0, max: 256 }).chain((bytes) => hex(2 * bytes));
 
@@ -52,9 +39,10 @@ function withValidHash(record: FileRecord): FileRecord {
 
 /** A record of a file, or a tombstone. */
 export const fileRecord: fc.Arbitrary<FileRecord> = fc.oneof(
-  fc.record({ name, stamp, sha256: digest, size: count, contentType, more }, {
-    requiredKeys: ["name", "stamp", "sha256", "size", "contentType"],
-  }).map(withValidHash),
+  fc.record(
+    { name, stamp, sha256: digest, size: count, contentType, more },
+    { requiredKeys: ["name", "stamp", "sha256", "size", "contentType"] },
+  ).map(withValidHash),
   fc.record({
     name,
     stamp,
@@ -65,13 +53,7 @@ export const fileRecord: fc.Arbitrary<FileRecord> = fc.oneof(
   }),
 );
 
-const member = fc.record({
-  id,
-  incarnation: count,
-  status: fc.constantFrom(...memberStatuses),
-  address,
-  position,
-});
+const member = fc.record({ id, incarnation: count, status: fc.constantFrom(...memberStatuses), address, position });
 const members = fc.array(member, { maxLength: 5 });
 const circleName = { creator: id, boot: label, sequence: count };
 const deed = fc.constantFrom(...deliveryStatuses);
@@ -90,28 +72,22 @@ const smallFiles = sizes.chain((sizes) =>
     ...forward,
     errand: fc.record({
       ...write,
-      records: fc.tuple(...sizes.map((size) =>
-        fc.record({ name, stamp, sha256: digest, size: fc.constant(size), contentType })
-          .map(withValidHash)
-      )),
+      records: fc.tuple(
+        ...sizes.map((size) =>
+          fc.record({ name, stamp, sha256: digest, size: fc.constant(size), contentType }).map(withValidHash)
+        ),
+      ),
     }),
-    body: fc.constant(
-      new Uint8Array(sizes.reduce((sum, size) =>
-        sum + size, 0)),
-    ),
+    body: fc.constant(new Uint8Array(sizes.reduce((sum, size) => sum + size, 0))),
   })
 );
 
 /** Any message between members. */
 export const memberMessage: fc.Arbitrary<MemberMessage> = fc.oneof(
-  fc.record({
-    type: fc.constant("INSERT" as const),
-    from: id,
-    incarnation: count,
-    address,
-    position,
-    wall: count,
-  }, { requiredKeys: ["type", "from", "incarnation", "address", "position"] }),
+  fc.record(
+    { type: fc.constant("INSERT" as const), from: id, incarnation: count, address, position, wall: count },
+    { requiredKeys: ["type", "from", "incarnation", "address", "position"] },
+  ),
   fc.record({ type: fc.constant("INSERTED" as const), ...envelope, stamp, members }),
   fc.record({
     type: fc.constant("CHECK" as const),
@@ -121,63 +97,50 @@ export const memberMessage: fc.Arbitrary<MemberMessage> = fc.oneof(
     files: digest,
     wall: count,
   }),
-  fc.record({
-    type: fc.constant("CHECKED" as const),
-    ...envelope,
-    sequence: count,
-    list: digest,
-    files: digest,
-    wall: count,
-    members,
-  }, { requiredKeys: ["type", "from", "to", "sequence", "list", "files", "wall"] }),
+  fc.record(
+    {
+      type: fc.constant("CHECKED" as const),
+      ...envelope,
+      sequence: count,
+      list: digest,
+      files: digest,
+      wall: count,
+      members,
+    },
+    { requiredKeys: ["type", "from", "to", "sequence", "list", "files", "wall"] },
+  ),
   fc.record({ type: fc.constantFrom("ASK" as const, "VOUCH" as const), ...envelope, suspect: id }),
-  fc.record({
-    type: fc.constant("UPDATE" as const),
-    ...envelope,
-    hop: count,
-    circle,
-    stamp,
-    members,
-  }),
-  fc.record({
-    ...forward,
-    errand: fc.record({ ...write, records, upload: label }, {
-      requiredKeys: ["type", "records", "holder", "list"],
-    }),
-    members,
-  }, { requiredKeys: ["type", "from", "to", "hop", "circle", "errand"] }),
+  fc.record({ type: fc.constant("UPDATE" as const), ...envelope, hop: count, circle, stamp, members }),
+  fc.record(
+    {
+      ...forward,
+      errand: fc.record({ ...write, records, upload: label }, { requiredKeys: ["type", "records", "holder", "list"] }),
+      members,
+    },
+    { requiredKeys: ["type", "from", "to", "hop", "circle", "errand"] },
+  ),
   smallFiles,
   fc.record({
     ...forward,
-    errand: fc.record({
-      type: fc.constant("FIND" as const),
-      item: name,
-      found: fc.record({ record: fileRecord, holder: id }),
-    }, { requiredKeys: ["type", "item"] }),
+    errand: fc.record(
+      { type: fc.constant("FIND" as const), item: name, found: fc.record({ record: fileRecord, holder: id }) },
+      { requiredKeys: ["type", "item"] },
+    ),
   }),
   fc.record({
     ...forward,
     errand: fc.record({
       type: fc.constant("SURVEY" as const),
       upTo: stamp,
-      surveys: fc.array(
-        fc.record({ id, list: digest, files: digest, isSettled: fc.boolean() }),
-        { maxLength: 5 },
-      ),
+      surveys: fc.array(fc.record({ id, list: digest, files: digest, isSettled: fc.boolean() }), { maxLength: 5 }),
     }),
   }),
-  fc.record({
-    ...forward,
-    errand: fc.record({ type: fc.constant("COLLECT" as const), upTo: stamp, list: digest }),
-  }),
+  fc.record({ ...forward, errand: fc.record({ type: fc.constant("COLLECT" as const), upTo: stamp, list: digest }) }),
   fc.record({ type: fc.constant("ACK" as const), ...envelope, hop: count }),
-  fc.record({
-    type: fc.constant("REPORT" as const),
-    ...envelope,
-    circle: fc.record(circleName),
-    deed,
-    members,
-  }, { requiredKeys: ["type", "from", "to", "circle", "deed"] }),
+  fc.record(
+    { type: fc.constant("REPORT" as const), ...envelope, circle: fc.record(circleName), deed, members },
+    { requiredKeys: ["type", "from", "to", "circle", "deed"] },
+  ),
   fc.record({
     type: fc.constant("COMPARE" as const),
     ...envelope,
@@ -186,14 +149,17 @@ export const memberMessage: fc.Arbitrary<MemberMessage> = fc.oneof(
     digests,
     after: fc.oneof(name, fc.constant("")),
   }),
-  fc.record({
-    type: fc.constant("PAGE" as const),
-    ...envelope,
-    sequence: count,
-    records: fc.array(fileRecord, { maxLength: 5 }),
-    next: name,
-    partial: fc.constant(true as const),
-  }, { requiredKeys: ["type", "from", "to", "sequence", "records"] }),
+  fc.record(
+    {
+      type: fc.constant("PAGE" as const),
+      ...envelope,
+      sequence: count,
+      records: fc.array(fileRecord, { maxLength: 5 }),
+      next: name,
+      partial: fc.constant(true as const),
+    },
+    { requiredKeys: ["type", "from", "to", "sequence", "records"] },
+  ),
   fc.record({
     type: fc.constant("REFUSE" as const),
     ...envelope,
@@ -205,30 +171,39 @@ export const memberMessage: fc.Arbitrary<MemberMessage> = fc.oneof(
 
 /** Any answer to a client. */
 export const clientAnswer: fc.Arbitrary<ClientAnswer> = fc.oneof(
-  fc.record({
-    type: fc.constant("GET" as const),
-    item: name,
-    status: fc.constant(200),
-    size: count,
-    sha256: digest,
-    contentType,
-    stamp,
-  }, { requiredKeys: ["type", "item", "status", "size"] }),
-  fc.record({
-    type: fc.constantFrom("GET" as const, "PUT" as const, "DELETE" as const),
-    item: name,
-    status: fc.constantFrom(201, 404, 503, 504, 507),
-    sha256: digest,
-    stamp,
-    copies: count,
-    error: sentence,
-  }, { requiredKeys: ["type", "item", "status"] }),
-  fc.record({
-    type: fc.constant("LIST" as const),
-    status: fc.constant(200 as const),
-    files: fc.array(fileRecord, { maxLength: 5 }),
-    next: name,
-  }, { requiredKeys: ["type", "status", "files"] }),
+  fc.record(
+    {
+      type: fc.constant("GET" as const),
+      item: name,
+      status: fc.constant(200),
+      size: count,
+      sha256: digest,
+      contentType,
+      stamp,
+    },
+    { requiredKeys: ["type", "item", "status", "size"] },
+  ),
+  fc.record(
+    {
+      type: fc.constantFrom("GET" as const, "PUT" as const, "DELETE" as const),
+      item: name,
+      status: fc.constantFrom(201, 404, 503, 504, 507),
+      sha256: digest,
+      stamp,
+      copies: count,
+      error: sentence,
+    },
+    { requiredKeys: ["type", "item", "status"] },
+  ),
+  fc.record(
+    {
+      type: fc.constant("LIST" as const),
+      status: fc.constant(200 as const),
+      files: fc.array(fileRecord, { maxLength: 5 }),
+      next: name,
+    },
+    { requiredKeys: ["type", "status", "files"] },
+  ),
   fc.record({
     type: fc.constant("STATUS" as const),
     status: fc.constant(200 as const),
@@ -240,21 +215,27 @@ export const clientAnswer: fc.Arbitrary<ClientAnswer> = fc.oneof(
     bytes: count,
     digest,
   }),
-  fc.record({
-    type: fc.constant("GC" as const),
-    status: fc.constantFrom(200 as const, 409 as const, 503 as const, 504 as const),
-    dropped: count,
-    error: sentence,
-  }, { requiredKeys: ["type", "status"] }),
-  fc.record({
-    type: fc.constant("VERIFY" as const),
-    status: fc.constantFrom(200 as const, 503 as const),
-    checked: count,
-    damaged: fc.array(sentence, { maxLength: 5 }),
-    damagedCount: count,
-    lost: fc.array(sentence, { maxLength: 5 }),
-    lostCount: count,
-    error: sentence,
-  }, { requiredKeys: ["type", "status"] }),
+  fc.record(
+    {
+      type: fc.constant("GC" as const),
+      status: fc.constantFrom(200 as const, 409 as const, 503 as const, 504 as const),
+      dropped: count,
+      error: sentence,
+    },
+    { requiredKeys: ["type", "status"] },
+  ),
+  fc.record(
+    {
+      type: fc.constant("VERIFY" as const),
+      status: fc.constantFrom(200 as const, 503 as const),
+      checked: count,
+      damaged: fc.array(sentence, { maxLength: 5 }),
+      damagedCount: count,
+      lost: fc.array(sentence, { maxLength: 5 }),
+      lostCount: count,
+      error: sentence,
+    },
+    { requiredKeys: ["type", "status"] },
+  ),
   fc.record({ type: fc.constant("ERROR" as const), status: fc.constant(413), error: sentence }),
 );

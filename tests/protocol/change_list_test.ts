@@ -64,8 +64,7 @@ Deno.test("a list is decoded in chunks of any length, without a difference", () 
 Deno.test("an error in a list names the line, also in the list of a preview", () => {
   const [first, second] = [{ name: "a" }, { name: "b", sha256: "0" }];
   const decode = (bytes: Uint8Array) => [...decodeList(bytes)];
-  const refused = (bytes: Uint8Array, message: string) =>
-    assertThrows(() => decode(bytes), ProtocolError, message);
+  const refused = (bytes: Uint8Array, message: string) => assertThrows(() => decode(bytes), ProtocolError, message);
   refused(encodeList([first, second]), "line 2");
   refused(encodeList([first, second], { files: 2 }), "line 3");
   assertEquals(decode(encodeList([first], { files: 1 })), [first]);
@@ -81,9 +80,10 @@ Deno.test("the number of files in a change and the size of its list are limited"
 
 Deno.test("a list names the same users once, however many files they may read", () => {
   const [many, few] = [500, 1].map((length) => Array.from({ length }, () => "a".repeat(64)));
-  const files: ListedFile[] = [many, many, undefined, many, few, many, many].map((users, index) => (
-    { name: `club/${index}`, readers: { place: "club/", ...(users && { users }) } }
-  ));
+  const files: ListedFile[] = [many, many, undefined, many, few, many, many].map((users, index) => ({
+    name: `club/${index}`,
+    readers: { place: "club/", ...(users && { users }) },
+  }));
   const list = encodeList(files);
   assertEquals([...decodeList(list)], files);
   assertEquals(Math.round(list.length / (500 * 67)), 2);

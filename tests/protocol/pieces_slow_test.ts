@@ -44,10 +44,10 @@ async function join(patch: Patch, sources: Parameters<typeof applyPatch>[1]): Pr
 }
 
 Deno.test("the pieces of a content never change, as other versions have to cut alike", () => {
-  assertEquals(cut(base).slice(0, 2), [{ "hash": "4IAWbQdAaTAjRLE4O462fQ", "length": 142856 }, {
-    "hash": "rkt7LVF47kqeTfE2olC75g",
-    "length": 91611,
-  }]);
+  assertEquals(cut(base).slice(0, 2), [
+    { "hash": "4IAWbQdAaTAjRLE4O462fQ", "length": 142856 },
+    { "hash": "rkt7LVF47kqeTfE2olC75g", "length": 91611 },
+  ]);
 });
 
 Deno.test("pieces have a bounded size, and do not depend on the chunks", () => {
@@ -72,10 +72,7 @@ Deno.test("a patch makes the wanted content from any offset on, and an edit cost
     fc.asyncProperty(edit, fc.nat(size / 2), async ({ at, removed, added }, offset) => {
       const parts = [base.subarray(0, at), sampleBytes(added, 2), base.subarray(at + removed)];
       const wanted = new Uint8Array(Buffer.concat(parts));
-      const patch = patchFrom(offset, {
-        size: wanted.length,
-        copies: findCopies(cut(wanted), had),
-      });
+      const patch = patchFrom(offset, { size: wanted.length, copies: findCopies(cut(wanted), had) });
       const gaps = readRanges(gapsOf(patch), readerOf(wanted));
       const joined = await join(patch, { base: readerOf(base), gaps });
       assertEquals(sha256(joined), sha256(wanted.subarray(offset)));
@@ -114,10 +111,10 @@ Deno.test("a patch whose copies overlap, or are outside the files, is invalid", 
   const copy = { at: 5, from: 0, length: 10 };
   const valid = { size: 20, sha256: content.sha256, offset: 5, copies: [copy], base: content };
   assertEquals(readPatch(valid, "patch"), valid);
-  const changes = [
-    ...[{ offset: 6 }, { size: 14 }, { offset: 21, copies: [] }, { copies: [copy, copy] }],
-    ...[{ copies: [{ ...copy, from: 1 }] }, { copies: [{ ...copy, length: 0 }] }],
-  ];
+  const changes = [...[{ offset: 6 }, { size: 14 }, { offset: 21, copies: [] }, { copies: [copy, copy] }], ...[
+    { copies: [{ ...copy, from: 1 }] },
+    { copies: [{ ...copy, length: 0 }] },
+  ]];
   for (const change of changes) {
     assertThrows(() => readPatch({ ...valid, ...change }, "patch"), ProtocolError);
   }

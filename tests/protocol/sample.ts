@@ -1,10 +1,5 @@
 /** Valid sample messages: one for each message type, and for each variant of a type. */
-import {
-  bucketCount,
-  bucketDigits,
-  emptySha256,
-  type FileRecord,
-} from "../../lib/ring/file_record.ts";
+import { bucketCount, bucketDigits, emptySha256, type FileRecord } from "../../lib/ring/file_record.ts";
 import type { Member } from "../../lib/ring/membership/member.ts";
 import type { Circle, FetchAnswer, MemberMessage } from "../../lib/ring/message.ts";
 import type { ClientAnswer } from "../../lib/ring/request.ts";
@@ -35,14 +30,7 @@ export const record: FileRecord = {
   contentType: "text/css; charset=utf-8",
 };
 
-export const tombstone: FileRecord = {
-  name: "old.html",
-  stamp,
-  sha256: "",
-  size: 0,
-  contentType: "",
-  deleted: true,
-};
+export const tombstone: FileRecord = { name: "old.html", stamp, sha256: "", size: 0, contentType: "", deleted: true };
 
 const version: FileRecord = { ...record, more: '{"by":"10.0.0.7","what":"sync site/"}' };
 
@@ -67,11 +55,7 @@ export const requests: readonly (ClientRequest | BodyMessage | FetchMessage)[] =
   { type: "PUT", item: "a", size: 1, command: "mwu5xb9ka0", what: "sync site/" },
   { type: "DELETE", item: "a", command: "mwu5xb9ka0", what: "sync site/" },
   { type: "PUT", item: "a", size: 1, beside: true },
-  {
-    type: "PACK",
-    size: 3,
-    files: [{ item: "a", size: 2, modified: 784_111_777_000 }, { item: "b", size: 1 }],
-  },
+  { type: "PACK", size: 3, files: [{ item: "a", size: 2, modified: 784_111_777_000 }, { item: "b", size: 1 }] },
   { type: "CHANGE", size: 100, deploy: { folder: "docs/", since: stamp } },
   { type: "CHANGE", size: 100, preview: true, command: "mwu5xb9ka0", what: "sync site/" },
   { type: "KEEP", item: "a", sha256: digest("d") },
@@ -103,14 +87,7 @@ export const requests: readonly (ClientRequest | BodyMessage | FetchMessage)[] =
 
 export const memberMessages: readonly MemberMessage[] = [
   { type: "INSERT", from: id("a"), incarnation: 1, address: "[::1]:4043", position: "" },
-  {
-    type: "INSERT",
-    from: id("a"),
-    incarnation: 1,
-    address: "[::1]:4043",
-    position: "20",
-    wall: 1,
-  },
+  { type: "INSERT", from: id("a"), incarnation: 1, address: "[::1]:4043", position: "20", wall: 1 },
   { type: "INSERTED", ...envelope, stamp: record.stamp, members: [member] },
   { type: "CHECK", ...envelope, sequence: 1, list: digest("1"), files: digest("2"), wall: 0 },
   { type: "CHECKED", ...envelope, sequence: 1, list: digest("1"), files: digest("2"), wall: 0 },
@@ -147,12 +124,7 @@ export const memberMessages: readonly MemberMessage[] = [
     ...envelope,
     hop: 5,
     circle,
-    errand: {
-      type: "WRITE",
-      records: [{ ...record, modified: 784_111_777_000 }],
-      holder: id("a"),
-      list: digest("1"),
-    },
+    errand: { type: "WRITE", records: [{ ...record, modified: 784_111_777_000 }], holder: id("a"), list: digest("1") },
     body: new Uint8Array([1, 2, 3, 4, 5]),
   },
   {
@@ -188,26 +160,11 @@ export const memberMessages: readonly MemberMessage[] = [
     ...envelope,
     hop: 7,
     circle,
-    errand: {
-      type: "SURVEY",
-      upTo: stamp,
-      surveys: [survey, { ...survey, id: id("b"), isSettled: false }],
-    },
+    errand: { type: "SURVEY", upTo: stamp, surveys: [survey, { ...survey, id: id("b"), isSettled: false }] },
   },
-  {
-    type: "FORWARD",
-    ...envelope,
-    hop: 7,
-    circle,
-    errand: { type: "COLLECT", upTo: stamp, list: digest("1") },
-  },
+  { type: "FORWARD", ...envelope, hop: 7, circle, errand: { type: "COLLECT", upTo: stamp, list: digest("1") } },
   { type: "ACK", ...envelope, hop: 4 },
-  {
-    type: "REPORT",
-    ...envelope,
-    circle: { creator: id("a"), boot: "b00t", sequence: 7 },
-    deed: "failed",
-  },
+  { type: "REPORT", ...envelope, circle: { creator: id("a"), boot: "b00t", sequence: 7 }, deed: "failed" },
   {
     type: "REPORT",
     ...envelope,
@@ -230,15 +187,7 @@ export const clientAnswers: readonly ClientAnswer[] = [
   { type: "LEAVE", status: 200 },
   { type: "FORGET", status: 200, id: id("a"), address: "127.0.1.1:4044" },
   { type: "FORGET", status: 404, error: "No member is meant." },
-  {
-    type: "GET",
-    item: "css/site.css",
-    status: 200,
-    size: 5,
-    sha256: digest("c"),
-    contentType: "text/css",
-    stamp,
-  },
+  { type: "GET", item: "css/site.css", status: 200, size: 5, sha256: digest("c"), contentType: "text/css", stamp },
   { type: "GET", item: "a", status: 404, error: 'Cannot get "a": no server has it' },
   { type: "PUT", item: "a", status: 201, sha256: digest("c"), stamp, copies: 3 },
   { type: "DELETE", item: "a", status: 200, copies: 3 },
@@ -250,10 +199,7 @@ export const clientAnswers: readonly ClientAnswer[] = [
     id: id("a"),
     address: "127.0.1.1:4043",
     members: [member, { ...member, full: true }],
-    sites: [{ url: "https://example.org/", folder: "" }, {
-      url: "http://[::1]:8043/",
-      folder: "a/",
-    }],
+    sites: [{ url: "https://example.org/", folder: "" }, { url: "http://[::1]:8043/", folder: "a/" }],
     readOnly: true,
     compared: 256,
     undoBytes: 1_000_000,
@@ -264,11 +210,7 @@ export const clientAnswers: readonly ClientAnswer[] = [
   },
   { type: "RESTORE", item: "a", status: 201, sha256: digest("c"), stamp, copies: 3 },
   { type: "PURGE", item: "a", status: 404, error: "Not found." },
-  {
-    type: "PACK",
-    status: 200,
-    files: [{ sha256: digest("c"), contentType: "text/css", modified: 784_111_777_000 }],
-  },
+  { type: "PACK", status: 200, files: [{ sha256: digest("c"), contentType: "text/css", modified: 784_111_777_000 }] },
   { type: "PACK", status: 507, error: "Full." },
   { type: "KEEP", item: "a", status: 200, sha256: digest("c"), contentType: "text/css" },
   { type: "CHANGE", item: "_ring/change", status: 200, stamp, copies: 2, replaced: 1 },
@@ -296,10 +238,7 @@ export const clientAnswers: readonly ClientAnswer[] = [
   {
     type: "PLAN",
     status: 200,
-    steps: [
-      { item: "a", replaces: stamp },
-      { item: "css/site.css", replaces: "", to: version, changed: true },
-    ],
+    steps: [{ item: "a", replaces: stamp }, { item: "css/site.css", replaces: "", to: version, changed: true }],
     next: "css/site.css",
     command: "mwu5xb9ka0",
     undone: { id: "mwu5xb9ka0", from: 5, until: 7, put: 1, deleted: 1, names: ["a"] },
@@ -316,15 +255,7 @@ export const clientAnswers: readonly ClientAnswer[] = [
   },
   { type: "GC", status: 200, dropped: 12 },
   { type: "GC", status: 409, error: "A server is missing." },
-  {
-    type: "VERIFY",
-    status: 200,
-    checked: 7,
-    damaged: ["a", "b\u0007"],
-    damagedCount: 2,
-    lost: ["a"],
-    lostCount: 1,
-  },
+  { type: "VERIFY", status: 200, checked: 7, damaged: ["a", "b\u0007"], damagedCount: 2, lost: ["a"], lostCount: 1 },
   { type: "VERIFY", status: 503, error: "This server stops." },
   { type: "ERROR", status: 400, error: "Cannot read a frame: it is not valid JSON" },
   { type: "ERROR", status: 503, error: "Try again.", busy: true },

@@ -97,10 +97,7 @@ const propertyLibrary = "fast-check";
  * @param file The path of the importing module, in full or from the project's directory; outside `lib/` nearly everything may be imported.
  * @param specifier What the import says: `./x.ts`, `@std/assert`, `node:path`.
  */
-export function findImportFault(
-  file: string,
-  specifier: string,
-): string | undefined {
+export function findImportFault(file: string, specifier: string): string | undefined {
   if (specifier === propertyLibrary && !file.endsWith("tests/property.ts")) {
     return `only tests/property.ts imports ${propertyLibrary}, and gives it a seed`;
   }
@@ -163,10 +160,7 @@ function pathInLib(file: string): readonly string[] | undefined {
 }
 
 /** The segments in `lib/` that a relative specifier comes to, or `undefined` if it leads out. */
-function resolve(
-  from: readonly string[],
-  specifier: string,
-): readonly string[] | undefined {
+function resolve(from: readonly string[], specifier: string): readonly string[] | undefined {
   const path = from.slice(0, -1);
   for (const segment of specifier.split("/")) {
     if (segment === ".") continue;

@@ -19,23 +19,14 @@ const phrases: readonly Phrase[] = [
 const beginnings: readonly Phrase[] = [
   { pattern: /^(who|whom|whose|what)\b(?!.*\?)/i, instead: "begin with a noun or a verb" },
   { pattern: /^(after how|since when|from when|until when)\b/i, instead: "begin with a noun" },
-  {
-    pattern: /^has (a|an|the|all|each|every|some|what|this|that)\b/i,
-    instead: "begin with a verb",
-  },
+  { pattern: /^has (a|an|the|all|each|every|some|what|this|that)\b/i, instead: "begin with a verb" },
 ];
 
 /** Says what is wrong with a comment or the text of a string, or returns `undefined`. */
-export function findHardPhrase(
-  text: string,
-  { isComment }: { isComment: boolean },
-): string | undefined {
+export function findHardPhrase(text: string, { isComment }: { isComment: boolean }): string | undefined {
   const plain = text.replaceAll(/\s*\n\s*\*?\s*/g, " ").replace(/^[*\s]+/, "");
   const sentences = isComment ? plain.split(/(?<=[.:;]\)?) +(?=[A-Z])/) : [];
-  const parts = [
-    ...sentences.map((text) => ({ text, refused: beginnings })),
-    { text: plain, refused: phrases },
-  ];
+  const parts = [...sentences.map((text) => ({ text, refused: beginnings })), { text: plain, refused: phrases }];
   for (const { text, refused } of parts) {
     for (const { pattern, instead } of refused) {
       const found = pattern.exec(text);

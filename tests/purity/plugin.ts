@@ -29,10 +29,7 @@ const noAmbient: Deno.lint.Rule = {
   create(context) {
     if (!isDeterministic(context.filename)) return {};
     const report = (node: Deno.lint.Node, name: string) =>
-      context.report({
-        node,
-        message: `Deterministic code takes what it needs as arguments: no ${name}.`,
-      });
+      context.report({ node, message: `Deterministic code takes what it needs as arguments: no ${name}.` });
     return {
       Identifier(node) {
         if (isMemberName(node)) {
@@ -54,10 +51,7 @@ const noAsync: Deno.lint.Rule = {
   create(context) {
     if (!isDeterministic(context.filename)) return {};
     const report = (node: Deno.lint.Node) =>
-      context.report({
-        node,
-        message: "Deterministic code runs each step to completion: nothing async.",
-      });
+      context.report({ node, message: "Deterministic code runs each step to completion: nothing async." });
     const checkFunction = (node: Deno.lint.Node & { async: boolean }) => {
       if (node.async) report(node);
     };
@@ -70,9 +64,7 @@ const noAsync: Deno.lint.Rule = {
         if (node.await) report(node);
       },
       Identifier(node) {
-        if (
-          /^(Promise(Like)?|Async\w+)$/.test(node.name) && !isMemberName(node)
-        ) report(node);
+        if (/^(Promise(Like)?|Async\w+)$/.test(node.name) && !isMemberName(node)) report(node);
       },
     };
   },
@@ -87,10 +79,7 @@ const noModuleState: Deno.lint.Rule = {
         const { type } = node.parent;
         if (type !== "Program" && type !== "ExportNamedDeclaration") return;
         if (node.kind === "const") return;
-        context.report({
-          node,
-          message: "Deterministic code keeps its state in objects: no module variable.",
-        });
+        context.report({ node, message: "Deterministic code keeps its state in objects: no module variable." });
       },
     };
   },
@@ -103,15 +92,10 @@ const importDirection: Deno.lint.Rule = {
       if (source === null) return;
       const specifier = literalText(source);
       const fault = specifier === undefined
-        ? (isDeterministic(context.filename)
-          ? "deterministic code imports by name only"
-          : undefined)
+        ? (isDeterministic(context.filename) ? "deterministic code imports by name only" : undefined)
         : findImportFault(context.filename, specifier);
       if (fault === undefined) return;
-      context.report({
-        node,
-        message: `Cannot import ${specifier ?? "this"}: ${fault}.`,
-      });
+      context.report({ node, message: `Cannot import ${specifier ?? "this"}: ${fault}.` });
     };
     return {
       ImportDeclaration: (node) => check(node, node.source),
@@ -135,10 +119,20 @@ const noSpreadArguments: Deno.lint.Rule = {
         if (!/^(push|unshift|max|min)$/.test(name)) return;
         const node = given.find(({ type }) => type === "SpreadElement");
         if (node === undefined) return;
-        context.report({
-          node,
-          message: `A long list does not fit into the arguments of ${name}().`,
-        });
+        context.report({ node, message: `A long list does not fit into the arguments of ${name}().` });
+      },
+    };
+  },
+};
+
+/** Refuses `...{ a, b }`: TypeScript does not report a misspelt property inside a spread. */
+const noLiteralSpread: Deno.lint.Rule = {
+  create(context) {
+    return {
+      SpreadElement(node) {
+        const spread = node.argument.type === "TSAsExpression" ? node.argument.expression : node.argument;
+        if (spread.type !== "ObjectExpression") return;
+        context.report({ node, message: "Write the properties without ...{ }, so that their names are checked." });
       },
     };
   },
@@ -206,6 +200,7 @@ export default {
     "no-module-state": noModuleState,
     "import-direction": importDirection,
     "no-spread-arguments": noSpreadArguments,
+    "no-literal-spread": noLiteralSpread,
     "plain-english": plainEnglish,
   },
 } satisfies Deno.lint.Plugin;

@@ -56,6 +56,11 @@ const cases: readonly Case[] = [
     allowed: ["list.push(file);", "const all = [...list, ...files];", "f(...args);"],
   },
   {
+    rule: "no-literal-spread",
+    refused: ["f({ ...{ a, b }, c });", "f({ ...{ a: 1 } as const });"],
+    allowed: ["f({ ...options, c });", "f({ ...(isOn && { a }) });", 'f([...["--flag", value], ...more]);'],
+  },
+  {
     rule: "plain-english",
     refused: [
       "// Whoever asks gets an answer.",
@@ -96,20 +101,12 @@ const cases: readonly Case[] = [
       "type P = PromiseLike<void>;",
       "function f(xs: AsyncIterable<number>) {}",
     ],
-    allowed: [
-      "function* f() { yield 1; }",
-      "for (const x of xs) {}",
-      "o.Promise;",
-    ],
+    allowed: ["function* f() { yield 1; }", "for (const x of xs) {}", "o.Promise;"],
   },
   {
     rule: "no-module-state",
     refused: ["let count = 0;", "var count = 0;", "export let count = 0;"],
-    allowed: [
-      "const sizeMax = 1;",
-      "export const sizeMax = 1;",
-      "function f() { let i = 0; }",
-    ],
+    allowed: ["const sizeMax = 1;", "export const sizeMax = 1;", "function f() { let i = 0; }"],
   },
   {
     rule: "import-direction",
@@ -158,10 +155,7 @@ const cases: readonly Case[] = [
   {
     rule: "import-direction",
     file: "lib/storage/disk_store.ts",
-    refused: [
-      'import { x } from "../files/x.ts";',
-      'import { x } from "../client/x.ts";',
-    ],
+    refused: ['import { x } from "../files/x.ts";', 'import { x } from "../client/x.ts";'],
     allowed: ['import { x } from "../ring/member.ts";'],
   },
   {
@@ -172,22 +166,13 @@ const cases: readonly Case[] = [
       'import { x } from "../cli/flags.ts";',
       'import { x } from "../build/compile.ts";',
     ],
-    allowed: [
-      'import { log } from "../log.ts";',
-      'import { x } from "../storage/store.ts";',
-    ],
+    allowed: ['import { log } from "../log.ts";', 'import { x } from "../storage/store.ts";'],
   },
   {
     rule: "import-direction",
     file: "lib/client/client.ts",
-    refused: [
-      'import { x } from "../server/options.ts";',
-      'import { x } from "../storage/store.ts";',
-    ],
-    allowed: [
-      'import { log } from "../log.ts";',
-      'import { x } from "../protocol/frame.ts";',
-    ],
+    refused: ['import { x } from "../server/options.ts";', 'import { x } from "../storage/store.ts";'],
+    allowed: ['import { log } from "../log.ts";', 'import { x } from "../protocol/frame.ts";'],
   },
   {
     rule: "import-direction",
@@ -235,18 +220,8 @@ const cases: readonly Case[] = [
     refused: ['import { x } from "../ring/member.ts";'],
     allowed: [],
   },
-  {
-    rule: "no-ambient",
-    file: "lib/server/server.ts",
-    refused: [],
-    allowed: ["Date.now();", "setTimeout(f, 1);"],
-  },
-  {
-    rule: "no-async",
-    file: "tests/ring/x_test.ts",
-    refused: [],
-    allowed: ["await f();"],
-  },
+  { rule: "no-ambient", file: "lib/server/server.ts", refused: [], allowed: ["Date.now();", "setTimeout(f, 1);"] },
+  { rule: "no-async", file: "tests/ring/x_test.ts", refused: [], allowed: ["await f();"] },
   {
     rule: "import-direction",
     file: "tests/ring/x_test.ts",
@@ -270,7 +245,5 @@ for (const { rule, refused, allowed, file = "lib/ring/x.ts" } of cases) {
 
 /** The rules that a text breaks, each once. */
 function lint(file: string, source: string): readonly string[] {
-  return [
-    ...new Set(Deno.lint.runPlugin(plugin, file, source).map(({ id }) => id)),
-  ];
+  return [...new Set(Deno.lint.runPlugin(plugin, file, source).map(({ id }) => id))];
 }

@@ -42,10 +42,7 @@ async function measureRequestPaths(): Promise<{ put: CalledFiles; get: CalledFil
     const get = () => fetch(url);
     await send(put);
     await send(get);
-    return {
-      put: await callsInEveryRound(session, put),
-      get: await callsInEveryRound(session, get),
-    };
+    return { put: await callsInEveryRound(session, put), get: await callsInEveryRound(session, get) };
   } finally {
     session.disconnect();
   }
@@ -57,20 +54,16 @@ async function send(request: () => Promise<Response>): Promise<void> {
   if (!response.ok) throw new Error(`The server answered ${response.status}`);
 }
 
-async function callsInEveryRound(
-  session: Session,
-  request: () => Promise<Response>,
-): Promise<CalledFiles> {
+async function callsInEveryRound(session: Session, request: () => Promise<Response>): Promise<CalledFiles> {
   let common: Map<string, string[]> | undefined;
   for (let round = 0; round < rounds; round++) {
     await takeCalls(session); // starts the counts again
     await send(request);
     const calls = await takeCalls(session);
     common = common === undefined ? calls : new Map(
-      [...common].filter(([file]) => calls.has(file)).map(([file, names]) => [
-        file,
-        names.filter((name) => calls.get(file)?.includes(name)),
-      ]),
+      [...common].filter(([file]) => calls.has(file)).map((
+        [file, names],
+      ) => [file, names.filter((name) => calls.get(file)?.includes(name))]),
     );
   }
   return common ?? new Map();
@@ -83,8 +76,7 @@ async function takeCalls(session: Session): Promise<Map<string, string[]>> {
   for (const { url, functions } of result) {
     const file = url.split("/lib/")[1];
     if (file === undefined || url.includes("/npm/")) continue;
-    const names = functions
-      .filter(({ functionName, ranges }) => functionName !== "" && (ranges[0]?.count ?? 0) > 0)
+    const names = functions.filter(({ functionName, ranges }) => functionName !== "" && (ranges[0]?.count ?? 0) > 0)
       .map(({ functionName }) => functionName);
     if (names.length > 0) called.set(`lib/${file}`, names);
   }

@@ -18,10 +18,13 @@ import { needsProgram } from "../e2e/web_front.ts";
 /** Programs for another processor in a namespace of their own: Linux 6.7 or newer. */
 const emulation: Ability = {
   name: "emulated programs",
-  command: [
-    ...["unshare", "--user", "--map-root-user", "--mount"],
-    ...["mount", "-t", "binfmt_misc", "none", "/proc/sys/fs/binfmt_misc"],
-  ],
+  command: [...["unshare", "--user", "--map-root-user", "--mount"], ...[
+    "mount",
+    "-t",
+    "binfmt_misc",
+    "none",
+    "/proc/sys/fs/binfmt_misc",
+  ]],
 };
 
 /** A new root directory, and a control group. */
@@ -80,46 +83,40 @@ testOnMachine("a server for ARM64 and one for this machine are one ring", async 
   });
 }, needsAll(emulation, "qemu-aarch64-static", "umoci"));
 
-testOnMachine(
-  "the image runs as a user, changes only its volume, and ends when told",
-  async (machine) => {
-    const bundle = await unpackImage(machine, nativeFile);
-    const volume = machine.path("volume");
-    await Deno.mkdir(volume);
-    const path = `${bundle}/config.json`;
-    const config = JSON.parse(await Deno.readTextFile(path));
-    const { uid, gid } = config.process.user;
-    await Deno.chown(volume, uid, gid);
-    config.process.terminal = false;
-    config.process.capabilities = {};
-    config.process.env.push(`RING_IP=${machine.ip}`);
-    config.root.readonly = true;
-    config.mounts = config.mounts.filter(({ type }: { type: string }) => type !== "sysfs");
-    config.mounts.push({ destination: "/data", type: "bind", source: volume, options: ["bind"] });
-    // Uses the network of this machine, so that the test reaches the server.
-    const isOwn = ({ type }: { type: string }) => type !== "network";
-    config.linux.namespaces = config.linux.namespaces.filter(isOwn);
-    await Deno.writeTextFile(path, JSON.stringify(config));
+testOnMachine("the image runs as a user, changes only its volume, and ends when told", async (machine) => {
+  const bundle = await unpackImage(machine, nativeFile);
+  const volume = machine.path("volume");
+  await Deno.mkdir(volume);
+  const path = `${bundle}/config.json`;
+  const config = JSON.parse(await Deno.readTextFile(path));
+  const { uid, gid } = config.process.user;
+  await Deno.chown(volume, uid, gid);
+  config.process.terminal = false;
+  config.process.capabilities = {};
+  config.process.env.push(`RING_IP=${machine.ip}`);
+  config.root.readonly = true;
+  config.mounts = config.mounts.filter(({ type }: { type: string }) => type !== "sysfs");
+  config.mounts.push({ destination: "/data", type: "bind", source: volume, options: ["bind"] });
+  // Uses the network of this machine, so that the test reaches the server.
+  const isOwn = ({ type }: { type: string }) => type !== "network";
+  config.linux.namespaces = config.linux.namespaces.filter(isOwn);
+  await Deno.writeTextFile(path, JSON.stringify(config));
 
-    const name = `ring-test-${Deno.pid}`;
-    const runc = (...args: readonly string[]) =>
-      machine.run(args, { program: ["runc", `--root=${machine.path("runc")}`] });
-    const ended = runc("run", "--bundle", bundle, name);
-    const health = await eventually(() =>
-      fetch(`http://${machine.ip}:8043/_ring/health`).catch(() => undefined)
-    );
-    assertEquals([health.status, await health.text()], [200, "ok\n"]);
-    const status = await runc("exec", name, "ring", "status");
-    assertEquals([status.code, status.stderr], [0, ""]);
-    const outside = await runc("exec", name, "sh", "-c", "echo >/usr/lib/ring/a");
-    assertStringIncludes(outside.stderr, "Read-only file system");
-    await runc("kill", name, "TERM");
-    const { code, stdout, stderr } = await ended;
-    assertEquals(code, 0, stderr);
-    assertStringIncludes(stdout, "data /data/ring-data/4043\n");
-  },
-  needsAll(container, "runc", "umoci"),
-);
+  const name = `ring-test-${Deno.pid}`;
+  const runc = (...args: readonly string[]) =>
+    machine.run(args, { program: ["runc", `--root=${machine.path("runc")}`] });
+  const ended = runc("run", "--bundle", bundle, name);
+  const health = await eventually(() => fetch(`http://${machine.ip}:8043/_ring/health`).catch(() => undefined));
+  assertEquals([health.status, await health.text()], [200, "ok\n"]);
+  const status = await runc("exec", name, "ring", "status");
+  assertEquals([status.code, status.stderr], [0, ""]);
+  const outside = await runc("exec", name, "sh", "-c", "echo >/usr/lib/ring/a");
+  assertStringIncludes(outside.stderr, "Read-only file system");
+  await runc("kill", name, "TERM");
+  const { code, stdout, stderr } = await ended;
+  assertEquals(code, 0, stderr);
+  assertStringIncludes(stdout, "data /data/ring-data/4043\n");
+}, needsAll(container, "runc", "umoci"));
 
 /** Something that a test needs of the kernel: this command succeeds where it is allowed. */
 interface Ability {
@@ -131,8 +128,7 @@ interface Ability {
 function needsAll({ name, command }: Ability, ...programs: readonly string[]): { ignore: boolean } {
   if (needsProgram("unshare", ...programs).ignore) return { ignore: true };
   const [program = "", ...args] = command;
-  const { success } = new Deno.Command(program, { args, stdout: "null", stderr: "null" })
-    .outputSync();
+  const { success } = new Deno.Command(program, { args, stdout: "null", stderr: "null" }).outputSync();
   if (!success) console.info(`Tests with ${name} are ignored: this machine does not allow them.`);
   return { ignore: !success };
 }
@@ -151,12 +147,12 @@ async function emulated(machine: Machine, executable: string): Promise<readonly 
   // The first 20 bytes of an ELF file for ARM64, but for those that differ between systems and kinds of programs.
   const magic = "\\x7fELF\\x02\\x01\\x01" + "\\x00".repeat(9) + "\\x02\\x00\\xb7\\x00";
   const mask = "\\xff".repeat(7) + "\\x00" + "\\xff".repeat(8) + "\\xfe" + "\\xff".repeat(3);
-  const start =
-    'mount -t binfmt_misc none "$0" && printf %s "$1" >"$0/register" && shift && exec "$@"';
-  return [
-    ...["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", start],
-    ...["/proc/sys/fs/binfmt_misc", `:arm64:M::${magic}:${mask}:${qemu}:`, executable],
-  ];
+  const start = 'mount -t binfmt_misc none "$0" && printf %s "$1" >"$0/register" && shift && exec "$@"';
+  return [...["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", start], ...[
+    "/proc/sys/fs/binfmt_misc",
+    `:arm64:M::${magic}:${mask}:${qemu}:`,
+    executable,
+  ]];
 }
 
 /** Unpacks the image beside an executable in `dist/`, and returns its folder, which runc can start. */

@@ -57,9 +57,7 @@ Deno.test("a circle in a healthy ring takes one hop to each other server, and no
   const cores = new Cores(...names);
   cores.ask("C", putOf("a", "text"));
   cores.run(3000);
-  assertEquals(cores.forwards().map(({ from, to }) => `${from}${to}`), [
-    ...["CD", "DE", "EF", "FA", "AB"],
-  ]);
+  assertEquals(cores.forwards().map(({ from, to }) => `${from}${to}`), [...["CD", "DE", "EF", "FA", "AB"]]);
 });
 
 Deno.test("a circle takes few messages and ends, however many links are broken", () => {

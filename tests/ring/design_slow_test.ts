@@ -28,12 +28,7 @@ const exchanges: readonly {
 }[] = [
   { heading: "B joins after A", servers: 1, forMs: 85, begin: addServer },
   { heading: "A client puts a file at A", servers: 3, forMs: 55, begin: putFile },
-  {
-    heading: "C is killed",
-    servers: 3,
-    forMs: 60,
-    begin: ({ servers }) => servers[2]?.process?.kill(),
-  },
+  { heading: "C is killed", servers: 3, forMs: 60, begin: ({ servers }) => servers[2]?.process?.kill() },
 ];
 
 Deno.test({
@@ -118,20 +113,12 @@ function putFile(world: World): void {
   const random = world.random.fork("client");
   const client = new Client(world, { name: "c1", random, items: [], until: 0 });
   const body = new TextEncoder().encode("hello");
-  client.ask(server, {
-    type: "PUT",
-    item: "a.html",
-    body,
-    size: body.length,
-    sha256: sha256(body),
-  });
+  client.ask(server, { type: "PUT", item: "a.html", body, size: body.length, sha256: sha256(body) });
 }
 
 /** Returns the text before the first block under a heading, the content of the block, and the rest. */
 function splitAtBlock(text: string, heading: string): [string, string, string] {
-  const match = new RegExp(`^(.*?\n### ${heading}\n\n\`\`\`text\n)(.*?)(\n?\`\`\`\n.*)$`, "s").exec(
-    text,
-  );
+  const match = new RegExp(`^(.*?\n### ${heading}\n\n\`\`\`text\n)(.*?)(\n?\`\`\`\n.*)$`, "s").exec(text);
   assert(match !== null, `DESIGN.md has no block under "${heading}"`);
   const [, before = "", shown = "", after = ""] = match;
   return [before, shown, after.startsWith("\n") ? after : `\n${after}`];

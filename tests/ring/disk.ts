@@ -41,15 +41,13 @@ export class Disk {
   }
 
   /** Some records of the buckets that differ, and the name of the last one if there are more. */
-  compare({ digests, after, limit }: { digests: string; after: string; limit: number }): {
-    readonly records: readonly FileRecord[];
-    readonly next?: string;
-  } {
+  compare(
+    { digests, after, limit }: { digests: string; after: string; limit: number },
+  ): { readonly records: readonly FileRecord[]; readonly next?: string } {
     const own = this.digests;
     const later = inBuckets(
       this.sorted.filter(({ name }) =>
-        digestAt(own, name) !== digestAt(digests, name) &&
-        (after === "" || compareInBuckets(name, after) > 0)
+        digestAt(own, name) !== digestAt(digests, name) && (after === "" || compareInBuckets(name, after) > 0)
       ),
     );
     const records = later.slice(0, limit);
@@ -59,9 +57,7 @@ export class Disk {
 
   /** Drops tombstones whose stamp is not above `upTo`; returns how many. */
   collect({ upTo, limit }: { upTo: Stamp; limit: number }): number {
-    const dropped = this.sorted
-      .filter(({ deleted, stamp }) => deleted === true && stamp <= upTo)
-      .slice(0, limit);
+    const dropped = this.sorted.filter(({ deleted, stamp }) => deleted === true && stamp <= upTo).slice(0, limit);
     for (const { name } of dropped) this.records.delete(name);
     return dropped.length;
   }
@@ -109,7 +105,5 @@ function digestAt(digests: string, name: string): string {
 }
 
 function digestOf(bucket: readonly string[]): string {
-  return bucket.length === 0
-    ? "0".repeat(bucketDigits)
-    : sha256(bucket.join("\n")).slice(0, bucketDigits);
+  return bucket.length === 0 ? "0".repeat(bucketDigits) : sha256(bucket.join("\n")).slice(0, bucketDigits);
 }

@@ -11,14 +11,7 @@ import { type MemberMessage, messageLevel } from "../../lib/ring/message.ts";
 import type { CollectAnswer, FileAnswer } from "../../lib/ring/request.ts";
 import { Node, type NodeOptions } from "../../lib/ring/node.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
-import type {
-  Effect,
-  FileRequest,
-  Input,
-  ListCheck,
-  Now,
-  WriteOutcome,
-} from "../../lib/ring/step.ts";
+import type { Effect, FileRequest, Input, ListCheck, Now, WriteOutcome } from "../../lib/ring/step.ts";
 import { Disk } from "./disk.ts";
 import { addressOf, idOf, memberOf, type Name, nameOf, sha256, visitsOf } from "./sample.ts";
 import { SaveWatch } from "./save_watch.ts";
@@ -253,9 +246,7 @@ export class Server {
 
   /** The receivers of the messages of one type, in order: `B C B`. */
   receivers(type: MemberMessage["type"]): string {
-    return this.sent(type)
-      .map((message) => "to" in message ? nameOf(message.to) ?? message.to : "-")
-      .join(" ");
+    return this.sent(type).map((message) => "to" in message ? nameOf(message.to) ?? message.to : "-").join(" ");
   }
 
   /** The effects in `held` that are not answered yet. */
@@ -431,9 +422,6 @@ export function frozen<T>(value: T): T {
   return Object.freeze(value);
 }
 
-function isOfType<T extends MemberMessage["type"]>(
-  message: MemberMessage,
-  type: T,
-): message is MessageOf<T> {
+function isOfType<T extends MemberMessage["type"]>(message: MemberMessage, type: T): message is MessageOf<T> {
   return message.type === type;
 }

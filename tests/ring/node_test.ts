@@ -4,18 +4,7 @@ import { memberStatuses } from "../../lib/ring/membership/member.ts";
 import fc from "../property.ts";
 import { envelope, inRing, type Server } from "./harness.ts";
 import { messages } from "./messages.ts";
-import {
-  addressOf,
-  circleOf,
-  idOf,
-  memberOf,
-  type Name,
-  nameOf,
-  names,
-  putOf,
-  recordOf,
-  stampAt,
-} from "./sample.ts";
+import { addressOf, circleOf, idOf, memberOf, type Name, nameOf, names, putOf, recordOf, stampAt } from "./sample.ts";
 
 Deno.test("the effect `circle` has the live members, and occurs only when they change", () => {
   const server = inRing("C");
@@ -75,10 +64,7 @@ type Act = (server: Server) => void;
 function arbitraryAct(): fc.Arbitrary<Act> {
   const name = fc.constantFrom(...names);
   const other = fc.constantFrom<Name>("B", "C", "D", "E", "F");
-  const member = fc.record({
-    incarnation: fc.integer({ min: 1, max: 4 }),
-    status: fc.constantFrom(...memberStatuses),
-  });
+  const member = fc.record({ incarnation: fc.integer({ min: 1, max: 4 }), status: fc.constantFrom(...memberStatuses) });
   const text = fc.constantFrom("x", "y");
   const item = fc.constantFrom("a", "b");
   return fc.oneof(
@@ -94,12 +80,10 @@ function arbitraryAct(): fc.Arbitrary<Act> {
       (server) => server.pause(4000),
       (server) => server.disk.full = !server.disk.full,
     ),
-    fc.tuple(item, fc.constantFrom("record" as const, "body" as const)).map(
-      ([item, part]): Act => (server) => {
-        server.disk.lose(item, part);
-        server.damaged(item);
-      },
-    ),
+    fc.tuple(item, fc.constantFrom("record" as const, "body" as const)).map(([item, part]): Act => (server) => {
+      server.disk.lose(item, part);
+      server.damaged(item);
+    }),
     fc.tuple(other, fc.nat(9), fc.boolean()).map(([from, at, isSurvey]): Act => (server) => {
       const upTo = stampAt(at, from);
       const errand = isSurvey
@@ -117,8 +101,8 @@ function arbitraryAct(): fc.Arbitrary<Act> {
     item.map((item): Act => (server) => {
       server.ask({ type: "DELETE", item });
     }),
-    fc.tuple(other, fc.constantFrom("refused" as const, "closed" as const)).map(
-      ([who, reason]): Act => (server) => server.unreachable(who, reason),
+    fc.tuple(other, fc.constantFrom("refused" as const, "closed" as const)).map(([who, reason]): Act => (server) =>
+      server.unreachable(who, reason)
     ),
     fc.integer({ min: 0, max: 3000 }).map((ms): Act => (server) => server.advance(ms)),
     other.map((who): Act => (server) => {

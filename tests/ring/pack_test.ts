@@ -1,10 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import {
-  besideFolder,
-  inlineBytesMax,
-  packedFilesMax,
-  packType,
-} from "../../lib/ring/file_record.ts";
+import { besideFolder, inlineBytesMax, packedFilesMax, packType } from "../../lib/ring/file_record.ts";
 import { decodePack, encodePack, type PackedFile, unpack } from "../../lib/ring/pack.ts";
 import { sha256Of } from "../../lib/storage/body.ts";
 import fc from "../property.ts";
@@ -17,10 +12,7 @@ function packed(body: Uint8Array): PackedFile {
 const files = [[1, 2, 3], [], [4]].map((bytes) => packed(new Uint8Array(bytes)));
 
 Deno.test("a pack has the same files after it was decoded", () => {
-  const anyFiles = fc.array(fc.uint8Array({ maxLength: 100 }).map(packed), {
-    minLength: 1,
-    maxLength: packedFilesMax,
-  });
+  const anyFiles = fc.array(fc.uint8Array({ maxLength: 100 }).map(packed), { minLength: 1, maxLength: packedFilesMax });
   fc.assert(fc.property(anyFiles, (files) => assertEquals(decodePack(encodePack(files)), files)));
 });
 
@@ -39,10 +31,10 @@ Deno.test("decodePack() refuses whatever is cut, too long, empty or has too many
 
 Deno.test("decodePack() never returns bytes from outside the pack, whatever the numbers in it are", () => {
   const pack = encodePack(files);
-  const changes = fc.array(
-    fc.tuple(fc.nat({ max: pack.length - 1 }), fc.nat({ max: 255 })),
-    { minLength: 1, maxLength: 8 },
-  );
+  const changes = fc.array(fc.tuple(fc.nat({ max: pack.length - 1 }), fc.nat({ max: 255 })), {
+    minLength: 1,
+    maxLength: 8,
+  });
   fc.assert(fc.property(changes, (changes) => {
     // The pack is in the middle of a larger buffer, as it arrives from the network.
     const buffer = new Uint8Array(pack.length + 200);

@@ -115,12 +115,15 @@ function visitText({ id, deed, by }: Visit): string {
 
 /** Records with few different values, so that many are of the same member, and many are equal. */
 export function arbitraryMember(): fc.Arbitrary<Member> {
-  return fc.record({
-    id: fc.constantFrom(...names.map(idOf)),
-    incarnation: fc.integer({ min: 1, max: 3 }),
-    status: fc.constantFrom(...memberStatuses),
-    address: fc.constantFrom(addressOf("A"), addressOf("B")),
-    position: fc.constantFrom("00", "40", "4000ff", "80"),
-    web: fc.constantFrom("http://10.0.0.1:1/", "http://10.0.0.1:2/"),
-  }, { requiredKeys: ["id", "incarnation", "status", "address", "position"] });
+  return fc.record(
+    {
+      id: fc.constantFrom(...names.map(idOf)),
+      incarnation: fc.integer({ min: 1, max: 3 }),
+      status: fc.constantFrom(...memberStatuses),
+      address: fc.constantFrom(addressOf("A"), addressOf("B")),
+      position: fc.constantFrom("00", "40", "4000ff", "80"),
+      web: fc.constantFrom("http://10.0.0.1:1/", "http://10.0.0.1:2/"),
+    },
+    { requiredKeys: ["id", "incarnation", "status", "address", "position"] },
+  );
 }

@@ -52,10 +52,7 @@ export class SaveWatch {
   #assertTold(message: MemberMessage): void {
     if (message.type === "INSERT") {
       const { incarnation } = message;
-      assert(
-        incarnation <= this.#incarnation,
-        `INSERT contains incarnation ${incarnation}, which is not saved yet`,
-      );
+      assert(incarnation <= this.#incarnation, `INSERT contains incarnation ${incarnation}, which is not saved yet`);
     }
     if (message.type === "FORWARD") this.#assertCommand(message.errand);
     if (message.type === "COMPARE") this.#assertMember(message.member, "COMPARE");
@@ -70,10 +67,7 @@ export class SaveWatch {
     const isSaved = saved !== undefined && (isHearsay || compareMember(member, saved) <= 0);
     assert(isSaved, `${type} contains a record of ${member.id} that is not saved yet`);
     if (member.id !== idOf("A")) return;
-    assert(
-      member.incarnation <= this.#incarnation,
-      `${type} contains an incarnation that is not saved yet`,
-    );
+    assert(member.incarnation <= this.#incarnation, `${type} contains an incarnation that is not saved yet`);
   }
 
   #assertCommand(errand: Command): void {

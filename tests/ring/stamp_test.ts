@@ -32,12 +32,7 @@ Deno.test("next() uses the time of the wall clock when that advances", () => {
 Deno.test("next() counts while the wall clock stands still", () => {
   const clock = new StampClock(self, stampZero);
   const counters = [5, 5, 4, 6].map((at) => clock.next(at).slice(0, 17));
-  assertEquals(counters, [
-    "000000000005-0000",
-    "000000000005-0001",
-    "000000000005-0002",
-    "000000000006-0000",
-  ]);
+  assertEquals(counters, ["000000000005-0000", "000000000005-0001", "000000000005-0002", "000000000006-0000"]);
 });
 
 Deno.test("next() uses the next millisecond when the counter is full", () => {

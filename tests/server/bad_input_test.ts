@@ -91,12 +91,7 @@ const refusals: readonly Refusal[] = [
     { request: { type: "FETCH", sha256: "../../etc/passwd" }, error: "FETCH.sha256" },
     { request: { type: "CHECK" }, error: "CHECK.from: it is missing" },
     { request: { type: "INSERT", from: "me" }, error: "INSERT.from" },
-  ].map(({ request, error }) => ({
-    name: JSON.stringify(request),
-    bytes: encodeFrame(request),
-    status: 400,
-    error,
-  })),
+  ].map(({ request, error }) => ({ name: JSON.stringify(request), bytes: encodeFrame(request), status: 400, error })),
   ...[
     { item: "", error: "it is empty" },
     { item: "..", error: '".." may not be a segment' },
@@ -115,9 +110,7 @@ const refusals: readonly Refusal[] = [
     { item: "n".repeat(nameBytesMax + 1), error: "it is longer than 1024 bytes" },
     { item: "é".repeat(nameBytesMax / 2) + "n", error: "it is longer than 1024 bytes" },
   ].flatMap(({ item, error }) =>
-    [{ type: "GET", item }, { type: "DELETE", item }, { type: "PUT", item, size: 0 }].map((
-      request,
-    ) => ({
+    [{ type: "GET", item }, { type: "DELETE", item }, { type: "PUT", item, size: 0 }].map((request) => ({
       name: `${request.type} ${JSON.stringify(item.slice(0, 20))}`,
       bytes: encodeFrame(request),
       status: 400,
@@ -224,9 +217,7 @@ Deno.test({
     await wire.put("good", goodBody);
     for (const byte of encodeFrame(good)) await wire.sendBytes(new Uint8Array([byte]));
     assertEquals((await wire.answer()).body, goodBody);
-    await wire.sendBytes(
-      bytesOf(encodeFrame({ type: "PUT", item: "a", size: 1 }), "A", encodeFrame(good)),
-    );
+    await wire.sendBytes(bytesOf(encodeFrame({ type: "PUT", item: "a", size: 1 }), "A", encodeFrame(good)));
     assertEquals((await wire.answer()).status, 201);
     assertEquals((await wire.answer()).body, goodBody);
   },

@@ -60,13 +60,7 @@ const rows: readonly Row[] = [
     given: `application/${"x".repeat(188)}`,
     type: `application/${"x".repeat(188)}`,
   },
-  {
-    what: "an old file",
-    name: "a.txt",
-    body: utf8,
-    modified: longAgo,
-    type: "text/plain; charset=utf-8",
-  },
+  { what: "an old file", name: "a.txt", body: utf8, modified: longAgo, type: "text/plain; charset=utf-8" },
 ];
 
 for (const { what, name, body, given, modified, type } of rows) {
@@ -129,10 +123,7 @@ Deno.test({
       return { told: header("last-modified") ?? "", heeded: answer.header("x-oc-mtime") };
     };
     const text = new Date(longAgo).toUTCString();
-    assertEquals(await dateOf({ "X-OC-Mtime": String(longAgo / 1000) }), {
-      told: text,
-      heeded: "accepted",
-    });
+    assertEquals(await dateOf({ "X-OC-Mtime": String(longAgo / 1000) }), { told: text, heeded: "accepted" });
     assertEquals((await dateOf({ "Last-Modified": text })).told, text);
     for (const headers of [{ "Last-Modified": "Fri, 01 Jan 2100 00:00:00 GMT" }, {}]) {
       const begun = Date.now();

@@ -95,8 +95,7 @@ Deno.test({
     const server = { connectionsMax: 16, connectionsPerAddressMax: 8 };
     await using ring = await Ring.start({ server });
     using held = new DisposableStack();
-    const connect = async (host: string) =>
-      held.use(await Client.connect(ring.server().address, host));
+    const connect = async (host: string) => held.use(await Client.connect(ring.server().address, host));
     const speaker = await connect("127.0.1.1");
     assert(isAnswer(await speaker.ask(statusRequest)));
     const mute: Client[] = [];
@@ -123,13 +122,10 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a newcomer that knows the secret, and finds the ring full, tries again until there is room",
+  name: "a newcomer that knows the secret, and finds the ring full, tries again until there is room",
   ...needs("net"),
   fn: async () => {
-    await using ring = await Ring.start({
-      server: { ...webPort, secret, connectionsPerAddressMax: 8 },
-    });
+    await using ring = await Ring.start({ server: { ...webPort, secret, connectionsPerAddressMax: 8 } });
     const held: Wire[] = [];
     try {
       const take = async () => {
@@ -156,9 +152,7 @@ Deno.test({
   name: "an address without a limit of connections may open all event streams",
   ...crowd,
   fn: async () => {
-    for (
-      const [connectionsPerAddressMax, count] of [[0, listenersMax], [undefined, listenersMax / 2]]
-    ) {
+    for (const [connectionsPerAddressMax, count] of [[0, listenersMax], [undefined, listenersMax / 2]]) {
       const bound = connectionsPerAddressMax === undefined ? {} : { connectionsPerAddressMax };
       await using ring = await Ring.start({ server: { ...webPort, ...bound } });
       using held = new DisposableStack();
@@ -291,8 +285,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "the ring's port closes the connection of a client that sends one byte a second, and serves others",
+  name: "the ring's port closes the connection of a client that sends one byte a second, and serves others",
   ...needs("net"),
   fn: async () => {
     using clock = new TestClock();

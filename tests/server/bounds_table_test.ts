@@ -26,8 +26,7 @@ interface Row {
 function readRows(): Row[] {
   const lines = Deno.readTextFileSync(table).split("\n").filter((line) => line.startsWith("|"));
   return lines.flatMap((line) => {
-    const [, bound = "", value = "", where = "", , metric = "", test = ""] = line.split("|")
-      .map((cell) => cell.trim());
+    const [, bound = "", value = "", where = "", , metric = "", test = ""] = line.split("|").map((cell) => cell.trim());
     return bound === "limit" || /^-+$/.test(bound) ? [] : [{ bound, value, where, metric, test }];
   });
 }
@@ -80,8 +79,7 @@ Deno.test({
   name: "every limit with a metric is in the table",
   ...needs("read"),
   fn: () => {
-    const counted = readRows().flatMap(({ metric }) => [...metric.matchAll(/`(\w+)`/g)])
-      .map(([, name = ""]) => name);
+    const counted = readRows().flatMap(({ metric }) => [...metric.matchAll(/`(\w+)`/g)]).map(([, name = ""]) => name);
     assertEquals([...new Set(counted)].sort(), [...bounds].sort());
   },
 });

@@ -1,12 +1,7 @@
 /** A server that has not caught up answers with the files of the others, and so with their permissions. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import {
-  clientSecretIn,
-  createKey,
-  keyFileOf,
-  passwordOf,
-} from "../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { withFacts } from "../../lib/protocol/records/facts.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
@@ -46,9 +41,7 @@ async function untilJoining(server: RunningServer): Promise<void> {
   await eventually(async () => {
     const { id, members } = JSON.parse((await asOwner(server, "GET /_ring/status.json")).text);
     return members.length > 1 &&
-      members.some((one: { id: string; status: string }) =>
-        one.id === id && one.status === "joining"
-      );
+      members.some((one: { id: string; status: string }) => one.id === id && one.status === "joining");
   });
 }
 
@@ -90,10 +83,7 @@ Deno.test("a key and a login stay ended at a server that was away", permissions,
   await using ring = await Ring.start({ size: 2, onDisk: true, server });
   using stack = new DisposableStack();
   const connect = async ({ address }: RunningServer, secret: Secret) =>
-    stack.adopt(
-      await RingClient.connect(address, { secret, timeoutMs: 10_000 }),
-      (client) => client.close(),
-    );
+    stack.adopt(await RingClient.connect(address, { secret, timeoutMs: 10_000 }), (client) => client.close());
   const first = ring.server();
   const owner = await connect(first, secret);
   const [ended = "", kept = ""] = await Promise.all(["ada", "bob"].map(async (name) => {
@@ -110,10 +100,7 @@ Deno.test("a key and a login stay ended at a server that was away", permissions,
   const session = { Cookie: login.header("set-cookie")?.split(";")[0] ?? "" };
   await closings["a private folder"](first);
   await asOwner(first, "PUT /closed/a", "old");
-  assertEquals(
-    (await visit(ring.server(1), { target: "/closed/a", headers: session })).text,
-    "old",
-  );
+  assertEquals((await visit(ring.server(1), { target: "/closed/a", headers: session })).text, "old");
 
   await ring.server(1).stop();
   await owner.delete(keyFileOf("ada"));

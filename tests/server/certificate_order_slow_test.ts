@@ -2,10 +2,7 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import type { Credentials } from "../../lib/protocol/wire/credentials.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
-import {
-  SiteCertificate,
-  type SiteCertificateOptions,
-} from "../../lib/server/sites/site_certificate.ts";
+import { SiteCertificate, type SiteCertificateOptions } from "../../lib/server/sites/site_certificate.ts";
 import { FakeAuthority } from "../acme/fake_authority.ts";
 import { needsPebble, Pebble, pollMs } from "../acme/pebble.ts";
 import { eventually } from "../eventually.ts";
@@ -25,8 +22,14 @@ class Server implements AsyncDisposable {
     options: Partial<SiteCertificateOptions> & Pick<SiteCertificateOptions, "directory">,
   ) {
     this.certificate = new SiteCertificate({
-      ...{ names: ["example.org"], secret: new Secret(Secret.generate()), self: backend.id },
-      ...{ folder: undefined, backend, lookMs: 1, patienceMs: 0, pollMs },
+      names: ["example.org"],
+      secret: new Secret(Secret.generate()),
+      self: backend.id,
+      folder: undefined,
+      backend,
+      lookMs: 1,
+      patienceMs: 0,
+      pollMs,
       driver: {
         node: { circle: [{ id: backend.id }] },
         fail: (error) => {
@@ -115,10 +118,7 @@ Deno.test({
       const backend = new FakeBackend();
       {
         await using server = site.start(backend, { folder });
-        await eventually(() => backend.look(fileName) !== undefined, {
-          what: "a certificate",
-          withinMs: 60_000,
-        });
+        await eventually(() => backend.look(fileName) !== undefined, { what: "a certificate", withinMs: 60_000 });
         assertEquals(server.used.length, 1);
       }
       const first = backend.look(fileName)?.sha256;

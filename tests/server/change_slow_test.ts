@@ -27,7 +27,9 @@ async function prepare(
 ): Promise<ListedFile> {
   const body = new TextEncoder().encode(text);
   const { sha256 = "", contentType = "", modified = 0 } = await client.put(name, {
-    ...{ size: body.length, body, beside: true },
+    size: body.length,
+    body,
+    beside: true,
   });
   return { name, replaces, sha256, size: body.length, contentType, modified };
 }
@@ -36,9 +38,7 @@ async function prepare(
 async function read(client: RingClient, name: string): Promise<{ text: string; stamp: string }> {
   try {
     const { answer, body } = await client.get(name);
-    const text = new TextDecoder().decode(
-      new Uint8Array((await Array.fromAsync(body)).flatMap((chunk) => [...chunk])),
-    );
+    const text = new TextDecoder().decode(new Uint8Array((await Array.fromAsync(body)).flatMap((chunk) => [...chunk])));
     return { text, stamp: answer.stamp ?? "" };
   } catch (error) {
     if (error instanceof RingError && error.kind === "notFound") return { text: "", stamp: "" };
@@ -75,13 +75,15 @@ for (const onDisk of [false, true]) {
       });
       let replaces: Readonly<Record<string, string>> = {};
       for (const version of ["1", "2", "3"]) {
-        const files = await Promise.all(names.map((name, i) =>
-          prepare(writer, {
-            name,
-            text: i === 7 ? version.repeat(inlineBytesMax + 1) : `${version} ${i}`,
-            replaces: replaces[name] ?? "",
-          })
-        ));
+        const files = await Promise.all(
+          names.map((name, i) =>
+            prepare(writer, {
+              name,
+              text: i === 7 ? version.repeat(inlineBytesMax + 1) : `${version} ${i}`,
+              replaces: replaces[name] ?? "",
+            })
+          ),
+        );
         for (const client of clients) assert((await read(client, first)).text < version);
         const { copies, stamp = "" } = await writer.change(files);
         assertEquals(copies, size);
@@ -115,10 +117,7 @@ Deno.test({
     const [a, b] = await Promise.all([0, 1].map((server) => connect(ring, server)));
     assert(a !== undefined && b !== undefined);
     for (const client of [a, b]) clients.defer(() => client.close());
-    await a.change([
-      await prepare(a, { name: "a", text: "1" }),
-      await prepare(a, { name: "b", text: "1" }),
-    ]);
+    await a.change([await prepare(a, { name: "a", text: "1" }), await prepare(a, { name: "b", text: "1" })]);
     const { stamp } = await read(b, "a");
     const files = ["a", "b"].map((name) => prepare(a, { name, text: "2", replaces: stamp }));
     await b.put("b", { size: 1, body: new TextEncoder().encode("3") });
@@ -129,10 +128,7 @@ Deno.test({
     await b.delete("b");
     await a.change([{ name: "a", replaces: stamp }, { name: "b", replaces: stamp }]);
     assertEquals(await listOf(b), {});
-    const conflict = [
-      await prepare(a, { name: "c", text: "1" }),
-      await prepare(a, { name: "c/d", text: "1" }),
-    ];
+    const conflict = [await prepare(a, { name: "c", text: "1" }), await prepare(a, { name: "c/d", text: "1" })];
     const refused = await assertRejects(() => a.change(conflict), RingError);
     assertEquals(refused.message, 'Cannot change the files: there is a folder "c"');
   },
@@ -162,8 +158,7 @@ Deno.test({
           await client.change([first, ...rest]);
           done++;
         } catch (error) {
-          const isExpected = error instanceof RingError &&
-            (error.kind === "conflict" || error.kind === "unavailable");
+          const isExpected = error instanceof RingError && (error.kind === "conflict" || error.kind === "unavailable");
           if (!isExpected) throw error;
         }
       }
@@ -204,18 +199,12 @@ Deno.test({
     await using ring = await Ring.start({ size });
     const client = await connect(ring, 0);
     const other = await connect(ring, 1);
-    const { sha256 = "" } = await client.change([await prepare(client, { name: "a", text: "1" })], {
-      preview: true,
-    });
+    const { sha256 = "" } = await client.change([await prepare(client, { name: "a", text: "1" })], { preview: true });
     assertEquals(await listOf(other), {});
     await assertRejects(() => other.publish("0".repeat(8)), RingError, "there is no preview");
     await other.publish(sha256.slice(0, 12));
     assertEquals((await read(client, "a")).text, "1");
-    await assertRejects(
-      () => other.publish(sha256.slice(0, 12)),
-      RingError,
-      "was published already",
-    );
+    await assertRejects(() => other.publish(sha256.slice(0, 12)), RingError, "was published already");
     for (const each of [client, other]) each.close();
   },
 });
@@ -231,10 +220,7 @@ Deno.test({
     store.write(names.map((name) => inline(name, { body: old })));
     const files = names.map((name) => ({ name, sha256: putBeside(store, body), size: 20 }));
     const list = encodeList(files);
-    const record = {
-      ...recordOf(changeName, { stamp: Date.now(), body: list }),
-      size: list.length,
-    };
+    const record = { ...recordOf(changeName, { stamp: Date.now(), body: list }), size: list.length };
     putBeside(store, list);
     const listed = files.map((file) => recordOfListed(file, record));
     store.write([{ record, listed }]);
@@ -260,16 +246,12 @@ Deno.test({
     // At once: the servers have told each other their versions when they joined.
     for (const client of clients) assertEquals((await client.status()).packs, true);
     const texts = Array.from({ length: packedFilesMax }, (_, i) => `${i}`.repeat(i));
-    const files = texts.map((text, i) => ({
-      name: `${i}.txt`,
-      body: new TextEncoder().encode(text),
-    }));
+    const files = texts.map((text, i) => ({ name: `${i}.txt`, body: new TextEncoder().encode(text) }));
     const latin = { name: "latin.html", body: new Uint8Array([0xe9, 0x20, 0xe8]) };
     const kept = [...await writer.putPack(files), ...await writer.putPack([latin])];
-    await writer.change([...files, latin].map(({ name, body }, i) => ({
-      ...{ name, size: body.length, replaces: "" },
-      ...kept[i],
-    })));
+    await writer.change(
+      [...files, latin].map(({ name, body }, i) => ({ name, size: body.length, replaces: "", ...kept[i] })),
+    );
     for (const client of clients) {
       for (const i of [0, 1, 100, 255]) {
         assertEquals((await read(client, `${i}.txt`)).text, texts[i]);

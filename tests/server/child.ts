@@ -36,9 +36,7 @@ export class ServerChild implements AsyncDisposable {
     this.#errors = new Response(process.stderr).text();
   }
 
-  static async start(
-    { openFilesMax, previous = "", hasWeb = false }: ChildOptions = {},
-  ): Promise<ServerChild> {
+  static async start({ openFilesMax, previous = "", hasWeb = false }: ChildOptions = {}): Promise<ServerChild> {
     const directory = await Deno.makeTempDir({ prefix: "ring-test-" });
     const script = import.meta.resolve("./server_child.ts");
     const limit = openFilesMax === undefined ? "" : `ulimit -n ${openFilesMax}; `;

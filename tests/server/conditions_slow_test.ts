@@ -18,13 +18,16 @@ Deno.test({
     await using ring = await startWebRing();
     for (let round = 0; round < countsEach; round++) {
       const answers = await Promise.all(
-        Array.from({ length: clients }, (_, client) =>
-          ask(webOf(ring, client), {
-            method: "PUT",
-            target: `/lock-${round}`,
-            headers: { "If-None-Match": "*" },
-            body: `${client}`,
-          })),
+        Array.from(
+          { length: clients },
+          (_, client) =>
+            ask(webOf(ring, client), {
+              method: "PUT",
+              target: `/lock-${round}`,
+              headers: { "If-None-Match": "*" },
+              body: `${client}`,
+            }),
+        ),
       );
       const statuses = answers.map(({ status }) => status).toSorted();
       assertEquals(statuses, [201, ...Array<number>(clients - 1).fill(412)]);
@@ -73,11 +76,7 @@ Deno.test({
       };
       const { stamp: first = "" } = await put(ada, "one", "");
       await put(bob, "two", first);
-      const refused = [
-        put(ada, "three", first),
-        put(ada, "three", ""),
-        ada.delete("a", { replaces: first }),
-      ];
+      const refused = [put(ada, "three", first), put(ada, "three", ""), ada.delete("a", { replaces: first })];
       for (const result of await Promise.allSettled(refused)) {
         assert(result.status === "rejected");
         assertEquals(result.reason.kind, "conflict");

@@ -63,37 +63,25 @@ const damages: { what: string; item: string; damage: Damage }[] = [
     what: "a small body that was removed",
     item: "small",
     damage: (ring, scrubIntervalMs) =>
-      change(ring, {
-        scrubIntervalMs,
-        statement: "UPDATE records SET body = NULL WHERE body IS NOT NULL",
-      }),
+      change(ring, { scrubIntervalMs, statement: "UPDATE records SET body = NULL WHERE body IS NOT NULL" }),
   },
   {
     what: "a record in which the size has changed",
     item: "small",
     damage: (ring, scrubIntervalMs) =>
-      change(ring, {
-        scrubIntervalMs,
-        statement: "UPDATE records SET size = 7 WHERE name = 'small'",
-      }),
+      change(ring, { scrubIntervalMs, statement: "UPDATE records SET size = 7 WHERE name = 'small'" }),
   },
   {
     what: "a record whose name has changed",
     item: "large",
     damage: (ring, scrubIntervalMs) =>
-      change(ring, {
-        scrubIntervalMs,
-        statement: "UPDATE records SET name = 'x' WHERE name = 'large'",
-      }),
+      change(ring, { scrubIntervalMs, statement: "UPDATE records SET name = 'x' WHERE name = 'large'" }),
   },
   {
     what: "a tombstone that has become a file",
     item: "gone",
     damage: (ring, scrubIntervalMs) =>
-      change(ring, {
-        scrubIntervalMs,
-        statement: "UPDATE records SET deleted = 0 WHERE name = 'gone'",
-      }),
+      change(ring, { scrubIntervalMs, statement: "UPDATE records SET deleted = 0 WHERE name = 'gone'" }),
   },
 ];
 
@@ -121,23 +109,17 @@ for (const { what, item, damage } of damages) {
   });
 }
 
-Deno.test(
-  "a GET of a file whose body is missing gets it from another server",
-  permissions,
-  async () => {
-    await using ring = await ringWithFiles({ size: 2, scrubIntervalMs: never });
-    for (
-      const { item, damage } of damages.filter(({ what }) => what.includes("body that was rem"))
-    ) {
-      await damage(ring, never);
-      using wire = await ring.connect();
-      const got = await wire.ask({ type: "GET", item });
-      const body = item === "large" ? large : small;
-      assertEquals([got.status, sha256Of(got.body)], [200, sha256Of(body)]);
-    }
-    await untilWhole(ring);
-  },
-);
+Deno.test("a GET of a file whose body is missing gets it from another server", permissions, async () => {
+  await using ring = await ringWithFiles({ size: 2, scrubIntervalMs: never });
+  for (const { item, damage } of damages.filter(({ what }) => what.includes("body that was rem"))) {
+    await damage(ring, never);
+    using wire = await ring.connect();
+    const got = await wire.ask({ type: "GET", item });
+    const body = item === "large" ? large : small;
+    assertEquals([got.status, sha256Of(got.body)], [200, sha256Of(body)]);
+  }
+  await untilWhole(ring);
+});
 
 Deno.test("a GET of a file whose body no server has is answered 503", permissions, async () => {
   await using ring = await ringWithFiles({ size: 1, scrubIntervalMs: never });
@@ -179,43 +161,33 @@ Deno.test("a server that stops does not wait for a VERIFY", permissions, async (
   using other = await ring.connect();
   assertEquals((await other.ask({ type: "STATUS" })).status, 200);
   const [answer] = await Promise.all([wire.answer(), ring.server().stop()]);
-  assertEquals([answer.status, "error" in answer && answer.error], [
-    503,
-    "This server is stopping",
-  ]);
+  assertEquals([answer.status, "error" in answer && answer.error], [503, "This server is stopping"]);
 });
 
 for (const size of [1, 3]) {
-  Deno.test(
-    `one of ${size} servers restarts after damage to a page of ring.db`,
-    permissions,
-    async () => {
-      await using ring = await Ring.start({
-        size,
-        onDisk: true,
-        server: { scrubIntervalMs: never },
-      });
-      const names = Array.from({ length: 200 }, (_, i) => `a/${i}`.padEnd(100, "-"));
-      {
-        using wire = await ring.connect();
-        for (const item of names) await wire.put(item, bytesOf(1));
-        await wire.put("large", large);
-      }
-      await ring.server().stop();
-      damageRecords(directoryOf(ring));
-      // The damage is found when the server runs.
-      ring.servers[0] = await startServer({
-        ...{ ip, port: 0, scrubIntervalMs: often },
-        dataDirectory: () => directoryOf(ring),
-      });
-      const isKept = () =>
-        [...Deno.readDirSync(directoryOf(ring))].some(({ name }) => name.startsWith("ring.db.dam"));
-      await eventually(isKept, { what: "the damaged database to be set aside" });
-      // A single server loses the records on that page.
-      const countMin = names.length + 1 - (size === 1 ? pageRowsMax : 0);
-      await eventually(() => hasFiles(ring, countMin), { what: "the files" });
-    },
-  );
+  Deno.test(`one of ${size} servers restarts after damage to a page of ring.db`, permissions, async () => {
+    await using ring = await Ring.start({ size, onDisk: true, server: { scrubIntervalMs: never } });
+    const names = Array.from({ length: 200 }, (_, i) => `a/${i}`.padEnd(100, "-"));
+    {
+      using wire = await ring.connect();
+      for (const item of names) await wire.put(item, bytesOf(1));
+      await wire.put("large", large);
+    }
+    await ring.server().stop();
+    damageRecords(directoryOf(ring));
+    // The damage is found when the server runs.
+    ring.servers[0] = await startServer({
+      ip,
+      port: 0,
+      scrubIntervalMs: often,
+      dataDirectory: () => directoryOf(ring),
+    });
+    const isKept = () => [...Deno.readDirSync(directoryOf(ring))].some(({ name }) => name.startsWith("ring.db.dam"));
+    await eventually(isKept, { what: "the damaged database to be set aside" });
+    // A single server loses the records on that page.
+    const countMin = names.length + 1 - (size === 1 ? pageRowsMax : 0);
+    await eventually(() => hasFiles(ring, countMin), { what: "the files" });
+  });
 }
 
 /** How many databases with random damage are tried. */
@@ -233,12 +205,8 @@ Deno.test("a server gets all files back after any damage to ring.db", permission
   for (let seed = 0; seed < damagedCount; seed++) {
     await ring.server().stop();
     damageFile(`${directoryOf(ring)}/ring.db`, new Random(`${seed}`));
-    ring.servers[0] = await eventually(() => startAt(address, directoryOf(ring)), {
-      what: "the port to be free",
-    });
-    await eventually(() => hasFiles(ring, names.length + 1), {
-      what: `the files after seed ${seed}`,
-    });
+    ring.servers[0] = await eventually(() => startAt(address, directoryOf(ring)), { what: "the port to be free" });
+    await eventually(() => hasFiles(ring, names.length + 1), { what: `the files after seed ${seed}` });
   }
 });
 
@@ -286,9 +254,7 @@ async function hasFiles(ring: Ring, countMin: number): Promise<boolean> {
 const sound = { type: "VERIFY", status: 200, damaged: [], damagedCount: 0, lost: [], lostCount: 0 };
 
 /** A ring whose servers have a small file, a large one, and a tombstone. */
-async function ringWithFiles(
-  { size, scrubIntervalMs }: { size: number; scrubIntervalMs: number },
-): Promise<Ring> {
+async function ringWithFiles({ size, scrubIntervalMs }: { size: number; scrubIntervalMs: number }): Promise<Ring> {
   const ring = await Ring.start({ size, onDisk: true, server: { scrubIntervalMs } });
   using wire = await ring.connect();
   await wire.put("small", small);
@@ -319,11 +285,7 @@ function pathOf(directory: string, body: Uint8Array): string {
 /** Changes a row of the first server, which is stopped meanwhile: so no other process uses the database. */
 async function change(
   ring: Ring,
-  { statement, values = [], scrubIntervalMs }: {
-    statement: string;
-    values?: Uint8Array[];
-    scrubIntervalMs: number;
-  },
+  { statement, values = [], scrubIntervalMs }: { statement: string; values?: Uint8Array[]; scrubIntervalMs: number },
 ): Promise<void> {
   const directory = directoryOf(ring);
   await ring.server().stop();
@@ -331,12 +293,7 @@ async function change(
     using database = new DatabaseSync(`${directory}/ring.db`);
     assertEquals(Number(database.prepare(statement).run(...values).changes), 1);
   }
-  ring.servers[0] = await startServer({
-    ip,
-    port: 0,
-    dataDirectory: () => directory,
-    scrubIntervalMs,
-  });
+  ring.servers[0] = await startServer({ ip, port: 0, dataDirectory: () => directory, scrubIntervalMs });
   await untilAlive(ring.server().address, ring.servers.length);
 }
 

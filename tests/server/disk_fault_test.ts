@@ -73,11 +73,7 @@ Deno.test({
     using wire = await ring.connect();
     await wire.put("before", small);
     {
-      using _ = replaceMethod(
-        MemoryStore.prototype,
-        "write",
-        () => (batch) => batch.map(() => ({ outcome: "full" })),
-      );
+      using _ = replaceMethod(MemoryStore.prototype, "write", () => (batch) => batch.map(() => ({ outcome: "full" })));
       const answer = await wire.put("a", small);
       assert(answer.type === "PUT" && answer.status === 507);
       assertStringIncludes(answer.error ?? "", "no room left");
@@ -90,8 +86,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a store that is full at the beginning, in the middle or at the end of a large file refuses it with 507",
+  name: "a store that is full at the beginning, in the middle or at the end of a large file refuses it with 507",
   ...needs("net"),
   fn: async () => {
     await using ring = await Ring.start();
@@ -105,23 +100,31 @@ Deno.test({
           throw full();
         }),
       () =>
-        replaceMethod(MemoryStore.prototype, "createBody", () => () => ({
-          write: () => Promise.reject(full()),
-          commit: () => Promise.reject(new Error("committed although a write had failed")),
-          abort: () => Promise.resolve(),
-          openWritten,
-          isInterrupted: false,
-          isClosed: false,
-        })),
+        replaceMethod(
+          MemoryStore.prototype,
+          "createBody",
+          () => () => ({
+            write: () => Promise.reject(full()),
+            commit: () => Promise.reject(new Error("committed although a write had failed")),
+            abort: () => Promise.resolve(),
+            openWritten,
+            isInterrupted: false,
+            isClosed: false,
+          }),
+        ),
       () =>
-        replaceMethod(MemoryStore.prototype, "createBody", () => () => ({
-          write: () => Promise.resolve(),
-          commit: () => Promise.reject(full()),
-          abort: () => Promise.resolve(),
-          openWritten,
-          isInterrupted: false,
-          isClosed: false,
-        })),
+        replaceMethod(
+          MemoryStore.prototype,
+          "createBody",
+          () => () => ({
+            write: () => Promise.resolve(),
+            commit: () => Promise.reject(full()),
+            abort: () => Promise.resolve(),
+            openWritten,
+            isInterrupted: false,
+            isClosed: false,
+          }),
+        ),
     ];
     for (const replace of doubles) {
       using wire = await ring.connect();
@@ -147,16 +150,10 @@ Deno.test({
     using second = await ring.connect(1);
     const fullId = await idOf(second);
     {
-      using _ = replaceMethod(
-        MemoryStore.prototype,
-        "write",
-        (write) =>
-          function (this: MemoryStore, batch) {
-            return this.id === fullId
-              ? batch.map(() => ({ outcome: "full" }))
-              : write.call(this, batch);
-          },
-      );
+      using _ = replaceMethod(MemoryStore.prototype, "write", (write) =>
+        function (this: MemoryStore, batch) {
+          return this.id === fullId ? batch.map(() => ({ outcome: "full" })) : write.call(this, batch);
+        });
       const answer = await first.put("a", small);
       assert(answer.type === "PUT");
       assertEquals([answer.status, answer.copies], [201, 2]);
@@ -175,15 +172,11 @@ Deno.test({
     using first = await ring.connect(0);
     using second = await ring.connect(1);
     const fullId = await idOf(second);
-    using _ = replaceMethod(
-      MemoryStore.prototype,
-      "createBody",
-      (createBody) =>
-        function (this: MemoryStore) {
-          if (this.id !== fullId) return createBody.call(this);
-          throw new StoreFullError("Cannot write a body: there is no room on the disk");
-        },
-    );
+    using _ = replaceMethod(MemoryStore.prototype, "createBody", (createBody) =>
+      function (this: MemoryStore) {
+        if (this.id !== fullId) return createBody.call(this);
+        throw new StoreFullError("Cannot write a body: there is no room on the disk");
+      });
     const answer = await first.put("a", large);
     assert(answer.type === "PUT");
     assertEquals([answer.status, answer.copies], [201, 1]);
@@ -194,10 +187,7 @@ Deno.test({
 
 /** The error with which a server has stopped by itself. Throws if it does not stop. */
 async function failureOf(server: RunningServer): Promise<ServerError> {
-  const error = await within(
-    server.finished.then(() => undefined, (error: unknown) => error),
-    "the server to stop",
-  );
+  const error = await within(server.finished.then(() => undefined, (error: unknown) => error), "the server to stop");
   if (error instanceof ServerError) return error;
   throw new Error(`The server stopped with ${String(error)}`);
 }

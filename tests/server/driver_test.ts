@@ -2,12 +2,7 @@ import { createHash } from "node:crypto";
 import { assert, assertEquals } from "@std/assert";
 import { Activity, Refusals } from "../../lib/load/activity.ts";
 import { encodeList } from "../../lib/protocol/change_list.ts";
-import {
-  besideFolder,
-  changeListType,
-  changeName,
-  emptySha256,
-} from "../../lib/ring/file_record.ts";
+import { besideFolder, changeListType, changeName, emptySha256 } from "../../lib/ring/file_record.ts";
 import { checkIntervalDefaultMs, lateMsMax } from "../../lib/ring/membership/failure_detector.ts";
 import { collectRecordsMax } from "../../lib/ring/repair/tombstone_gc.ts";
 import type { FileRequest } from "../../lib/ring/step.ts";
@@ -84,9 +79,7 @@ class Fixture implements AsyncDisposable {
 Deno.test("Driver stores the writes of one turn in one transaction, and then answers", async () => {
   await using fixture = new Fixture();
   const { driver, batches } = fixture;
-  const answers = await Promise.all(
-    Array.from({ length: 100 }, (_, i) => driver.request(put(`${i}`))),
-  );
+  const answers = await Promise.all(Array.from({ length: 100 }, (_, i) => driver.request(put(`${i}`))));
   assertEquals(batches, [100]);
   for (const [i, { answer }] of answers.entries()) {
     assertEquals([answer.item, answer.status], [`${i}`, 201]);
@@ -134,9 +127,7 @@ Deno.test("Driver stores many writes in transactions of bounded size, in order",
   await using fixture = new Fixture();
   const { driver, batches, store } = fixture;
   const count = 2 * batchWritesMax + 1;
-  await Promise.all(
-    Array.from({ length: count }, (_, i) => driver.request(put(`${i % batchWritesMax}`))),
-  );
+  await Promise.all(Array.from({ length: count }, (_, i) => driver.request(put(`${i % batchWritesMax}`))));
   assertEquals(batches, [batchWritesMax, batchWritesMax, 1]);
   const stamps = Array.from({ length: batchWritesMax }, (_, i) => store.look(`${i}`)?.stamp ?? "");
   assert((stamps[0] ?? "") > (stamps[1] ?? ""), "the last write is not the newest");
@@ -162,9 +153,7 @@ Deno.test("Driver stores a change of many files when the last one is in place", 
     return write(batch);
   };
   store.place = () => steps > 0 && --steps > 0;
-  const answers = await Promise.all(
-    lists.map((list) => driver.request({ type: "CHANGE", item: changeName, list })),
-  );
+  const answers = await Promise.all(lists.map((list) => driver.request({ type: "CHANGE", item: changeName, list })));
   assertEquals(answers.map(({ answer }) => answer.status), [200, 200, 200]);
   assertEquals(stepsBefore, [0, 0, 0]);
   assertEquals(["a", "b", "c"].map((name) => store.look(name)?.size), [0, 0, 0]);

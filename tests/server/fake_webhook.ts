@@ -12,21 +12,18 @@ export class FakeWebhook implements AsyncDisposable {
   readonly answers: number[] = [];
   /** How many requests have arrived. */
   requests = 0;
-  readonly #server = Deno.serve(
-    { hostname: "127.0.0.1", port: 0, onListen: () => {} },
-    async (request) => {
-      const { text } = await request.json();
-      if (text.startsWith("This is a test")) {
-        if (this.refusesTests) return new Response("unknown field", { status: 400 });
-        this.tests.push(text);
-        return new Response("ok");
-      }
-      this.requests++;
-      const status = this.answers.shift() ?? 200;
-      if (status === 200) this.texts.push(text);
-      return new Response("ok", { status });
-    },
-  );
+  readonly #server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
+    const { text } = await request.json();
+    if (text.startsWith("This is a test")) {
+      if (this.refusesTests) return new Response("unknown field", { status: 400 });
+      this.tests.push(text);
+      return new Response("ok");
+    }
+    this.requests++;
+    const status = this.answers.shift() ?? 200;
+    if (status === 200) this.texts.push(text);
+    return new Response("ok", { status });
+  });
 
   get url(): string {
     return `http://127.0.0.1:${this.#server.addr.port}/hook`;

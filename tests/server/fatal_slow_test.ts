@@ -44,22 +44,14 @@ const cases: readonly Case[] = [
     needs: "createBody",
     wire: [{ type: "PUT", item: "a", size: large.length }, large.subarray(0, 1000)],
   },
-  {
-    what: "a FETCH of another server",
-    needs: "openBody",
-    wire: [{ type: "FETCH", sha256: sha256Of(small) }],
-  },
+  { what: "a FETCH of another server", needs: "openBody", wire: [{ type: "FETCH", sha256: sha256Of(small) }] },
   { what: "a GET by HTTP", needs: "look", http: ["small"] },
   { what: "a large GET by HTTP", needs: "openBody", http: ["large"] },
   { what: "a list by HTTP", needs: "scan", http: ["_ring/files.json"] },
   { what: "a status by HTTP", needs: "isFull", http: ["_ring/status.json"] },
   { what: "a DELETE by HTTP", needs: "write", http: ["small", { method: "DELETE" }] },
   { what: "a PUT by HTTP", needs: "sync", http: ["a", { method: "PUT", body: small.slice() }] },
-  {
-    what: "a large PUT by HTTP",
-    needs: "createBody",
-    http: ["a", { method: "PUT", body: large.slice() }],
-  },
+  { what: "a large PUT by HTTP", needs: "createBody", http: ["a", { method: "PUT", body: large.slice() }] },
 ];
 
 for (const { what, needs, wire: asked, http } of cases) {

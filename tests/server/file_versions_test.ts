@@ -10,8 +10,7 @@ Deno.test("a change of some files leaves the others unchanged", () => {
   const versions = new FileVersions();
   const before = versions.current;
   versions.noteChange([fileOf("a"), fileOf("b")]);
-  const since = (version: number) =>
-    ["a", "b", "c"].filter((name) => versions.hasChanged(name, version));
+  const since = (version: number) => ["a", "b", "c"].filter((name) => versions.hasChanged(name, version));
   assertEquals(since(before), ["a", "b"]);
   assertEquals(since(versions.current), []);
   versions.noteChange([fileOf("b")]);

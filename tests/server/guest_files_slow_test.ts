@@ -4,12 +4,7 @@ import { gzipSync } from "node:zlib";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { Key } from "../../lib/files/access/key.ts";
-import {
-  clientSecretIn,
-  createKey,
-  keyFileOf,
-  passwordOf,
-} from "../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { encodeMount, mountFileOf } from "../../lib/protocol/own_files/mount.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
@@ -30,13 +25,16 @@ const asAnna = { "Authorization": `Basic ${btoa("anna:mine")}` };
 function person(port: number, token?: string) {
   const send = (target: string, { headers, ...request }: Partial<HttpRequest> = {}) =>
     ask(port, {
-      ...{ target: `/${target}`, ...request },
+      target: `/${target}`,
+      ...request,
       headers: { ...token && { "Authorization": `Bearer ${token}` }, ...headers },
     });
   const relocate = (method: string) => async (from: string, to: string) =>
     (await send(from, { method, headers: { "Destination": `/${to}` } })).status;
   return {
-    ...{ send, move: relocate("MOVE"), copy: relocate("COPY") },
+    send,
+    move: relocate("MOVE"),
+    copy: relocate("COPY"),
     put: async (name: string, body: string | Uint8Array, headers = {}) =>
       (await send(name, { method: "PUT", body, headers })).status,
     post: (action: string) => send(`_ring/${action}`, { method: "POST" }),
@@ -69,7 +67,13 @@ async function start() {
   await owner.put("www/own.txt", page);
   const resources = stack.move();
   return {
-    ...{ ring, client, link, owner, deploy, guest: person(port, link), visitor: person(port) },
+    ring,
+    client,
+    link,
+    owner,
+    deploy,
+    guest: person(port, link),
+    visitor: person(port),
     policyOf: async (name: string) => (await owner.send(name)).header("content-security-policy"),
     /** Starts another server, and returns its port of HTTP. */
     async join(options: Partial<ServerOptions> = {}) {
@@ -98,59 +102,52 @@ function assertData(answer: HttpAnswer, status = 200): void {
   assertEquals(answer.header("x-content-type-options"), "nosniff");
 }
 
-testWithNet(
-  "each way to write with a link makes data, and a key for a deploy does not",
-  async () => {
-    await using site = await start();
-    const { ring, link, guest, owner, deploy, policyOf } = site;
-    const s3 = s3Client(portOf(ring), { accessKey: "anna", secretKey: link });
-    await guest.put("www/http.html", page);
-    await guest.put("www/large.html", page.padEnd(70_000));
-    await guest.put("www/typed", page, { "Content-Type": "text/html" });
-    await guest.copy("www/own.txt", "www/copy.html");
-    const packed = `${JSON.stringify([{ name: "www/packed.html", size: page.length }])}\n${page}`;
-    await guest.send("_ring/put", { method: "POST", body: packed });
-    await s3({ method: "PUT", target: "/www/s3.html", body: page });
-    const begun = await s3({ method: "POST", target: "/www/parts.html?uploads=" });
-    const [id] = textsIn(begun, "UploadId");
-    const target = `/www/parts.html?partNumber=1&uploadId=${id}`;
-    const etag = (await s3({ method: "PUT", target, body: page })).header("etag");
-    // Also if the owner completes the upload.
-    await clientOf(ring)({
-      ...{ method: "POST", target: `/www/parts.html?uploadId=${id}` },
-      body: "<CompleteMultipartUpload>" +
-        `<Part><PartNumber>1</PartNumber><ETag>${etag}</ETag></Part></CompleteMultipartUpload>`,
-    });
-    using clients = new DisposableStack();
-    const client = clients.adopt(await connect(ring, clientSecretIn(link)), (one) => one.close());
-    await putText(client, "www/port.html", page);
-    const { sha256 = "" } = await putText(client, "www/list.html", page, { beside: true });
-    const line = { sha256, size: page.length, contentType: "text/html", more: '{"guest":false}' };
-    await client.change([{ name: "www/list.html", ...line }]);
-    const preview = await client.change([{ name: "www/preview.html", ...line }], { preview: true });
-    const headers = {
-      "Cookie": `${(await owner.send(`_ring/preview/${preview.sha256}/`)).header("set-cookie")}`,
-    };
-    assertData(await owner.send("www/preview.html", { headers }));
-    await owner.post(`publish?id=${preview.sha256}`);
-    const pages = ["http", "large", "copy", "packed", "s3", "parts", "port", "list", "preview"];
-    for (const name of ["typed", ...pages.map((name) => `${name}.html`)]) {
-      assertEquals([name, await policyOf(`www/${name}`)], [name, "sandbox"]);
-    }
-    await deploy.put("www/deployed.html", page);
-    assertEquals(await policyOf("www/deployed.html"), undefined);
-  },
-);
+testWithNet("each way to write with a link makes data, and a key for a deploy does not", async () => {
+  await using site = await start();
+  const { ring, link, guest, owner, deploy, policyOf } = site;
+  const s3 = s3Client(portOf(ring), { accessKey: "anna", secretKey: link });
+  await guest.put("www/http.html", page);
+  await guest.put("www/large.html", page.padEnd(70_000));
+  await guest.put("www/typed", page, { "Content-Type": "text/html" });
+  await guest.copy("www/own.txt", "www/copy.html");
+  const packed = `${JSON.stringify([{ name: "www/packed.html", size: page.length }])}\n${page}`;
+  await guest.send("_ring/put", { method: "POST", body: packed });
+  await s3({ method: "PUT", target: "/www/s3.html", body: page });
+  const begun = await s3({ method: "POST", target: "/www/parts.html?uploads=" });
+  const [id] = textsIn(begun, "UploadId");
+  const target = `/www/parts.html?partNumber=1&uploadId=${id}`;
+  const etag = (await s3({ method: "PUT", target, body: page })).header("etag");
+  // Also if the owner completes the upload.
+  await clientOf(ring)({
+    method: "POST",
+    target: `/www/parts.html?uploadId=${id}`,
+    body: "<CompleteMultipartUpload>" +
+      `<Part><PartNumber>1</PartNumber><ETag>${etag}</ETag></Part></CompleteMultipartUpload>`,
+  });
+  using clients = new DisposableStack();
+  const client = clients.adopt(await connect(ring, clientSecretIn(link)), (one) => one.close());
+  await putText(client, "www/port.html", page);
+  const { sha256 = "" } = await putText(client, "www/list.html", page, { beside: true });
+  const line = { sha256, size: page.length, contentType: "text/html", more: '{"guest":false}' };
+  await client.change([{ name: "www/list.html", ...line }]);
+  const preview = await client.change([{ name: "www/preview.html", ...line }], { preview: true });
+  const headers = { "Cookie": `${(await owner.send(`_ring/preview/${preview.sha256}/`)).header("set-cookie")}` };
+  assertData(await owner.send("www/preview.html", { headers }));
+  await owner.post(`publish?id=${preview.sha256}`);
+  const pages = ["http", "large", "copy", "packed", "s3", "parts", "port", "list", "preview"];
+  for (const name of ["typed", ...pages.map((name) => `${name}.html`)]) {
+    assertEquals([name, await policyOf(`www/${name}`)], [name, "sandbox"]);
+  }
+  await deploy.put("www/deployed.html", page);
+  assertEquals(await policyOf("www/deployed.html"), undefined);
+});
 
 testWithNet("every reply with a guest's file has the sandbox, whatever _headers says", async () => {
   await using site = await start();
   const { ring, guest, owner, visitor } = site;
   await guest.put("www/index.html", page);
   await owner.put("_redirects", "/other /www/index.html 200\n");
-  await owner.put(
-    "_headers",
-    "/*\n  ! X-Content-Type-Options\n  Content-Security-Policy: script-src *\n",
-  );
+  await owner.put("_headers", "/*\n  ! X-Content-Type-Options\n  Content-Security-Policy: script-src *\n");
   // The later requests are answered from memory.
   for (const path of ["www/index.html", "www/", "www/index", "other", "www/", "www/"]) {
     assertData(await visitor.send(path));
@@ -175,33 +172,30 @@ testWithNet("a server without room for a guest's file sends it as data", async (
   assertData(await visitor.send("www/large.html"));
 });
 
-testWithNet(
-  "a guest's script is plain text, and photos, films and PDFs keep their types",
-  async () => {
-    await using site = await start();
-    const { ring, guest, owner, visitor } = site;
-    await owner.put("_headers", "/*.css\n  Content-Type: text/css\n");
-    const text = "text/plain; charset=utf-8";
-    const cases = [
-      ["app.3f9a2c1b.js", text, "sandbox"],
-      ["site.css", text, "sandbox"],
-      ["a.wasm", text, "sandbox"],
-      ["feed.xsl", text, "sandbox"],
-      ["a.svg", "image/svg+xml", "sandbox"],
-      ["a.jpg", "image/jpeg", "sandbox"],
-      ["a.pdf", "application/pdf", "sandbox"],
-      ["a.mp4", "video/mp4", "sandbox allow-same-origin"],
-    ];
-    for (const [name, ...fields] of cases) {
-      await guest.put(`www/${name}`, page);
-      const answer = await visitor.send(`www/${name}`);
-      const names = ["content-type", "content-security-policy", "cache-control"];
-      assertEquals(names.map((name) => answer.header(name)), [...fields, "no-cache"]);
-    }
-    const signed = await clientOf(ring)("/www/a.jpg?response-content-type=text%2Fjavascript");
-    assertEquals(signed.header("content-type"), text);
-  },
-);
+testWithNet("a guest's script is plain text, and photos, films and PDFs keep their types", async () => {
+  await using site = await start();
+  const { ring, guest, owner, visitor } = site;
+  await owner.put("_headers", "/*.css\n  Content-Type: text/css\n");
+  const text = "text/plain; charset=utf-8";
+  const cases = [
+    ["app.3f9a2c1b.js", text, "sandbox"],
+    ["site.css", text, "sandbox"],
+    ["a.wasm", text, "sandbox"],
+    ["feed.xsl", text, "sandbox"],
+    ["a.svg", "image/svg+xml", "sandbox"],
+    ["a.jpg", "image/jpeg", "sandbox"],
+    ["a.pdf", "application/pdf", "sandbox"],
+    ["a.mp4", "video/mp4", "sandbox allow-same-origin"],
+  ];
+  for (const [name, ...fields] of cases) {
+    await guest.put(`www/${name}`, page);
+    const answer = await visitor.send(`www/${name}`);
+    const names = ["content-type", "content-security-policy", "cache-control"];
+    assertEquals(names.map((name) => answer.header(name)), [...fields, "no-cache"]);
+  }
+  const signed = await clientOf(ring)("/www/a.jpg?response-content-type=text%2Fjavascript");
+  assertEquals(signed.header("content-type"), text);
+});
 
 testWithNet("the mark follows the content, and ends with the owner's new content", async () => {
   await using site = await start();
@@ -221,11 +215,8 @@ testWithNet("the mark follows the content, and ends with the owner's new content
   assertEquals(await policyOf("www/moved.html"), "sandbox");
   await owner.put("www/moved.html", "mine");
   assertEquals(await policyOf("www/moved.html"), undefined);
-  const { versions } = JSON.parse(
-    (await owner.send("_ring/versions.json?name=www/moved.html")).text,
-  );
-  const restore = (index: number) =>
-    `restore?name=www/moved.html&stamp=${encodeURIComponent(versions[index].stamp)}`;
+  const { versions } = JSON.parse((await owner.send("_ring/versions.json?name=www/moved.html")).text);
+  const restore = (index: number) => `restore?name=www/moved.html&stamp=${encodeURIComponent(versions[index].stamp)}`;
   await owner.post(restore(1));
   assertEquals(await policyOf("www/moved.html"), "sandbox");
   assertEquals((await guest.post(restore(0))).status, 200);
@@ -292,16 +283,16 @@ testWithNet("a bucket gets no file of a guest that a browser could run", async (
   const { client, guest, owner } = site;
   await clientOf(store)({ method: "PUT", target: "/films" });
   const mount = {
-    ...{ folder: "films/", endpoint: store.server().web ?? "", bucket: "films", prefix: "" },
+    folder: "films/",
+    endpoint: store.server().web ?? "",
+    bucket: "films",
+    prefix: "",
     credentials: { accessKey: "ring", secretKey },
   };
   await putText(client, mountFileOf("films/"), encodeMount(mount, secret));
   assertEquals(await guest.put("films/a.html", page), 403);
   assertEquals(await guest.put("films/a", page, { "Content-Type": "text/html" }), 403);
-  assertEquals(
-    await guest.put("films/a.jpg", page.padEnd(70_000), { "Content-Type": "text/html" }),
-    201,
-  );
+  assertEquals(await guest.put("films/a.jpg", page.padEnd(70_000), { "Content-Type": "text/html" }), 201);
   assertEquals((await owner.send("films/a.jpg")).header("content-type"), "image/jpeg");
   assertEquals(await guest.move("films/a.jpg", "films/a.svg"), 403);
   await guest.put("www/in/a.txt", page);
@@ -310,30 +301,27 @@ testWithNet("a bucket gets no file of a guest that a browser could run", async (
   assertEquals((await owner.send("films/in/a.txt")).status, 404);
 });
 
-testWithNet(
-  "a server that starts marks the files that links have put at older servers",
-  async () => {
-    await using site = await start();
-    const { guest, deploy, owner, visitor, policyOf } = site;
-    await owner.post("access?folder=www/&acl=private");
-    {
-      using _ = treatLinksAsKeys();
-      await guest.put("www/a.html", page);
-      await guest.put("www/_headers", password);
-      await guest.put("films/_headers", password);
-    }
-    await deploy.put("www/b.html", page);
-    await owner.put("films/a.txt", "for Anna");
-    const { versions } = JSON.parse((await owner.send("_ring/versions.json?name=www/a.html")).text);
-    assertEquals((await visitor.send("www/own.txt", { headers: asAnna })).status, 200);
-    await site.join();
-    await eventually(async () => await policyOf("www/a.html") === "sandbox");
-    await owner.post("unshare?name=anna");
-    assertEquals(await policyOf("www/b.html"), undefined);
-    assertEquals((await visitor.send("www/own.txt", { headers: asAnna })).status, 401);
-    // In a public folder, the password is all that protects the files.
-    assertEquals((await visitor.send("films/a.txt")).status, 401);
-    await owner.post(`restore?name=www/a.html&stamp=${encodeURIComponent(versions[0].stamp)}`);
-    assertEquals(await policyOf("www/a.html"), "sandbox");
-  },
-);
+testWithNet("a server that starts marks the files that links have put at older servers", async () => {
+  await using site = await start();
+  const { guest, deploy, owner, visitor, policyOf } = site;
+  await owner.post("access?folder=www/&acl=private");
+  {
+    using _ = treatLinksAsKeys();
+    await guest.put("www/a.html", page);
+    await guest.put("www/_headers", password);
+    await guest.put("films/_headers", password);
+  }
+  await deploy.put("www/b.html", page);
+  await owner.put("films/a.txt", "for Anna");
+  const { versions } = JSON.parse((await owner.send("_ring/versions.json?name=www/a.html")).text);
+  assertEquals((await visitor.send("www/own.txt", { headers: asAnna })).status, 200);
+  await site.join();
+  await eventually(async () => await policyOf("www/a.html") === "sandbox");
+  await owner.post("unshare?name=anna");
+  assertEquals(await policyOf("www/b.html"), undefined);
+  assertEquals((await visitor.send("www/own.txt", { headers: asAnna })).status, 401);
+  // In a public folder, the password is all that protects the files.
+  assertEquals((await visitor.send("films/a.txt")).status, 401);
+  await owner.post(`restore?name=www/a.html&stamp=${encodeURIComponent(versions[0].stamp)}`);
+  assertEquals(await policyOf("www/a.html"), "sandbox");
+});

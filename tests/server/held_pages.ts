@@ -7,15 +7,11 @@ import { replaceMethod } from "./double.ts";
 export async function withHeldPages(act: () => Promise<void>): Promise<void> {
   const held: (readonly [Driver, Input])[] = [];
   {
-    using _ = replaceMethod(
-      Driver.prototype,
-      "handle",
-      (handle) =>
-        function (this: Driver, input: Input) {
-          if (input.type === "message" && input.message.type === "PAGE") held.push([this, input]);
-          else handle.call(this, input);
-        },
-    );
+    using _ = replaceMethod(Driver.prototype, "handle", (handle) =>
+      function (this: Driver, input: Input) {
+        if (input.type === "message" && input.message.type === "PAGE") held.push([this, input]);
+        else handle.call(this, input);
+      });
     await act();
   }
   for (const [driver, input] of held) driver.handle(input);

@@ -59,11 +59,7 @@ Deno.test({
   name: "after a large file is deleted, no server without versions keeps its body",
   ...needs("net", "read", "write"),
   fn: async () => {
-    await using ring = await Ring.start({
-      size: 3,
-      onDisk: true,
-      server: { keepVersionsMs: 0 },
-    });
+    await using ring = await Ring.start({ size: 3, onDisk: true, server: { keepVersionsMs: 0 } });
     using wire = await ring.connect();
     await wire.put("a", large);
     assertEquals((await wire.ask({ type: "DELETE", item: "a" })).status, 200);
@@ -83,12 +79,9 @@ Deno.test({
       using wire = await ring.connect();
       await wire.send({ type: "PUT", item: "half", size: large.length }, large.subarray(0, half));
       // It is passed on while it arrives.
-      await eventually(
-        () => servers.every((server) => ring.bodies(server).temporary.length === 1),
-        {
-          what: "the body to be on its way into every server",
-        },
-      );
+      await eventually(() => servers.every((server) => ring.bodies(server).temporary.length === 1), {
+        what: "the body to be on its way into every server",
+      });
     }
     await eventually(() => servers.every((server) => ring.bodies(server).temporary.length === 0), {
       what: "every server to forget it",
@@ -126,13 +119,8 @@ Deno.test({
     await using next = await ServerChild.start({ previous: ring.server(0).address });
     await untilAlive(ring.server(0).address, 3);
     using wire = await ring.connect(0);
-    await wire.sendBytes(
-      encodeFrame({ type: "PUT", item: "a", size: large.length }),
-      large.subarray(0, half),
-    );
-    await eventually(() => next.temporaryBodies().length === 1, {
-      what: "the body to be passed on",
-    });
+    await wire.sendBytes(encodeFrame({ type: "PUT", item: "a", size: large.length }), large.subarray(0, half));
+    await eventually(() => next.temporaryBodies().length === 1, { what: "the body to be passed on" });
     await next.kill();
     await wire.sendBytes(large.subarray(half));
     const put = await wire.answer();

@@ -32,7 +32,9 @@ class Home implements AsyncDisposable {
     const [method = "", path = "", to] = request.split(" ");
     const { web } = this.ring.server(this.ring.servers.length - 1);
     const answer = await fetch(`${web}${path}`, {
-      ...{ method, body: body ?? (method === "PUT" ? path : null), redirect: "manual" },
+      method,
+      body: body ?? (method === "PUT" ? path : null),
+      redirect: "manual",
       headers: { ...fields, ...(to !== undefined && { destination: `/${to}` }) },
     });
     return { status: answer.status, headers: answer.headers, text: await answer.text() };
@@ -42,9 +44,7 @@ class Home implements AsyncDisposable {
   async do(request: string, fields: Fields = {}) {
     const id = commandId(Date.now()).slice(0, 8) + (++this.#commands).toString(36).padStart(2, "0");
     const authorization = `Bearer ${this.secret.reveal()}`;
-    const answer = await this.send(request, {
-      ...{ authorization, "ring-command": `${id} at%20home`, ...fields },
-    });
+    const answer = await this.send(request, { authorization, "ring-command": `${id} at%20home`, ...fields });
     assert(answer.status < 300, `${request}: ${answer.status} ${answer.text}`);
     return { id, text: answer.text };
   }
@@ -83,8 +83,7 @@ class Home implements AsyncDisposable {
 testWithNet("a link makes its place private only on request, and says what it opens", async () => {
   await using home = await Home.start(["www/index.html", "www/css/a.css", "in/tax/a", "b.txt"]);
   await home.do("POST _ring/access?folder=in/tax/&acl=private");
-  const placeOf = async (query: string) =>
-    (await home.json(`GET _ring/shares.json?${query}`)).place;
+  const placeOf = async (query: string) => (await home.json(`GET _ring/shares.json?${query}`)).place;
   assertEquals(await placeOf("folder=in/"), { isPrivate: false, privateInside: ["in/tax/"] });
   assertEquals((await placeOf("folder=www/")).site, "whole");
   assertEquals((await placeOf("folder=www/css/")).site, "part");
@@ -138,26 +137,20 @@ testWithNet("an undo does not let a link into a later folder", async () => {
   assertEquals(await home.works(guest), false);
 });
 
-testWithNet(
-  "a folder that is only emptied keeps its links, unless it goes with its files",
-  async () => {
-    await using home = await Home.start(["a/1"]);
-    const [reader, adder] = [
-      await home.share("folder=a/&kind=read"),
-      await home.share("folder=a/&kind=add"),
-    ];
-    await home.do("MOVE a/1 1");
-    await home.do(`POST _ring/undo?id=${(await home.do("PUT a/wrong")).id}`);
-    await home.do("PUT a/sub/2");
-    await home.do("DELETE a/sub/");
-    await home.do("PUT a/3");
-    assertEquals([await home.works(reader), await home.works(adder)], [true, true]);
-    // As a mirror or a program for S3 removes a folder.
-    await home.ask((client) => client.delete("a/3"));
-    await home.do("PUT a/4");
-    assertEquals([await home.works(reader), await home.works(adder)], [false, true]);
-  },
-);
+testWithNet("a folder that is only emptied keeps its links, unless it goes with its files", async () => {
+  await using home = await Home.start(["a/1"]);
+  const [reader, adder] = [await home.share("folder=a/&kind=read"), await home.share("folder=a/&kind=add")];
+  await home.do("MOVE a/1 1");
+  await home.do(`POST _ring/undo?id=${(await home.do("PUT a/wrong")).id}`);
+  await home.do("PUT a/sub/2");
+  await home.do("DELETE a/sub/");
+  await home.do("PUT a/3");
+  assertEquals([await home.works(reader), await home.works(adder)], [true, true]);
+  // As a mirror or a program for S3 removes a folder.
+  await home.ask((client) => client.delete("a/3"));
+  await home.do("PUT a/4");
+  assertEquals([await home.works(reader), await home.works(adder)], [false, true]);
+});
 
 testWithNet("a link ends if a server that did not know it has removed its folder", async () => {
   const [original, timers] = [setInterval, [] as (() => unknown)[]];
@@ -166,8 +159,9 @@ testWithNet("a link ends if a server that did not know it has removed its folder
     return original(act, ms);
   };
   Object.assign(globalThis, { setInterval: setTimer });
-  await using home = await Home.start(["new/for-oma"])
-    .finally(() => Object.assign(globalThis, { setInterval: original }));
+  await using home = await Home.start(["new/for-oma"]).finally(() =>
+    Object.assign(globalThis, { setInterval: original })
+  );
   const sweep = () => Promise.all(timers.map((act) => act()));
   const met = home.stores[0]?.look("new/for-oma")?.stamp ?? "";
   await home.ask((client) => client.delete("new/for-oma"));
@@ -186,23 +180,17 @@ testWithNet("a link ends if a server that did not know it has removed its folder
   assertEquals(await home.works({ authorization }), false);
 });
 
-testWithNet(
-  "a key of the owner stays with the name of its folder, and keeps its past",
-  async () => {
-    await using home = await Home.start(["www/old"]);
-    await home.do("DELETE www/");
-    const { key, body } = createKey({ name: "ci", read: [], write: ["www/"] });
-    await home.ask((client) => client.put(keyFileOf("ci"), { size: body.length, body }));
-    await home.do("PUT www/new");
-    await home.do("DELETE www/");
-    const fields = { authorization: `Bearer ${passwordOf(home.secret, key)}` };
-    assertStringIncludes(
-      (await home.send("GET _ring/versions.json?name=www/old", fields)).text,
-      ip,
-    );
-    assertStringIncludes((await home.send("GET _ring/status.json", fields)).text, ip);
-  },
-);
+testWithNet("a key of the owner stays with the name of its folder, and keeps its past", async () => {
+  await using home = await Home.start(["www/old"]);
+  await home.do("DELETE www/");
+  const { key, body } = createKey({ name: "ci", read: [], write: ["www/"] });
+  await home.ask((client) => client.put(keyFileOf("ci"), { size: body.length, body }));
+  await home.do("PUT www/new");
+  await home.do("DELETE www/");
+  const fields = { authorization: `Bearer ${passwordOf(home.secret, key)}` };
+  assertStringIncludes((await home.send("GET _ring/versions.json?name=www/old", fields)).text, ip);
+  assertStringIncludes((await home.send("GET _ring/status.json", fields)).text, ip);
+});
 
 testWithNet("a link shows nothing that was deleted or replaced before it was made", async () => {
   const asset = "a/app.3f9a2c1b.js";
@@ -215,11 +203,10 @@ testWithNet("a link shows nothing that was deleted or replaced before it was mad
   await home.do("PUT a/kept", { body: "second" });
   const guest = await home.share("folder=a/&kind=write&private");
   await home.do("PUT a/kept", { body: "third" });
-  const refused = [
-    ...["GET _ring/versions.json?name=a/gone", `GET ${asset}`],
-    ...[`GET _ring/at/${before}/a/gone`, `GET _ring/at/${before}/a/kept`],
-    `POST _ring/restore?name=a/kept&stamp=${old.stamp}`,
-  ];
+  const refused = [...["GET _ring/versions.json?name=a/gone", `GET ${asset}`], ...[
+    `GET _ring/at/${before}/a/gone`,
+    `GET _ring/at/${before}/a/kept`,
+  ], `POST _ring/restore?name=a/kept&stamp=${old.stamp}`];
   for (const request of refused) {
     assertEquals([request, (await home.send(request, guest)).status], [request, 404]);
   }
@@ -237,8 +224,7 @@ testWithNet("a guest sees no addresses, and gets no events after the end", async
   const stream = await fetch(`${home.ring.server(1).web}_ring/events`, { headers: guest });
   await home.do("PUT a/1");
   await home.do("LOCK a/1", {
-    body:
-      '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype>' +
+    body: '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype>' +
       `<owner>ada@${ip}</owner></lockinfo>`,
   });
   const paths = ["status.json", "locks.json", "log.json", "metrics", "versions.json?name=a/1"];
@@ -263,8 +249,6 @@ testWithNet("a link gets no events after its time", async () => {
   await home.do("PUT a/early");
   const { now } = Date;
   Date.now = () => now() + 60_000;
-  const events = await home.do("PUT a/late").then(() => stream.text()).finally(() =>
-    Date.now = now
-  );
+  const events = await home.do("PUT a/late").then(() => stream.text()).finally(() => Date.now = now);
   assertEquals(events.match(/"name":"[^"]*"/g), ['"name":"a/early"']);
 });

@@ -10,15 +10,11 @@ import { Ring } from "./ring.ts";
 
 testWithNet("the newest commands are read once while nothing changes", async () => {
   let reads = 0;
-  using _ = replaceMethod(
-    History.prototype,
-    "log",
-    (original) =>
-      function (this: History, ask) {
-        reads++;
-        return original.call(this, ask);
-      },
-  );
+  using _ = replaceMethod(History.prototype, "log", (original) =>
+    function (this: History, ask) {
+      reads++;
+      return original.call(this, ask);
+    });
   await using ring = await Ring.start();
   const client = await RingClient.connect(ring.server().address, { timeoutMs: 10_000 });
   const count = async () => (await Array.fromAsync(client.log())).map(({ put }) => put);
@@ -36,22 +32,19 @@ testWithNet("the newest commands are read once while nothing changes", async () 
   }
 });
 
-testWithNet(
-  "a client learns that no version is lost while records are still put in place",
-  async () => {
-    // A store that is less than a second old is not certain that it has all versions since a command began.
-    using _old = replaceMethod(History.prototype, "isNoneLost", () => () => true);
-    await using ring = await Ring.start();
-    const command = commandId(Date.now());
-    const options = { timeoutMs: 10_000, command: { command } };
-    const client = await RingClient.connect(ring.server().address, options);
-    try {
-      // The records are never in place: a server that waits for them refuses the request.
-      using _placing = replaceMethod(MemoryStore.prototype, "place", () => () => true);
-      await client.put("a", { size: 1, body: new Uint8Array(1) });
-      assertEquals(await client.findLost(command), []);
-    } finally {
-      client.close();
-    }
-  },
-);
+testWithNet("a client learns that no version is lost while records are still put in place", async () => {
+  // A store that is less than a second old is not certain that it has all versions since a command began.
+  using _old = replaceMethod(History.prototype, "isNoneLost", () => () => true);
+  await using ring = await Ring.start();
+  const command = commandId(Date.now());
+  const options = { timeoutMs: 10_000, command: { command } };
+  const client = await RingClient.connect(ring.server().address, options);
+  try {
+    // The records are never in place: a server that waits for them refuses the request.
+    using _placing = replaceMethod(MemoryStore.prototype, "place", () => () => true);
+    await client.put("a", { size: 1, body: new Uint8Array(1) });
+    assertEquals(await client.findLost(command), []);
+  } finally {
+    client.close();
+  }
+});

@@ -33,9 +33,7 @@ Deno.test({
       assertEquals(await refused(ring, "look_ups"), 3 * lookUpsPerSecond);
       assertEquals(await metric(ring, 'ring_circles_total{about="FIND"}'), lookUpsPerSecond);
     }
-    await eventually(async () => (await askForMissing(wire, 1))[0] === 404, {
-      what: "a 404 as time passes",
-    });
+    await eventually(async () => (await askForMissing(wire, 1))[0] === 404, { what: "a 404 as time passes" });
   },
 });
 

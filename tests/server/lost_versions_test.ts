@@ -17,18 +17,12 @@ const [older, newer] = [randomBytes(100_000), randomBytes(100_000)];
 /** Starts a ring in which the file `a` has an older version. `ask` sends a request to its first server. */
 async function startRing(size: number) {
   const stores: Store[] = [];
-  const ring = await Ring.start({
-    size,
-    onDisk: true,
-    server: { onStore: (store) => stores.push(store) },
-  });
+  const ring = await Ring.start({ size, onDisk: true, server: { onStore: (store) => stores.push(store) } });
   const ask = async <Result>(request: (client: RingClient) => Promise<Result>) => {
     const client = await RingClient.connect(ring.server(0).address, { timeoutMs: 60_000 });
     return await request(client).finally(() => client.close());
   };
-  const { stamp = "" } = await ask((client) =>
-    client.put("a", { size: older.length, body: older })
-  );
+  const { stamp = "" } = await ask((client) => client.put("a", { size: older.length, body: older }));
   await ask((client) => client.put("a", { size: newer.length, body: newer }));
   const damage = (index: number, body: Uint8Array) => {
     const bytes = Buffer.from(body);
@@ -41,15 +35,7 @@ async function startRing(size: number) {
       return Buffer.concat(await Array.fromAsync(body, (chunk) => Buffer.from(chunk)));
     });
   const verify = async () => (await ask((client) => client.verify())).versions;
-  return {
-    ring,
-    stores,
-    ask,
-    damage,
-    readOlder,
-    verify,
-    [Symbol.asyncDispose]: () => ring[Symbol.asyncDispose](),
-  };
+  return { ring, stores, ask, damage, readOlder, verify, [Symbol.asyncDispose]: () => ring[Symbol.asyncDispose]() };
 }
 
 const none = { repaired: 0, lost: 0, waiting: 0, names: ["a"] };
@@ -62,10 +48,7 @@ Deno.test(
     played.damage(0, older);
     assertEquals(await played.readOlder().catch(() => "failed"), "failed");
     assert(older.equals(await played.readOlder()));
-    assertEquals([await played.verify(), await played.verify()], [
-      { ...none, repaired: 1 },
-      undefined,
-    ]);
+    assertEquals([await played.verify(), await played.verify()], [{ ...none, repaired: 1 }, undefined]);
   },
 );
 
@@ -86,8 +69,7 @@ Deno.test(
     played.damage(2, newer);
     const get = async () => {
       const response = await fetch(`${front.web}a`, { headers: { range: "bytes=1-99998" } });
-      return Buffer.from(await response.arrayBuffer()).equals(newer.subarray(1, 99_999)) ||
-        response.status;
+      return Buffer.from(await response.arrayBuffer()).equals(newer.subarray(1, 99_999)) || response.status;
     };
     const first = await get().catch(() => "failed");
     assert(first !== 206, "wrong bytes with a success");
@@ -110,31 +92,19 @@ Deno.test("a damaged version waits for a server that is away", permissions, asyn
   assert(older.equals(await played.readOlder()));
 });
 
-Deno.test(
-  "a version that all servers have lost is dropped, with that reason",
-  permissions,
-  async () => {
-    await using played = await startRing(2);
-    const [store] = played.stores;
-    played.damage(0, older);
-    Deno.removeSync(`${played.ring.directories[1]}/bodies/${whole(older)}`);
-    assertEquals(await played.verify(), { ...none, lost: 1 });
-    assertEquals([store?.versions({ limit: 9 }), store?.removals.countOf("lost").versions], [
-      [],
-      1,
-    ]);
-  },
-);
+Deno.test("a version that all servers have lost is dropped, with that reason", permissions, async () => {
+  await using played = await startRing(2);
+  const [store] = played.stores;
+  played.damage(0, older);
+  Deno.removeSync(`${played.ring.directories[1]}/bodies/${whole(older)}`);
+  assertEquals(await played.verify(), { ...none, lost: 1 });
+  assertEquals([store?.versions({ limit: 9 }), store?.removals.countOf("lost").versions], [[], 1]);
+});
 
-Deno.test(
-  "the plan of a restore calls a version lost whose body no server has",
-  permissions,
-  async () => {
-    await using played = await startRing(1);
-    const [{ ended = 0 } = {}] = played.stores[0]?.endedAfter({ after: "", limit: 1 }).versions ??
-      [];
-    Deno.removeSync(`${played.ring.directories[0]}/bodies/${whole(older)}`);
-    const { steps } = await played.ask((client) => client.plan({ prefix: "a", at: ended - 1 }));
-    assertEquals(steps.map(({ item, lost }) => [item, lost]), [["a", true]]);
-  },
-);
+Deno.test("the plan of a restore calls a version lost whose body no server has", permissions, async () => {
+  await using played = await startRing(1);
+  const [{ ended = 0 } = {}] = played.stores[0]?.endedAfter({ after: "", limit: 1 }).versions ?? [];
+  Deno.removeSync(`${played.ring.directories[0]}/bodies/${whole(older)}`);
+  const { steps } = await played.ask((client) => client.plan({ prefix: "a", at: ended - 1 }));
+  assertEquals(steps.map(({ item, lost }) => [item, lost]), [["a", true]]);
+});

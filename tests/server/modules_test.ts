@@ -4,12 +4,7 @@
  */
 import { assertEquals, assertRejects } from "@std/assert";
 import { createHash } from "node:crypto";
-import {
-  type ConnectOptions,
-  type Download,
-  type PutOptions,
-  RingClient,
-} from "../../lib/client/client.ts";
+import { type ConnectOptions, type Download, type PutOptions, RingClient } from "../../lib/client/client.ts";
 import { Node, type NodeOptions, pauseMsMin } from "../../lib/ring/node.ts";
 import { startServer, stopTimeoutMs } from "../../lib/server/server.ts";
 import { eventually } from "../eventually.ts";
@@ -42,10 +37,7 @@ Deno.test({
       const put: PutOptions = { size: body.length, body, contentType: "text/plain", modified: 0 };
       assertEquals((await client.put("hello.txt", put)).copies, 2);
       const download: Download = await other.get("hello.txt");
-      const chunks = await Array.fromAsync(
-        download.body,
-        (chunk) => new TextDecoder().decode(chunk),
-      );
+      const chunks = await Array.fromAsync(download.body, (chunk) => new TextDecoder().decode(chunk));
       assertEquals([download.answer.size, chunks.join("")], [5, "Hello"]);
       const names = await Array.fromAsync(other.list("hello"), ({ name }) => name);
       assertEquals(names, ["hello.txt"]);

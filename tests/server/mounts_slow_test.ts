@@ -71,9 +71,7 @@ testWithNet(
   () =>
     withMount(async ({ ask }) => {
       const write = (method: string, condition: Record<string, string>) =>
-        statusOf(
-          ask("films/a", { method, headers: condition, ...method === "PUT" && { body: "b" } }),
-        );
+        statusOf(ask("films/a", { method, headers: condition, ...method === "PUT" && { body: "b" } }));
       const { headers } = await ask("films/a", { method: "PUT", body: "a" });
       const etag = headers.get("ETag") ?? "";
       assertEquals(await write("PUT", { "If-None-Match": "*" }), 412);
@@ -90,14 +88,14 @@ testWithNet(
       const sign = s3Of(ring);
       assertEquals((await sign({ method: "PUT", target: "/pay" })).status, 200);
       assertEquals(await statusOf(ask("pay/a.txt", { method: "PUT", body: "a" })), 201);
-      const copy = () =>
-        ask("pay/a.txt", { method: "COPY", headers: { "Destination": "/films/a.txt" } });
+      const copy = () => ask("pay/a.txt", { method: "COPY", headers: { "Destination": "/films/a.txt" } });
       const refused = await copy();
       assertEquals(refused.status, 409);
       assertMatch(refused.text, /ring private films\//);
       const [id] = textsIn(await sign({ method: "POST", target: "/films/a?uploads" }), "UploadId");
       const part = await sign({
-        ...{ method: "PUT", target: `/films/a?partNumber=1&uploadId=${id}` },
+        method: "PUT",
+        target: `/films/a?partNumber=1&uploadId=${id}`,
         headers: { "x-amz-copy-source": "pay/a.txt" },
       });
       assertMatch(part.text, /ring private films\//);
@@ -154,10 +152,7 @@ Deno.test(
       await store[Symbol.asyncDispose]();
       const answer = await ask("films/a.txt");
       assertEquals(answer.status, 502);
-      assertMatch(
-        JSON.parse(answer.text).detail,
-        /^Cannot use the bucket of films\/: The store at 127.0.0.1/,
-      );
+      assertMatch(JSON.parse(answer.text).detail, /^Cannot use the bucket of films\/: The store at 127.0.0.1/);
       assertEquals(await statusOf(ask("films/")), 502);
       assertEquals(await statusOf(ask("films/a.txt", { method: "PUT", body: "a" })), 502);
       const s3 = s3Of(ring);
@@ -180,10 +175,7 @@ testWithNet(
       assertEquals([record.name, record.size], ["films/a", 5]);
       const download = await client.get("films/a");
       assertEquals(await new Response(ReadableStream.from(download.body)).text(), "Hello");
-      const undo = await assertRejects(
-        () => Array.fromAsync(client.versions("films/a")),
-        RingError,
-      );
+      const undo = await assertRejects(() => Array.fromAsync(client.versions("films/a")), RingError);
       assertMatch(undo.message, /the ring keeps no versions of its files/);
       await assertRejects(() => client.change([{ name: "films/a" }]), RingError, "one by one");
       await client.delete("films/a", { replaces: record.stamp });
@@ -191,22 +183,19 @@ testWithNet(
     }),
 );
 
-testWithNet(
-  "WebDAV moves files between the ring and the bucket",
-  () =>
-    withMount(async ({ ask, ring }) => {
-      await statusOf(ask("docs/a.txt", { method: "PUT", body: "a" }));
-      const move = (from: string, to: string) => {
-        const headers = { "Destination": new URL(to, ring.server().web).href };
-        return statusOf(ask(from, { method: "MOVE", headers }));
-      };
-      assertEquals(await move("docs/a.txt", "films/b.txt"), 201);
-      assertEquals(await move("films/b.txt", "films/c.txt"), 201);
-      assertEquals(await move("films/c.txt", "docs/d.txt"), 201);
-      assertEquals((await ask("docs/d.txt")).text, "a");
-      assertEquals(await statusOf(ask("films/c.txt")), 404);
-    }),
-);
+testWithNet("WebDAV moves files between the ring and the bucket", () =>
+  withMount(async ({ ask, ring }) => {
+    await statusOf(ask("docs/a.txt", { method: "PUT", body: "a" }));
+    const move = (from: string, to: string) => {
+      const headers = { "Destination": new URL(to, ring.server().web).href };
+      return statusOf(ask(from, { method: "MOVE", headers }));
+    };
+    assertEquals(await move("docs/a.txt", "films/b.txt"), 201);
+    assertEquals(await move("films/b.txt", "films/c.txt"), 201);
+    assertEquals(await move("films/c.txt", "docs/d.txt"), 201);
+    assertEquals((await ask("docs/d.txt")).text, "a");
+    assertEquals(await statusOf(ask("films/c.txt")), 404);
+  }));
 
 testWithNet(
   "a MOVE in a bucket that has failed halfway does not take another file for its copy",
@@ -217,10 +206,7 @@ testWithNet(
       // The marker of a folder has the destination of a MOVE that has begun.
       const body = new TextEncoder().encode("films/new");
       await client.put(`${markerFolder}films/old`, { size: body.length, body });
-      const headers = {
-        "Destination": new URL("films/new", ring.server().web).href,
-        Overwrite: "F",
-      };
+      const headers = { "Destination": new URL("films/new", ring.server().web).href, Overwrite: "F" };
       assertEquals(await statusOf(ask("films/old/", { method: "MOVE", headers })), 412);
       for (const [name, text] of Object.entries(files)) assertEquals((await ask(name)).text, text);
     }),
@@ -254,8 +240,9 @@ testWithNet(
       const undone = await Promise.all(commands.map(({ id }) => client.plan({ undo: id })));
       const restored = await client.plan({ prefix: "", at });
       for (const steps of [undone.flatMap(({ steps }) => steps), restored.steps]) {
-        const found = steps.filter(({ item }) => item !== "old")
-          .map(({ item, changed, moved }) => [item, changed, moved]);
+        const found = steps.filter(({ item }) => item !== "old").map((
+          { item, changed, moved },
+        ) => [item, changed, moved]);
         assertEquals(found.sort(), [["copied", undefined, undefined], ["moved", true, true]]);
       }
     }),
@@ -292,10 +279,10 @@ testWithNet(
 );
 
 /** Keys that no file can have, or that have another form of Unicode than most names, and their names. */
-const oddKeys = [
-  ...[["a//b", "a/／/b"], ["c", "c"], ["d/../e", "d/．．/e"], ["f/", "f/／"], ["g\\h", "g＼h"]],
-  ...[["Fi\u0301lm/u\u0308.mp4", "Fi\u0301lm/u\u0308.mp4"]],
-] as const;
+const oddKeys = [...[["a//b", "a/／/b"], ["c", "c"], ["d/../e", "d/．．/e"], ["f/", "f/／"], ["g\\h", "g＼h"]], ...[[
+  "Fi\u0301lm/u\u0308.mp4",
+  "Fi\u0301lm/u\u0308.mp4",
+]]] as const;
 
 Deno.test(
   "each object in the bucket has a name, by which every door reads and deletes it",
@@ -304,8 +291,7 @@ Deno.test(
     withMount(async (mounted) => {
       const { ask, client, ring, store } = mounted;
       const target = (key: string) => `/films/${key.split("/").map(encodeURIComponent).join("/")}`;
-      const list = async (s3: ReturnType<typeof s3In>) =>
-        textsIn(await s3("/films?list-type=2"), "Key");
+      const list = async (s3: ReturnType<typeof s3In>) => textsIn(await s3("/films?list-type=2"), "Key");
       const keys = oddKeys.map(([key]) => key).sort();
       const [inStore, inRing] = [s3In(store), s3Of(ring)];
       // Programs put them into the store, or into the ring.
@@ -321,9 +307,7 @@ Deno.test(
             assertEquals((await s3(target(key))).text, `${key} ${index}`);
           }
           for (const form of ["NFC", "NFD"]) {
-            const path = `films/${
-              name.normalize(form).split("/").map(encodeURIComponent).join("/")
-            }`;
+            const path = `films/${name.normalize(form).split("/").map(encodeURIComponent).join("/")}`;
             assertEquals((await ask(path)).text, `${key} ${index}`, path);
           }
         }
@@ -382,45 +366,35 @@ testWithNet(
     }),
 );
 
-testWithNet(
-  "a server that gets no answer about a mount asks again",
-  () =>
-    withMount(async ({ ask, ring }) => {
-      for (const name of ["a", "b", "c", "films/a"]) {
-        await statusOf(ask(name, { method: "PUT", body: name }));
-      }
-      let failures = 0;
-      using _ = replaceMethod(
-        Driver.prototype,
-        "request",
-        (original) =>
-          async function (this: Driver, request) {
-            const { type, item } = request;
-            const isMount = type === "GET" && item === mountFileOf("films/");
-            if (!isMount || failures > 0) return await original.call(this, request);
-            failures++;
-            return { answer: { type, item, status: 503 } };
-          },
-      );
-      const previous = ring.server().address;
-      const web = { ip: "127.0.0.1", port: 0, secret };
-      ring.servers.push(await startServer({ ip, port: 0, previous, secret, web, filesMax: 1 }));
-      await eventually(async () => (await ask("films/a", { server: 2 })).text === "films/a");
-      assertEquals(failures, 1);
-    }),
-);
+testWithNet("a server that gets no answer about a mount asks again", () =>
+  withMount(async ({ ask, ring }) => {
+    for (const name of ["a", "b", "c", "films/a"]) {
+      await statusOf(ask(name, { method: "PUT", body: name }));
+    }
+    let failures = 0;
+    using _ = replaceMethod(Driver.prototype, "request", (original) =>
+      async function (this: Driver, request) {
+        const { type, item } = request;
+        const isMount = type === "GET" && item === mountFileOf("films/");
+        if (!isMount || failures > 0) return await original.call(this, request);
+        failures++;
+        return { answer: { type, item, status: 503 } };
+      });
+    const previous = ring.server().address;
+    const web = { ip: "127.0.0.1", port: 0, secret };
+    ring.servers.push(await startServer({ ip, port: 0, previous, secret, web, filesMax: 1 }));
+    await eventually(async () => (await ask("films/a", { server: 2 })).text === "films/a");
+    assertEquals(failures, 1);
+  }));
 
-testWithNet(
-  "a mount that cannot be read keeps its files out of the ring",
-  () =>
-    withMount(async ({ ask, client }) => {
-      const body = new TextEncoder().encode('{"version":2}');
-      await client.put(mountFileOf("films/"), { size: body.length, body });
-      const answer = await ask("films/a", { method: "PUT", body: "a" });
-      assertEquals(answer.status, 502);
-      assertMatch(JSON.parse(answer.text).detail, /mount films\/ again/);
-    }),
-);
+testWithNet("a mount that cannot be read keeps its files out of the ring", () =>
+  withMount(async ({ ask, client }) => {
+    const body = new TextEncoder().encode('{"version":2}');
+    await client.put(mountFileOf("films/"), { size: body.length, body });
+    const answer = await ask("films/a", { method: "PUT", body: "a" });
+    assertEquals(answer.status, 502);
+    assertMatch(JSON.parse(answer.text).detail, /mount films\/ again/);
+  }));
 
 testWithNet(
   "an upload of S3 in parts goes through any servers to the bucket, and not into the ring",
@@ -428,7 +402,8 @@ testWithNet(
     withMount(async ({ ask, client, ring }) => {
       const [one, other] = [s3Of(ring, 0), s3Of(ring, 1)];
       const begun = await one({
-        ...{ method: "POST", target: "/films/a%20b?uploads" },
+        method: "POST",
+        target: "/films/a%20b?uploads",
         headers: { "content-type": "video/x", "x-amz-meta-year": "2026" },
       });
       const [uploadId = ""] = textsIn(begun, "UploadId");
@@ -462,13 +437,12 @@ testWithNet(
       );
       const complete = (parts: readonly string[], headers: Record<string, string> = {}) =>
         other({
-          ...{ method: "POST", target, headers },
+          method: "POST",
+          target,
+          headers,
           body: `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`,
         });
-      assertMatch(
-        (await complete([...listed].reverse())).text,
-        /<Code>(EntityTooSmall|InvalidPartOrder)</,
-      );
+      assertMatch((await complete([...listed].reverse())).text, /<Code>(EntityTooSmall|InvalidPartOrder)</);
       const sum = { "x-amz-checksum-crc32": "AAAAAA==" };
       assertMatch((await complete(listed, sum)).text, /<Code>NotImplemented</);
       const sizeOf = (size: number) => ({ "x-amz-mp-object-size": String(size) });
@@ -531,19 +505,13 @@ testWithNet("many large uploads at the same time all arrive", () =>
     assertEquals(await namesIn(mounted, "films/", 1), names);
   }));
 
-testWithNet(
-  "one POST /_ring/put stores files in a bucket and in the ring",
-  () =>
-    withMount(async ({ ask, store }) => {
-      const list = [{ name: "films/a.txt", size: 1 }, { name: "b.txt", size: 2 }];
-      const { text } = await ask("/_ring/put", {
-        method: "POST",
-        body: `${JSON.stringify(list)}\n122`,
-      });
-      const statuses = JSON.parse(text).files.map(({ status }: { status: number }) => status);
-      assertEquals(statuses, [201, 201]);
-      const read = async (path: string) => (await ask(path, { server: 1 })).text;
-      assertEquals([await read("/films/a.txt"), await read("/b.txt")], ["1", "22"]);
-      assertEquals((await s3In(store)({ method: "GET", target: "/films/a.txt" })).text, "1");
-    }),
-);
+testWithNet("one POST /_ring/put stores files in a bucket and in the ring", () =>
+  withMount(async ({ ask, store }) => {
+    const list = [{ name: "films/a.txt", size: 1 }, { name: "b.txt", size: 2 }];
+    const { text } = await ask("/_ring/put", { method: "POST", body: `${JSON.stringify(list)}\n122` });
+    const statuses = JSON.parse(text).files.map(({ status }: { status: number }) => status);
+    assertEquals(statuses, [201, 201]);
+    const read = async (path: string) => (await ask(path, { server: 1 })).text;
+    assertEquals([await read("/films/a.txt"), await read("/b.txt")], ["1", "22"]);
+    assertEquals((await s3In(store)({ method: "GET", target: "/films/a.txt" })).text, "1");
+  }));

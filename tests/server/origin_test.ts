@@ -32,9 +32,7 @@ Deno.test({
     for (const index of [1, 2]) assertEquals(await originsAt(ring, index), origins);
     const { a, b, c, é, "old-client": old } = origins;
     assertEquals(a, { by: ip, ...inCommand });
-    assertEquals([old?.by, old?.what, b?.what, é?.what, c?.what], [
-      ...[ip, undefined, "curl", "curl", "browser"],
-    ]);
+    assertEquals([old?.by, old?.what, b?.what, é?.what, c?.what], [...[ip, undefined, "curl", "curl", "browser"]]);
     assertMatch(b?.command ?? "", /^[0-9a-z]{10}$/);
     assertEquals(b?.command, é?.command);
     assertNotEquals(b?.command, c?.command);

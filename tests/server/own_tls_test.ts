@@ -1,21 +1,11 @@
 /** A ring with a secret and no authority is encrypted, and detects a man in the middle. */
-import {
-  assert,
-  assertEquals,
-  assertMatch,
-  assertRejects,
-  assertStringIncludes,
-} from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { X509Certificate } from "node:crypto";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import * as der from "../../lib/certificate/der.ts";
 import { makeSelfSignedCertificate } from "../../lib/certificate/certificate.ts";
-import {
-  ByteDuplex,
-  type ByteStream,
-  ConnectionError,
-} from "../../lib/protocol/wire/byte_stream.ts";
+import { ByteDuplex, type ByteStream, ConnectionError } from "../../lib/protocol/wire/byte_stream.ts";
 import { Credentials } from "../../lib/protocol/wire/credentials.ts";
 import { HandshakeError } from "../../lib/protocol/wire/handshake.ts";
 import { formatInvitation, parseInvitation, redeem } from "../../lib/protocol/wire/invitation.ts";
@@ -50,11 +40,7 @@ class Between implements AsyncDisposable {
 
   constructor(
     readonly to: string,
-    begin: (
-      near: Deno.TcpConn,
-      far: Deno.TcpConn,
-      count: number,
-    ) => Promise<[ByteStream, ByteStream]>,
+    begin: (near: Deno.TcpConn, far: Deno.TcpConn, count: number) => Promise<[ByteStream, ByteStream]>,
   ) {
     this.#done = this.#serve(begin);
   }
@@ -69,9 +55,7 @@ class Between implements AsyncDisposable {
     await this.#done;
   }
 
-  async #serve(
-    begin: (...ends: [Deno.TcpConn, Deno.TcpConn, number]) => Promise<[ByteStream, ByteStream]>,
-  ) {
+  async #serve(begin: (...ends: [Deno.TcpConn, Deno.TcpConn, number]) => Promise<[ByteStream, ByteStream]>) {
     const passing: Promise<void>[] = [];
     for (let count = 0;; count++) {
       const near = await this.#listener.accept().catch(() => undefined);
@@ -113,10 +97,7 @@ Deno.test({
   ...needs("net"),
   fn: async () => {
     await using ring = await Ring.start({ server: { secret } });
-    await using between = new Between(
-      ring.server().address,
-      (near, far) => Promise.resolve([near, far]),
-    );
+    await using between = new Between(ring.server().address, (near, far) => Promise.resolve([near, far]));
     const client = await RingClient.connect(between.address, { timeoutMs, secret });
     const body = new TextEncoder().encode("to be read by nobody else");
     await client.put("a-name", { size: body.length, body });
@@ -284,10 +265,6 @@ Deno.test({
     const { address } = ring.server();
     const line = formatInvitation(secret, { address, end: Math.floor(Date.now() / 1000) + 60 });
     const { signal } = new AbortController();
-    await assertRejects(
-      () => redeem(parseInvitation(line), { signal }),
-      Error,
-      "does not accept invitations",
-    );
+    await assertRejects(() => redeem(parseInvitation(line), { signal }), Error, "does not accept invitations");
   },
 });

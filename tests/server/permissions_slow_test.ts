@@ -29,15 +29,14 @@ class Owner {
     return commandId(Date.now()).slice(0, 8) + (++this.#commands).toString(36).padStart(2, "0");
   }
 
-  async send(
-    request: string,
-    { body = "", what = "test", ...headers }: Record<string, string> = {},
-  ) {
+  async send(request: string, { body = "", what = "test", ...headers }: Record<string, string> = {}) {
     const [method = "", name = ""] = request.split(" ");
     const id = this.#nextId();
     const command = { "Ring-Command": `${id} ${encodeURIComponent(what)}` };
     const { status, text } = await ask(portOf(this.ring), {
-      ...{ method, target: `/${name}`, body },
+      method,
+      target: `/${name}`,
+      body,
       headers: { "Authorization": `Bearer ${secretKey}`, ...command, ...headers },
     });
     assert(status < 300, `${request}: ${status} ${text}`);
@@ -103,9 +102,7 @@ class Owner {
 }
 
 const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
-  "a request to close a folder ends the exceptions in it, also for their versions": async (
-    owner,
-  ) => {
+  "a request to close a folder ends the exceptions in it, also for their versions": async (owner) => {
     await owner.put("p/a");
     await owner.put("p/b");
     await owner.set("p/", "private");
@@ -126,16 +123,9 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.send("COPY p/a", { Destination: "/p/b" });
     await owner.send("COPY p/a", { Destination: "/club/a" });
     await owner.send("COPY p/", { Destination: "/q/" });
-    await owner.assertReaders({
-      "p/a": "everybody",
-      "p/b": "nobody",
-      "club/a": "ada",
-      "q/a": "nobody",
-    });
+    await owner.assertReaders({ "p/a": "everybody", "p/b": "nobody", "club/a": "ada", "q/a": "nobody" });
   },
-  "an upload with an ACL opens that object, and not the next one of a private name": async (
-    owner,
-  ) => {
+  "an upload with an ACL opens that object, and not the next one of a private name": async (owner) => {
     await owner.put("site/a");
     await owner.set("site/a", "private");
     const headers = { "x-amz-acl": "public-read" };
@@ -144,9 +134,7 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.put("site/a", "next");
     await owner.assertReaders({ "site/a": "nobody" });
   },
-  "a private name stays private through an undo, a collection, and any text of a command": async (
-    owner,
-  ) => {
+  "a private name stays private through an undo, a collection, and any text of a command": async (owner) => {
     await owner.put("a", "first");
     const second = await owner.put("a", "second");
     await owner.set("a", "private");
@@ -174,9 +162,7 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.undo(deletion);
     await owner.assertReaders({ "club/a": "nobody" });
   },
-  "a password opens the files that come back to it, however often and far they were moved": async (
-    owner,
-  ) => {
+  "a password opens the files that come back to it, however often and far they were moved": async (owner) => {
     await owner.put("_headers", password.replace("/", "/club/"));
     for (const name of ["club/a", "club/b", "club/c"]) await owner.put(name);
     for (let round = 0; round < 2; round++) {
@@ -212,18 +198,12 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.undo(second);
     await owner.assertReaders({ "site/a": "everybody" });
   },
-  "an undo opens the folder that its command has closed, and the next undo closes it again": async (
-    owner,
-  ) => {
+  "an undo opens the folder that its command has closed, and the next undo closes it again": async (owner) => {
     for (const name of ["site/a", "drafts/a"]) await owner.put(name);
     for (const name of ["site/same", "drafts/same"]) await owner.put(name, "same");
     await owner.set("drafts/", "private");
     const { id } = await owner.undo(await owner.move("drafts/", "site/"));
-    await owner.assertReaders({
-      "site/a": "everybody",
-      "site/same": "everybody",
-      "drafts/a": "nobody",
-    });
+    await owner.assertReaders({ "site/a": "everybody", "site/same": "everybody", "drafts/a": "nobody" });
     await owner.undo(id);
     await owner.put("site/new");
     await owner.assertReaders({ "site/a": "nobody", "site/same": "nobody", "site/new": "nobody" });
@@ -244,16 +224,15 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.undo(move);
     await owner.assertReaders({ "a": "everybody", "p/a": "nobody" });
   },
-  "a preview stays closed when its folder is renamed, and its list has no passwords": async (
-    owner,
-  ) => {
+  "a preview stays closed when its folder is renamed, and its list has no passwords": async (owner) => {
     await owner.put("club/_headers", password);
     await owner.put("draft");
     const line = { ...lineOfRecord(await owner.recordOf("draft")), name: "club/new" };
     const { sha256 = "" } = await owner.ask((client) => client.change([line], { preview: true }));
     const status = async (headers: Record<string, string>) =>
       (await ask(portOf(owner.ring), {
-        ...{ target: "/club/new", headers: { ...headers, Cookie: `ring_preview=${sha256}` } },
+        target: "/club/new",
+        headers: { ...headers, Cookie: `ring_preview=${sha256}` },
       })).status;
     assertEquals([await status({}), await status(ada)], [401, 200]);
     const { files } = await owner.ask((client) => client.preview(sha256));
@@ -268,9 +247,7 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.set("p/", "private");
     await owner.set("p/a", "public-read");
     for (const name of ["a", "p/a"]) {
-      await owner.send(
-        `POST _ring/restore?name=${name}&stamp=${(await owner.recordOf(name)).stamp}`,
-      );
+      await owner.send(`POST _ring/restore?name=${name}&stamp=${(await owner.recordOf(name)).stamp}`);
     }
     await owner.assertReaders({ "a": "everybody", "p/a": "everybody" });
   },
@@ -280,9 +257,7 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.set("p/a", "public-read");
     const line = lineOfRecord(await owner.recordOf("p/a"));
     const restore = () =>
-      owner.ask((client) =>
-        client.change([{ ...line, more: withFacts(line.more, { restores: {} }) }])
-      );
+      owner.ask((client) => client.change([{ ...line, more: withFacts(line.more, { restores: {} }) }]));
     await owner.send("DELETE p/a");
     await restore();
     await owner.assertReaders({ "p/a": "everybody" });

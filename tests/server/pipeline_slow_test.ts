@@ -11,14 +11,15 @@ import { Ring } from "./ring.ts";
 import type { Wire } from "./wire.ts";
 
 Deno.test({
-  name:
-    "pipelined requests are answered in order, even if there are more than the server handles at once",
+  name: "pipelined requests are answered in order, even if there are more than the server handles at once",
   ...needs("net"),
   fn: async () => {
     await using ring = await Ring.start({ size: 3 });
     using wire = await ring.connect();
     const names = Array.from({ length: 2 * pipelineMax }, (_, i) => `file-${i}`);
-    const requests = names.flatMap((item) => [
+    const requests = names.flatMap((
+      item,
+    ) => [
       encodeFrame({ type: "PUT", item, size: item.length }),
       textOf(item),
       encodeFrame({ type: "GET", item: `missing-${item}` }),
@@ -71,10 +72,7 @@ Deno.test({
         const put = await wire.put(item, body);
         assert(put.type === "PUT");
         assertEquals([put.item, put.status, put.copies], [item, 201, 3]);
-        const [own, others] = await Promise.all([
-          wire.ask({ type: "GET", item }),
-          other.ask({ type: "GET", item }),
-        ]);
+        const [own, others] = await Promise.all([wire.ask({ type: "GET", item }), other.ask({ type: "GET", item })]);
         assert(own.type === "GET" && others.type === "GET");
         assertEquals([own.item, own.status, own.body], [item, 200, body]);
         assertEquals([others.item, others.status, others.body], [item, 200, body]);
@@ -110,20 +108,13 @@ Deno.test({
     await using ring = await Ring.start();
     using wire = await ring.connect();
     const batches: number[] = [];
-    using _ = replaceMethod(
-      MemoryStore.prototype,
-      "write",
-      (write) =>
-        function (this: MemoryStore, batch) {
-          batches.push(batch.length);
-          return write.call(this, batch);
-        },
-    );
+    using _ = replaceMethod(MemoryStore.prototype, "write", (write) =>
+      function (this: MemoryStore, batch) {
+        batches.push(batch.length);
+        return write.call(this, batch);
+      });
     const count = 100;
-    const puts = Array.from({ length: count }, (_, i) => [
-      encodeFrame({ type: "PUT", item: `${i}`, size: 1 }),
-      "x",
-    ]);
+    const puts = Array.from({ length: count }, (_, i) => [encodeFrame({ type: "PUT", item: `${i}`, size: 1 }), "x"]);
     await wire.sendBytes(textOf(...puts.flat()));
     for (let i = 0; i < count; i++) {
       await assertNext(wire, { type: "PUT", item: `${i}`, status: 201 });
@@ -189,10 +180,7 @@ function pagesOf(names: readonly string[]): string[][] {
   return pages;
 }
 
-async function assertNext(
-  wire: Wire,
-  expected: { type: string; item?: string; status: number },
-): Promise<void> {
+async function assertNext(wire: Wire, expected: { type: string; item?: string; status: number }): Promise<void> {
   const { type, status, ...answer } = await wire.answer();
   const item = "item" in answer ? { item: answer.item } : {};
   assertEquals<unknown>({ type, ...item, status }, expected);

@@ -15,16 +15,15 @@ const web = { port: 0, listing: true };
 const timeoutMs = 20_000;
 
 /** Keeps a change as a preview: files with their texts, and `undefined` for those to delete. Returns its hash. */
-async function preview(
-  client: RingClient,
-  texts: Readonly<Record<string, string | undefined>>,
-): Promise<string> {
+async function preview(client: RingClient, texts: Readonly<Record<string, string | undefined>>): Promise<string> {
   const files = await Promise.all(
     Object.entries(texts).map(async ([name, text]): Promise<ListedFile> => {
       if (text === undefined) return { name };
       const body = new TextEncoder().encode(text);
       const { sha256 = "", contentType = "", modified = 0 } = await client.put(name, {
-        ...{ size: body.length, body, beside: true },
+        size: body.length,
+        body,
+        beside: true,
       });
       return { name, sha256, size: body.length, contentType, modified };
     }),
@@ -52,13 +51,9 @@ async function enter(
   const opened = await ask(portOf(server), `/_ring/preview/${path}`);
   assertEquals(opened.status, 303, opened.text);
   const cookie = opened.header("set-cookie") ?? "";
-  assertMatch(
-    cookie,
-    /^ring_preview=[0-9a-f]{64}; Max-Age=86400; Path=\/; HttpOnly; SameSite=Lax$/,
-  );
+  assertMatch(cookie, /^ring_preview=[0-9a-f]{64}; Max-Age=86400; Path=\/; HttpOnly; SameSite=Lax$/);
   const [pair = ""] = cookie.split(";");
-  return (target, headers = {}) =>
-    ask(portOf(server), { target, headers: { "Cookie": `a=b; ${pair}`, ...headers } });
+  return (target, headers = {}) => ask(portOf(server), { target, headers: { "Cookie": `a=b; ${pair}`, ...headers } });
 }
 
 Deno.test({
@@ -68,12 +63,7 @@ Deno.test({
     await using ring = await Ring.start({ size: 2, server: { web } });
     const [first, second] = [ring.server(0), ring.server(1)];
     const client = await RingClient.connect(first.address, { timeoutMs });
-    await put(client, {
-      "index.html": "old",
-      "same.css": "same",
-      "gone.html": "gone",
-      "dir/a": "a",
-    });
+    await put(client, { "index.html": "old", "same.css": "same", "gone.html": "gone", "dir/a": "a" });
     const list = await preview(client, {
       "index.html": "new",
       "gone.html": undefined,
@@ -136,7 +126,9 @@ Deno.test({
     const client = await RingClient.connect(ring.server().address, { timeoutMs });
     const body = new TextEncoder().encode("new");
     const { sha256 = "", contentType = "" } = await client.put("a/index.html", {
-      ...{ size: body.length, body, beside: true },
+      size: body.length,
+      body,
+      beside: true,
     });
     const file = { sha256, size: body.length, contentType };
     const deploy = async (folder: string) => {
@@ -158,9 +150,7 @@ Deno.test({
       await end();
       assertEquals((await get("/a/index.html")).header("ring-preview"), undefined);
       const again = await ask(portOf(ring.server()), `/_ring/preview/${list}/`);
-      const cookies = again.fields.flatMap(([name, value]) =>
-        name === "set-cookie" ? value.split(";", 1) : []
-      );
+      const cookies = again.fields.flatMap(([name, value]) => name === "set-cookie" ? value.split(";", 1) : []);
       const headers = { "Cookie": cookies.join("; ") };
       const target = "/a/";
       assertEquals((await ask(portOf(ring.server()), { target, headers })).text, "new");

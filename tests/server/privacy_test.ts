@@ -2,12 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { configureLog } from "../../lib/log.ts";
-import {
-  clientSecretIn,
-  createKey,
-  keyFileOf,
-  passwordOf,
-} from "../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { privacyLines, publishedMax } from "../../lib/protocol/own_files/privacy.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
@@ -34,10 +29,7 @@ function asOwner(server: RunningServer, line: string) {
 }
 
 /** Starts another server. A visitor asks it from its first moment until it has all files, and must get nothing. */
-async function assertClosedFromStart(
-  ring: Ring,
-  options: Partial<ServerOptions>,
-): Promise<RunningServer> {
+async function assertClosedFromStart(ring: Ring, options: Partial<ServerOptions>): Promise<RunningServer> {
   const server = await startServer({ ip, port: 0, secret, web, ...options });
   ring.servers.push(server);
   await eventually(async () => {
@@ -60,10 +52,7 @@ Deno.test("--private holds at a server that joins without it", permissions, asyn
 Deno.test("a server that was away learns that the ring is private", permissions, async () => {
   await using ring = await Ring.start({ size: 2, onDisk: true, server: { secret, web } });
   const [first, second] = [ring.server(0), ring.server(1)];
-  const again = {
-    port: parseAddress(second.address)?.port ?? 0,
-    dataDirectory: () => ring.directories[1] ?? "",
-  };
+  const again = { port: parseAddress(second.address)?.port ?? 0, dataDirectory: () => ring.directories[1] ?? "" };
   await asOwner(first, "PUT /tax.txt");
   await second.stop();
   assertEquals((await asOwner(first, "POST /_ring/access?folder=/&acl=private")).status, 200);
@@ -90,10 +79,7 @@ Deno.test("a key neither publishes its folder nor opens the ring", permissions, 
   const { key, body } = createKey({ name: "ada", read: [], write: [""] });
   using stack = new DisposableStack();
   const connect = async (secret: Secret) =>
-    stack.adopt(
-      await RingClient.connect(address, { secret, timeoutMs: 10_000 }),
-      (client) => client.close(),
-    );
+    stack.adopt(await RingClient.connect(address, { secret, timeoutMs: 10_000 }), (client) => client.close());
   const owner = await connect(secret);
   await owner.put(keyFileOf(key.name), { size: body.length, body });
   const ada = await connect(clientSecretIn(passwordOf(secret, key)));
@@ -109,9 +95,7 @@ Deno.test("a private ring publishes a limited number of places", permissions, as
   const client = await RingClient.connect(ring.server().address, { secret, timeoutMs: 10_000 });
   stack.defer(() => client.close());
   const publish = (places: readonly string[]) =>
-    client.change(
-      places.flatMap((place) => privacyLines({ isPrivate: true }, place, "public-read")),
-    );
+    client.change(places.flatMap((place) => privacyLines({ isPrivate: true }, place, "public-read")));
   await publish(Array.from({ length: publishedMax }, (_, index) => `${index}/`));
   await assertRejects(() => publish(["more/"]), Error, "put them into one public folder");
   assertEquals((await client.status()).published?.length, publishedMax);
@@ -124,8 +108,7 @@ Deno.test("a server says at its start what its flags do not show", permissions, 
   stack.defer(() => configureLog({ verbose: false, format: "text", quiet: true }));
   configureLog({ verbose: false, format: "json" });
   console.error = (line: string) => lines.push(JSON.parse(line).message);
-  const says = (text: RegExp) =>
-    eventually(() => lines.some((line) => text.test(line)), { what: `${text}` });
+  const says = (text: RegExp) => eventually(() => lines.some((line) => text.test(line)), { what: `${text}` });
   const site = { ...web, domains: [{ name: "a.org", folder: "www/" }], plainPort: 0 };
   await using ring = await Ring.start({ server: { secret, web: site } });
   await says(/outside www\/, at the IP address.*`ring private \/`, then `ring public www\/`/);

@@ -34,11 +34,7 @@ for (const onDisk of [true, false]) {
       assertEquals(await metric(ring, "ring_disk_full"), 1);
       assertEquals(await refused(ring, "room"), 3);
 
-      assertEquals(
-        (await wire.put("a", large)).status,
-        200,
-        "a file of the same size replaces one",
-      );
+      assertEquals((await wire.put("a", large)).status, 200, "a file of the same size replaces one");
       assertEquals((await put(ring, "b", bytesOf(10))).status, 204, "and a smaller one");
       assertEquals((await wire.ask({ type: "DELETE", item: "a" })).status, 200);
       assertEquals((await statusOf(wire)).readOnly, undefined);
@@ -48,8 +44,7 @@ for (const onDisk of [true, false]) {
 }
 
 Deno.test({
-  name:
-    "a server with the maximum number of files refuses new ones, but serves, deletes and replaces files",
+  name: "a server with the maximum number of files refuses new ones, but serves, deletes and replaces files",
   ...needs("net"),
   fn: async () => {
     await using ring = await Ring.start({ server: { ...web, filesMax: 2 } });
@@ -68,10 +63,7 @@ Deno.test({
   name: "a body without a length that exceeds the quota is refused, and removed",
   ...needs("net", "read", "write"),
   fn: async () => {
-    await using ring = await Ring.start({
-      onDisk: true,
-      server: { ...web, bytesMax: 100_000 },
-    });
+    await using ring = await Ring.start({ onDisk: true, server: { ...web, bytesMax: 100_000 } });
     const body = new Blob([bytesOf(150_000).slice()]).stream();
     const answer = await fetch(`${ring.server().web}a`, { method: "PUT", body });
     await answer.body?.cancel();
@@ -97,8 +89,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a server that has reached its quota returns files from the others, and gets them when it has room",
+  name: "a server that has reached its quota returns files from the others, and gets them when it has room",
   ...needs("net"),
   fn: async () => {
     await using ring = await Ring.start({ size: 2, server: web });
@@ -107,9 +98,7 @@ Deno.test({
     using wire = await ring.connect();
     using small = await ring.connect(2);
     await eventually(async () => (await statusOf(wire)).members.length === 3, { what: "a ring" });
-    await eventually(async () => (await statusOf(small)).members.every(isAlive), {
-      what: "copies",
-    });
+    await eventually(async () => (await statusOf(small)).members.every(isAlive), { what: "copies" });
     assertEquals(await copiesOf(wire, "a", 600), 3);
     assertEquals(await copiesOf(wire, "b", 600), 2);
     assertEquals((await statusOf(small)).readOnly, true);

@@ -52,10 +52,7 @@ Deno.test("a refused host is logged once more when it is accepted", () => {
     log.note("10.0.0.1:1000", "no secret", 0);
     for (let port = 1001; port < 1011; port++) log.noteAccepted(`10.0.0.1:${port}`);
   });
-  assertEquals(lines, [
-    "Refused 10.0.0.1:1000: no secret",
-    "Accepted 10.0.0.1:1001, which was refused before",
-  ]);
+  assertEquals(lines, ["Refused 10.0.0.1:1000: no secret", "Accepted 10.0.0.1:1001, which was refused before"]);
 });
 
 Deno.test("refused connections from very many hosts fill neither the log nor the memory", () => {
@@ -96,12 +93,7 @@ Deno.test({
   fn: async () => {
     const begunTls = new Uint8Array([0x16, 0x03, 0x01, 0x02, 0x00, 0x01]);
     const begunFrame = encodeFrame({ type: "STATUS" }).subarray(0, 6);
-    for (
-      const [options, bytes] of [
-        [{ secret: new Secret(Secret.generate()) }, begunTls],
-        [{}, begunFrame],
-      ] as const
-    ) {
+    for (const [options, bytes] of [[{ secret: new Secret(Secret.generate()) }, begunTls], [{}, begunFrame]] as const) {
       await using ring = await Ring.start({ server: options });
       const { host: hostname, port } = parseAddress(ring.server().address) ?? { host: "", port: 0 };
       using recorded = recordLog();

@@ -25,7 +25,8 @@ for (const isCrash of [false, true]) {
       const { address } = ring.server(1);
       await ring.server(1).stop();
       ring.servers[1] = await startServer({
-        ...{ ip, port: Number(address.split(":")[1]) },
+        ip,
+        port: Number(address.split(":")[1]),
         dataDirectory: () => isCrash ? copy : folder,
       });
       await untilAlive(address, 2);

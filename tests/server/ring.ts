@@ -60,12 +60,8 @@ export class Ring implements AsyncDisposable {
   bodies(index = 0): { kept: string[]; temporary: string[] } {
     const directory = `${this.directories[index]}/bodies`;
     const folders = [...Deno.readDirSync(directory)].map(({ name }) => name);
-    const list = (folder: string) =>
-      [...Deno.readDirSync(`${directory}/${folder}`)].map(({ name }) => name);
-    return {
-      kept: folders.filter((name) => name !== "tmp").flatMap(list),
-      temporary: list("tmp"),
-    };
+    const list = (folder: string) => [...Deno.readDirSync(`${directory}/${folder}`)].map(({ name }) => name);
+    return { kept: folders.filter((name) => name !== "tmp").flatMap(list), temporary: list("tmp") };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

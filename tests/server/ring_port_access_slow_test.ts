@@ -15,12 +15,7 @@ import { Buffer } from "node:buffer";
 import { assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { encodeList } from "../../lib/protocol/change_list.ts";
-import {
-  clientSecretIn,
-  encodeKey,
-  keyFileOf,
-  passwordOf,
-} from "../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
 import { HandshakeError } from "../../lib/protocol/wire/handshake.ts";
 import type { Incoming } from "../../lib/protocol/wire/messages.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
@@ -50,12 +45,7 @@ const readers: Readonly<Record<string, string>> = {
 };
 
 /** The letters, the message with its body, and a text that the answer must have. */
-type Row = readonly [
-  allowed: string,
-  message: object,
-  body?: Uint8Array | undefined,
-  text?: string,
-];
+type Row = readonly [allowed: string, message: object, body?: Uint8Array | undefined, text?: string];
 
 const encoder = new TextEncoder();
 const content = encoder.encode("new");
@@ -69,10 +59,7 @@ function change(...files: readonly ListedFile[]): readonly [object, Uint8Array] 
 
 function pack(...names: readonly string[]): readonly [object, Uint8Array] {
   const files = names.map((item) => ({ item, size }));
-  return [
-    { type: "PACK", size: names.length * size, files },
-    Buffer.concat(names.map(() => content)),
-  ];
+  return [{ type: "PACK", size: names.length * size, files }, Buffer.concat(names.map(() => content))];
 }
 
 /** Facts about the ring that messages need. */
@@ -83,9 +70,9 @@ interface Prepared {
 }
 
 /** The messages of clients, by their types. The compiler reports one that is missing. */
-function rowsFor({ stamp, preview }: Prepared): Readonly<
-  Record<Exclude<Incoming["type"], (typeof memberMessages)[number]["type"]>, readonly Row[]>
-> {
+function rowsFor(
+  { stamp, preview }: Prepared,
+): Readonly<Record<Exclude<Incoming["type"], (typeof memberMessages)[number]["type"]>, readonly Row[]>> {
   const put = (item: string, more = {}) => [{ type: "PUT", item, size, ...more }, content] as const;
   const offer = { length: size, transfer: sha256 };
   const contentOf = (item: string) => ({ item, sha256: sha256Of(encoder.encode(item)) });
@@ -141,12 +128,7 @@ function rowsFor({ stamp, preview }: Prepared): Readonly<
     READ: [
       ["- AWR- r", { type: "READ", ...contentOf("team/budget"), ranges }, undefined, "}team/bud"],
       // The hash of another file does not open that file.
-      [
-        "- ---- r",
-        { type: "READ", ...contentOf("open/hello"), item: "team/budget", ranges },
-        undefined,
-        "open/hel",
-      ],
+      ["- ---- r", { type: "READ", ...contentOf("open/hello"), item: "team/budget", ranges }, undefined, "open/hel"],
     ],
     CHANGE: [
       ["- A--- r", ...change({ name: "team/new" }, { name: "open/new" })],
@@ -157,12 +139,7 @@ function rowsFor({ stamp, preview }: Prepared): Readonly<
       // Otherwise a key could read any content whose hash is known.
       [
         "- ---- r",
-        ...change({
-          name: "team/new",
-          sha256: sha256Of(encoder.encode("open/hello")),
-          size: 10,
-          contentType: "",
-        }),
+        ...change({ name: "team/new", sha256: sha256Of(encoder.encode("open/hello")), size: 10, contentType: "" }),
       ],
     ],
     PUBLISH: [["- AW-- r", { type: "PUBLISH", list: preview }]],
@@ -223,8 +200,7 @@ testWithNet("each message at the ring's port is for those who may use its files"
 
   const found: string[] = [];
   const rows = Object.values(rowsFor({ stamp, preview })).flat();
-  const describe = (allowed: string, message: object, text = "") =>
-    `${allowed}  ${JSON.stringify(message)} ${text}`;
+  const describe = (allowed: string, message: object, text = "") => `${allowed}  ${JSON.stringify(message)} ${text}`;
   for (const [, message, body, text = ""] of rows) {
     let line = "";
     const faults: string[] = [];
@@ -236,9 +212,7 @@ testWithNet("each message at the ring's port is for those who may use its files"
       const before = (await owner.status()).digest;
       using wire = await Wire.connect(address, secrets.get(letter));
       // The server closes the connection of another server that is no member.
-      const answer = await wire.ask(message, ...(body === undefined ? [] : [body])).catch(() =>
-        undefined
-      );
+      const answer = await wire.ask(message, ...(body === undefined ? [] : [body])).catch(() => undefined);
       const answered = JSON.stringify(answer) + new TextDecoder().decode(answer?.body);
       const isRefused = answer !== undefined && [401, 403, 409].includes(answer.status);
       line += isRefused || !answered.includes(text) ? "-" : letter;

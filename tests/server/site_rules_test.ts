@@ -15,19 +15,14 @@ testWithNet("passwords that would protect nothing are refused over every interfa
   await using ring = await startS3Ring();
   using clients = new DisposableStack();
   const client = clients.adopt(
-    await RingClient.connect(ring.server(0).address, {
-      ...{ timeoutMs: 20_000, secret: new Secret(secretKey) },
-    }),
+    await RingClient.connect(ring.server(0).address, { timeoutMs: 20_000, secret: new Secret(secretKey) }),
     (client) => client.close(),
   );
   const s3 = clientOf(ring);
   await s3({ method: "PUT", target: "/b01" });
   const owner = { "Authorization": `Bearer ${secretKey}` };
   const send = async (request: HttpRequest) => {
-    const { status, text } = await ask(portOf(ring), {
-      ...request,
-      headers: { ...owner, ...request.headers },
-    });
+    const { status, text } = await ask(portOf(ring), { ...request, headers: { ...owner, ...request.headers } });
     return { status, text };
   };
   const large = `${passwords}#${"x".repeat(inlineBytesMax)}`;
@@ -66,8 +61,5 @@ testWithNet("passwords that would protect nothing are refused over every interfa
     assertEquals((await send({ target: "/b01/other" })).status, 404);
   }
   // The same text in UTF-8 is right.
-  assertEquals(
-    (await send({ method: "PUT", target: "/b01/_headers", body: passwords })).status,
-    201,
-  );
+  assertEquals((await send({ method: "PUT", target: "/b01/_headers", body: passwords })).status, 201);
 });

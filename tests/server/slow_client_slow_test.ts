@@ -55,18 +55,14 @@ Deno.test({
       await silent.send({ type: "GET", item: "large" });
       await eventually(() => open.count === 1, { what: "the body to be opened" });
       assertEquals((await bystander.ask({ type: "GET", item: "good" })).body, small);
-      assertEquals(
-        sha256Of((await bystander.ask({ type: "GET", item: "large" })).body),
-        sha256Of(large),
-      );
+      assertEquals(sha256Of((await bystander.ask({ type: "GET", item: "large" })).body), sha256Of(large));
     }
     await eventually(() => open.count === 0, { what: "the body to be closed" });
   },
 });
 
 Deno.test({
-  name:
-    "pipelined GETs whose answers are never read leave no body open after the client has disconnected",
+  name: "pipelined GETs whose answers are never read leave no body open after the client has disconnected",
   ...needs("net", "read", "write"),
   fn: async () => {
     const open = countOpenBodies();
@@ -132,26 +128,22 @@ Deno.test({
 function countOpenBodies(): Disposable & { readonly count: number; readonly most: number } {
   const open = new Set<object>();
   let most = 0;
-  const double = replaceMethod(
-    DiskStore.prototype,
-    "openBody",
-    (openBody) =>
-      function (this: DiskStore, sha256) {
-        const body = openBody.call(this, sha256);
-        if (body === undefined || body.bytes !== undefined) return body;
-        open.add(body);
-        most = Math.max(most, open.size);
-        const { size } = body;
-        return {
-          size,
-          chunks: () => body.chunks(),
-          close: () => {
-            open.delete(body);
-            body.close();
-          },
-        };
-      },
-  );
+  const double = replaceMethod(DiskStore.prototype, "openBody", (openBody) =>
+    function (this: DiskStore, sha256) {
+      const body = openBody.call(this, sha256);
+      if (body === undefined || body.bytes !== undefined) return body;
+      open.add(body);
+      most = Math.max(most, open.size);
+      const { size } = body;
+      return {
+        size,
+        chunks: () => body.chunks(),
+        close: () => {
+          open.delete(body);
+          body.close();
+        },
+      };
+    });
   return {
     get count() {
       return open.size;

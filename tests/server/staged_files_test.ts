@@ -8,8 +8,7 @@ import { LargeOwner, permissions } from "../sync/large_files.ts";
 
 type Stage = (client: RingClient, name: string, body: Uint8Array) => Promise<unknown>;
 
-const alone: Stage = (client, name, body) =>
-  client.put(name, { size: body.length, body, beside: true });
+const alone: Stage = (client, name, body) => client.put(name, { size: body.length, body, beside: true });
 const packed: Stage = (client, name, body) => client.putPack([{ name, body }]);
 
 function lineOf(name: string, body: Uint8Array) {
@@ -53,22 +52,18 @@ for (
   });
 }
 
-Deno.test(
-  "a key uses its pack at any server, and a later key of its name cannot",
-  permissions,
-  async () => {
-    await using owner = await LargeOwner.start({ hasSecret: true, size: 2 });
-    const body = sampleBytes(100);
-    await useNewKey(owner, "ann");
-    await owner.context().ask((client) => packed(client, "docs/a", body));
-    owner.address = owner.ring.server(1).address;
-    await owner.context().ask((client) => client.change([lineOf("docs/a", body)]));
-    owner.logIn();
-    await owner.ask((client) => client.delete(keyFileOf("ann")));
-    await useNewKey(owner, "ann", "other/");
-    await owner.context().ask((client) => assertUnknown(client, "other/a", body));
-  },
-);
+Deno.test("a key uses its pack at any server, and a later key of its name cannot", permissions, async () => {
+  await using owner = await LargeOwner.start({ hasSecret: true, size: 2 });
+  const body = sampleBytes(100);
+  await useNewKey(owner, "ann");
+  await owner.context().ask((client) => packed(client, "docs/a", body));
+  owner.address = owner.ring.server(1).address;
+  await owner.context().ask((client) => client.change([lineOf("docs/a", body)]));
+  owner.logIn();
+  await owner.ask((client) => client.delete(keyFileOf("ann")));
+  await useNewKey(owner, "ann", "other/");
+  await owner.context().ask((client) => assertUnknown(client, "other/a", body));
+});
 
 Deno.test("a staged file that looks like a preview is none", permissions, async () => {
   await using owner = await LargeOwner.start({ hasSecret: true });

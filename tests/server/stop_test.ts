@@ -34,10 +34,7 @@ async function finishPut(wire: Wire): Promise<readonly unknown[]> {
 }
 
 /** Waits until the server with `index` knows that the one at `address` has left, and is not dead. */
-async function untilLeft(
-  ring: Ring,
-  { index, address }: { index: number; address: string },
-): Promise<void> {
+async function untilLeft(ring: Ring, { index, address }: { index: number; address: string }): Promise<void> {
   using wire = await ring.connect(index);
   await eventually(async () => {
     const status = await wire.ask({ type: "STATUS" });
@@ -55,10 +52,7 @@ Deno.test({
     using wire = await ring.connect();
     using idle = await ring.connect();
     const count = 100;
-    const puts = Array.from(
-      { length: count },
-      (_, i) => [encodeFrame({ type: "PUT", item: `${i}`, size: 1 }), "x"],
-    );
+    const puts = Array.from({ length: count }, (_, i) => [encodeFrame({ type: "PUT", item: `${i}`, size: 1 }), "x"]);
     await wire.sendBytes(textOf(...puts.flat()));
     const first = await wire.answer();
     const stopped = ring.server().stop();
@@ -167,8 +161,7 @@ Deno.test({
   fn: async () => {
     await using ring = await Ring.start({ size: 2, server: { web: { port: 0 } } });
     const port = Number(new URL(ring.server().web ?? "").port);
-    const leave = (member: string) =>
-      ask(port, { method: "POST", target: `/_ring/leave?member=${member}` });
+    const leave = (member: string) => ask(port, { method: "POST", target: `/_ring/leave?member=${member}` });
     const { address } = ring.server(1);
     const { status, text } = await leave(address);
     assertEquals(status, 200, text);

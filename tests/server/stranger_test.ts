@@ -29,13 +29,7 @@ function forwardOf(to: MemberId, written: Uint8Array, changes: Partial<FileRecor
     from: stranger,
     to,
     hop: 1,
-    circle: {
-      creator: stranger,
-      boot: "b",
-      sequence: 1,
-      attempt: 0,
-      visited: [{ id: stranger, deed: "stored" }],
-    },
+    circle: { creator: stranger, boot: "b", sequence: 1, attempt: 0, visited: [{ id: stranger, deed: "stored" }] },
     errand: {
       type: "WRITE",
       records: [{ ...recordOf("planted", { body: written }), ...changes }],
@@ -49,13 +43,7 @@ function forwardOf(to: MemberId, written: Uint8Array, changes: Partial<FileRecor
 function messagesOfStranger(to: MemberId): readonly MemberMessage[] {
   const envelope = { from: stranger, to };
   const circle = { creator: to, boot: "b", sequence: 1 };
-  const member = {
-    id: stranger,
-    incarnation: 1,
-    status: "alive",
-    address: `${ip}:1`,
-    position: "80",
-  } as const;
+  const member = { id: stranger, incarnation: 1, status: "alive", address: `${ip}:1`, position: "80" } as const;
   const digests = "0".repeat(bucketCount * bucketDigits);
   const upTo = stampAt(2 ** 41);
   return [
@@ -228,14 +216,7 @@ Deno.test({
     const { id } = await statusOf(bystander);
     const large = bytesOf(200_000);
     using wire = await ring.connect();
-    await wire.send({
-      type: "BODY",
-      from: stranger,
-      to: id,
-      upload: "u",
-      visited: [],
-      size: large.length,
-    }, large);
+    await wire.send({ type: "BODY", from: stranger, to: id, upload: "u", visited: [], size: large.length }, large);
     await wire.end();
     await wire.untilClosed();
     await eventually(() => ring.bodies().temporary.length === 0, { what: "bodies/tmp to empty" });

@@ -35,20 +35,14 @@ class Servers implements AsyncDisposable {
 }
 
 /** How often a server has refused something because of a limit. */
-async function refused(
-  { web }: RunningServer,
-  { bound, own }: { bound: Bound; own: Authority },
-): Promise<number> {
+async function refused({ web }: RunningServer, { bound, own }: { bound: Bound; own: Authority }): Promise<number> {
   using client = Deno.createHttpClient({ caCerts: [own.certificate] });
   const text = await (await fetch(`${web}_ring/metrics`, { client })).text();
   return Number(new RegExp(`ring_refused_total{bound="${bound}"} (\\d+)`).exec(text)?.[1]);
 }
 
 /** Requests the status over a new connection. */
-async function statusOf(
-  { address }: RunningServer,
-  options: { credentials?: Credentials; secret?: Secret },
-) {
+async function statusOf({ address }: RunningServer, options: { credentials?: Credentials; secret?: Secret }) {
   const client = await RingClient.connect(address, { timeoutMs, ...options });
   try {
     return await client.status();
@@ -68,11 +62,7 @@ Deno.test(
     const first = await servers.start({ credentials, secret });
     const previous = first.address;
     const second = await servers.start({ credentials, secret, previous });
-    const third = await servers.start({
-      credentials: await own.credentials("b"),
-      secret,
-      previous,
-    });
+    const third = await servers.start({ credentials: await own.credentials("b"), secret, previous });
     await eventually(async () => {
       const { members } = await statusOf(first, { credentials, secret });
       return members.filter(({ status }) => status === "alive").length === 3;
@@ -114,14 +104,12 @@ const strangers: readonly Stranger[] = [
   },
   {
     what: "with a certificate of another authority",
-    make: async (own, other) =>
-      unchecked({ ...await other.issue("foreign"), authority: own.certificate }),
+    make: async (own, other) => unchecked({ ...await other.issue("foreign"), authority: own.certificate }),
     text: "This ring does not accept this certificate",
   },
   {
     what: "whose certificate has expired",
-    make: async (own) =>
-      unchecked({ ...await own.issue("expired", { days: -1 }), authority: own.certificate }),
+    make: async (own) => unchecked({ ...await own.issue("expired", { days: -1 }), authority: own.certificate }),
     text: "This ring does not accept this certificate",
   },
   {
@@ -182,19 +170,15 @@ function listening(credentials: Credentials): Credentials {
   return Object.defineProperty(credentials, "isFor", { value: () => true });
 }
 
-Deno.test(
-  "a client that speaks TLS to a server that does not is told so",
-  needsOpenssl,
-  async () => {
-    await using own = await Authority.create();
-    await using servers = new Servers();
-    const credentials = await own.credentials("a");
-    const server = await servers.start({});
-    const error = await assertRejects(() => statusOf(server, { credentials }), RingError);
-    assertStringIncludes(error.message, "does not speak TLS: start it with --tls-cert");
-    assertEquals((await statusOf(server, {})).members.length, 1);
-  },
-);
+Deno.test("a client that speaks TLS to a server that does not is told so", needsOpenssl, async () => {
+  await using own = await Authority.create();
+  await using servers = new Servers();
+  const credentials = await own.credentials("a");
+  const server = await servers.start({});
+  const error = await assertRejects(() => statusOf(server, { credentials }), RingError);
+  assertStringIncludes(error.message, "does not speak TLS: start it with --tls-cert");
+  assertEquals((await statusOf(server, {})).members.length, 1);
+});
 
 Deno.test(
   "a member that is not to be believed is distrusted, and neither refused nor closed",
@@ -221,39 +205,35 @@ Deno.test(
   },
 );
 
-Deno.test(
-  "renewed credentials are those of new connections, and old ones go on",
-  needsOpenssl,
-  async () => {
-    await using own = await Authority.create();
-    await using other = await Authority.create();
-    await using servers = new Servers();
-    const credentials = await own.credentials("a");
-    const server = await servers.start({ credentials, web: { port: 0 } });
-    const old = await RingClient.connect(server.address, { timeoutMs, credentials });
-    const next = await other.credentials("b");
-    server.renew(next);
-    assertEquals((await old.status()).members.length, 1);
-    await assertRejects(() => statusOf(server, { credentials }), RingError, "not of the authority");
-    assertEquals((await statusOf(server, { credentials: next })).members.length, 1);
-    using client = Deno.createHttpClient({ caCerts: [other.certificate] });
-    const response = await fetch(`${server.web}_ring/health`, { client });
-    assertEquals(response.status, 200);
-    await response.text();
-    old.close();
+Deno.test("renewed credentials are those of new connections, and old ones go on", needsOpenssl, async () => {
+  await using own = await Authority.create();
+  await using other = await Authority.create();
+  await using servers = new Servers();
+  const credentials = await own.credentials("a");
+  const server = await servers.start({ credentials, web: { port: 0 } });
+  const old = await RingClient.connect(server.address, { timeoutMs, credentials });
+  const next = await other.credentials("b");
+  server.renew(next);
+  assertEquals((await old.status()).members.length, 1);
+  await assertRejects(() => statusOf(server, { credentials }), RingError, "not of the authority");
+  assertEquals((await statusOf(server, { credentials: next })).members.length, 1);
+  using client = Deno.createHttpClient({ caCerts: [other.certificate] });
+  const response = await fetch(`${server.web}_ring/health`, { client });
+  assertEquals(response.status, 200);
+  await response.text();
+  old.close();
 
-    const wrong = await own.credentials("c", ["DNS:elsewhere.example"]);
-    const error = (() => {
-      try {
-        server.renew(wrong);
-      } catch (error) {
-        return error;
-      }
-    })();
-    assert(error instanceof ServerError && error.kind === "tls");
-    assertEquals((await statusOf(server, { credentials: next })).members.length, 1);
-  },
-);
+  const wrong = await own.credentials("c", ["DNS:elsewhere.example"]);
+  const error = (() => {
+    try {
+      server.renew(wrong);
+    } catch (error) {
+      return error;
+    }
+  })();
+  assert(error instanceof ServerError && error.kind === "tls");
+  assertEquals((await statusOf(server, { credentials: next })).members.length, 1);
+});
 
 Deno.test("a server does not start with a certificate for another host", needsOpenssl, async () => {
   await using own = await Authority.create();
@@ -265,53 +245,45 @@ Deno.test("a server does not start with a certificate for another host", needsOp
   );
 });
 
-Deno.test(
-  "clients that say nothing, or break off, keep nobody else out",
-  needsOpenssl,
-  async () => {
-    await using own = await Authority.create();
-    await using servers = new Servers();
-    const credentials = await own.credentials("a");
-    const server = await servers.start({ credentials });
-    const port = Number(server.address.split(":")[1]);
-    const open = () => Deno.connect({ hostname: ip, port });
-    const silent = await Promise.all(Array.from({ length: 20 }, open));
-    const begun = await Promise.all(Array.from({ length: 20 }, open));
-    // The beginning of a handshake that is never completed.
-    for (const conn of begun) {
-      await conn.write(new Uint8Array([0x16, 0x03, 0x01, 0x02, 0x00, 0x01]));
-    }
-    for (let count = 0; count < 20; count++) (await open()).close();
-    const garbage = await open();
-    await garbage.write(new Uint8Array([0x16, ...bytesOf(500)]));
-    assertEquals((await statusOf(server, { credentials })).members.length, 1);
-    for (const conn of [...silent, ...begun, garbage]) conn.close();
-  },
-);
+Deno.test("clients that say nothing, or break off, keep nobody else out", needsOpenssl, async () => {
+  await using own = await Authority.create();
+  await using servers = new Servers();
+  const credentials = await own.credentials("a");
+  const server = await servers.start({ credentials });
+  const port = Number(server.address.split(":")[1]);
+  const open = () => Deno.connect({ hostname: ip, port });
+  const silent = await Promise.all(Array.from({ length: 20 }, open));
+  const begun = await Promise.all(Array.from({ length: 20 }, open));
+  // The beginning of a handshake that is never completed.
+  for (const conn of begun) {
+    await conn.write(new Uint8Array([0x16, 0x03, 0x01, 0x02, 0x00, 0x01]));
+  }
+  for (let count = 0; count < 20; count++) (await open()).close();
+  const garbage = await open();
+  await garbage.write(new Uint8Array([0x16, ...bytesOf(500)]));
+  assertEquals((await statusOf(server, { credentials })).members.length, 1);
+  for (const conn of [...silent, ...begun, garbage]) conn.close();
+});
 
-Deno.test(
-  "clients that do not go on with a handshake are cut off after 5 s, and counted",
-  needsOpenssl,
-  async () => {
-    await using own = await Authority.create();
-    await using servers = new Servers();
-    const credentials = await own.credentials("a");
-    const server = await servers.start({ credentials, web: { port: 0 } });
-    using held = new DisposableStack();
-    const clients: Wire[] = [];
-    // Connects at different times between two checks for silent connections: no timer of TLS may close one earlier
-    // without counting it.
-    while (clients.length < 20) {
-      const client = held.use(await Wire.connect(server.address));
-      clients.push(client);
-      if (clients.length % 5 === 0) continue;
-      await client.sendBytes(new Uint8Array([0x16, 0x03, 0x01, 0x02, 0x00, 0x01]));
-      assertEquals(await refused(server, { bound: "silence", own }), 0);
-    }
-    await Promise.all(clients.map((client) => client.untilClosed()));
-    assertEquals(await refused(server, { bound: "silence", own }), clients.length);
-  },
-);
+Deno.test("clients that do not go on with a handshake are cut off after 5 s, and counted", needsOpenssl, async () => {
+  await using own = await Authority.create();
+  await using servers = new Servers();
+  const credentials = await own.credentials("a");
+  const server = await servers.start({ credentials, web: { port: 0 } });
+  using held = new DisposableStack();
+  const clients: Wire[] = [];
+  // Connects at different times between two checks for silent connections: no timer of TLS may close one earlier
+  // without counting it.
+  while (clients.length < 20) {
+    const client = held.use(await Wire.connect(server.address));
+    clients.push(client);
+    if (clients.length % 5 === 0) continue;
+    await client.sendBytes(new Uint8Array([0x16, 0x03, 0x01, 0x02, 0x00, 0x01]));
+    assertEquals(await refused(server, { bound: "silence", own }), 0);
+  }
+  await Promise.all(clients.map((client) => client.untilClosed()));
+  assertEquals(await refused(server, { bound: "silence", own }), clients.length);
+});
 
 Deno.test(
   "a full server does not look as if it spoke no TLS, and a newcomer to it tries again",
@@ -331,10 +303,9 @@ Deno.test(
     const newcomer = await servers.start({ credentials, previous: server.address });
     await eventually(async () => await turnedAway() > before, { what: "a newcomer to be refused" });
     held.dispose();
-    await eventually(
-      async () => (await statusOf(newcomer, { credentials })).members.length === 2,
-      { what: "a ring of two" },
-    );
+    await eventually(async () => (await statusOf(newcomer, { credentials })).members.length === 2, {
+      what: "a ring of two",
+    });
   },
 );
 

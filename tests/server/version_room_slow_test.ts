@@ -26,9 +26,7 @@ async function addServer(ring: Ring, options: Partial<ServerOptions>): Promise<v
   const directory = Deno.makeTempDirSync({ prefix: "ring-test-" });
   ring.directories.push(directory);
   const previous = ring.server(0).address;
-  ring.servers.push(
-    await startServer({ ip, port: 0, previous, dataDirectory: () => directory, ...options }),
-  );
+  ring.servers.push(await startServer({ ip, port: 0, previous, dataDirectory: () => directory, ...options }));
 }
 
 Deno.test(
@@ -37,10 +35,7 @@ Deno.test(
   async () => {
     const stores: Store[] = [];
     // There is room for the file and its differences, but not for a whole version.
-    const server = {
-      bytesMax: 1.5 * first.length,
-      onStore: (store: Store) => void stores.push(store),
-    };
+    const server = { bytesMax: 1.5 * first.length, onStore: (store: Store) => void stores.push(store) };
     await using ring = await Ring.start({ onDisk: true, server });
     using client = await connect(ring);
     let body = first;
@@ -52,63 +47,37 @@ Deno.test(
     await addServer(ring, server);
     const [old, added] = stores;
     assert(old !== undefined && added !== undefined);
-    await eventually(
-      () => added.versions({ limit: 9 }).length === 4 && added.versionBytes === old.versionBytes,
-      {
-        what: "four differences at the new server",
-      },
-    );
+    await eventually(() => added.versions({ limit: 9 }).length === 4 && added.versionBytes === old.versionBytes, {
+      what: "four differences at the new server",
+    });
     assertEquals(added.versions({ limit: 9 }), old.versions({ limit: 9 }));
     await client.purge("disk.img");
     await eventually(() => ring.bodies(1).kept.length === 0, { what: "the bodies to be gone" });
-    assertEquals([
-      added.removals.countOf("purge").versions,
-      added.removals.countOf("room").versions,
-    ], [4, 0]);
+    assertEquals([added.removals.countOf("purge").versions, added.removals.countOf("room").versions], [4, 0]);
   },
 );
 
-Deno.test(
-  "versions that go early for room are in the log, the status and a message",
-  permissions,
-  async () => {
-    await using webhook = new FakeWebhook();
-    const lines: string[] = [];
-    configureLog({ verbose: false, format: "json" });
-    using _ = replaceMethod(
-      console,
-      "error",
-      () => (line) => void lines.push(JSON.parse(line).message),
-    );
-    const notify = { url: webhook.url, lookMs: 5, settleMs: 5 };
-    await using ring = await Ring.start({ onDisk: true, server: { bytesMax: 100_000, notify } });
-    // This one has no webhook.
-    await addServer(ring, { bytesMax: 100_000 });
-    await eventually(() => webhook.tests.length === 1, { what: "the test message" });
-    using client = await connect(ring);
-    for (let seed = 1; seed <= 4; seed++) {
-      await client.put("a", {
-        size: 40_000,
-        body: bytesOf(40_000, seed),
-      });
-    }
-    const status = statusLines(await client.status()).join("\n");
-    assertMatch(
-      status,
-      /^dropped {2}2 older versions \(80 kB\) early to make room, the last on \d/m,
-    );
-    await eventually(
-      () => lines.some((line) => /Dropped \d older versions? of files early/.test(line)),
-      {
-        what: "a line in the log",
-      },
-    );
-    const countOf = (index: number) =>
-      webhook.texts.join("\n").split(`${ring.server(index).address} has dropped older versions`)
-        .length - 1;
-    await eventually(() => countOf(0) > 0 && countOf(1) > 0, {
-      what: "a message about each server",
-    });
-    assertEquals([countOf(0), countOf(1)], [1, 1]);
-  },
-);
+Deno.test("versions that go early for room are in the log, the status and a message", permissions, async () => {
+  await using webhook = new FakeWebhook();
+  const lines: string[] = [];
+  configureLog({ verbose: false, format: "json" });
+  using _ = replaceMethod(console, "error", () => (line) => void lines.push(JSON.parse(line).message));
+  const notify = { url: webhook.url, lookMs: 5, settleMs: 5 };
+  await using ring = await Ring.start({ onDisk: true, server: { bytesMax: 100_000, notify } });
+  // This one has no webhook.
+  await addServer(ring, { bytesMax: 100_000 });
+  await eventually(() => webhook.tests.length === 1, { what: "the test message" });
+  using client = await connect(ring);
+  for (let seed = 1; seed <= 4; seed++) {
+    await client.put("a", { size: 40_000, body: bytesOf(40_000, seed) });
+  }
+  const status = statusLines(await client.status()).join("\n");
+  assertMatch(status, /^dropped {2}2 older versions \(80 kB\) early to make room, the last on \d/m);
+  await eventually(() => lines.some((line) => /Dropped \d older versions? of files early/.test(line)), {
+    what: "a line in the log",
+  });
+  const countOf = (index: number) =>
+    webhook.texts.join("\n").split(`${ring.server(index).address} has dropped older versions`).length - 1;
+  await eventually(() => countOf(0) > 0 && countOf(1) > 0, { what: "a message about each server" });
+  assertEquals([countOf(0), countOf(1)], [1, 1]);
+});

@@ -19,9 +19,7 @@ Deno.test({
     } finally {
       for (const connection of connections) connection.close();
     }
-    await eventually(() => answers(port), {
-      what: "the web front to accept connections again",
-    });
+    await eventually(() => answers(port), { what: "the web front to accept connections again" });
     using wire = await child.connect();
     const status = await wire.ask({ type: "STATUS" });
     assert(status.type === "STATUS");

@@ -101,17 +101,11 @@ function reads(home: Told): readonly Row[] {
     { request: get("/index.html", { "If-None-Match": '"x"' }), status: 200, fields: whole },
     { request: get("/index.html", { "If-Modified-Since": home.modified }), status: 304 },
     { request: get("/index.html", { "If-Modified-Since": longAgo }), status: 200 },
-    {
-      request: get("/index.html", { "If-None-Match": '"x"', "If-Modified-Since": home.modified }),
-      status: 200,
-    },
+    { request: get("/index.html", { "If-None-Match": '"x"', "If-Modified-Since": home.modified }), status: 200 },
     { request: get("/index.html", { "If-Match": '"x"' }), status: 412, fields: problem },
     { request: get("/index.html", { "If-Match": home.etag }), status: 200 },
     { request: get("/index.html", { "If-Unmodified-Since": longAgo }), status: 412 },
-    {
-      request: get("/index.html", { "If-Match": home.etag, "If-Unmodified-Since": longAgo }),
-      status: 200,
-    },
+    { request: get("/index.html", { "If-Match": home.etag, "If-Unmodified-Since": longAgo }), status: 200 },
 
     {
       request: get("/index.html", { "Range": "bytes=0-3" }),
@@ -131,21 +125,9 @@ function reads(home: Told): readonly Row[] {
       fields: { "content-range": "bytes */2800" },
     },
     { request: get("/index.html", { "Range": "bytes=3-0" }), status: 200, body: html },
-    {
-      request: get("/index.html", { "Range": `bytes=${"0-,".repeat(100)}0-` }),
-      status: 200,
-      body: html,
-    },
-    {
-      request: get("/index.html", { "Range": "bytes=0-3", "If-Range": '"x"' }),
-      status: 200,
-      body: html,
-    },
-    {
-      request: get("/index.html", { "Range": "bytes=0-3", "If-Range": home.etag }),
-      status: 206,
-      body: part,
-    },
+    { request: get("/index.html", { "Range": `bytes=${"0-,".repeat(100)}0-` }), status: 200, body: html },
+    { request: get("/index.html", { "Range": "bytes=0-3", "If-Range": '"x"' }), status: 200, body: html },
+    { request: get("/index.html", { "Range": "bytes=0-3", "If-Range": home.etag }), status: 206, body: part },
 
     {
       request: get("/index.html", { "Accept-Encoding": "br", "Range": "bytes=0-3" }),
@@ -158,56 +140,24 @@ function reads(home: Told): readonly Row[] {
 
 /** Requests that are refused, or answered without a file. */
 const refusals: readonly Row[] = [
+  { request: { method: "PUT", target: "/big", headers: { "Content-Length": "100001" } }, status: 413, fields: problem },
   {
-    request: { method: "PUT", target: "/big", headers: { "Content-Length": "100001" } },
-    status: 413,
-    fields: problem,
-  },
-  {
-    request: {
-      method: "PUT",
-      target: "/big",
-      headers: { "Content-Length": "100001", "Expect": "100-continue" },
-    },
+    request: { method: "PUT", target: "/big", headers: { "Content-Length": "100001", "Expect": "100-continue" } },
     status: 413,
   },
   { request: { method: "PUT", target: "/a/", body: "x" }, status: 409, fields: problem },
   { request: { method: "PUT", target: "/a" }, status: 411, fields: problem },
   {
-    request: {
-      method: "PUT",
-      target: "/a",
-      headers: { "Content-Range": "bytes 0-0/1" },
-      body: "x",
-    },
+    request: { method: "PUT", target: "/a", headers: { "Content-Range": "bytes 0-0/1" }, body: "x" },
     status: 400,
     fields: problem,
   },
   { request: { method: "DELETE", target: "/none" }, status: 404, fields: problem },
+  { request: { method: "PUT", target: "/index.html", headers: { "If-None-Match": "*" }, body: "x" }, status: 412 },
+  { request: { method: "DELETE", target: "/index.html", headers: { "If-Match": '"x"' } }, status: 412 },
+  { request: { method: "OPTIONS", target: "/index.html" }, status: 200, fields: { "allow": davAllow } },
   {
-    request: {
-      method: "PUT",
-      target: "/index.html",
-      headers: { "If-None-Match": "*" },
-      body: "x",
-    },
-    status: 412,
-  },
-  {
-    request: { method: "DELETE", target: "/index.html", headers: { "If-Match": '"x"' } },
-    status: 412,
-  },
-  {
-    request: { method: "OPTIONS", target: "/index.html" },
-    status: 200,
-    fields: { "allow": davAllow },
-  },
-  {
-    request: {
-      method: "OPTIONS",
-      target: "/new",
-      headers: { "Origin": page, "Access-Control-Request-Method": "PUT" },
-    },
+    request: { method: "OPTIONS", target: "/new", headers: { "Origin": page, "Access-Control-Request-Method": "PUT" } },
     status: 200,
     fields: {
       "access-control-allow-origin": page,
@@ -215,23 +165,14 @@ const refusals: readonly Row[] = [
       "access-control-allow-headers": /If-Match/,
     },
   },
-  {
-    request: { method: "POST", target: "/index.html", body: "x" },
-    status: 405,
-    fields: { "allow": davAllow },
-  },
-  {
-    request: { method: "PUT", target: "/_ring/x", body: "x" },
-    status: 405,
-    fields: { "allow": "GET, HEAD, OPTIONS" },
-  },
-  {
-    request: { method: "BREW", target: "/index.html" },
-    status: 405,
-    fields: { "allow": allow },
-  },
-  ...["/../a", "/a/%2e%2e/b", "/%2f..%2fa", "/a%00", "/a%5cb", "/a%0ab", "/%ff", "/a%7f"]
-    .map((request) => ({ request, status: 400, fields: problem })),
+  { request: { method: "POST", target: "/index.html", body: "x" }, status: 405, fields: { "allow": davAllow } },
+  { request: { method: "PUT", target: "/_ring/x", body: "x" }, status: 405, fields: { "allow": "GET, HEAD, OPTIONS" } },
+  { request: { method: "BREW", target: "/index.html" }, status: 405, fields: { "allow": allow } },
+  ...["/../a", "/a/%2e%2e/b", "/%2f..%2fa", "/a%00", "/a%5cb", "/a%0ab", "/%ff", "/a%7f"].map((request) => ({
+    request,
+    status: 400,
+    fields: problem,
+  })),
   { request: "/_ring/health", status: 200, body: "ok\n" },
   { request: "/_ring/ready", status: 200, body: "ready\n" },
   { request: "/_ring/none", status: 404 },
@@ -292,9 +233,7 @@ Deno.test("every server answers every request of the table the same", permission
   let home: Told | undefined;
   for (const [name, body] of Object.entries(files)) {
     const answer = await ring.put(name, body, turn++);
-    const [etag = "", modified = ""] = ["etag", "last-modified"].map((field) =>
-      answer.header(field)
-    );
+    const [etag = "", modified = ""] = ["etag", "last-modified"].map((field) => answer.header(field));
     home ??= { etag, modified };
   }
   assert(home !== undefined);
@@ -308,55 +247,39 @@ Deno.test("every server answers every request of the table the same", permission
   });
 });
 
-Deno.test(
-  "a file that was compressed before it was put is sent so by every server",
-  permissions,
-  async () => {
-    await using ring = await WebRing.start({});
-    // Compresses less than the servers do, to distinguish this file from one that they have compressed.
-    const params = { [constants.BROTLI_PARAM_QUALITY]: 0 };
-    const compressed = new Uint8Array(brotliCompressSync(css, { params }));
-    await ring.put("site.css", css, 0);
-    await ring.put("site.css.br", compressed, 1);
-    const request = get("/site.css", { "Accept-Encoding": "gzip, br" });
+Deno.test("a file that was compressed before it was put is sent so by every server", permissions, async () => {
+  await using ring = await WebRing.start({});
+  // Compresses less than the servers do, to distinguish this file from one that they have compressed.
+  const params = { [constants.BROTLI_PARAM_QUALITY]: 0 };
+  const compressed = new Uint8Array(brotliCompressSync(css, { params }));
+  await ring.put("site.css", css, 0);
+  await ring.put("site.css.br", compressed, 1);
+  const request = get("/site.css", { "Accept-Encoding": "gzip, br" });
+  for (const port of ring.ports) {
+    await eventually(async () => Buffer.compare((await ask(port, request)).body, compressed) === 0, {
+      what: "what was put compressed",
+    });
+  }
+  await ring.assertRow({ request, status: 200, fields: { "content-encoding": "br", "vary": "Accept-Encoding" } });
+});
+
+Deno.test("what one server compresses the others compress to the same, with the same tag", permissions, async () => {
+  await using ring = await WebRing.start({});
+  await ring.put("site.css", css, 0);
+  for (const coding of ["br", "gzip"]) {
+    const request = get("/site.css", { "Accept-Encoding": coding });
     for (const port of ring.ports) {
-      await eventually(
-        async () => Buffer.compare((await ask(port, request)).body, compressed) === 0,
-        {
-          what: "what was put compressed",
-        },
-      );
+      await eventually(async () => (await ask(port, request)).header("content-encoding") === coding, {
+        what: "the file to be compressed",
+      });
     }
     await ring.assertRow({
       request,
       status: 200,
-      fields: { "content-encoding": "br", "vary": "Accept-Encoding" },
+      fields: { "etag": new RegExp(`^"[0-9a-f]{64}.*${coding}.*"$`), "vary": "Accept-Encoding" },
     });
-  },
-);
-
-Deno.test(
-  "what one server compresses the others compress to the same, with the same tag",
-  permissions,
-  async () => {
-    await using ring = await WebRing.start({});
-    await ring.put("site.css", css, 0);
-    for (const coding of ["br", "gzip"]) {
-      const request = get("/site.css", { "Accept-Encoding": coding });
-      for (const port of ring.ports) {
-        await eventually(
-          async () => (await ask(port, request)).header("content-encoding") === coding,
-          { what: "the file to be compressed" },
-        );
-      }
-      await ring.assertRow({
-        request,
-        status: 200,
-        fields: { "etag": new RegExp(`^"[0-9a-f]{64}.*${coding}.*"$`), "vary": "Accept-Encoding" },
-      });
-    }
-  },
-);
+  }
+});
 
 Deno.test("every server takes writes, and all have them at once", permissions, async () => {
   await using ring = await WebRing.start({ spa: true });

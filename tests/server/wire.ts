@@ -88,10 +88,7 @@ export class Wire implements Disposable {
   }
 
   /** Sends a request and returns its answer. */
-  async ask(
-    message: object,
-    ...after: readonly Uint8Array[]
-  ): Promise<ClientAnswer & { readonly body: Uint8Array }> {
+  async ask(message: object, ...after: readonly Uint8Array[]): Promise<ClientAnswer & { readonly body: Uint8Array }> {
     await this.send(message, ...after);
     return await this.answer();
   }

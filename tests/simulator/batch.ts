@@ -63,16 +63,12 @@ function judge(
   const { seed, hash, failure } = result;
   if (failure !== undefined) return describeFailure(result, kind);
   if (!repeats || simulate(seed, optionsOf(kind)).hash === hash) return undefined;
-  const message =
-    "Two runs of the same seed gave different traces: the core or the simulator is not deterministic";
+  const message = "Two runs of the same seed gave different traces: the core or the simulator is not deterministic";
   return { seed, kind, check: "repeatable", message, faults: [], faultsDrawn: 0, lines: [] };
 }
 
 /** Describes a failure, with as few faults as possible. */
-export function describeFailure(
-  result: SimulationResult,
-  kind: SeedKind,
-): FailedSeed | undefined {
+export function describeFailure(result: SimulationResult, kind: SeedKind): FailedSeed | undefined {
   const { seed, failure, faults: drawn } = result;
   if (failure === undefined) return undefined;
   const numbers = drawn.map(({ number }) => number);
@@ -80,10 +76,7 @@ export function describeFailure(
     numbers,
     (faults) => simulate(seed, { ...optionsOf(kind), faults }).failure?.check === failure.check,
   );
-  const { failure: last = failure, faults, lines } = simulate(seed, {
-    ...optionsOf(kind),
-    faults: kept,
-  });
+  const { failure: last = failure, faults, lines } = simulate(seed, { ...optionsOf(kind), faults: kept });
   const { check, message } = last;
   return {
     seed,

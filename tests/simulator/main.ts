@@ -51,10 +51,7 @@ export async function main(args: readonly string[]): Promise<number> {
     string: ["seeds", "seed", "first", "jobs", "faults"],
     boolean: [...seedKinds.filter((kind) => kind !== "plain"), "verbose"],
     alias: { verbose: "v" },
-    default: {
-      seeds: String(seedsDefault),
-      jobs: String(Math.min(navigator.hardwareConcurrency, jobsMax)),
-    },
+    default: { seeds: String(seedsDefault), jobs: String(Math.min(navigator.hardwareConcurrency, jobsMax)) },
     unknown: refuseFlag,
   });
   const kind = seedKinds.find((kind) => flags[kind] === true) ?? "plain";
@@ -95,11 +92,7 @@ function readFaults(value: unknown): readonly number[] | undefined {
 
 function playOne(
   seed: number,
-  { faults, kind, isVerbose }: {
-    faults: readonly number[] | undefined;
-    kind: SeedKind;
-    isVerbose: boolean;
-  },
+  { faults, kind, isVerbose }: { faults: readonly number[] | undefined; kind: SeedKind; isVerbose: boolean },
 ): number {
   const result = simulate(seed, {
     ...optionsOf(kind),
@@ -149,9 +142,7 @@ async function playAll(
   reportStatistics(statistics);
   const rate = (played / seconds).toFixed(1);
   console.log(`${played} seeds pass: ${events} events, ${rate} seeds/s.`);
-  console.log(
-    `${Math.ceil(seeds.length / batchSeeds)} of them were run twice, with the same trace.`,
-  );
+  console.log(`${Math.ceil(seeds.length / batchSeeds)} of them were run twice, with the same trace.`);
   return mustReachAll ? reportUnreached(statistics) : 0;
 }
 
@@ -190,9 +181,7 @@ function reportStatistics({ faults, reached }: Counts): void {
 }
 
 function reportUnreached({ reached }: Counts): number {
-  const unreached = reached.filter(([situation, count]) =>
-    count === 0 && !contestSituations.has(situation)
-  );
+  const unreached = reached.filter(([situation, count]) => count === 0 && !contestSituations.has(situation));
   for (const [situation] of unreached) console.log(`Never reached: ${situation}.`);
   return unreached.length === 0 ? 0 : 1;
 }

@@ -21,27 +21,19 @@ const seedLine = new RegExp(`^([0-9]+) +(?:\\((${seedKinds.join("|")})\\) +)?(.+
 export const recordedSeeds: readonly RecordedSeed[] = parseSeeds(text);
 
 /** The seeds from `first` to `last`, without the recorded ones of this kind: these are played anyway. */
-export function newSeeds(
-  kind: SeedKind,
-  { first, last }: { first: number; last: number },
-): number[] {
-  const recorded = new Set(
-    recordedSeeds.filter((each) => each.kind === kind).map(({ seed }) => seed),
-  );
-  return Array.from({ length: last - first + 1 }, (_, index) => first + index)
-    .filter((seed) => !recorded.has(seed));
+export function newSeeds(kind: SeedKind, { first, last }: { first: number; last: number }): number[] {
+  const recorded = new Set(recordedSeeds.filter((each) => each.kind === kind).map(({ seed }) => seed));
+  return Array.from({ length: last - first + 1 }, (_, index) => first + index).filter((seed) => !recorded.has(seed));
 }
 
 /** Reads lines of a number, a space and a sentence; `#` begins a comment. */
 export function parseSeeds(text: string): RecordedSeed[] {
-  return text.split("\n")
-    .filter((line) => line.trim() !== "" && !line.startsWith("#"))
-    .map((line) => {
-      const match = seedLine.exec(line);
-      if (match === null) {
-        throw new Error(`Cannot read the seed in "${line}": the line does not begin with a number`);
-      }
-      const kind = seedKinds.find((kind) => kind === match[2]) ?? "plain";
-      return { seed: Number(match[1]), kind, found: match[3] ?? "" };
-    });
+  return text.split("\n").filter((line) => line.trim() !== "" && !line.startsWith("#")).map((line) => {
+    const match = seedLine.exec(line);
+    if (match === null) {
+      throw new Error(`Cannot read the seed in "${line}": the line does not begin with a number`);
+    }
+    const kind = seedKinds.find((kind) => kind === match[2]) ?? "plain";
+    return { seed: Number(match[1]), kind, found: match[3] ?? "" };
+  });
 }

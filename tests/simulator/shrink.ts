@@ -16,10 +16,7 @@ export function shrinkFaults(
   return kept;
 }
 
-function shortestPrefix(
-  faults: readonly number[],
-  fails: (kept: readonly number[]) => boolean,
-): readonly number[] {
+function shortestPrefix(faults: readonly number[], fails: (kept: readonly number[]) => boolean): readonly number[] {
   for (let length = 0; length < faults.length; length++) {
     const prefix = faults.slice(0, length);
     if (fails(prefix)) return prefix;

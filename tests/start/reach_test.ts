@@ -10,14 +10,11 @@ import { needs } from "../permission.ts";
 /** Variables by their names, and files by their paths. */
 type Machine = Readonly<Record<string, string>>;
 
-function reach(
-  line: string,
-  machine: Machine = {},
-  built: BuiltReach = { hosts: [], isFixed: false },
-): Reach {
+function reach(line: string, machine: Machine = {}, built: BuiltReach = { hosts: [], isFixed: false }): Reach {
   const namesIn = (folder: string) =>
-    Object.keys(machine).filter((path) => path.startsWith(`${folder}/`))
-      .map((path) => path.slice(folder.length + 1).replace(/\/.*/, ""));
+    Object.keys(machine).filter((path) => path.startsWith(`${folder}/`)).map((path) =>
+      path.slice(folder.length + 1).replace(/\/.*/, "")
+    );
   const read = (name: string) => machine[name];
   return reachOf(line.split(" "), { built, machine: { variable: read, readText: read, namesIn } });
 }
@@ -57,11 +54,7 @@ const cases: readonly (readonly [line: string, machine: Machine, hosts: string])
   ["put -- --public", {}, ""],
   ["completion --words -- get --ip nas a", {}, "nas"],
   ["server", { RING_NET: "c.example, 8.0.0.0/8" }, "c.example 8.0.0.0/8"],
-  [
-    "server",
-    { RING_PREV_IP: "a.example", RING_NOTIFY: "https://c.example/" },
-    "a.example c.example",
-  ],
+  ["server", { RING_PREV_IP: "a.example", RING_NOTIFY: "https://c.example/" }, "a.example c.example"],
   ["server", { RING_JOIN: "LINE" }, "all"],
   ["server", { RING_DOMAIN: "a.example" }, "all"],
   ["server", { RING_JOIN: "", RING_PUBLIC: "false" }, ""],
@@ -98,10 +91,10 @@ Deno.test("only ring grade and ring upgrade may run programs", () => {
 Deno.test("a build can add hosts, and can fix its list for all commands", () => {
   const hosts = ["b.example"];
   assertEquals(publicPart(reach("get -i nas", {}, { hosts, isFixed: false })), "b.example nas");
-  assertEquals(
-    reach("upgrade --public", { RING_NET: "c.example" }, { hosts, isFixed: true }),
-    { hosts: [...privateHosts, ...hosts], runsPrograms: false },
-  );
+  assertEquals(reach("upgrade --public", { RING_NET: "c.example" }, { hosts, isFixed: true }), {
+    hosts: [...privateHosts, ...hosts],
+    runsPrograms: false,
+  });
 });
 
 Deno.test("a RING_NET that is no list of hosts is an error", () => {
@@ -118,13 +111,9 @@ Deno.test({
       const ring = { addresses: ["203.0.113.7:4043"], secret, joinedAt: 1 };
       const path = new JoinedRings(folder).write(ring) ?? "";
       saveSettings(folder, { secret, ip: "2001:db8::1", advertise: "203.0.113.8:5000" });
-      const files = [path, `${folder}/ip`, `${folder}/advertise`]
-        .map((path) => [path, Deno.readTextFileSync(path)]);
+      const files = [path, `${folder}/ip`, `${folder}/advertise`].map((path) => [path, Deno.readTextFileSync(path)]);
       const machine = { XDG_CONFIG_HOME: folder, RING_DATA: folder, ...Object.fromEntries(files) };
-      assertEquals(
-        publicPart(reach("server", machine)),
-        "[2001:db8::1] 203.0.113.8:5000 203.0.113.7",
-      );
+      assertEquals(publicPart(reach("server", machine)), "[2001:db8::1] 203.0.113.8:5000 203.0.113.7");
     } finally {
       await Deno.remove(folder, { recursive: true });
     }

@@ -37,10 +37,7 @@ class Kept {
   delete(): void {
     this.references.delete(largeHash);
     this.cleaner.noteCommit();
-    this.cleaner.noteWritten([tombstone("large", 2)], {
-      outcomes: [{ outcome: "stored" }],
-      replaced: [largeHash],
-    });
+    this.cleaner.noteWritten([tombstone("large", 2)], { outcomes: [{ outcome: "stored" }], replaced: [largeHash] });
   }
 
   noteWritten(outcome: Exclude<WriteOutcome["outcome"], "superseded">): void {

@@ -73,21 +73,17 @@ function testCompare(testWithStore: StoreTest): void {
     assertEquals(store.compare({ digests, after: "", limit: 1000 }), expected);
   });
 
-  testWithStore(
-    "continues with the next bucket if the bucket of the last name has become equal",
-    (store) => {
-      const records = fill(store);
-      const bucket = bucketOfName("file-7");
-      const others = Array.from({ length: bucketCount }, (_, i) => i).filter((i) => i !== bucket);
-      const digests = alterDigests(store.digests(), others);
-      const expected = records.filter(({ name }) => bucketOfName(name) > bucket);
-      assertEquals(store.compare({ digests, after: "file-7", limit: 1000 }), expected);
-    },
-  );
+  testWithStore("continues with the next bucket if the bucket of the last name has become equal", (store) => {
+    const records = fill(store);
+    const bucket = bucketOfName("file-7");
+    const others = Array.from({ length: bucketCount }, (_, i) => i).filter((i) => i !== bucket);
+    const digests = alterDigests(store.digests(), others);
+    const expected = records.filter(({ name }) => bucketOfName(name) > bucket);
+    assertEquals(store.compare({ digests, after: "file-7", limit: 1000 }), expected);
+  });
 
   testWithStore("asserts that the digests are complete and the limit is positive", (store) => {
-    const compare = (digests: string, limit: number) =>
-      store.compare({ digests, after: "", limit });
+    const compare = (digests: string, limit: number) => store.compare({ digests, after: "", limit });
     assertThrows(() => compare("0", 1), InvariantError, "the digests have 1 digits");
     assertThrows(() => compare(noDigests, 0), InvariantError, "limited to 0 records");
     const upTo = stampAt(1);
@@ -118,20 +114,17 @@ function testCollect(testWithStore: StoreTest): void {
     assertEquals(store.load().highestStamp, stampAt(8));
   });
 
-  testWithStore(
-    "restores a dropped tombstone when an old copy of the deleted file returns",
-    (store) => {
-      const { record } = tombstone("a", 8);
-      store.write([{ record }]);
-      const before = store.summary();
-      store.collect({ upTo: stampAt(8), limit: 9 });
-      const old = inline("a", { stamp: 7, body: bytesOf(1) });
-      assertEquals(store.write([old]), [{ outcome: "superseded", previous: record }]);
-      assertEquals(store.scan({ limit: 9, tombstones: true }), [record]);
-      assertEquals(store.compare({ digests: noDigests, after: "", limit: 9 }), [record]);
-      assertEquals(store.summary(), before);
-    },
-  );
+  testWithStore("restores a dropped tombstone when an old copy of the deleted file returns", (store) => {
+    const { record } = tombstone("a", 8);
+    store.write([{ record }]);
+    const before = store.summary();
+    store.collect({ upTo: stampAt(8), limit: 9 });
+    const old = inline("a", { stamp: 7, body: bytesOf(1) });
+    assertEquals(store.write([old]), [{ outcome: "superseded", previous: record }]);
+    assertEquals(store.scan({ limit: 9, tombstones: true }), [record]);
+    assertEquals(store.compare({ digests: noDigests, after: "", limit: 9 }), [record]);
+    assertEquals(store.summary(), before);
+  });
 
   testWithStore("stores a file that is newer than its dropped tombstone", (store) => {
     store.write([tombstone("a", 8)]);
@@ -164,10 +157,7 @@ function testCollect(testWithStore: StoreTest): void {
 function fill(store: Store): FileRecord[] {
   const writes = Array.from(
     { length: 900 },
-    (_, n) =>
-      n % 5 === 0
-        ? tombstone(`file-${n}`, n)
-        : inline(`file-${n}`, { stamp: n, body: bytesOf(n % 3) }),
+    (_, n) => n % 5 === 0 ? tombstone(`file-${n}`, n) : inline(`file-${n}`, { stamp: n, body: bytesOf(n % 3) }),
   );
   store.write(writes);
   return writes.map(({ record }) => record).sort((a, b) => compareHashes(a.name, b.name));

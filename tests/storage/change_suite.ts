@@ -1,28 +1,13 @@
 /** Tests for every store: changes of many files, and staged files (`besideFolder`). */
 import { assert, assertEquals } from "@std/assert";
-import {
-  besideFolder,
-  changeName,
-  type FileRecord,
-  inlineBytesMax,
-  purgedFolder,
-} from "../../lib/ring/file_record.ts";
+import { besideFolder, changeName, type FileRecord, inlineBytesMax, purgedFolder } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { compareName } from "../../lib/storage/store_rules.ts";
 import { besideMs, formatLogCursor } from "../../lib/storage/version_rules.ts";
 import { replaceMethod } from "../server/double.ts";
-import {
-  bytesOf,
-  inline,
-  readAll,
-  recordOf,
-  sha256Of,
-  stampAt,
-  tombstone,
-  upload,
-} from "./sample.ts";
+import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 import type { StoreTest } from "./store_suite.ts";
 
 /** More than a store writes to the table in one step. */
@@ -47,26 +32,23 @@ export function changeOf(listed: readonly FileRecord[]): RecordWrite {
 
 /** Defines the tests with `testWithStore`. */
 export function testChanges(testWithStore: StoreTest): void {
-  testWithStore(
-    "keeps staged files for some days, outside all lists and digests",
-    async (store) => {
-      const bodies = [bytesOf(0), bytesOf(100), bytesOf(inlineBytesMax + 1)];
-      const [, , large = bytesOf(0)] = bodies;
-      await upload(store, large);
-      const [summary, digests] = [store.summary(), store.digests()];
-      for (const body of bodies) {
-        const sha256 = putBeside(store, body);
-        assertEquals(store.versions({ name: besideFolder + sha256, limit: 9 }).length, 1);
-        assertEquals(store.look(besideFolder + sha256), undefined);
-      }
-      await store.sync();
-      assertEquals([store.summary(), store.digests()], [summary, digests]);
-      assertEquals(store.scan({ limit: 9, tombstones: true }), []);
-      for (const body of bodies) {
-        assertEquals(await readAll(store.openBody(sha256Of(body))), body);
-      }
-    },
-  );
+  testWithStore("keeps staged files for some days, outside all lists and digests", async (store) => {
+    const bodies = [bytesOf(0), bytesOf(100), bytesOf(inlineBytesMax + 1)];
+    const [, , large = bytesOf(0)] = bodies;
+    await upload(store, large);
+    const [summary, digests] = [store.summary(), store.digests()];
+    for (const body of bodies) {
+      const sha256 = putBeside(store, body);
+      assertEquals(store.versions({ name: besideFolder + sha256, limit: 9 }).length, 1);
+      assertEquals(store.look(besideFolder + sha256), undefined);
+    }
+    await store.sync();
+    assertEquals([store.summary(), store.digests()], [summary, digests]);
+    assertEquals(store.scan({ limit: 9, tombstones: true }), []);
+    for (const body of bodies) {
+      assertEquals(await readAll(store.openBody(sha256Of(body))), body);
+    }
+  });
 
   const clock = { now: Date.now() };
   const versions = { date: () => clock.now };
@@ -83,32 +65,25 @@ export function testChanges(testWithStore: StoreTest): void {
     assertEquals(await readAll(store.openBody(sha256Of(kept))), kept);
   }, { versions });
 
-  testWithStore(
-    "purges a staged file together with the versions that have its content",
-    (store) => {
-      const body = bytesOf(100);
-      const sha256 = putBeside(store, body);
-      store.write([inline(".env", { stamp: clock.now, body })]);
-      store.write([tombstone(".env", clock.now + 1)]);
-      store.write([inline(`${purgedFolder}.env`, { stamp: clock.now + 2, body: bytesOf(0) })]);
-      assertEquals(store.versions({ name: besideFolder + sha256, limit: 9 }), []);
-      assert(!store.hasBody(sha256));
-    },
-    { versions },
-  );
+  testWithStore("purges a staged file together with the versions that have its content", (store) => {
+    const body = bytesOf(100);
+    const sha256 = putBeside(store, body);
+    store.write([inline(".env", { stamp: clock.now, body })]);
+    store.write([tombstone(".env", clock.now + 1)]);
+    store.write([inline(`${purgedFolder}.env`, { stamp: clock.now + 2, body: bytesOf(0) })]);
+    assertEquals(store.versions({ name: besideFolder + sha256, limit: 9 }), []);
+    assert(!store.hasBody(sha256));
+  }, { versions });
 
-  testWithStore(
-    "goes on after a change that has lost all files, and has taken no time",
-    (store) => {
-      using _ = replaceMethod(performance, "now", () => () => 0);
-      store.write([inline("a", { stamp: 9, body: bytesOf(1) })]);
-      for (const listed of [[], [tombstone("a", 10).record]]) {
-        store.write([changeOf(listed)]);
-        assertEquals(store.place(), false);
-      }
-      assertEquals(store.look("a")?.deleted, true);
-    },
-  );
+  testWithStore("goes on after a change that has lost all files, and has taken no time", (store) => {
+    using _ = replaceMethod(performance, "now", () => () => 0);
+    store.write([inline("a", { stamp: 9, body: bytesOf(1) })]);
+    for (const listed of [[], [tombstone("a", 10).record]]) {
+      store.write([changeOf(listed)]);
+      assertEquals(store.place(), false);
+    }
+    assertEquals(store.look("a")?.deleted, true);
+  });
 
   for (const keepMs of [undefined, 0]) {
     const what = keepMs === 0 ? "without versions" : "with versions";
@@ -124,8 +99,7 @@ export function testChanges(testWithStore: StoreTest): void {
       const listed = before.flatMap(({ record: { name } }, i) => {
         if (i % 3 === 2) return [tombstone(name, 5).record];
         const body = bytesOf(21 + i, i + 1);
-        return [name, ...(i % 10 === 0 ? [`${name}.new`] : [])]
-          .map((name) => recordOf(name, { stamp: 5, body }));
+        return [name, ...(i % 10 === 0 ? [`${name}.new`] : [])].map((name) => recordOf(name, { stamp: 5, body }));
       });
       for (const each of [store, model]) {
         for (let i = 0; i < manyFiles; i++) putBeside(each, bytesOf(21 + i, i + 1));

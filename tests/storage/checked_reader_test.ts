@@ -37,22 +37,10 @@ testInDirectory(
   (directory) =>
     visit(directory, async (store) => {
       await put(store, "a", body);
-      const places = [
-        0,
-        1,
-        blockBytes - 1,
-        blockBytes,
-        blockBytes + 1,
-        17 * blockBytes,
-        body.length - 1,
-        body.length,
-      ];
+      const places = [0, 1, blockBytes - 1, blockBytes, blockBytes + 1, 17 * blockBytes, body.length - 1, body.length];
       for (const start of places) {
         for (const end of places.filter((end) => end >= start)) {
-          assert(
-            body.subarray(start, end).equals(await read(store, { start, end })),
-            `${start} to ${end}`,
-          );
+          assert(body.subarray(start, end).equals(await read(store, { start, end })), `${start} to ${end}`);
         }
       }
     }),
@@ -67,17 +55,10 @@ testInDirectory(
       flip(`${directory}/bodies/${whole(body)}`);
       assertEquals((await read(store, { start: 0, end: blockBytes })).length, blockBytes);
       await assertRejects(() => read(store, { start: middle, end: middle + 1 }), BodyDamagedError);
-      assertEquals([reports, store.hasBody(sha256), store.mayRecover(sha256)], [
-        [sha256],
-        false,
-        true,
-      ]);
+      assertEquals([reports, store.hasBody(sha256), store.mayRecover(sha256)], [[sha256], false, true]);
       assert(existsSync(`${directory}/bodies/${whole(body)}`));
       assertEquals(await store.checkBody(sha256), [{ sha256, names: ["a"], versions: [] }]);
-      assertEquals([existsSync(`${directory}/bodies/${whole(body)}`), store.mayRecover(sha256)], [
-        false,
-        false,
-      ]);
+      assertEquals([existsSync(`${directory}/bodies/${whole(body)}`), store.mayRecover(sha256)], [false, false]);
     }),
 );
 

@@ -3,16 +3,7 @@ import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { awaitedBodiesMax, awaitedMsMax } from "../../lib/storage/body.ts";
 import { type Store, StoreFullError } from "../../lib/storage/store.ts";
-import {
-  bytesOf,
-  inline,
-  readAll,
-  recordOf,
-  sha256Of,
-  stampAt,
-  tombstone,
-  upload,
-} from "./sample.ts";
+import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 import type { OpenOptions, StoreTest } from "./store_suite.ts";
 
 const largeBytes = inlineBytesMax + 1;
@@ -161,35 +152,29 @@ function testScrub(testWithStore: StoreTest): void {
     });
   }
 
-  testWithStore(
-    "does not accept an older record to repair its body",
-    async (store, { loseBody }) => {
-      const body = bytesOf(10);
-      store.write([inline("a", { stamp: 2, body })]);
-      loseBody(sha256Of(body));
-      const older = inline("a", { stamp: 1, body });
-      const previous = store.look("a");
-      assert(previous !== undefined);
-      assertEquals(store.write([older]), [{ outcome: "superseded", previous }]);
-      assertEquals(await scrubAll(store), ["a"]);
-    },
-  );
+  testWithStore("does not accept an older record to repair its body", async (store, { loseBody }) => {
+    const body = bytesOf(10);
+    store.write([inline("a", { stamp: 2, body })]);
+    loseBody(sha256Of(body));
+    const older = inline("a", { stamp: 1, body });
+    const previous = store.look("a");
+    assert(previous !== undefined);
+    assertEquals(store.write([older]), [{ outcome: "superseded", previous }]);
+    assertEquals(await scrubAll(store), ["a"]);
+  });
 
-  testWithStore(
-    "does not report a file that was replaced during the scrub",
-    async (store, opened) => {
-      const body = bytesOf(4 * largeBytes);
-      await upload(store, body);
-      store.write([{ record: recordOf("a", { body }) }]);
-      opened.damageBody(sha256Of(body));
-      const scrubbed = store.scrub("", 10);
-      store.write([tombstone("a", 2)]);
-      const { damaged } = await scrubbed;
-      // The memory store reads bodies without waiting, so it may find the damage before the file is deleted.
-      assert(damaged.length === 0 || store.look("a")?.deleted);
-      assertEquals(await scrubAll(store), []);
-    },
-  );
+  testWithStore("does not report a file that was replaced during the scrub", async (store, opened) => {
+    const body = bytesOf(4 * largeBytes);
+    await upload(store, body);
+    store.write([{ record: recordOf("a", { body }) }]);
+    opened.damageBody(sha256Of(body));
+    const scrubbed = store.scrub("", 10);
+    store.write([tombstone("a", 2)]);
+    const { damaged } = await scrubbed;
+    // The memory store reads bodies without waiting, so it may find the damage before the file is deleted.
+    assert(damaged.length === 0 || store.look("a")?.deleted);
+    assertEquals(await scrubAll(store), []);
+  });
 }
 
 /** Writes the files and the tombstone `a` to `g`, and returns two bodies that several of the files share. */

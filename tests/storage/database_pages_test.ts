@@ -24,11 +24,7 @@ function readDamaged(directory: string, damage: (database: Uint8Array, row: numb
   return [...pages.rows()].filter(([type]) => type !== "table");
 }
 
-const damages: readonly {
-  what: string;
-  damage: (database: Uint8Array, row: number) => void;
-  rows: Value[][];
-}[] = [
+const damages: readonly { what: string; damage: (database: Uint8Array, row: number) => void; rows: Value[][] }[] = [
   { what: "every row of an undamaged database", damage: () => {}, rows: [["a", 7n, 8n, null]] },
   {
     what: "the other values if an integer ends after its row",

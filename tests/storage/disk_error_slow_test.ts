@@ -20,25 +20,11 @@ function named(code: string, errcode?: number): Error {
 }
 
 const errors: readonly { what: string; error: Error; becomes: string; says?: string }[] = [
-  {
-    what: "a full disk",
-    error: named("ENOSPC"),
-    becomes: "StoreFullError",
-    says: "the disk is full",
-  },
-  {
-    what: "a used up quota",
-    error: unnamed("EDQUOT"),
-    becomes: "StoreFullError",
-    says: "the disk is full",
-  },
+  { what: "a full disk", error: named("ENOSPC"), becomes: "StoreFullError", says: "the disk is full" },
+  { what: "a used up quota", error: unnamed("EDQUOT"), becomes: "StoreFullError", says: "the disk is full" },
   { what: "a disk that SQLite finds full", error: sqlite(13), becomes: "StoreFullError" },
   { what: "a quota that SQLite exceeds", error: sqlite(778), becomes: "StoreFullError" },
-  {
-    what: "a quota that keeps SQLite from shortening a file",
-    error: sqlite(1546),
-    becomes: "StoreFullError",
-  },
+  { what: "a quota that keeps SQLite from shortening a file", error: sqlite(1546), becomes: "StoreFullError" },
   {
     what: "a file that is too large",
     error: unnamed("EFBIG"),
@@ -51,12 +37,7 @@ const errors: readonly { what: string; error: Error; becomes: string; says?: str
     becomes: "StoreFailedError",
     says: "start the server again when the disk is back",
   },
-  {
-    what: "a read-only disk",
-    error: unnamed("EROFS"),
-    becomes: "StoreFailedError",
-    says: "the disk is read-only",
-  },
+  { what: "a read-only disk", error: unnamed("EROFS"), becomes: "StoreFailedError", says: "the disk is read-only" },
   { what: "a device that was removed", error: unnamed("ENXIO"), becomes: "StoreFailedError" },
   { what: "a disk that cannot write", error: named("EIO"), becomes: "StoreFailedError" },
   { what: "a failed sync in SQLite", error: sqlite(1034), becomes: "StoreFailedError" },
@@ -87,10 +68,7 @@ Deno.test("isTooManyOpenFiles() recognises too many open files, in the process a
 });
 
 Deno.test("openError() explains why a store cannot be opened", () => {
-  const reasons = [["EDQUOT", "the disk is full"], [
-    "ESTALE",
-    "the disk can no longer be reached",
-  ]] as const;
+  const reasons = [["EDQUOT", "the disk is full"], ["ESTALE", "the disk can no longer be reached"]] as const;
   for (const [name, reason] of reasons) {
     const error = openError("data", unnamed(name));
     assert(error instanceof Error && error.name === "StoreOpenError");
@@ -98,93 +76,60 @@ Deno.test("openError() explains why a store cannot be opened", () => {
   }
 });
 
-testInDirectory(
-  "DiskStore treats an unreadable body as damaged",
-  async (directory) => {
-    const store = openDiskStore(directory);
-    try {
-      const sha256 = await upload(store, bytesOf(100_000));
-      using _ = replaceMethod(
-        Deno.FsFile.prototype,
-        "read",
-        () => () => Promise.reject(named("EIO")),
-      );
-      await assertRejects(
-        () => readAll(store.openBody(sha256)),
-        BodyDamagedError,
-        "cannot read it",
-      );
-    } finally {
-      store.close();
+testInDirectory("DiskStore treats an unreadable body as damaged", async (directory) => {
+  const store = openDiskStore(directory);
+  try {
+    const sha256 = await upload(store, bytesOf(100_000));
+    using _ = replaceMethod(Deno.FsFile.prototype, "read", () => () => Promise.reject(named("EIO")));
+    await assertRejects(() => readAll(store.openBody(sha256)), BodyDamagedError, "cannot read it");
+  } finally {
+    store.close();
+  }
+});
+
+testInDirectory("DiskStore refuses files above the file size limit, and loses nothing", async (directory) => {
+  // The limit is in blocks of 512 bytes. The process ignores the signal XFSZ, which would otherwise end it.
+  const limit = 'trap "" XFSZ; ulimit -f 24576; exec "$@"';
+  const { success, stderr } = await run("large_file_child", directory, ["sh", "-c", limit, "sh"]);
+  assert(success, stderr);
+}, { ignore: needs("run").ignore || Deno.build.os !== "linux" });
+
+testInDirectory("DiskStore reports a checkpoint that cannot be made durable", async (directory) => {
+  openDiskStore(directory).close();
+  const only = ["-P", `${directory}/ring.db`, "-e", "inject=fsync,fdatasync:error=EIO"];
+  const strace = ["strace", "-f", "-o", "/dev/null", ...only];
+  const { stdout } = await run("checkpoint_child", directory, strace);
+  assertEquals(stdout, "StoreFailedError: Cannot copy the log into the database: disk I/O error (SQLite 1034)\n");
+}, { ignore: needs("run").ignore || !await canTrace() });
+
+testInDirectory("DiskStore loses nothing when the disk fails while the log is copied", async (directory) => {
+  openDiskStore(directory).close();
+  const before = Deno.readFileSync(`${directory}/ring.db`);
+  const store = openDiskStore(directory, { copyBytes: 1 });
+  try {
+    let syncs = 0;
+    using _ = replaceMethod(Deno.FsFile.prototype, "syncData", (sync) =>
+      function (this: Deno.FsFile) {
+        // The first sync is that of the log, the second one that of the database file after the log was copied.
+        return ++syncs === 2 ? Promise.reject(named("EIO")) : sync.call(this);
+      });
+    store.write([inline("a", { body: bytesOf(10) })]);
+    await store.sync();
+    await store.whenWritable();
+    assertEquals(syncs, 2);
+    for (const name of ["b", "c"]) {
+      const write = () => store.write([inline(name, { body: bytesOf(10) })]);
+      assertThrows(write, StoreFailedError, "Cannot copy the log into the database: It went wrong");
     }
-  },
-);
-
-testInDirectory(
-  "DiskStore refuses files above the file size limit, and loses nothing",
-  async (directory) => {
-    // The limit is in blocks of 512 bytes. The process ignores the signal XFSZ, which would otherwise end it.
-    const limit = 'trap "" XFSZ; ulimit -f 24576; exec "$@"';
-    const { success, stderr } = await run("large_file_child", directory, ["sh", "-c", limit, "sh"]);
-    assert(success, stderr);
-  },
-  { ignore: needs("run").ignore || Deno.build.os !== "linux" },
-);
-
-testInDirectory(
-  "DiskStore reports a checkpoint that cannot be made durable",
-  async (directory) => {
-    openDiskStore(directory).close();
-    const only = ["-P", `${directory}/ring.db`, "-e", "inject=fsync,fdatasync:error=EIO"];
-    const strace = ["strace", "-f", "-o", "/dev/null", ...only];
-    const { stdout } = await run("checkpoint_child", directory, strace);
-    assertEquals(
-      stdout,
-      "StoreFailedError: Cannot copy the log into the database: disk I/O error (SQLite 1034)\n",
-    );
-  },
-  { ignore: needs("run").ignore || !await canTrace() },
-);
-
-testInDirectory(
-  "DiskStore loses nothing when the disk fails while the log is copied",
-  async (directory) => {
-    openDiskStore(directory).close();
-    const before = Deno.readFileSync(`${directory}/ring.db`);
-    const store = openDiskStore(directory, { copyBytes: 1 });
-    try {
-      let syncs = 0;
-      using _ = replaceMethod(
-        Deno.FsFile.prototype,
-        "syncData",
-        (sync) =>
-          function (this: Deno.FsFile) {
-            // The first sync is that of the log, the second one that of the database file after the log was copied.
-            return ++syncs === 2 ? Promise.reject(named("EIO")) : sync.call(this);
-          },
-      );
-      store.write([inline("a", { body: bytesOf(10) })]);
-      await store.sync();
-      await store.whenWritable();
-      assertEquals(syncs, 2);
-      for (const name of ["b", "c"]) {
-        const write = () => store.write([inline(name, { body: bytesOf(10) })]);
-        assertThrows(
-          write,
-          StoreFailedError,
-          "Cannot copy the log into the database: It went wrong",
-        );
-      }
-    } finally {
-      assertThrows(() => store.close(), StoreFailedError);
-    }
-    // Simulates that the disk has lost the copied pages.
-    Deno.writeFileSync(`${directory}/ring.db`, before);
-    const again = openDiskStore(directory);
-    assertEquals(again.scan({ limit: 9, tombstones: true }).map(({ name }) => name), ["a"]);
-    again.close();
-  },
-);
+  } finally {
+    assertThrows(() => store.close(), StoreFailedError);
+  }
+  // Simulates that the disk has lost the copied pages.
+  Deno.writeFileSync(`${directory}/ring.db`, before);
+  const again = openDiskStore(directory);
+  assertEquals(again.scan({ limit: 9, tombstones: true }).map(({ name }) => name), ["a"]);
+  again.close();
+});
 
 /** Runs a program of these tests on the store in a directory, as an argument of the given command. */
 async function run(
@@ -193,10 +138,12 @@ async function run(
   [command = "", ...before]: readonly string[],
 ): Promise<{ success: boolean; stdout: string; stderr: string }> {
   const { success, stdout, stderr } = await new Deno.Command(command, {
-    args: [
-      ...[...before, Deno.execPath(), "run", "--quiet", "--no-prompt"],
-      ...["--allow-read", "--allow-write", import.meta.resolve(`./${child}.ts`), directory],
-    ],
+    args: [...[...before, Deno.execPath(), "run", "--quiet", "--no-prompt"], ...[
+      "--allow-read",
+      "--allow-write",
+      import.meta.resolve(`./${child}.ts`),
+      directory,
+    ]],
   }).output();
   const [out = "", errors = ""] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
   return { success, stdout: out, stderr: errors };

@@ -3,27 +3,12 @@ import { DatabaseSync } from "node:sqlite";
 import { createHash } from "node:crypto";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
-import {
-  bodyQuery,
-  placesQuery,
-  scanQuery,
-  tombstonesQuery,
-} from "../../lib/storage/record_table.ts";
+import { bodyQuery, placesQuery, scanQuery, tombstonesQuery } from "../../lib/storage/record_table.ts";
 import { reserveBytes } from "../../lib/storage/disk_space.ts";
 import { differencesFormat } from "../../lib/storage/schema.ts";
 import { type SearchPage, StoreOpenError } from "../../lib/storage/store.ts";
 import { needs } from "../permission.ts";
-import {
-  bytesOf,
-  contentsOf,
-  inline,
-  readAll,
-  recordOf,
-  sha256Of,
-  stampAt,
-  tombstone,
-  upload,
-} from "./sample.ts";
+import { bytesOf, contentsOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 import { changeOf, putBeside } from "./change_suite.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
 import { openDiskStoreToHarm } from "./open_disk_store.ts";
@@ -83,22 +68,18 @@ testInDirectory(
   },
 );
 
-testInDirectory(
-  "openDiskStore() creates a directory that only its owner can read",
-  async (directory) => {
-    await visit(`${directory}/ring-data/4043`, () => {});
-    const { mode } = Deno.statSync(`${directory}/ring-data/4043`);
-    if (mode !== null) assertEquals(mode & 0o777, 0o700);
-  },
-);
+testInDirectory("openDiskStore() creates a directory that only its owner can read", async (directory) => {
+  await visit(`${directory}/ring-data/4043`, () => {});
+  const { mode } = Deno.statSync(`${directory}/ring-data/4043`);
+  if (mode !== null) assertEquals(mode & 0o777, 0o700);
+});
 
 testInDirectory("openDiskStore() refuses a directory that is in use", async (directory) => {
   await visit(directory, () => {
     const error = assertThrows(() => openDiskStore(directory), StoreOpenError);
     assertEquals(
       error.message,
-      `Cannot open the store in "${directory}": it is in use by another ring server ` +
-        `(process ${Deno.pid})`,
+      `Cannot open the store in "${directory}": it is in use by another ring server ` + `(process ${Deno.pid})`,
     );
   });
   await visit(directory, () => {});
@@ -158,51 +139,41 @@ testInDirectory("openDiskStore() removes unneeded bodies after a crash", async (
   });
 });
 
-testInDirectory(
-  "DiskStore leaves no file of an unfinished body",
-  async (directory) => {
-    await visit(directory, async (store) => {
-      const aborted = store.createBody();
-      await aborted.write(large);
-      assertEquals(filesIn(`${directory}/bodies`).length, 1);
-      await aborted.abort();
-      await aborted.abort();
-      await assertRejects(() => aborted.commit(), Error, "its writer is closed");
-      assertEquals(filesIn(`${directory}/bodies`), []);
+testInDirectory("DiskStore leaves no file of an unfinished body", async (directory) => {
+  await visit(directory, async (store) => {
+    const aborted = store.createBody();
+    await aborted.write(large);
+    assertEquals(filesIn(`${directory}/bodies`).length, 1);
+    await aborted.abort();
+    await aborted.abort();
+    await assertRejects(() => aborted.commit(), Error, "its writer is closed");
+    assertEquals(filesIn(`${directory}/bodies`), []);
 
-      const again = await upload(store, large);
-      assertEquals(await upload(store, large), again);
-      assertEquals(filesIn(`${directory}/bodies`).length, 1);
-      store.write([{ record: recordOf("a", { body: large }) }]);
-      // The body was uploaded twice, and one record has arrived. So the store keeps the body for a second record.
-      store.write([{ record: recordOf("b", { body: large }) }]);
-      store.write([tombstone("a", 2), tombstone("b", 2)]);
-      assertEquals(
-        filesIn(`${directory}/bodies`).length,
-        1,
-        "a crash could still bring the records back",
-      );
-      await store.sync();
-      assertEquals(filesIn(`${directory}/bodies`), []);
-    });
-  },
-);
+    const again = await upload(store, large);
+    assertEquals(await upload(store, large), again);
+    assertEquals(filesIn(`${directory}/bodies`).length, 1);
+    store.write([{ record: recordOf("a", { body: large }) }]);
+    // The body was uploaded twice, and one record has arrived. So the store keeps the body for a second record.
+    store.write([{ record: recordOf("b", { body: large }) }]);
+    store.write([tombstone("a", 2), tombstone("b", 2)]);
+    assertEquals(filesIn(`${directory}/bodies`).length, 1, "a crash could still bring the records back");
+    await store.sync();
+    assertEquals(filesIn(`${directory}/bodies`), []);
+  });
+});
 
-testInDirectory(
-  "DiskStore keeps a body while a crash could bring back its record",
-  async (directory) => {
-    await visit(directory, async (store) => {
-      await upload(store, large);
-      store.write([{ record: recordOf("a", { body: large }) }]);
-      const earlier = store.sync();
-      store.write([tombstone("a", 2)]);
-      await earlier;
-      assertEquals(filesIn(`${directory}/bodies`).length, 1, "the tombstone may be lost");
-      await store.sync();
-      assertEquals(filesIn(`${directory}/bodies`), []);
-    });
-  },
-);
+testInDirectory("DiskStore keeps a body while a crash could bring back its record", async (directory) => {
+  await visit(directory, async (store) => {
+    await upload(store, large);
+    store.write([{ record: recordOf("a", { body: large }) }]);
+    const earlier = store.sync();
+    store.write([tombstone("a", 2)]);
+    await earlier;
+    assertEquals(filesIn(`${directory}/bodies`).length, 1, "the tombstone may be lost");
+    await store.sync();
+    assertEquals(filesIn(`${directory}/bodies`), []);
+  });
+});
 
 testInDirectory("DiskStore.close() closes the bodies that are open", async (directory) => {
   const [reader, writer] = await visit(directory, async (store) => {
@@ -240,37 +211,32 @@ testInDirectory("DiskStore streams 40 MiB in chunks of random sizes", async (dir
   });
 });
 
-testInDirectory(
-  "DiskStore refuses files on a full disk, and can still be read",
-  async (directory) => {
-    const store = openDiskStore(directory, { pagesMax: 40 });
-    const room = bytesOf(inlineBytesMax);
-    try {
-      await upload(store, large);
-      assertEquals(store.write([inline("a", { body: room })])[0]?.outcome, "stored");
-      const before = [store.summary(), store.digests(), store.load()];
-      const batch = [
-        inline("small", { stamp: 2, body: bytesOf(1) }),
-        { record: recordOf("large", { stamp: 2, body: large }) },
-        ...[2, 3, 4, 5].map((i) => inline(`${i}`, { body: bytesOf(inlineBytesMax, i) })),
-      ];
-      assertEquals(store.write(batch), batch.map(() => ({ outcome: "full" })));
+testInDirectory("DiskStore refuses files on a full disk, and can still be read", async (directory) => {
+  const store = openDiskStore(directory, { pagesMax: 40 });
+  const room = bytesOf(inlineBytesMax);
+  try {
+    await upload(store, large);
+    assertEquals(store.write([inline("a", { body: room })])[0]?.outcome, "stored");
+    const before = [store.summary(), store.digests(), store.load()];
+    const batch = [inline("small", { stamp: 2, body: bytesOf(1) }), {
+      record: recordOf("large", { stamp: 2, body: large }),
+    }, ...[2, 3, 4, 5].map((i) => inline(`${i}`, { body: bytesOf(inlineBytesMax, i) }))];
+    assertEquals(store.write(batch), batch.map(() => ({ outcome: "full" })));
 
-      assertEquals([store.summary(), store.digests(), store.load()], before);
-      assertEquals(store.scan({ limit: 9, tombstones: true }).map(({ name }) => name), ["a"]);
-      assertEquals(await readAll(store.openBody(sha256Of(room))), room);
-      // The record of the large body was refused, so the body is removed.
-      await store.sync();
-      assertEquals(store.hasBody(sha256Of(large)), false);
+    assertEquals([store.summary(), store.digests(), store.load()], before);
+    assertEquals(store.scan({ limit: 9, tombstones: true }).map(({ name }) => name), ["a"]);
+    assertEquals(await readAll(store.openBody(sha256Of(room))), room);
+    // The record of the large body was refused, so the body is removed.
+    await store.sync();
+    assertEquals(store.hasBody(sha256Of(large)), false);
 
-      assertEquals(store.write([tombstone("a", 3)])[0]?.outcome, "stored");
-      assertEquals(store.write(batch.slice(0, 1)), [{ outcome: "stored" }]);
-    } finally {
-      store.close();
-    }
-    await visit(directory, (store) => assertEquals(store.summary().files, 1));
-  },
-);
+    assertEquals(store.write([tombstone("a", 3)])[0]?.outcome, "stored");
+    assertEquals(store.write(batch.slice(0, 1)), [{ outcome: "stored" }]);
+  } finally {
+    store.close();
+  }
+  await visit(directory, (store) => assertEquals(store.summary().files, 1));
+});
 
 testInDirectory("DiskStore limits the size of its log", async (directory) => {
   await visit(directory, (store) => {
@@ -283,30 +249,23 @@ testInDirectory("DiskStore limits the size of its log", async (directory) => {
   });
 });
 
-testInDirectory(
-  "DiskStore copies its log before the copy needs more space than the reserve has",
-  async (directory) => {
-    const size = 10 * 1024;
-    await visit(directory, (store) => {
-      for (let batch = 0; batch < 12; batch++) {
-        const names = Array.from({ length: 256 }, (_, n) => 256 * batch + n);
-        store.write(names.map((n) => inline(`${n}`, { body: bytesOf(size, n) })));
-        const behind = store.summary().bytes - Deno.statSync(`${directory}/ring.db`).size;
-        assert(behind < reserveBytes, `${behind} bytes are only in the log`);
-        const log = Deno.statSync(`${directory}/ring.db-wal`).size;
-        assert(log <= 12 * 1024 * 1024, `the log has ${log} bytes`);
-      }
-    });
-  },
-);
+testInDirectory("DiskStore copies its log before the copy needs more space than the reserve has", async (directory) => {
+  const size = 10 * 1024;
+  await visit(directory, (store) => {
+    for (let batch = 0; batch < 12; batch++) {
+      const names = Array.from({ length: 256 }, (_, n) => 256 * batch + n);
+      store.write(names.map((n) => inline(`${n}`, { body: bytesOf(size, n) })));
+      const behind = store.summary().bytes - Deno.statSync(`${directory}/ring.db`).size;
+      assert(behind < reserveBytes, `${behind} bytes are only in the log`);
+      const log = Deno.statSync(`${directory}/ring.db-wal`).size;
+      assert(log <= 12 * 1024 * 1024, `the log has ${log} bytes`);
+    }
+  });
+});
 
 for (
   const { what, query, plan } of [
-    {
-      what: "the records of a body",
-      query: bodyQuery,
-      plan: "SEARCH records USING INDEX records_by_hash (<expr>=?)",
-    },
+    { what: "the records of a body", query: bodyQuery, plan: "SEARCH records USING INDEX records_by_hash (<expr>=?)" },
     {
       what: "the records of a bucket, in order,",
       query: placesQuery,
@@ -364,8 +323,7 @@ testInDirectory("DiskStore completes a change after a crash", async (directory) 
 testInDirectory("DiskStore.count() counts files without tombstones and versions", (directory) => {
   return visit(directory, (store) => {
     assertEquals(store.count("a/"), { files: 0, bytes: 0 });
-    const put = (name: string, stamp: number, size: number) =>
-      inline(name, { stamp, body: bytesOf(size, stamp) });
+    const put = (name: string, stamp: number, size: number) => inline(name, { stamp, body: bytesOf(size, stamp) });
     store.write([put("a/1", 1, 10), put("a/2", 2, 20), put("b", 3, 40)]);
     store.write([put("a/1", 4, 15), tombstone("a/2", 5)]);
     assertEquals(store.count("a/"), { files: 1, bytes: 15 });

@@ -8,16 +8,7 @@ import { checksumOf, recordOf as recordIn } from "../../lib/storage/record_table
 import { bucketOf } from "../../lib/storage/store_rules.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
 import { testModel } from "./model_suite.ts";
-import {
-  bytesOf,
-  contentsOf,
-  inline,
-  readAll,
-  recordOf,
-  sha256Of,
-  tombstone,
-  upload,
-} from "./sample.ts";
+import { bytesOf, contentsOf, inline, readAll, recordOf, sha256Of, tombstone, upload } from "./sample.ts";
 
 const tables = `
   CREATE TABLE records (
@@ -102,60 +93,52 @@ async function allOf(store: DiskStore) {
   return { contents, bodies, compared, page };
 }
 
-testInDirectory(
-  "DiskStore reads all data of format 4 before, during and after the conversion",
-  async (directory) => {
-    const data = `${directory}/data`;
-    const expected = await make(data);
-    // Copies of the store after each step, as a crash would leave it.
-    const copies: string[] = [];
-    await visit(data, async (store) => {
-      assertEquals(await allOf(store), expected);
-      let isDone = false;
-      const converted = store.convert().then(() => isDone = true);
-      while (!isDone) {
-        const copy = `${directory}/${copies.length}`;
-        copyDatabase(data, copy);
-        copies.push(copy);
-        assertEquals(contentsOf(store), expected.contents);
-        await new Promise((resolve) => setTimeout(resolve));
-      }
-      await converted;
-      assertEquals(await allOf(store), expected);
-      assertEquals(await store.scrub("", 1000), { damaged: [], totalsRepaired: false });
-    });
-    assert(copies.length > 2);
-    for (const copy of copies) {
-      await visit(copy, async (store) => assertEquals(await allOf(store), expected));
+testInDirectory("DiskStore reads all data of format 4 before, during and after the conversion", async (directory) => {
+  const data = `${directory}/data`;
+  const expected = await make(data);
+  // Copies of the store after each step, as a crash would leave it.
+  const copies: string[] = [];
+  await visit(data, async (store) => {
+    assertEquals(await allOf(store), expected);
+    let isDone = false;
+    const converted = store.convert().then(() => isDone = true);
+    while (!isDone) {
+      const copy = `${directory}/${copies.length}`;
+      copyDatabase(data, copy);
+      copies.push(copy);
+      assertEquals(contentsOf(store), expected.contents);
+      await new Promise((resolve) => setTimeout(resolve));
     }
-    await visit(data, async (store) => assertEquals(await allOf(store), expected));
-    using database = new DatabaseSync(`${data}/ring.db`);
-    const tables = database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all();
-    assertEquals(tables.map(({ name }) => name).sort(), [
-      ...["dormant", "log", "members", "records", "server"],
-    ]);
-  },
-);
+    await converted;
+    assertEquals(await allOf(store), expected);
+    assertEquals(await store.scrub("", 1000), { damaged: [], totalsRepaired: false });
+  });
+  assert(copies.length > 2);
+  for (const copy of copies) {
+    await visit(copy, async (store) => assertEquals(await allOf(store), expected));
+  }
+  await visit(data, async (store) => assertEquals(await allOf(store), expected));
+  using database = new DatabaseSync(`${data}/ring.db`);
+  const tables = database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all();
+  assertEquals(tables.map(({ name }) => name).sort(), [...["dormant", "log", "members", "records", "server"]]);
+});
 
-testInDirectory(
-  "DiskStore continues a conversion that an older version has begun",
-  async (directory) => {
-    const expected = await make(directory);
-    await visit(directory, (store) => {
-      store.write([tombstone("file/1", 1000)]); // is converted first
-    });
-    {
-      using database = new DatabaseSync(`${directory}/ring.db`);
-      // That version added a column for dates to the old table.
-      database.exec("ALTER TABLE former_records ADD COLUMN modified INTEGER");
-    }
-    await visit(directory, async (store) => {
-      assertEquals(store.summary().files, expected.contents.summary.files - 1);
-      assertEquals(store.scan({ limit: 1000, tombstones: true }).length, writes.length + 1);
-      assertEquals(await store.scrub("", 1000), { damaged: [], totalsRepaired: false });
-    });
-  },
-);
+testInDirectory("DiskStore continues a conversion that an older version has begun", async (directory) => {
+  const expected = await make(directory);
+  await visit(directory, (store) => {
+    store.write([tombstone("file/1", 1000)]); // is converted first
+  });
+  {
+    using database = new DatabaseSync(`${directory}/ring.db`);
+    // That version added a column for dates to the old table.
+    database.exec("ALTER TABLE former_records ADD COLUMN modified INTEGER");
+  }
+  await visit(directory, async (store) => {
+    assertEquals(store.summary().files, expected.contents.summary.files - 1);
+    assertEquals(store.scan({ limit: 1000, tombstones: true }).length, writes.length + 1);
+    assertEquals(await store.scrub("", 1000), { damaged: [], totalsRepaired: false });
+  });
+});
 
 testModel((what, body) => {
   testInDirectory(`DiskStore during a conversion ${what}`, async (directory) => {
@@ -165,34 +148,31 @@ testModel((what, body) => {
   });
 });
 
-testInDirectory(
-  "DiskStore keeps records that are written during a conversion",
-  async (directory) => {
-    await make(directory);
-    const changes = [
-      ...writes.slice(0, 100).map(({ record: { name } }, n) =>
-        n % 2 === 0 ? tombstone(name, 1000) : inline(name, { stamp: 1000, body: bytesOf(9, n) })
-      ),
-      inline("new", { body: bytesOf(9, 5) }),
-    ];
-    const changed = await visit(directory, async (store) => {
-      const converted = store.convert();
-      for (const write of changes) {
-        assertEquals(store.write([write])[0]?.outcome, "stored");
-        await new Promise((resolve) => setTimeout(resolve));
-      }
-      await converted;
-      return await allOf(store);
-    });
-    for (const { record } of changes) {
-      assertEquals(changed.contents.records.find(({ name }) => name === record.name), record);
+testInDirectory("DiskStore keeps records that are written during a conversion", async (directory) => {
+  await make(directory);
+  const changes = [
+    ...writes.slice(0, 100).map(({ record: { name } }, n) =>
+      n % 2 === 0 ? tombstone(name, 1000) : inline(name, { stamp: 1000, body: bytesOf(9, n) })
+    ),
+    inline("new", { body: bytesOf(9, 5) }),
+  ];
+  const changed = await visit(directory, async (store) => {
+    const converted = store.convert();
+    for (const write of changes) {
+      assertEquals(store.write([write])[0]?.outcome, "stored");
+      await new Promise((resolve) => setTimeout(resolve));
     }
-    await visit(directory, async (store) => {
-      assertEquals(await allOf(store), changed);
-      assertEquals(await store.scrub("", 1000), { damaged: [], totalsRepaired: false });
-    });
-  },
-);
+    await converted;
+    return await allOf(store);
+  });
+  for (const { record } of changes) {
+    assertEquals(changed.contents.records.find(({ name }) => name === record.name), record);
+  }
+  await visit(directory, async (store) => {
+    assertEquals(await allOf(store), changed);
+    assertEquals(await store.scrub("", 1000), { damaged: [], totalsRepaired: false });
+  });
+});
 
 testInDirectory(
   "DiskStore drops damaged records in a conversion, but keeps bodies that other records need",

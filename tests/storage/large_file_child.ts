@@ -14,11 +14,7 @@ const [directory = ""] = Deno.args;
 let store = openDiskStore(directory);
 
 // The disk has room, so the store still accepts smaller files.
-await assertRejects(
-  () => upload(store, bytesOf(13 << 20)),
-  FileTooLargeError,
-  "too large for the file system",
-);
+await assertRejects(() => upload(store, bytesOf(13 << 20)), FileTooLargeError, "too large for the file system");
 assertEquals(store.isFull, false);
 await upload(store, bytesOf(11 << 20));
 

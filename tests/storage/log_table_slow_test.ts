@@ -31,10 +31,7 @@ function put(name: string, { ms, command }: { ms: number; command: string }): Re
 /** Changes `count` files at one moment, and returns the ID of the command. */
 function change(store: DiskStore, { ms, count }: { ms: number; count: number }): string {
   const command = commandId(now + ms);
-  const records = Array.from(
-    { length: count },
-    (_, n) => put(`${ms}/${n}`, { ms, command }).record,
-  );
+  const records = Array.from({ length: count }, (_, n) => put(`${ms}/${n}`, { ms, command }).record);
   store.write([changeOf(records)]);
   while (store.place());
   return command;
@@ -52,9 +49,9 @@ async function use(
     store.close();
   }
   using database = new DatabaseSync(`${directory}/ring.db`);
-  const { entries, bytes } = database.prepare(
-    "SELECT count(*) AS entries, total(length(stamp || name)) AS bytes FROM log WHERE name <> ''",
-  ).get() ?? {};
+  const { entries, bytes } =
+    database.prepare("SELECT count(*) AS entries, total(length(stamp || name)) AS bytes FROM log WHERE name <> ''")
+      .get() ?? {};
   return { entries: Number(entries), bytes: Number(bytes) };
 }
 
@@ -87,29 +84,20 @@ for (
     { what: "bytes", name: "é".repeat(300), logRoom: { entries: Infinity, bytes: 50_000 } },
   ]
 ) {
-  testInDirectory(
-    `the log keeps to its limit in ${what}, also after a restart`,
-    async (directory) => {
-      for (const start of [0, 1000]) {
-        const size = await use({ directory, logRoom }, async (store) => {
-          await store.scrub("", 1);
-          for (let ms = start; ms < start + 300; ms += 2) {
-            store.write([
-              put(name + ms, { ms, command: commandId(now) }),
-              tombstone(name + ms, now + ms + 1),
-            ]);
-          }
-          assertEquals(store.history({ limit: 1 }).records[0]?.name, name + (start + 298));
-          assertEquals(store.versions({ name: `${name}0`, limit: 9 }).length, 1, "versions stay");
-        });
-        assert(
-          size.entries <= logRoom.entries && size.bytes <= logRoom.bytes,
-          JSON.stringify(size),
-        );
-        assert(size.entries > 50, JSON.stringify(size));
-      }
-    },
-  );
+  testInDirectory(`the log keeps to its limit in ${what}, also after a restart`, async (directory) => {
+    for (const start of [0, 1000]) {
+      const size = await use({ directory, logRoom }, async (store) => {
+        await store.scrub("", 1);
+        for (let ms = start; ms < start + 300; ms += 2) {
+          store.write([put(name + ms, { ms, command: commandId(now) }), tombstone(name + ms, now + ms + 1)]);
+        }
+        assertEquals(store.history({ limit: 1 }).records[0]?.name, name + (start + 298));
+        assertEquals(store.versions({ name: `${name}0`, limit: 9 }).length, 1, "versions stay");
+      });
+      assert(size.entries <= logRoom.entries && size.bytes <= logRoom.bytes, JSON.stringify(size));
+      assert(size.entries > 50, JSON.stringify(size));
+    }
+  });
 }
 
 Deno.test("the log may take a tenth of the disk, and 1 MiB of a full one", () => {
@@ -153,22 +141,19 @@ testInDirectory("an undo reads only one page of the changes of others", async (d
   });
 });
 
-testInDirectory(
-  "versions with long names count, also those of an older release",
-  async (directory) => {
-    const name = "x".repeat(1000);
-    const bytes = bytesOfVersion({ name, size: 0 });
-    assert(bytes > 5000, `${bytes} bytes`);
-    await use({ directory }, (store) => {
-      store.write([put(name, { ms: 0, command: commandId(now) }), tombstone(name, now + 1)]);
-    });
-    {
-      using database = new DatabaseSync(`${directory}/ring.db`);
-      database.exec("UPDATE server SET version_bytes = 256");
-    }
-    await use({ directory }, async (store) => {
-      assertEquals(await store.scrub("", 100), { damaged: [], totalsRepaired: false });
-      assert(store.versionBytes >= bytes);
-    });
-  },
-);
+testInDirectory("versions with long names count, also those of an older release", async (directory) => {
+  const name = "x".repeat(1000);
+  const bytes = bytesOfVersion({ name, size: 0 });
+  assert(bytes > 5000, `${bytes} bytes`);
+  await use({ directory }, (store) => {
+    store.write([put(name, { ms: 0, command: commandId(now) }), tombstone(name, now + 1)]);
+  });
+  {
+    using database = new DatabaseSync(`${directory}/ring.db`);
+    database.exec("UPDATE server SET version_bytes = 256");
+  }
+  await use({ directory }, async (store) => {
+    assertEquals(await store.scrub("", 100), { damaged: [], totalsRepaired: false });
+    assert(store.versionBytes >= bytes);
+  });
+});

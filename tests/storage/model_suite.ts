@@ -22,16 +22,12 @@ const modelSeeds = [seed, -1292412870];
 let runCount = 0;
 
 /** Defines the tests with `testWithStore`. */
-export function testModel(
-  testWithStore: (what: string, body: (store: Store) => void) => void,
-): void {
+export function testModel(testWithStore: (what: string, body: (store: Store) => void) => void): void {
   for (const seed of modelSeeds) {
     testWithStore(`behaves like a simple model, seed ${seed}`, (store) => {
       fc.assert(
         fc.property(
-          fc.array(fc.tuple(fc.array(arbitraryWrite(), { maxLength: 6 }), arbitraryCollection()), {
-            maxLength: 8,
-          }),
+          fc.array(fc.tuple(fc.array(arbitraryWrite(), { maxLength: 6 }), arbitraryCollection()), { maxLength: 8 }),
           (raw) => {
             const folder = `${runCount++}/`;
             const model = new Model(store);
@@ -55,9 +51,7 @@ export function testModel(
 
   testWithStore("lists names in the order of their bytes", (store) => {
     const model = new Model(store);
-    const batch = names.map((name, i) =>
-      i % 4 === 3 ? tombstone(name, 1) : inline(name, { body: bytesOf(i) })
-    );
+    const batch = names.map((name, i) => i % 4 === 3 ? tombstone(name, 1) : inline(name, { body: bytesOf(i) }));
     assertEquals(store.write(batch.toReversed()), model.write(batch.toReversed()));
     fc.assert(
       fc.property(arbitraryScan(), (options) => {
@@ -70,9 +64,7 @@ export function testModel(
   testWithStore("compares in the order of the buckets and of the bytes of the names", (store) => {
     const folders = Array.from({ length: 99 }, (_, n) => `${n}/`);
     const batch = folders.flatMap((folder) =>
-      names.map((name, i) =>
-        i % 4 === 3 ? tombstone(folder + name, 1) : inline(folder + name, { body: bytesOf(i) })
-      )
+      names.map((name, i) => i % 4 === 3 ? tombstone(folder + name, 1) : inline(folder + name, { body: bytesOf(i) }))
     );
     const model = new Model(store);
     assertEquals(store.write(batch), model.write(batch));
@@ -89,21 +81,17 @@ export function testModel(
     const empty = store.summary().digest;
     const writes = names.map((name, i) => inline(name, { stamp: i + 1, body: bytesOf(i) }));
     fc.assert(
-      fc.property(
-        fc.shuffledSubarray(writes, { minLength: writes.length }),
-        fc.nat(),
-        (shuffled, cut) => {
-          const folder = `${runCount++}/`;
-          const start = store.summary().digest;
-          const ordered = writes.map((write) => inFolder(write, folder));
-          const batch = shuffled.map((write) => inFolder(write, folder));
-          const half = cut % batch.length;
-          store.write(batch.slice(half));
-          store.write(batch.slice(0, half));
-          const added = naiveDigest(ordered.map(({ record }) => record));
-          assertEquals(store.summary().digest, hex(BigInt(`0x${start}`) ^ added));
-        },
-      ),
+      fc.property(fc.shuffledSubarray(writes, { minLength: writes.length }), fc.nat(), (shuffled, cut) => {
+        const folder = `${runCount++}/`;
+        const start = store.summary().digest;
+        const ordered = writes.map((write) => inFolder(write, folder));
+        const batch = shuffled.map((write) => inFolder(write, folder));
+        const half = cut % batch.length;
+        store.write(batch.slice(half));
+        store.write(batch.slice(0, half));
+        const added = naiveDigest(ordered.map(({ record }) => record));
+        assertEquals(store.summary().digest, hex(BigInt(`0x${start}`) ^ added));
+      }),
       { numRuns: runs, seed },
     );
     assert(store.summary().digest !== empty);
@@ -134,10 +122,7 @@ function arbitraryScan(): fc.Arbitrary<ScanOptions> {
 
 function arbitraryCollection(): fc.Arbitrary<Collection | undefined> {
   return fc.option(
-    fc.record({
-      upTo: fc.integer({ min: 0, max: 12 }).map(stampAt),
-      limit: fc.integer({ min: 1, max: 4 }),
-    }),
+    fc.record({ upTo: fc.integer({ min: 0, max: 12 }).map(stampAt), limit: fc.integer({ min: 1, max: 4 }) }),
     { nil: undefined },
   );
 }
@@ -190,26 +175,21 @@ class Model {
   }
 
   scan({ prefix = "", after = "", limit, tombstones }: ScanOptions): FileRecord[] {
-    return [...this.#records.values()]
-      .filter(({ name }) => name.startsWith(prefix) && compareBytes(name, after) > 0)
-      .filter(({ deleted }) => tombstones || !deleted)
-      .sort((a, b) => compareBytes(a.name, b.name))
-      .slice(0, limit);
+    return [...this.#records.values()].filter(({ name }) => name.startsWith(prefix) && compareBytes(name, after) > 0)
+      .filter(({ deleted }) => tombstones || !deleted).sort((a, b) => compareBytes(a.name, b.name)).slice(0, limit);
   }
 
   compare({ buckets, after, limit }: Comparison): FileRecord[] {
     const isAfter = (name: string) => after === "" || compareHashes(name, after) > 0;
-    return [...this.#records.values()]
-      .filter(({ name }) => buckets.includes(bucketOfName(name)) && isAfter(name))
-      .sort((a, b) => compareHashes(a.name, b.name))
-      .slice(0, limit);
+    return [...this.#records.values()].filter(({ name }) => buckets.includes(bucketOfName(name)) && isAfter(name)).sort(
+      (a, b) => compareHashes(a.name, b.name),
+    ).slice(0, limit);
   }
 
   collect({ upTo, limit }: Collection): number {
-    const dropped = [...this.#records.values()]
-      .filter(({ deleted, stamp }) => deleted && stamp <= upTo)
-      .sort((a, b) => compareBytes(a.stamp, b.stamp) || compareBytes(a.name, b.name))
-      .slice(0, limit);
+    const dropped = [...this.#records.values()].filter(({ deleted, stamp }) => deleted && stamp <= upTo).sort((a, b) =>
+      compareBytes(a.stamp, b.stamp) || compareBytes(a.name, b.name)
+    ).slice(0, limit);
     for (const tombstone of dropped) {
       this.#records.delete(tombstone.name);
       this.#dropped.set(tombstone.name, tombstone);

@@ -19,11 +19,7 @@ export function testQuota(testWithStore: StoreTest): void {
   }, hundredBytes);
 
   testWithStore("accepts files up to its quota of files", (store) => {
-    assertEquals(outcomes(store, ["a", "b", "c"].map((name) => file(name, 0))), [
-      "stored",
-      "stored",
-      "full",
-    ]);
+    assertEquals(outcomes(store, ["a", "b", "c"].map((name) => file(name, 0))), ["stored", "stored", "full"]);
     assertEquals([store.isFull, store.summary().files], [true, 2]);
   }, twoFiles);
 

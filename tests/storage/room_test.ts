@@ -25,9 +25,9 @@ async function makeHistory(store: DiskStore): Promise<void> {
 const history = ["photo1", "photo2", "photo3", "photo4", "thesis"];
 
 function keptIn(store: DiskStore): string[] {
-  return store.versions({ limit: 99 }).filter(({ deleted, name }) =>
-    !deleted && !name.startsWith(besideFolder)
-  ).map(({ name }) => name);
+  return store.versions({ limit: 99 }).filter(({ deleted, name }) => !deleted && !name.startsWith(besideFolder)).map((
+    { name },
+  ) => name);
 }
 
 /** Writes a body in chunks, and returns it. */
@@ -64,10 +64,7 @@ for (const isReported of [true, false]) {
           await put(store, "film", randomBytes(1500 * kB));
           await makeHistory(store);
           const isRename = what.includes("renamed");
-          using _ = new SmallDisk(directory, {
-            freeBytes: 300 * kB,
-            isReported: isReported && !isRename,
-          });
+          using _ = new SmallDisk(directory, { freeBytes: 300 * kB, isReported: isReported && !isRename });
           await assertRejects(() => upload(store), StoreFullError);
           assertEquals(keptIn(store).filter((name) => name !== "film"), history);
           assertEquals([store.removals.countOf("room").versions, store.isFull], [0, false]);
@@ -127,24 +124,21 @@ const unfinished: Record<string, (store: DiskStore) => Promise<unknown>> = {
 };
 
 for (const [what, begin] of Object.entries(unfinished)) {
-  testInDirectory(
-    `${what} takes no room from versions, also if a file is written meanwhile`,
-    async (directory) => {
-      let date = Date.now();
-      const store = openDiskStore(directory, { versions: { date: () => date } });
-      try {
-        await makeHistory(store);
-        using _ = new SmallDisk(directory, { freeBytes: 2000 * kB, isReported: true });
-        await begin(store);
-        // The room is measured again.
-        date += 2000;
-        store.write([inline("note", { stamp: nextStamp(), body: randomBytes(10) })]);
-        assertEquals(keptIn(store), history);
-      } finally {
-        store.close();
-      }
-    },
-  );
+  testInDirectory(`${what} takes no room from versions, also if a file is written meanwhile`, async (directory) => {
+    let date = Date.now();
+    const store = openDiskStore(directory, { versions: { date: () => date } });
+    try {
+      await makeHistory(store);
+      using _ = new SmallDisk(directory, { freeBytes: 2000 * kB, isReported: true });
+      await begin(store);
+      // The room is measured again.
+      date += 2000;
+      store.write([inline("note", { stamp: nextStamp(), body: randomBytes(10) })]);
+      assertEquals(keptIn(store), history);
+    } finally {
+      store.close();
+    }
+  });
 }
 
 testInDirectory(
@@ -153,11 +147,10 @@ testInDirectory(
     visit(directory, async (store) => {
       await makeHistory(store);
       using _ = new SmallDisk(directory, { freeBytes: 0, isReported: true });
-      assertEquals([store.isFull, store.lacksRoomFor("a", 10), store.canHold({ size: 900 * kB })], [
-        false,
-        undefined,
-        true,
-      ]);
+      assertEquals(
+        [store.isFull, store.lacksRoomFor("a", 10), store.canHold({ size: 900 * kB })],
+        [false, undefined, true],
+      );
       await store.scrub("", 99);
       assertEquals(keptIn(store), history);
     }),

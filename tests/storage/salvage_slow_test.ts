@@ -8,17 +8,7 @@ import { Random } from "../../lib/simulator/random.ts";
 import { StoreDamagedError, StoreOpenError } from "../../lib/storage/store.ts";
 import { damageFile } from "./damage_file.ts";
 import { testInDirectory } from "./in_directory.ts";
-import {
-  bytesOf,
-  contentsOf,
-  inline,
-  readAll,
-  recordOf,
-  sha256Of,
-  stampAt,
-  tombstone,
-  upload,
-} from "./sample.ts";
+import { bytesOf, contentsOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 
 const filesCount = 250;
 const versionsCount = 5;
@@ -102,69 +92,57 @@ testInDirectory("DiskStore survives damage to any page of its database", async (
 /** How many randomly damaged databases to test. */
 const damagedCount = 40;
 
-testInDirectory(
-  "DiskStore opens a database with random damage, and accepts files",
-  async (directory) => {
-    const made = await make(`${directory}/made`);
-    const { id } = made;
-    // `killed` has the files of an open store, as after a crash; `made` has those of a closed one.
-    copy(`${directory}/made`, `${directory}/killed`);
-    made.close();
-    for (let seed = 0; seed < damagedCount; seed++) {
-      const random = new Random(`${seed}`);
-      const data = `${directory}/${seed}`;
-      const from = random.pick(["made", "killed"]) ?? "";
-      copy(`${directory}/${from}`, data);
-      const file = from === "killed" && random.chance(0.5) ? "ring.db-wal" : "ring.db";
-      damageFile(`${data}/${file}`, random);
-      const what = `seed ${seed}: ${from}, ${file}`;
-      try {
-        const store = await openAndScrub(data, () => {});
-        assertEquals(store.id, id, what);
-        store.write([inline("new", { stamp: 9, body: bytesOf(9) })]);
-        assertEquals(await readAll(store.openBody(sha256Of(bytesOf(9)))), bytesOf(9), what);
-        store.close();
-      } catch (error) {
-        throw new Error(what, { cause: error });
-      }
-      Deno.removeSync(data, { recursive: true });
-    }
-  },
-);
-
-testInDirectory(
-  "DiskStore recovers records that are only in the log of a damaged database",
-  async (directory) => {
-    const store = await make(`${directory}/made`);
-    const before = contentsOf(store);
-    const data = `${directory}/data`;
-    copy(`${directory}/made`, data);
-    store.close();
-    assert(Deno.statSync(`${data}/ring.db-wal`).size > 0);
-    const saved: Salvage[] = [];
-    const again = openDiskStore(data, {
-      isDamaged: true,
-      onSalvage: (salvage) => saved.push(salvage),
-    });
+testInDirectory("DiskStore opens a database with random damage, and accepts files", async (directory) => {
+  const made = await make(`${directory}/made`);
+  const { id } = made;
+  // `killed` has the files of an open store, as after a crash; `made` has those of a closed one.
+  copy(`${directory}/made`, `${directory}/killed`);
+  made.close();
+  for (let seed = 0; seed < damagedCount; seed++) {
+    const random = new Random(`${seed}`);
+    const data = `${directory}/${seed}`;
+    const from = random.pick(["made", "killed"]) ?? "";
+    copy(`${directory}/${from}`, data);
+    const file = from === "killed" && random.chance(0.5) ? "ring.db-wal" : "ring.db";
+    damageFile(`${data}/${file}`, random);
+    const what = `seed ${seed}: ${from}, ${file}`;
     try {
-      const { ring, ...contents } = contentsOf(again);
-      assertEquals({ ...contents, ring: before.ring }, before);
-      assertEquals(ring.members, before.ring.members);
-      assertEquals(ring.incarnation, 5);
-      assertEquals(await readAll(again.openBody(sha256Of(large))), large);
-      assertEquals(saved.map(({ files, nameless }) => [files, nameless]), [[
-        before.summary.files,
-        0,
-      ]]);
-    } finally {
-      again.close();
+      const store = await openAndScrub(data, () => {});
+      assertEquals(store.id, id, what);
+      store.write([inline("new", { stamp: 9, body: bytesOf(9) })]);
+      assertEquals(await readAll(store.openBody(sha256Of(bytesOf(9)))), bytesOf(9), what);
+      store.close();
+    } catch (error) {
+      throw new Error(what, { cause: error });
     }
-    // The recovered database can be opened again.
-    const third = openDiskStore(data);
-    assertEquals(third.summary(), before.summary);
-    third.close();
-  },
-);
+    Deno.removeSync(data, { recursive: true });
+  }
+});
+
+testInDirectory("DiskStore recovers records that are only in the log of a damaged database", async (directory) => {
+  const store = await make(`${directory}/made`);
+  const before = contentsOf(store);
+  const data = `${directory}/data`;
+  copy(`${directory}/made`, data);
+  store.close();
+  assert(Deno.statSync(`${data}/ring.db-wal`).size > 0);
+  const saved: Salvage[] = [];
+  const again = openDiskStore(data, { isDamaged: true, onSalvage: (salvage) => saved.push(salvage) });
+  try {
+    const { ring, ...contents } = contentsOf(again);
+    assertEquals({ ...contents, ring: before.ring }, before);
+    assertEquals(ring.members, before.ring.members);
+    assertEquals(ring.incarnation, 5);
+    assertEquals(await readAll(again.openBody(sha256Of(large))), large);
+    assertEquals(saved.map(({ files, nameless }) => [files, nameless]), [[before.summary.files, 0]]);
+  } finally {
+    again.close();
+  }
+  // The recovered database can be opened again.
+  const third = openDiskStore(data);
+  assertEquals(third.summary(), before.summary);
+  third.close();
+});
 
 testInDirectory("DiskStore reads its log past a damaged page", async (directory) => {
   const store = await make(`${directory}/made`);
@@ -195,26 +173,23 @@ testInDirectory("DiskStore keeps bodies whose names are lost", async (directory)
   assertEquals(Deno.readFileSync(`${directory}/${keptAs}-bodies/${sha256Of(large)}`), large);
 });
 
-testInDirectory(
-  "DiskStore reports that a copy has no log, and recovers the rest",
-  async (directory) => {
-    const data = `${directory}/data`;
-    const made = await make(data);
-    const { id } = made;
-    const copyWithoutLog = (target: string) => {
-      copy(data, target);
-      Deno.removeSync(`${target}/ring.db-wal`);
-      return openAndReport(target);
-    };
-    const early = copyWithoutLog(`${directory}/early`);
-    assertEquals(early.reports, ["log missing", "0 files, 1 nameless"]);
-    assertEquals(early.id, id);
-    made.close();
-    // There is no report if the server was stopped properly, or if the copy is opened again.
-    assertEquals(openAndReport(data).reports, []);
-    assertEquals(openAndReport(`${directory}/early`).reports, []);
-  },
-);
+testInDirectory("DiskStore reports that a copy has no log, and recovers the rest", async (directory) => {
+  const data = `${directory}/data`;
+  const made = await make(data);
+  const { id } = made;
+  const copyWithoutLog = (target: string) => {
+    copy(data, target);
+    Deno.removeSync(`${target}/ring.db-wal`);
+    return openAndReport(target);
+  };
+  const early = copyWithoutLog(`${directory}/early`);
+  assertEquals(early.reports, ["log missing", "0 files, 1 nameless"]);
+  assertEquals(early.id, id);
+  made.close();
+  // There is no report if the server was stopped properly, or if the copy is opened again.
+  assertEquals(openAndReport(data).reports, []);
+  assertEquals(openAndReport(`${directory}/early`).reports, []);
+});
 
 testInDirectory("DiskStore treats an empty ring.db as damaged", async (directory) => {
   const made = await make(directory);
@@ -244,10 +219,7 @@ function copy(from: string, to: string): void {
 }
 
 /** Opens a store and scrubs all of it. If this finds damage, opens it again with `isDamaged`, as a server does. */
-async function openAndScrub(
-  directory: string,
-  onSalvage: (salvage: Salvage) => void,
-): Promise<DiskStore> {
+async function openAndScrub(directory: string, onSalvage: (salvage: Salvage) => void): Promise<DiskStore> {
   for (const isDamaged of [false, true]) {
     const store = openDiskStore(directory, { isDamaged, onSalvage });
     try {

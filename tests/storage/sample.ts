@@ -34,10 +34,7 @@ export function flipBit(bytes: Uint8Array | undefined): void {
 }
 
 /** A record of `body` under `name`. */
-export function recordOf(
-  name: string,
-  { stamp = 1, body }: { stamp?: number; body: Uint8Array },
-): FileRecord {
+export function recordOf(name: string, { stamp = 1, body }: { stamp?: number; body: Uint8Array }): FileRecord {
   return {
     name,
     stamp: stampAt(stamp),
@@ -49,10 +46,7 @@ export function recordOf(
 }
 
 /** A write of `body` under `name`, with the body. */
-export function inline(
-  name: string,
-  { stamp = 1, body }: { stamp?: number; body: Uint8Array },
-): RecordWrite {
+export function inline(name: string, { stamp = 1, body }: { stamp?: number; body: Uint8Array }): RecordWrite {
   return { record: recordOf(name, { stamp, body }), body };
 }
 

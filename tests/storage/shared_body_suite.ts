@@ -17,11 +17,7 @@ const [tiny, small] = contents;
 
 /** Something that happens to a store. */
 type Step =
-  | {
-    readonly do: "put" | "copy" | "late" | "change";
-    readonly name: string;
-    readonly content: number;
-  }
+  | { readonly do: "put" | "copy" | "late" | "change"; readonly name: string; readonly content: number }
   | { readonly do: "delete" | "purge" | "churn"; readonly name: string }
   | { readonly do: "stage"; readonly content: number }
   | { readonly do: "wait"; readonly ms: number }
@@ -45,9 +41,11 @@ export function testSharedBodies(name: string, { open, ignore = false }: SuiteOp
     const put = (name: string): Step => ({ do: "put", name, content });
     const remove = (name: string): Step => ({ do: "delete", name });
 
-    Deno.test(`${name} keeps a file of ${length} bytes when two deleted copies expire together`, {
-      ignore,
-    }, () => play([...["a", "b", "c"].map(put), remove("a"), remove("c"), wait(keepMsDefault)]));
+    Deno.test(
+      `${name} keeps a file of ${length} bytes when two deleted copies expire together`,
+      { ignore },
+      () => play([...["a", "b", "c"].map(put), remove("a"), remove("c"), wait(keepMsDefault)]),
+    );
 
     Deno.test(
       `${name} keeps a file of ${length} bytes when two versions with its content are purged`,
@@ -115,10 +113,7 @@ export function testSharedBodies(name: string, { open, ignore = false }: SuiteOp
   Deno.test(
     `${name} has the body of each record and version in random histories with three contents`,
     { ignore },
-    () =>
-      fc.assert(fc.asyncProperty(fc.array(arbitraryStep(), { maxLength: 40, size: "max" }), play), {
-        numRuns: 25,
-      }),
+    () => fc.assert(fc.asyncProperty(fc.array(arbitraryStep(), { maxLength: 40, size: "max" }), play), { numRuns: 25 }),
   );
 }
 
@@ -132,10 +127,7 @@ function arbitraryStep(): fc.Arbitrary<Step> {
   const content = fc.constantFrom(0, 0, 0, 0, 1, 1, 2);
   const weighted = (weight: number, arbitrary: fc.Arbitrary<Step>) => ({ weight, arbitrary });
   return fc.oneof(
-    weighted(
-      30,
-      fc.record({ do: fc.constantFrom("put", "put", "copy", "late", "change"), name, content }),
-    ),
+    weighted(30, fc.record({ do: fc.constantFrom("put", "put", "copy", "late", "change"), name, content })),
     weighted(18, fc.record({ do: fc.constantFrom("delete", "delete", "purge"), name })),
     weighted(1, fc.record({ do: fc.constant("churn"), name })),
     weighted(4, fc.record({ do: fc.constant("stage"), content })),
@@ -171,10 +163,12 @@ async function playStep(
       store.write([inline(purgedFolder + step.name, { stamp, body: bytesOf(0) })]);
       return await store.sync();
     case "churn":
-      return void store.write(Array.from(
-        { length: versionsMax + 2 },
-        (_, i) => inline(step.name, { stamp: ++clock.now, body: i % 3 === 0 ? small : tiny }),
-      ));
+      return void store.write(
+        Array.from(
+          { length: versionsMax + 2 },
+          (_, i) => inline(step.name, { stamp: ++clock.now, body: i % 3 === 0 ? small : tiny }),
+        ),
+      );
     case "stage":
       return void putBeside(store, body);
     case "wait":
@@ -193,6 +187,5 @@ function withoutBody(store: Store): string[] {
     ...store.scan({ limit, tombstones: false }),
     ...store.versions({ limit }),
     ...store.versions({ limit, prefix: besideFolder }),
-  ].filter((record) => keptBody(record) !== undefined && !store.hasBody(record.sha256))
-    .map(({ name }) => name);
+  ].filter((record) => keptBody(record) !== undefined && !store.hasBody(record.sha256)).map(({ name }) => name);
 }

@@ -25,9 +25,7 @@ export class SmallDisk implements Disposable {
       if (!String(path).startsWith(`${directory}/bodies/tmp/`)) return file;
       // Writes at once, so that no other write can take the same room.
       file.write = (bytes) =>
-        free() > 0
-          ? Promise.resolve(file.writeSync(bytes.subarray(0, free())))
-          : Promise.reject(full());
+        free() > 0 ? Promise.resolve(file.writeSync(bytes.subarray(0, free()))) : Promise.reject(full());
       return file;
     }));
     if (!isReported) return;
@@ -55,12 +53,11 @@ export class SmallDisk implements Disposable {
 
   get #usedBytes(): number {
     const bodies = `${this.#directory}/bodies`;
-    const folders = [
-      ...namesIn(bodies).map((name) => `${bodies}/${name}`),
-      `${this.#directory}/pictures`,
-    ];
-    return folders.flatMap((folder) => namesIn(folder).map((name) => `${folder}/${name}`))
-      .reduce((sum, path) => sum + Deno.statSync(path).size, 0);
+    const folders = [...namesIn(bodies).map((name) => `${bodies}/${name}`), `${this.#directory}/pictures`];
+    return folders.flatMap((folder) => namesIn(folder).map((name) => `${folder}/${name}`)).reduce(
+      (sum, path) => sum + Deno.statSync(path).size,
+      0,
+    );
   }
 }
 

@@ -43,11 +43,7 @@ const decisions: readonly {
     context: { hasBody: () => false },
     outcome: "bodyMissing",
   },
-  {
-    what: "a file for which there is no room",
-    context: { hasRoomFor: () => false },
-    outcome: "full",
-  },
+  { what: "a file for which there is no room", context: { hasRoomFor: () => false }, outcome: "full" },
   {
     what: "a deletion although there is no room",
     write: deletion,
@@ -83,9 +79,7 @@ for (const { what, write = file, context, outcome, stores } of decisions) {
 }
 
 Deno.test("compareName() sorts names by their UTF-8 bytes", () => {
-  const text = fc.string({
-    unit: fc.constantFrom("a", "é", "\u{FFFD}", "\u{10000}", "\u{10FFFF}"),
-  });
+  const text = fc.string({ unit: fc.constantFrom("a", "é", "\u{FFFD}", "\u{10000}", "\u{10FFFF}") });
   fc.assert(fc.property(text, text, (a, b) => {
     const expected = Buffer.compare(Buffer.from(a), Buffer.from(b));
     assertEquals(Math.sign(compareName(a, b)), expected);

@@ -2,12 +2,7 @@
 import { Buffer } from "node:buffer";
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { InvariantError } from "../../lib/ring/assert.ts";
-import {
-  bucketCount,
-  bucketDigits,
-  emptySha256,
-  inlineBytesMax,
-} from "../../lib/ring/file_record.ts";
+import { bucketCount, bucketDigits, emptySha256, inlineBytesMax } from "../../lib/ring/file_record.ts";
 import type { Member } from "../../lib/ring/membership/member.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
 import { chunkBytesMax } from "../../lib/storage/body.ts";
@@ -21,16 +16,7 @@ import { testModel } from "./model_suite.ts";
 import { testQuota } from "./quota_suite.ts";
 import { testSharedBodies } from "./shared_body_suite.ts";
 import { testVersions } from "./version_suite.ts";
-import {
-  bytesOf,
-  inline,
-  readAll,
-  recordOf,
-  sha256Of,
-  stampAt,
-  tombstone,
-  upload,
-} from "./sample.ts";
+import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 
 /** Settings of the store to open. */
 export interface OpenOptions {
@@ -108,20 +94,17 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.load(), { incarnation: 7, members, highestStamp: stampZero });
   });
 
-  testWithStore(
-    "returns the ceiling as the highest stamp until a record has a higher one",
-    (store) => {
-      store.write([tombstone("a", 3)]);
-      store.save({ incarnation: 1, members: [], stampCeiling: stampAt(2) });
-      assertEquals(store.load().highestStamp, stampAt(3));
-      store.save({ incarnation: 1, members: [], stampCeiling: stampAt(5) });
-      assertEquals(store.load().highestStamp, stampAt(5));
-      store.write([tombstone("b", 4)]);
-      assertEquals(store.load().highestStamp, stampAt(5));
-      store.write([tombstone("b", 6)]);
-      assertEquals(store.load().highestStamp, stampAt(6));
-    },
-  );
+  testWithStore("returns the ceiling as the highest stamp until a record has a higher one", (store) => {
+    store.write([tombstone("a", 3)]);
+    store.save({ incarnation: 1, members: [], stampCeiling: stampAt(2) });
+    assertEquals(store.load().highestStamp, stampAt(3));
+    store.save({ incarnation: 1, members: [], stampCeiling: stampAt(5) });
+    assertEquals(store.load().highestStamp, stampAt(5));
+    store.write([tombstone("b", 4)]);
+    assertEquals(store.load().highestStamp, stampAt(5));
+    store.write([tombstone("b", 6)]);
+    assertEquals(store.load().highestStamp, stampAt(6));
+  });
 
   testWithStore("keeps the record with the greater stamp", (store) => {
     const body = bytesOf(10);
@@ -150,25 +133,23 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
     assertEquals(store.hasBody(first.record.sha256), false);
   });
 
-  testWithStore(
-    "keeps a body that one write of a batch releases and the next one needs",
-    async (store) => {
-      const body = bytesOf(10);
-      store.write([inline("a", { body })]);
-      const outcomes = store.write([tombstone("a", 2), { record: recordOf("b", { body }) }]);
-      assertEquals(outcomes.map(({ outcome }) => outcome), ["stored", "stored"]);
-      assertEquals(await readAll(store.openBody(sha256Of(body))), body);
-    },
-  );
+  testWithStore("keeps a body that one write of a batch releases and the next one needs", async (store) => {
+    const body = bytesOf(10);
+    store.write([inline("a", { body })]);
+    const outcomes = store.write([tombstone("a", 2), { record: recordOf("b", { body }) }]);
+    assertEquals(outcomes.map(({ outcome }) => outcome), ["stored", "stored"]);
+    assertEquals(await readAll(store.openBody(sha256Of(body))), body);
+  });
 
   testWithStore("keeps a tombstone when an older write arrives late", (store) => {
     const written = inline("a", { stamp: 1, body: bytesOf(10) });
     const deletion = tombstone("a", 3);
     store.write([written]);
     assertEquals(store.write([deletion]), [{ outcome: "stored", previous: written.record }]);
-    assertEquals(store.write([inline("a", { stamp: 2, body: bytesOf(10) })]), [
-      { outcome: "superseded", previous: deletion.record },
-    ]);
+    assertEquals(store.write([inline("a", { stamp: 2, body: bytesOf(10) })]), [{
+      outcome: "superseded",
+      previous: deletion.record,
+    }]);
     assertEquals(store.look("a"), deletion.record);
     assertEquals(store.hasBody(written.record.sha256), false);
     assertEquals(store.scan({ limit: 9, tombstones: false }), []);
@@ -217,9 +198,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
   });
 
   testWithStore("always has the empty body", async (store) => {
-    assertEquals(store.write([{ record: recordOf("a", { body: bytesOf(0) }) }]), [
-      { outcome: "stored" },
-    ]);
+    assertEquals(store.write([{ record: recordOf("a", { body: bytesOf(0) }) }]), [{ outcome: "stored" }]);
     store.write([tombstone("a", 2), inline("b", { body: bytesOf(0) })]);
     assertEquals(await upload(store, bytesOf(0)), emptySha256);
     assert(store.hasBody(emptySha256));

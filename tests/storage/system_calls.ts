@@ -4,12 +4,7 @@ import { Buffer } from "node:buffer";
 /** A successful system call, and its effect. */
 export type SystemCall =
   | { readonly type: "open"; readonly path: string; readonly isTruncated: boolean }
-  | {
-    readonly type: "write";
-    readonly path: string;
-    readonly offset: number;
-    readonly bytes: Uint8Array;
-  }
+  | { readonly type: "write"; readonly path: string; readonly offset: number; readonly bytes: Uint8Array }
   | { readonly type: "truncate"; readonly path: string; readonly size: number }
   | { readonly type: "sync"; readonly path: string }
   | { readonly type: "rename"; readonly from: string; readonly to: string }

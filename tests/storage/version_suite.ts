@@ -1,25 +1,11 @@
 /** Tests of versions for every store. */
 import { assert, assertEquals } from "@std/assert";
-import {
-  besideFolder,
-  type FileRecord,
-  inlineBytesMax,
-  purgedFolder,
-} from "../../lib/ring/file_record.ts";
+import { besideFolder, type FileRecord, inlineBytesMax, purgedFolder } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { EndedVersion, Store } from "../../lib/storage/store.ts";
 import { RecordTotals } from "../../lib/storage/store_rules.ts";
 import { evenMsDefault, versionsMax } from "../../lib/storage/version_rules.ts";
-import {
-  bytesOf,
-  inline,
-  readAll,
-  recordOf,
-  sha256Of,
-  stampAt,
-  tombstone,
-  upload,
-} from "./sample.ts";
+import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 import type { StoreTest } from "./store_suite.ts";
 
 const largeBytes = inlineBytesMax + 1;
@@ -90,25 +76,18 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals(store.summary().files, 3);
   }, still);
 
-  testWithStore(
-    "keeps a write that is older than the stored record as a version",
-    async (store) => {
-      store.keepVersions([], now);
-      const [current, late] = [bytesOf(10), bytesOf(20)];
-      store.write([inline("a", { stamp: now + 3, body: current })]);
-      const writes = [
-        inline("a", { stamp: now + 1, body: late }),
-        tombstone("a", now + 2),
-      ];
-      for (const write of [...writes, ...writes]) {
-        assertEquals(store.write([write])[0]?.outcome, "superseded");
-      }
-      assertEquals(store.versions({ name: "a", limit: 10 }), recordsOf(writes).toReversed());
-      assertEquals(await readAll(store.openBody(sha256Of(late))), late);
-      assertEquals(await readAll(store.openBody(sha256Of(current))), current);
-    },
-    still,
-  );
+  testWithStore("keeps a write that is older than the stored record as a version", async (store) => {
+    store.keepVersions([], now);
+    const [current, late] = [bytesOf(10), bytesOf(20)];
+    store.write([inline("a", { stamp: now + 3, body: current })]);
+    const writes = [inline("a", { stamp: now + 1, body: late }), tombstone("a", now + 2)];
+    for (const write of [...writes, ...writes]) {
+      assertEquals(store.write([write])[0]?.outcome, "superseded");
+    }
+    assertEquals(store.versions({ name: "a", limit: 10 }), recordsOf(writes).toReversed());
+    assertEquals(await readAll(store.openBody(sha256Of(late))), late);
+    assertEquals(await readAll(store.openBody(sha256Of(current))), current);
+  }, still);
 
   testWithStore("lists the versions of a folder by name, and never splits a name", (store) => {
     store.keepVersions([], now);
@@ -121,10 +100,7 @@ export function testVersions(testWithStore: StoreTest): void {
       recordsOf(writes.filter(({ record }) => record.name === name)).toReversed().slice(1);
     assertEquals(store.versions({ limit: 100 }), names.flatMap(expected));
     assertEquals(store.versions({ prefix: "b/", limit: 2 }), expected("b/1"));
-    assertEquals(store.versions({ prefix: "b/", after: "b/1", limit: 4 }), [
-      ...expected("b/2"),
-      ...expected("b/3"),
-    ]);
+    assertEquals(store.versions({ prefix: "b/", after: "b/1", limit: 4 }), [...expected("b/2"), ...expected("b/3")]);
     assertEquals(store.versions({ prefix: "b/", after: "b/3", limit: 4 }), []);
   }, still);
 
@@ -219,33 +195,27 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals(store.history({ limit: 9 }).records.length, 1);
   }, { versions: { date: () => clock.now } });
 
-  testWithStore(
-    "lets versions take a tenth of its quota, and what files leave free",
-    async (store) => {
-      store.keepVersions([], now);
-      const folder = [1, 2].map((n) =>
-        inline(`b/${n}`, { stamp: now + n, body: bytesOf(45_000, n) })
-      );
-      store.write(folder);
-      for (let n = 3; n < 50; n++) {
-        store.write([inline("a", { stamp: now + n, body: bytesOf(1000, n) })]);
-      }
-      await store.sync();
-      const versions = store.versions({ name: "a", limit: 100 });
-      assert(versions.length > 12 && versions.length <= 15, `${versions.length} versions`);
-      assertEquals(versions[0]?.stamp, stampAt(now + 48));
-      assertEquals(store.versionsFrom, now + 49 - versions.length);
-      assertEquals(store.hasBody(sha256Of(bytesOf(1000, 3))), false);
-      assertEquals(store.isFull, false);
+  testWithStore("lets versions take a tenth of its quota, and what files leave free", async (store) => {
+    store.keepVersions([], now);
+    const folder = [1, 2].map((n) => inline(`b/${n}`, { stamp: now + n, body: bytesOf(45_000, n) }));
+    store.write(folder);
+    for (let n = 3; n < 50; n++) {
+      store.write([inline("a", { stamp: now + n, body: bytesOf(1000, n) })]);
+    }
+    await store.sync();
+    const versions = store.versions({ name: "a", limit: 100 });
+    assert(versions.length > 12 && versions.length <= 15, `${versions.length} versions`);
+    assertEquals(versions[0]?.stamp, stampAt(now + 48));
+    assertEquals(store.versionsFrom, now + 49 - versions.length);
+    assertEquals(store.hasBody(sha256Of(bytesOf(1000, 3))), false);
+    assertEquals(store.isFull, false);
 
-      // A deletion needs no room that the files did not have before.
-      assert(store.undoBytesMax > 90_000);
-      store.write([1, 2].map((n) => tombstone(`b/${n}`, now + 50)));
-      await store.sync();
-      assertEquals(store.versions({ limit: 100 }), [...versions, ...recordsOf(folder)]);
-    },
-    { ...still, quota: { bytesMax: 100_000 } },
-  );
+    // A deletion needs no room that the files did not have before.
+    assert(store.undoBytesMax > 90_000);
+    store.write([1, 2].map((n) => tombstone(`b/${n}`, now + 50)));
+    await store.sync();
+    assertEquals(store.versions({ limit: 100 }), [...versions, ...recordsOf(folder)]);
+  }, { ...still, quota: { bytesMax: 100_000 } });
 
   testWithStore("drops the versions of a large command before those of others", async (store) => {
     store.keepVersions([], now);
@@ -266,21 +236,17 @@ export function testVersions(testWithStore: StoreTest): void {
     }
   }, { ...still, quota: { bytesMax: 100_000 } });
 
-  testWithStore(
-    "keeps older versions when a file is replaced that is too large for a version",
-    (store) => {
-      store.keepVersions([], now);
-      const [small, large, other] = [bytesOf(100), bytesOf(60_000), bytesOf(60_000, 2)];
-      store.write([inline("small", { stamp: now + 1, body: small })]);
-      store.write([inline("large", { stamp: now + 2, body: large })]);
-      store.write([tombstone("small", now + 3)]);
-      store.write([inline("large", { stamp: now + 4, body: other })]);
-      assertEquals(store.versions({ name: "large", limit: 9 }), []);
-      assertEquals(store.versions({ name: "small", limit: 9 }).length, 1);
-      assertEquals(store.versionsFrom, now + 4);
-    },
-    { ...still, quota: { bytesMax: 100_000 } },
-  );
+  testWithStore("keeps older versions when a file is replaced that is too large for a version", (store) => {
+    store.keepVersions([], now);
+    const [small, large, other] = [bytesOf(100), bytesOf(60_000), bytesOf(60_000, 2)];
+    store.write([inline("small", { stamp: now + 1, body: small })]);
+    store.write([inline("large", { stamp: now + 2, body: large })]);
+    store.write([tombstone("small", now + 3)]);
+    store.write([inline("large", { stamp: now + 4, body: other })]);
+    assertEquals(store.versions({ name: "large", limit: 9 }), []);
+    assertEquals(store.versions({ name: "small", limit: 9 }).length, 1);
+    assertEquals(store.versionsFrom, now + 4);
+  }, { ...still, quota: { bytesMax: 100_000 } });
 
   testWithStore("keeps at most 100 versions of one name, and fewer of the older ones", (store) => {
     store.keepVersions([], now);
@@ -289,8 +255,9 @@ export function testVersions(testWithStore: StoreTest): void {
     for (let n = 0; n <= count; n++) {
       store.write([inline("a", { stamp: now + n * second, body: bytesOf(4, n) })]);
     }
-    const ages = store.versions({ name: "a", limit: 1 })
-      .map(({ stamp }) => count - (parseInt(stamp.slice(0, 12), 16) - now) / second);
+    const ages = store.versions({ name: "a", limit: 1 }).map(({ stamp }) =>
+      count - (parseInt(stamp.slice(0, 12), 16) - now) / second
+    );
     assert(ages.length <= versionsMax && ages.length >= 0.9 * versionsMax, `${ages.length}`);
     assertEquals(ages.slice(0, 9), [1, 2, 3, 4, 5, 6, 7, 8, 9]);
     assert((ages.at(-1) ?? 0) > 0.9 * count, `${ages}`);
@@ -301,10 +268,7 @@ export function testVersions(testWithStore: StoreTest): void {
     store.keepVersions([], now);
     const body = (n: number) => bytesOf(inlineBytesMax, n);
     for (let n = 0; n < 40; n++) {
-      assertEquals(
-        store.write([inline("a", { stamp: now + n, body: body(n) })])[0]?.outcome,
-        "stored",
-      );
+      assertEquals(store.write([inline("a", { stamp: now + n, body: body(n) })])[0]?.outcome, "stored");
       await store.sync();
       assertEquals([store.isFull, store.lacksRoomFor("b", 1000)], [false, undefined]);
     }
@@ -338,31 +302,27 @@ export function testVersions(testWithStore: StoreTest): void {
       { what: "after", order: ["deletion", "mark"] },
     ]
   ) {
-    testWithStore(
-      `drops staged content of a purged file if the mark comes ${what} the deletion`,
-      async (store) => {
-        store.keepVersions([], now);
-        const bodies = [bytesOf(100), bytesOf(largeBytes)];
-        for (const [n, body] of bodies.entries()) {
-          const sha256 = sha256Of(body);
-          const isLarge = body.length > inlineBytesMax;
-          if (isLarge) await upload(store, body);
-          for (const name of [`${besideFolder}${sha256}`, `file ${n}`]) {
-            const record = recordOf(name, { stamp: now + 1, body });
-            store.write([isLarge ? { record } : { record, body }]);
-          }
-          const writes = {
-            deletion: tombstone(`file ${n}`, now + 2),
-            mark: inline(`${purgedFolder}file ${n}`, { stamp: now + 3, body: bytesOf(0) }),
-          };
-          for (const next of order) store.write([next === "mark" ? writes.mark : writes.deletion]);
-          await store.sync();
-          assertEquals(store.hasBody(sha256), false);
-          assertEquals(store.versions({ name: `${besideFolder}${sha256}`, limit: 1 }), []);
+    testWithStore(`drops staged content of a purged file if the mark comes ${what} the deletion`, async (store) => {
+      store.keepVersions([], now);
+      const bodies = [bytesOf(100), bytesOf(largeBytes)];
+      for (const [n, body] of bodies.entries()) {
+        const sha256 = sha256Of(body);
+        const isLarge = body.length > inlineBytesMax;
+        if (isLarge) await upload(store, body);
+        for (const name of [`${besideFolder}${sha256}`, `file ${n}`]) {
+          const record = recordOf(name, { stamp: now + 1, body });
+          store.write([isLarge ? { record } : { record, body }]);
         }
-      },
-      still,
-    );
+        const writes = {
+          deletion: tombstone(`file ${n}`, now + 2),
+          mark: inline(`${purgedFolder}file ${n}`, { stamp: now + 3, body: bytesOf(0) }),
+        };
+        for (const next of order) store.write([next === "mark" ? writes.mark : writes.deletion]);
+        await store.sync();
+        assertEquals(store.hasBody(sha256), false);
+        assertEquals(store.versions({ name: `${besideFolder}${sha256}`, limit: 1 }), []);
+      }
+    }, still);
   }
 
   const clocks = { date: now, monotonic: 0 };
@@ -377,10 +337,8 @@ export function testVersions(testWithStore: StoreTest): void {
         store.write([inline("b", { stamp: now + stamp, body: bytesOf(stamp) })]);
         await store.scrub("", 9);
       };
-      const kept = () => [
-        store.versions({ name: "a", limit: 9 }).length,
-        store.versions({ name: staged.name, limit: 9 }).length,
-      ];
+      const kept =
+        () => [store.versions({ name: "a", limit: 9 }).length, store.versions({ name: staged.name, limit: 9 }).length];
       const pass = (milliseconds: number) => {
         clocks.date += milliseconds;
         clocks.monotonic += milliseconds;
@@ -414,25 +372,21 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals(store.versionsExpired, now);
   }, { versions: { keepMs: 0, date: () => now, evenMs: evenMsDefault } });
 
-  testWithStore(
-    "stores the field `more`, but leaves it out of the digests, as older servers drop it",
-    (store) => {
-      store.keepVersions([], now);
-      const plain = inline("a", { stamp: now + 1, body: bytesOf(10) });
-      const full = { ...plain, record: { ...plain.record, more: '{"by":"10.0.0.4"}' } };
-      const deletion = { ...tombstone("b", now + 1).record, more: '{"é":1}' };
-      store.write([full, { record: deletion }]);
-      assertEquals(store.write([plain]), [{ outcome: "superseded", previous: full.record }]);
-      assertEquals([store.look("a"), store.look("b")], [full.record, deletion]);
-      const other = new RecordTotals();
-      other.add({ name: "a", previous: undefined, record: plain.record });
-      other.add({ name: "b", previous: undefined, record: tombstone("b", now + 1).record });
-      assertEquals([store.summary(), store.digests()], [other.summary, other.bucketDigests]);
-      store.write([tombstone("a", now + 2)]);
-      assertEquals(store.versions({ limit: 9 }), [full.record]);
-    },
-    still,
-  );
+  testWithStore("stores the field `more`, but leaves it out of the digests, as older servers drop it", (store) => {
+    store.keepVersions([], now);
+    const plain = inline("a", { stamp: now + 1, body: bytesOf(10) });
+    const full = { ...plain, record: { ...plain.record, more: '{"by":"10.0.0.4"}' } };
+    const deletion = { ...tombstone("b", now + 1).record, more: '{"é":1}' };
+    store.write([full, { record: deletion }]);
+    assertEquals(store.write([plain]), [{ outcome: "superseded", previous: full.record }]);
+    assertEquals([store.look("a"), store.look("b")], [full.record, deletion]);
+    const other = new RecordTotals();
+    other.add({ name: "a", previous: undefined, record: plain.record });
+    other.add({ name: "b", previous: undefined, record: tombstone("b", now + 1).record });
+    assertEquals([store.summary(), store.digests()], [other.summary, other.bucketDigests]);
+    store.write([tombstone("a", now + 2)]);
+    assertEquals(store.versions({ limit: 9 }), [full.record]);
+  }, still);
 }
 
 function recordsOf(writes: readonly Pick<RecordWrite, "record">[]): FileRecord[] {

@@ -9,16 +9,7 @@ import { versionsMax } from "../../lib/storage/version_rules.ts";
 import { needs } from "../permission.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
 import { openDiskStoreToHarm } from "./open_disk_store.ts";
-import {
-  bytesOf,
-  inline,
-  readAll,
-  recordOf,
-  sha256Of,
-  stampAt,
-  tombstone,
-  upload,
-} from "./sample.ts";
+import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 
 const now = Date.now();
 const large = bytesOf(inlineBytesMax + 1);
@@ -82,9 +73,7 @@ testInDirectory("DiskStore recovers the versions in a damaged database", async (
   const store = openDiskStore(directory, { isDamaged: true });
   try {
     const found = await historyOf(store);
-    const [ends, expectedEnds] = [found, expected].map((each) =>
-      each.ended.map(({ ended }) => ended)
-    );
+    const [ends, expectedEnds] = [found, expected].map((each) => each.ended.map(({ ended }) => ended));
     assertEquals(ends, expectedEnds);
     assertEquals({ ...found, ended: [] }, { ...expected, ended: [] });
     assertEquals(await scrub(store), { damaged: [], totalsRepaired: false });
@@ -101,25 +90,22 @@ for (
     { what: "whose body is lost", statement: "UPDATE records SET body = NULL" },
   ]
 ) {
-  testInDirectory(
-    `DiskStore reports no file for a version ${what}, and can drop it`,
-    async (directory) => {
-      await visit(directory, fill);
-      const { versions } = await visit(directory, historyOf);
-      const lost = versions.find(({ size }) => size === 3000);
-      {
-        using database = new DatabaseSync(`${directory}/ring.db`);
-        database.exec(`${statement} WHERE sha256 = x'${lost?.sha256}'`);
-      }
-      await visit(directory, async (store) => {
-        assertEquals((await scrub(store)).damaged, []);
-        // The row of a sound record stays until the server has asked the others.
-        assertEquals(store.dropLost(lost?.sha256 ?? "").length, what.includes("body") ? 1 : 0);
-        assertEquals((await historyOf(store)).versions, versions.filter((each) => each !== lost));
-        assertEquals(await scrub(store), { damaged: [], totalsRepaired: false });
-      });
-    },
-  );
+  testInDirectory(`DiskStore reports no file for a version ${what}, and can drop it`, async (directory) => {
+    await visit(directory, fill);
+    const { versions } = await visit(directory, historyOf);
+    const lost = versions.find(({ size }) => size === 3000);
+    {
+      using database = new DatabaseSync(`${directory}/ring.db`);
+      database.exec(`${statement} WHERE sha256 = x'${lost?.sha256}'`);
+    }
+    await visit(directory, async (store) => {
+      assertEquals((await scrub(store)).damaged, []);
+      // The row of a sound record stays until the server has asked the others.
+      assertEquals(store.dropLost(lost?.sha256 ?? "").length, what.includes("body") ? 1 : 0);
+      assertEquals((await historyOf(store)).versions, versions.filter((each) => each !== lost));
+      assertEquals(await scrub(store), { damaged: [], totalsRepaired: false });
+    });
+  });
 }
 
 Deno.test({
@@ -146,30 +132,25 @@ Deno.test({
   },
 });
 
-testInDirectory(
-  "DiskStore lets no version expire that is about to be restored",
-  async (directory) => {
-    let date = now;
-    const store = openDiskStore(directory, {
-      versions: { date: () => date, evenMs: 0, keepMs: 1000 },
-    });
-    try {
-      const old = bytesOf(100, 1);
-      store.write([inline("a", { stamp: now, body: old }), tombstone("a", now + 1)]);
-      const passTime = async () => {
-        store.write([inline("b", { stamp: date += 5000, body: bytesOf(100, 2) })]);
-        await store.sync();
-        return store.hasBody(sha256Of(old));
-      };
-      const release = store.holdVersions([sha256Of(old)]);
-      assertEquals(await passTime(), true);
-      release();
-      assertEquals(await passTime(), false);
-    } finally {
-      store.close();
-    }
-  },
-);
+testInDirectory("DiskStore lets no version expire that is about to be restored", async (directory) => {
+  let date = now;
+  const store = openDiskStore(directory, { versions: { date: () => date, evenMs: 0, keepMs: 1000 } });
+  try {
+    const old = bytesOf(100, 1);
+    store.write([inline("a", { stamp: now, body: old }), tombstone("a", now + 1)]);
+    const passTime = async () => {
+      store.write([inline("b", { stamp: date += 5000, body: bytesOf(100, 2) })]);
+      await store.sync();
+      return store.hasBody(sha256Of(old));
+    };
+    const release = store.holdVersions([sha256Of(old)]);
+    assertEquals(await passTime(), true);
+    release();
+    assertEquals(await passTime(), false);
+  } finally {
+    store.close();
+  }
+});
 
 for (const isInterrupted of [false, true]) {
   const when = isInterrupted ? ", even if it is closed right after the purge" : "";
@@ -184,9 +165,7 @@ for (const isInterrupted of [false, true]) {
       for (let n = 0; n < 60; n++) {
         const text = secret.padEnd([20, 700, 3000, 9000][n % 4] ?? 0, "x");
         const body = new TextEncoder().encode(text);
-        const others = [1, 2, 3].map((i) =>
-          inline(`${n % 7}/${i}`, { stamp: ++stamp, body: bytesOf(300 * i, stamp) })
-        );
+        const others = [1, 2, 3].map((i) => inline(`${n % 7}/${i}`, { stamp: ++stamp, body: bytesOf(300 * i, stamp) }));
         store.write([inline(".env", { stamp: ++stamp, body }), ...others]);
         await store.sync();
       }
@@ -205,37 +184,34 @@ for (const isInterrupted of [false, true]) {
   });
 }
 
-testInDirectory(
-  "DiskStore forgets the log of dropped versions, and never reads it all at once",
-  async (directory) => {
-    const countEntries = () => {
-      using database = new DatabaseSync(`${directory}/ring.db`);
-      return Number(database.prepare("SELECT count(*) AS count FROM log").get()?.count);
-    };
-    await visit(directory, async (store) => {
-      for (let n = 0; n < 3 * versionsMax; n++) {
-        store.write([inline("kitchen.json", { stamp: now + n, body: bytesOf(10, n) })]);
-      }
-      await store.sync();
-    });
-    const kept = countEntries();
-    assert(kept <= versionsMax + 1, `${kept} entries`);
-    {
-      // Older releases of the server have left such entries.
-      using database = new DatabaseSync(`${directory}/ring.db`);
-      const insert = database.prepare("INSERT INTO log VALUES (?, 'kitchen.json')");
-      for (let n = 0; n < 2000; n++) insert.run(stampAt(now + 10_000 + n));
+testInDirectory("DiskStore forgets the log of dropped versions, and never reads it all at once", async (directory) => {
+  const countEntries = () => {
+    using database = new DatabaseSync(`${directory}/ring.db`);
+    return Number(database.prepare("SELECT count(*) AS count FROM log").get()?.count);
+  };
+  await visit(directory, async (store) => {
+    for (let n = 0; n < 3 * versionsMax; n++) {
+      store.write([inline("kitchen.json", { stamp: now + n, body: bytesOf(10, n) })]);
     }
-    await visit(directory, async (store) => {
-      const page = store.history({ limit: 100 });
-      assertEquals(page.records, []);
-      assert(page.next !== undefined);
-      await scrub(store);
-      assertEquals(store.history({ limit: 1 }).records.length, 1);
-    });
-    assertEquals(countEntries(), kept);
-  },
-);
+    await store.sync();
+  });
+  const kept = countEntries();
+  assert(kept <= versionsMax + 1, `${kept} entries`);
+  {
+    // Older releases of the server have left such entries.
+    using database = new DatabaseSync(`${directory}/ring.db`);
+    const insert = database.prepare("INSERT INTO log VALUES (?, 'kitchen.json')");
+    for (let n = 0; n < 2000; n++) insert.run(stampAt(now + 10_000 + n));
+  }
+  await visit(directory, async (store) => {
+    const page = store.history({ limit: 100 });
+    assertEquals(page.records, []);
+    assert(page.next !== undefined);
+    await scrub(store);
+    assertEquals(store.history({ limit: 1 }).records.length, 1);
+  });
+  assertEquals(countEntries(), kept);
+});
 
 Deno.test({
   name: "the versions and the log of files with long names do not fill a small disk",

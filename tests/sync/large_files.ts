@@ -34,8 +34,7 @@ export class LargeOwner extends Owner implements AsyncDisposable {
 
   /** Starts a new ring, and returns its owner. */
   static async start(
-    { hasSecret = false, size = 1, server = {} }: RingOptions & { readonly hasSecret?: boolean } =
-      {},
+    { hasSecret = false, size = 1, server = {} }: RingOptions & { readonly hasSecret?: boolean } = {},
   ): Promise<LargeOwner> {
     await using stack = new AsyncDisposableStack();
     const home = stack.use(new TempDirectory()).path;

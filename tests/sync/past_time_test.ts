@@ -85,15 +85,12 @@ Deno.test("parsePastTime() returns a time or undefined for any text", () => {
 });
 
 Deno.test({
-  name:
-    "after a change to summer time, a day ago is the same time of day, and days begin at midnight",
+  name: "after a change to summer time, a day ago is the same time of day, and days begin at midnight",
   ...needs("run"),
   fn: async () => {
     // In Berlin, 29 March 2026 had 23 hours: there was no 02:30.
     const script = `
-    import { formatTime, parsePastTime } from ${
-      JSON.stringify(import.meta.resolve("../../lib/sync/past_time.ts"))
-    };
+    import { formatTime, parsePastTime } from ${JSON.stringify(import.meta.resolve("../../lib/sync/past_time.ts"))};
     const now = Date.parse("2026-03-29T12:00:00+02:00");
     for (const text of ["1 day ago", "24h", "yesterday", "today", "today 02:30"]) {
       console.log(formatTime(parsePastTime(text, now)));
@@ -114,7 +111,5 @@ Deno.test({
 
 Deno.test("formatAgo() uses the largest unit that is precise enough", () => {
   const ages = [5000, 180_000, 7_200_000, 100_000_000, 5 * 86_400_000, -50];
-  assertEquals(ages.map(formatAgo), [
-    ...["5 s ago", "3 min ago", "2 h ago", "27 h ago", "5 days ago", "0 s ago"],
-  ]);
+  assertEquals(ages.map(formatAgo), [...["5 s ago", "3 min ago", "2 h ago", "27 h ago", "5 days ago", "0 s ago"]]);
 });

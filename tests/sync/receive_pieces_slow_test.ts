@@ -14,8 +14,7 @@ function assertSaved(owner: LargeOwner, path: string, bytes: Uint8Array): void {
 
 /** The incomplete files in a folder. */
 function partsIn(owner: LargeOwner, folder: string): readonly string[] {
-  return [...Deno.readDirSync(owner.path(folder))].map(({ name }) => name)
-    .filter((name) => name.endsWith(".part"));
+  return [...Deno.readDirSync(owner.path(folder))].map(({ name }) => name).filter((name) => name.endsWith(".part"));
 }
 
 /** Commands that save the file `docs/a`, and its path then. */
@@ -26,54 +25,46 @@ const commands = [
 ] as const;
 
 for (const [command, path] of commands) {
-  Deno.test(
-    `${command} goes on after breaks, and later gets only changes`,
-    permissions,
-    async () => {
-      await using owner = await LargeOwner.start();
-      const { line } = owner;
-      const longer = sampleBytes(piecedBytesMin + 2_000_000);
-      await owner.store("docs/a", longer);
-      await owner.store("docs/b", Uint8Array.of(1));
-      // The line goes down after three breaks.
-      let breaks = 0;
-      Object.assign(line, { breaksAfter: 1_500_000, onBreak: () => line.isDown = ++breaks === 3 });
-      const bytes = await line.count(async () => {
-        assert(await owner.fails(command));
-        assertEquals(partsIn(owner, "got").length, 1);
-        line.isDown = false;
-        await owner.succeed(command);
-      });
-      assert(bytes < longer.length + fewBytes, `${bytes}`);
-      assertSaved(owner, path, longer);
-      assertEquals(partsIn(owner, "got"), []);
-      await owner.store("docs/a", edited);
-      assert(await line.count(() => owner.succeed(command)) < fewBytes);
-      assertSaved(owner, path, edited);
-    },
-  );
-}
-
-Deno.test(
-  "a mirror gets and puts only changes, and copies no file twice",
-  permissions,
-  async () => {
+  Deno.test(`${command} goes on after breaks, and later gets only changes`, permissions, async () => {
     await using owner = await LargeOwner.start();
     const { line } = owner;
-    await owner.store("a", large);
-    await owner.mirrorOnce("~/m");
-    await owner.store("a", edited);
-    assert(await line.count(() => owner.mirrorOnce("~/m")) < fewBytes);
-    await owner.store("copy", edited);
-    owner.write("m/own copy", edited);
-    assert(await line.count(() => owner.mirrorOnce("~/m")) < 50_000);
-    assertSaved(owner, "m/copy", edited);
-    await owner.assertStored("own copy", edited);
-    owner.write("m/a", large);
-    assert(await line.count(() => owner.mirrorOnce("~/m")) < fewBytes);
-    await owner.assertStored("a", large);
-  },
-);
+    const longer = sampleBytes(piecedBytesMin + 2_000_000);
+    await owner.store("docs/a", longer);
+    await owner.store("docs/b", Uint8Array.of(1));
+    // The line goes down after three breaks.
+    let breaks = 0;
+    Object.assign(line, { breaksAfter: 1_500_000, onBreak: () => line.isDown = ++breaks === 3 });
+    const bytes = await line.count(async () => {
+      assert(await owner.fails(command));
+      assertEquals(partsIn(owner, "got").length, 1);
+      line.isDown = false;
+      await owner.succeed(command);
+    });
+    assert(bytes < longer.length + fewBytes, `${bytes}`);
+    assertSaved(owner, path, longer);
+    assertEquals(partsIn(owner, "got"), []);
+    await owner.store("docs/a", edited);
+    assert(await line.count(() => owner.succeed(command)) < fewBytes);
+    assertSaved(owner, path, edited);
+  });
+}
+
+Deno.test("a mirror gets and puts only changes, and copies no file twice", permissions, async () => {
+  await using owner = await LargeOwner.start();
+  const { line } = owner;
+  await owner.store("a", large);
+  await owner.mirrorOnce("~/m");
+  await owner.store("a", edited);
+  assert(await line.count(() => owner.mirrorOnce("~/m")) < fewBytes);
+  await owner.store("copy", edited);
+  owner.write("m/own copy", edited);
+  assert(await line.count(() => owner.mirrorOnce("~/m")) < 50_000);
+  assertSaved(owner, "m/copy", edited);
+  await owner.assertStored("own copy", edited);
+  owner.write("m/a", large);
+  assert(await line.count(() => owner.mirrorOnce("~/m")) < fewBytes);
+  await owner.assertStored("a", large);
+});
 
 for (const [command, path] of [commands[0], ["mirror", "got/docs/a"]] as const) {
   Deno.test(`${command} goes on after it was killed`, permissions, async () => {
@@ -155,39 +146,29 @@ Deno.test("wrong pieces of a server do not get into a file", permissions, async 
   await using owner = await LargeOwner.start();
   await owner.store("a", edited);
   owner.write("a", large);
-  using _ = replaceMethod(
-    PieceRequests.prototype,
-    "pieces",
-    (pieces) =>
-      async function (this: PieceRequests, request) {
-        const answer = await pieces.call(this, request);
-        return answer.type === "PIECES"
-          ? { ...answer, pieces: answer.pieces.toReversed() }
-          : answer;
-      },
-  );
+  using _ = replaceMethod(PieceRequests.prototype, "pieces", (pieces) =>
+    async function (this: PieceRequests, request) {
+      const answer = await pieces.call(this, request);
+      return answer.type === "PIECES" ? { ...answer, pieces: answer.pieces.toReversed() } : answer;
+    });
   await owner.succeed("get a -o ~/a");
   assertSaved(owner, "a", edited);
 });
 
-Deno.test(
-  "a key that only reads gets changes, and never a replaced content",
-  permissions,
-  async () => {
-    await using owner = await LargeOwner.start({ hasSecret: true });
-    const { line } = owner;
-    await owner.store("docs/a", edited);
-    owner.logIn(await owner.addKey({ name: "bob", write: [], read: ["docs/"] }));
-    owner.write("got/a", large);
-    assert(await line.count(() => owner.succeed("get docs/ -o ~/got")) < fewBytes);
-    assertSaved(owner, "got/a", edited);
-    Deno.removeSync(owner.path("got/a"));
-    line.breaksAfter = 1_500_000;
-    line.onBreak = () => {
-      line.breaksAfter = Infinity;
-      return owner.store("docs/a", large);
-    };
-    await owner.succeed("get docs/ -o ~/got");
-    assertSaved(owner, "got/a", large);
-  },
-);
+Deno.test("a key that only reads gets changes, and never a replaced content", permissions, async () => {
+  await using owner = await LargeOwner.start({ hasSecret: true });
+  const { line } = owner;
+  await owner.store("docs/a", edited);
+  owner.logIn(await owner.addKey({ name: "bob", write: [], read: ["docs/"] }));
+  owner.write("got/a", large);
+  assert(await line.count(() => owner.succeed("get docs/ -o ~/got")) < fewBytes);
+  assertSaved(owner, "got/a", edited);
+  Deno.removeSync(owner.path("got/a"));
+  line.breaksAfter = 1_500_000;
+  line.onBreak = () => {
+    line.breaksAfter = Infinity;
+    return owner.store("docs/a", large);
+  };
+  await owner.succeed("get docs/ -o ~/got");
+  assertSaved(owner, "got/a", large);
+});

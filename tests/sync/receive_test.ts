@@ -15,10 +15,7 @@ const permissions = needs("net", "read", "write");
 
 /** The files of the folder `docs/`. One of them is too large for a single message. */
 const bodies = new Map(
-  ["a", "b", "c", "d"].map((
-    name,
-    index,
-  ) => [name, new Uint8Array(name === "b" ? 200_000 : 10).fill(index + 1)]),
+  ["a", "b", "c", "d"].map((name, index) => [name, new Uint8Array(name === "b" ? 200_000 : 10).fill(index + 1)]),
 );
 
 const status = {
@@ -35,15 +32,13 @@ const status = {
 
 /** A server with these files. It ends a connection in the middle of a file if `diesAt` says so. */
 function serving(diesAt: (name: string) => boolean = () => false): Script {
-  const files = [...bodies].map(([name, body]) => (
-    {
-      name: `docs/${name}`,
-      stamp: stampZero,
-      size: body.length,
-      sha256: hashOf(body),
-      contentType: "",
-    }
-  ));
+  const files = [...bodies].map(([name, body]) => ({
+    name: `docs/${name}`,
+    stamp: stampZero,
+    size: body.length,
+    sha256: hashOf(body),
+    contentType: "",
+  }));
   return async (connection, conn) => {
     // `connection.send` would return before the bytes are written.
     const write = (...pieces: Uint8Array[]) => writeAll(conn, Buffer.concat(pieces));
@@ -57,19 +52,10 @@ function serving(diesAt: (name: string) => boolean = () => false): Script {
           continue;
         }
         if (type === "LIST" || body === undefined) {
-          await write(
-            encodeAnswer({
-              type: "LIST",
-              status: 200,
-              files: prefix === "docs/" ? files : [],
-              private: [],
-            }),
-          );
+          await write(encodeAnswer({ type: "LIST", status: 200, files: prefix === "docs/" ? files : [], private: [] }));
           continue;
         }
-        const head = encodeAnswer(
-          fileAnswer("GET", item, { status: 200, size: body.length, sha256: hashOf(body) }),
-        );
+        const head = encodeAnswer(fileAnswer("GET", item, { status: 200, size: body.length, sha256: hashOf(body) }));
         if (!diesAt(name)) await write(head, body);
         else {
           await write(head, body.subarray(0, body.length / 2));
@@ -89,17 +75,9 @@ async function get(addresses: readonly string[], { folders = [] as string[] } = 
   const folder = Deno.makeTempDirSync();
   try {
     for (const name of folders) Deno.mkdirSync(`${folder}/${name}`);
-    const context = new CollectingContext({
-      addresses,
-      timeoutMs: 20_000,
-      json: false,
-      quiet: false,
-      verbose: false,
-    });
+    const context = new CollectingContext({ addresses, timeoutMs: 20_000, json: false, quiet: false, verbose: false });
     const { exitCode } = await runAction({ type: "getFiles", names: ["docs/"], folder }, context);
-    const names = [...Deno.readDirSync(folder)].filter(({ isFile }) => isFile).map(({ name }) =>
-      name
-    ).sort();
+    const names = [...Deno.readDirSync(folder)].filter(({ isFile }) => isFile).map(({ name }) => name).sort();
     for (const name of names) {
       assertEquals(Deno.readFileSync(`${folder}/${name}`), bodies.get(name), name);
     }
@@ -144,10 +122,7 @@ Deno.test(
     withDyingServer(async (address) => {
       const { exitCode, names, output } = await get([address]);
       assertEquals([exitCode, names], [1, "a"]);
-      assertMatch(
-        output,
-        /Cannot get "docs\/b" .*\nThe connection has ended, and 2 files are missing/,
-      );
+      assertMatch(output, /Cannot get "docs\/b" .*\nThe connection has ended, and 2 files are missing/);
     }),
 );
 
@@ -158,10 +133,7 @@ Deno.test(
     withServer(serving((name) => name === "b"), async (address) => {
       const { exitCode, names, output } = await get([address]);
       assertEquals([exitCode, names], [1, "a c d"]);
-      assertMatch(
-        output,
-        /Cannot get "docs\/b" .* the connection ended before the end of the file/,
-      );
+      assertMatch(output, /Cannot get "docs\/b" .* the connection ended before the end of the file/);
     }),
 );
 

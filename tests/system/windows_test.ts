@@ -133,12 +133,7 @@ Deno.test("a mirror as a service waits for its state, and on macOS has a log", n
 });
 
 Deno.test("a server on Windows is a service only without a disk", needs("env"), () => {
-  const place = {
-    program: "/ring",
-    folder: "/ada",
-    variables: variablesOf({}),
-    os: "windows",
-  } as const;
+  const place = { program: "/ring", folder: "/ada", variables: variablesOf({}), os: "windows" } as const;
   assertStringIncludes(serviceUnit(["--memory"], place), "ring server --memory");
   assertThrows(() => serviceUnit([], place), Error, "could lose confirmed files");
 });

@@ -33,10 +33,12 @@ export class Authority implements AsyncDisposable {
 
   static async create(name = "ring test CA"): Promise<Authority> {
     const authority = new Authority(await Deno.makeTempDir({ prefix: "ring-tls-" }));
-    await authority.#openssl([
-      ...["req", "-x509", ...newKey, "-days", "30", "-subj", `/CN=${name}`],
-      ...["-keyout", "ca.key", "-out", "ca.pem"],
-    ]);
+    await authority.#openssl([...["req", "-x509", ...newKey, "-days", "30", "-subj", `/CN=${name}`], ...[
+      "-keyout",
+      "ca.key",
+      "-out",
+      "ca.pem",
+    ]]);
     return authority;
   }
 
@@ -51,20 +53,21 @@ export class Authority implements AsyncDisposable {
   }
 
   /** Creates a certificate and its key, also as the files `NAME.pem` and `NAME.key`. */
-  async issue(
-    name: string,
-    { hosts = ["IP:127.0.0.1"], days = 30, use }: IssueOptions = {},
-  ): Promise<Issued> {
+  async issue(name: string, { hosts = ["IP:127.0.0.1"], days = 30, use }: IssueOptions = {}): Promise<Issued> {
     await this.#openssl([
       ...["req", ...newKey, "-subj", `/CN=${name}`],
       ...["-addext", `subjectAltName=${hosts.join(",")}`, "-addext", "basicConstraints=CA:FALSE"],
       ...(use === undefined ? [] : ["-addext", use]),
       ...["-keyout", `${name}.key`, "-out", `${name}.csr`],
     ]);
-    await this.#openssl([
-      ...["x509", "-req", "-in", `${name}.csr`, "-CA", "ca.pem", "-CAkey", "ca.key"],
-      ...["-copy_extensions", "copy", "-days", `${days}`, "-out", `${name}.pem`],
-    ]);
+    await this.#openssl([...["x509", "-req", "-in", `${name}.csr`, "-CA", "ca.pem", "-CAkey", "ca.key"], ...[
+      "-copy_extensions",
+      "copy",
+      "-days",
+      `${days}`,
+      "-out",
+      `${name}.pem`,
+    ]]);
     await Deno.chmod(this.path(`${name}.key`), 0o600);
     const [certificate, key] = await Promise.all(
       [`${name}.pem`, `${name}.key`].map((file) => Deno.readTextFile(this.path(file))),
@@ -85,11 +88,7 @@ export class Authority implements AsyncDisposable {
   }
 
   async #openssl(args: readonly string[]): Promise<void> {
-    const command = new Deno.Command("openssl", {
-      args: [...args],
-      cwd: this.directory,
-      stderr: "piped",
-    });
+    const command = new Deno.Command("openssl", { args: [...args], cwd: this.directory, stderr: "piped" });
     const { success, stderr } = await command.output();
     if (!success) throw new Error(`openssl ${args.join(" ")}: ${new TextDecoder().decode(stderr)}`);
   }

@@ -1,9 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import {
-  Credentials,
-  CredentialsError,
-  type CredentialTexts,
-} from "../../lib/protocol/wire/credentials.ts";
+import { Credentials, CredentialsError, type CredentialTexts } from "../../lib/protocol/wire/credentials.ts";
 import { Authority, needsOpenssl } from "./authority.ts";
 
 Deno.test({
@@ -53,11 +49,7 @@ Deno.test({
       assertEquals(error.part, part);
     }
     const early = Date.now() - 24 * 3_600_000;
-    assertThrows(
-      () => new Credentials({ certificate, key }, early),
-      CredentialsError,
-      "is not valid before 20",
-    );
+    assertThrows(() => new Credentials({ certificate, key }, early), CredentialsError, "is not valid before 20");
   },
 });
 
@@ -69,8 +61,7 @@ Deno.test({
     const { certificate, key } = await own.issue("a");
     const authority = own.certificate;
     const plain = new Credentials({ certificate, key, authority });
-    const parameters =
-      "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n";
+    const parameters = "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n";
     const comment = "Certificate:\n    Data:\n        Version: 3 (0x2)\n";
     const both = [
       certificate + key,

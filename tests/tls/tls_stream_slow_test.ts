@@ -1,19 +1,10 @@
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import {
-  ByteDuplex,
-  type ByteStream,
-  ConnectionError,
-} from "../../lib/protocol/wire/byte_stream.ts";
+import { ByteDuplex, type ByteStream, ConnectionError } from "../../lib/protocol/wire/byte_stream.ts";
 import { Credentials } from "../../lib/protocol/wire/credentials.ts";
 import { HandshakeError } from "../../lib/protocol/wire/handshake.ts";
-import {
-  type Accepted,
-  acceptTls,
-  type Connected,
-  secure,
-} from "../../lib/protocol/wire/tls_stream.ts";
+import { type Accepted, acceptTls, type Connected, secure } from "../../lib/protocol/wire/tls_stream.ts";
 import { Authority, needsOpenssl, unchecked } from "./authority.ts";
 
 const hostname = "127.0.0.1";
@@ -83,8 +74,7 @@ async function readAll(stream: ByteStream): Promise<Uint8Array> {
 }
 
 Deno.test({
-  name:
-    "a stream transfers bytes in both directions, also after one side has closed its own (half-close)",
+  name: "a stream transfers bytes in both directions, also after one side has closed its own (half-close)",
   ...needsOpenssl,
   fn: async () => {
     await using authority = await Authority.create();
@@ -92,10 +82,7 @@ Deno.test({
     const [{ stream: far, isCertified }, { stream: near, endPoint }] = await openPair(credentials);
     assertEquals([isCertified, endPoint], [true, credentials.endPoint]);
     const bytes = crypto.getRandomValues(new Uint8Array(60_000));
-    const request = Promise.all([
-      readAll(far),
-      writeAll(near, bytes).then(() => near.closeWrite?.()),
-    ]);
+    const request = Promise.all([readAll(far), writeAll(near, bytes).then(() => near.closeWrite?.())]);
     assertEquals((await request)[0], bytes);
     const answer = Promise.all([readAll(near), writeAll(far, bytes).then(() => far.closeWrite())]);
     assertEquals((await answer)[0], bytes);
@@ -184,10 +171,7 @@ interface Case {
 const rejected: readonly Case[] = [
   {
     what: "of another authority",
-    make: async (own, other) => [
-      await other.credentials("a"),
-      new Credentials({ authority: own.certificate }),
-    ],
+    make: async (own, other) => [await other.credentials("a"), new Credentials({ authority: own.certificate })],
     text: "is not of the authority that --tls-ca names",
   },
   {
@@ -197,19 +181,19 @@ const rejected: readonly Case[] = [
   },
   {
     what: "for another host",
-    make: async (own) => [
+    make: async (
+      own,
+    ) => [
       await own.credentials("a", ["DNS:example.org", "IP:127.0.0.9"]),
       new Credentials({ authority: own.certificate }),
     ],
-    text:
-      "is for DNS:example.org, IP Address:127.0.0.9, and not for 127.0.0.1: create a certificate",
+    text: "is for DNS:example.org, IP Address:127.0.0.9, and not for 127.0.0.1: create a certificate",
   },
   {
     what: "that has expired",
-    make: async (own) => [
-      unchecked(await own.issue("a", { days: -1 })),
-      new Credentials({ authority: own.certificate }),
-    ],
+    make: async (
+      own,
+    ) => [unchecked(await own.issue("a", { days: -1 })), new Credentials({ authority: own.certificate })],
     text: "expired on 20",
   },
 ];

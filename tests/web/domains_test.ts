@@ -2,10 +2,11 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { testWithNet } from "../permission.ts";
 import { openSite } from "./open_site.ts";
 
-const domains = [{ name: "a.example", folder: "a/" }, { name: "b.example", folder: "b/" }, {
-  name: "all.example",
-  folder: "",
-}];
+const domains = [
+  { name: "a.example", folder: "a/" },
+  { name: "b.example", folder: "b/" },
+  { name: "all.example", folder: "" },
+];
 const files = {
   "index.html": "all",
   "a/index.html": "site a",

@@ -133,11 +133,7 @@ export class HttpConnection {
     }
   }
 
-  async #readBody(head: {
-    method: string;
-    status: number;
-    fields: HttpAnswer["fields"];
-  }): Promise<Uint8Array> {
+  async #readBody(head: { method: string; status: number; fields: HttpAnswer["fields"] }): Promise<Uint8Array> {
     if (head.method === "HEAD" || head.status === 204 || head.status === 304) {
       return new Uint8Array(0);
     }
@@ -219,9 +215,7 @@ export function encodeRequest(request: HttpRequest): Uint8Array {
   return body === undefined ? head : join([head, body]);
 }
 
-function makeAnswer(
-  parts: Pick<HttpAnswer, "status" | "fields" | "body" | "interim">,
-): HttpAnswer {
+function makeAnswer(parts: Pick<HttpAnswer, "status" | "fields" | "body" | "interim">): HttpAnswer {
   return {
     ...parts,
     get text() {

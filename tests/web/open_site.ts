@@ -35,9 +35,7 @@ export async function openSite(
   const backend = new FakeBackend();
   for (const [name, content] of Object.entries(files)) backend.put(name, content);
   const sides: readonly Side[] = options.ringHttpPort === undefined ? ["whole"] : ["files", "ring"];
-  const webs = await Promise.all(
-    sides.map(() => WebServer.listen({ ip: "127.0.0.1", port: 0, firstPort: 0 })),
-  );
+  const webs = await Promise.all(sides.map(() => WebServer.listen({ ip: "127.0.0.1", port: 0, firstPort: 0 })));
   const [port = 0, ringPort = port] = webs.map(({ port }) => port);
   backend.files = `http://127.0.0.1:${port}/`;
   backend.web = `http://127.0.0.1:${ringPort}/`;
@@ -65,19 +63,13 @@ export async function openSite(
 }
 
 /** As {@linkcode openSite}. A private ring gets a secret, and each request of `ask` has it. */
-export async function openSiteAsOwner(
-  options: WebOptions,
-  files: Readonly<Record<string, string>>,
-): Promise<OpenSite> {
+export async function openSiteAsOwner(options: WebOptions, files: Readonly<Record<string, string>>): Promise<OpenSite> {
   if (!options.isPrivate) return await openSite(options, files);
   const text = Secret.generate();
   const site = await openSite({ ...options, secret: new Secret(text) }, files);
   const askAsOwner: OpenSite["ask"] = (asked) => {
     const request = typeof asked === "string" ? { target: asked } : asked;
-    return site.ask({
-      ...request,
-      headers: { ...request.headers, Authorization: `Bearer ${text}` },
-    });
+    return site.ask({ ...request, headers: { ...request.headers, Authorization: `Bearer ${text}` } });
   };
   return { ...site, ask: askAsOwner };
 }

@@ -12,10 +12,7 @@ const list = "a".repeat(64);
 const cookie = `ring_preview=${list}`;
 
 /** Adds a preview that puts files: `a/new.html` if none are given. */
-function addPreview(
-  { backend }: OpenSite,
-  files: Readonly<Record<string, string>> = { "a/new.html": "new" },
-): void {
+function addPreview({ backend }: OpenSite, files: Readonly<Record<string, string>> = { "a/new.html": "new" }): void {
   const records = Object.entries(files).map(([name, text]) => {
     const { sha256, size, contentType } = backend.put("b", text, contentTypeOf(name));
     return { name, stamp: "f".repeat(48), sha256, size, contentType };
@@ -28,8 +25,7 @@ testWithNet("at a host name, a preview shows the folder of that name", async () 
   const domains = [{ name: "a.example", folder: "a/" }, { name: "b.example", folder: "b/" }];
   await using site = await openSite({ domains });
   addPreview(site);
-  const get = (host: string) =>
-    site.ask({ target: "/new", headers: { "Host": host, "Cookie": cookie } });
+  const get = (host: string) => site.ask({ target: "/new", headers: { "Host": host, "Cookie": cookie } });
   assertEquals((await get("a.example")).text, "new");
   assertEquals((await get("b.example")).status, 404);
 });
@@ -47,22 +43,19 @@ testWithNet("with a port for /_ring/, a preview is at the port of the files", as
   assertEquals((await site.ask({ target: "/a/new.html", headers })).text, "new");
 });
 
-testWithNet(
-  "four previews are open at a time, and the one used longest ago is closed",
-  async () => {
-    await using site = await openSite();
-    const asked: string[] = [];
-    site.backend.openPreview = (list) => {
-      asked.push(list.slice(0, 1));
-      return Promise.resolve({ files: [], until: Date.now() + 60_000, isPublished: () => false });
-    };
-    for (const digit of "0123040510") {
-      const headers = { "Cookie": `ring_preview=${digit.repeat(64)}` };
-      assertEquals((await site.ask({ target: "/none", headers })).status, 404);
-    }
-    assertEquals(asked.join(""), "0123451");
-  },
-);
+testWithNet("four previews are open at a time, and the one used longest ago is closed", async () => {
+  await using site = await openSite();
+  const asked: string[] = [];
+  site.backend.openPreview = (list) => {
+    asked.push(list.slice(0, 1));
+    return Promise.resolve({ files: [], until: Date.now() + 60_000, isPublished: () => false });
+  };
+  for (const digit of "0123040510") {
+    const headers = { "Cookie": `ring_preview=${digit.repeat(64)}` };
+    assertEquals((await site.ask({ target: "/none", headers })).status, 404);
+  }
+  assertEquals(asked.join(""), "0123451");
+});
 
 testWithNet("a browser shows a preview for a day", async () => {
   await using site = await openSite();
@@ -77,13 +70,8 @@ testWithNet("a page in a preview has a bar that says so, for browsers only", asy
   await using site = await openSite({}, { "_headers": `/*\n  Content-Security-Policy: ${policy}` });
   const page = `<!doctype html><title>\u00fc</title>${"<p>New".repeat(1000)}`;
   addPreview(site, { "a/new.html": page, "a/data.json": "{}", "404.html": "none" });
-  const browser = {
-    "Cookie": cookie,
-    "Accept": "text/html,*/*;q=0.8",
-    "Accept-Encoding": "gzip, br",
-  };
-  const get = (target: string, headers: Record<string, string> = browser) =>
-    site.ask({ target, headers });
+  const browser = { "Cookie": cookie, "Accept": "text/html,*/*;q=0.8", "Accept-Encoding": "gzip, br" };
+  const get = (target: string, headers: Record<string, string> = browser) => site.ask({ target, headers });
   // A browser may have the page without the bar.
   const { header } = await get("/a/new", { "Cookie": cookie });
   const held = { ...browser, "If-None-Match": header("etag") ?? "", "Sec-Fetch-Dest": "document" };
@@ -108,68 +96,59 @@ testWithNet("a page in a preview has a bar that says so, for browsers only", asy
   assertEquals((await get("/a/new", { "Accept": "text/html" })).status, 404);
 });
 
-testWithNet(
-  "a browser leaves a preview when the site changes, unless it opens it again",
-  async () => {
-    await using site = await openSite({}, { "index.html": "live" });
-    addPreview(site, { "index.html": "new" });
-    const preview = site.backend.previews.get(list);
-    assert(preview !== undefined);
-    let change: string | undefined;
-    const findLaterChange = (seen = "") =>
-      Promise.resolve(change !== undefined && change > seen ? change : undefined);
-    site.backend.previews.set(list, { ...preview, findLaterChange });
-    const enter = async () => {
-      const { fields } = await site.ask(`/_ring/preview/${list}/`);
-      return fields.flatMap(([name, value]) => name === "set-cookie" ? [value.split(";")[0]] : [])
-        .join("; ");
-    };
-    const get = async (cookies: string) =>
-      (await site.ask({ target: "/", headers: { "Cookie": cookies } })).text;
-    const first = await enter();
-    assertEquals([first, await get(first)], [cookie, "new"]);
-    change = "1";
-    assertEquals(await get(first), "live");
-    const second = await enter();
-    assertEquals(await get(second), "new");
-    change = "2";
-    assertEquals(await get(second), "live");
-  },
-);
+testWithNet("a browser leaves a preview when the site changes, unless it opens it again", async () => {
+  await using site = await openSite({}, { "index.html": "live" });
+  addPreview(site, { "index.html": "new" });
+  const preview = site.backend.previews.get(list);
+  assert(preview !== undefined);
+  let change: string | undefined;
+  const findLaterChange = (seen = "") => Promise.resolve(change !== undefined && change > seen ? change : undefined);
+  site.backend.previews.set(list, { ...preview, findLaterChange });
+  const enter = async () => {
+    const { fields } = await site.ask(`/_ring/preview/${list}/`);
+    return fields.flatMap(([name, value]) => name === "set-cookie" ? [value.split(";")[0]] : []).join("; ");
+  };
+  const get = async (cookies: string) => (await site.ask({ target: "/", headers: { "Cookie": cookies } })).text;
+  const first = await enter();
+  assertEquals([first, await get(first)], [cookie, "new"]);
+  change = "1";
+  assertEquals(await get(first), "live");
+  const second = await enter();
+  assertEquals(await get(second), "new");
+  change = "2";
+  assertEquals(await get(second), "live");
+});
 
-testWithNet(
-  "a file with a password needs it in a preview, too, whatever the preview changes",
-  async () => {
-    const basic = (pair: string) => ({ "Authorization": `Basic ${btoa(pair)}` });
-    const secret = new Secret(Secret.generate());
-    const owner = basic(`ring:${secret.reveal()}`);
-    const headers = "/members/*\n Basic-Auth: ada:secret\n";
-    const previews = [
-      ["", 200],
-      ["/*\n X-A: 1", 200],
-      [headers, 200],
-      ["/members/*\n ! Basic-Auth", 200],
-      ["/*\n Basic-Auth: ada:secret", 200],
-      // Nobody knows which of the two passwords is the right one.
-      ["/*\n Basic-Auth: ada:other", 401],
-    ] as const;
-    for (const [text, status] of previews) {
-      await using site = await openSite({ secret }, { "_headers": headers, "members/a": "old" });
-      const redirects = "/open /members/a 200";
-      addPreview(site, { "_headers": text, "members/b": "new", "_redirects": redirects });
-      for (const target of ["/members/a", "/members/b", "/open", "/_headers"]) {
-        const ask = async (credentials: HttpRequest["headers"]) => {
-          const headers = { "Cookie": cookie, ...credentials };
-          return (await site.ask({ target, headers })).status;
-        };
-        const what = `${target} ${text}`;
-        assertEquals(await ask({}), 401, what);
-        assertEquals(await ask(basic("ada:secret")), target === "/_headers" ? 401 : status, what);
-        assertEquals(await ask(owner), 200, what);
-      }
+testWithNet("a file with a password needs it in a preview, too, whatever the preview changes", async () => {
+  const basic = (pair: string) => ({ "Authorization": `Basic ${btoa(pair)}` });
+  const secret = new Secret(Secret.generate());
+  const owner = basic(`ring:${secret.reveal()}`);
+  const headers = "/members/*\n Basic-Auth: ada:secret\n";
+  const previews = [
+    ["", 200],
+    ["/*\n X-A: 1", 200],
+    [headers, 200],
+    ["/members/*\n ! Basic-Auth", 200],
+    ["/*\n Basic-Auth: ada:secret", 200],
+    // Nobody knows which of the two passwords is the right one.
+    ["/*\n Basic-Auth: ada:other", 401],
+  ] as const;
+  for (const [text, status] of previews) {
+    await using site = await openSite({ secret }, { "_headers": headers, "members/a": "old" });
+    const redirects = "/open /members/a 200";
+    addPreview(site, { "_headers": text, "members/b": "new", "_redirects": redirects });
+    for (const target of ["/members/a", "/members/b", "/open", "/_headers"]) {
+      const ask = async (credentials: HttpRequest["headers"]) => {
+        const headers = { "Cookie": cookie, ...credentials };
+        return (await site.ask({ target, headers })).status;
+      };
+      const what = `${target} ${text}`;
+      assertEquals(await ask({}), 401, what);
+      assertEquals(await ask(basic("ada:secret")), target === "/_headers" ? 401 : status, what);
+      assertEquals(await ask(owner), 200, what);
     }
-  },
-);
+  }
+});
 
 testWithNet("a purged file is gone in a preview from before, too", async () => {
   await using site = await openSite({ listing: true });
@@ -191,13 +170,10 @@ testWithNet("a purged file is gone in a preview from before, too", async () => {
 });
 
 testWithNet("neither a preview nor its origin installs a service worker", async () => {
-  await using site = await openSite({ domains: [{ name: "a.example", folder: "" }] }, {
-    "sw.js": "",
-  });
+  await using site = await openSite({ domains: [{ name: "a.example", folder: "" }] }, { "sw.js": "" });
   addPreview(site, { "sw.js": "new" });
   const install = async (headers: Record<string, string>) =>
-    (await site.ask({ target: "/sw.js", headers: { "Service-Worker": "script", ...headers } }))
-      .status;
+    (await site.ask({ target: "/sw.js", headers: { "Service-Worker": "script", ...headers } })).status;
   assertEquals(await install({ Host: "a.example" }), 200);
   assertEquals(await install({ Host: "a.example", Cookie: cookie }), 403);
   assertEquals(await install({ Host: "a.example.:8443" }), 403);

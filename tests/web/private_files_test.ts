@@ -82,14 +82,13 @@ async function openVault(options: WebOptions): Promise<{ site: OpenSite; key: st
   const { backend } = site;
   if (!options.isPrivate) {
     await backend.request({
-      ...{
-        type: "PUT",
-        item: `${markerFolder}vault`,
-        sha256: emptySha256,
-        size: 0,
-        contentType: "",
-      },
-      ...{ body: new Uint8Array(0), more: withFacts(undefined, { acl: "private" }) },
+      type: "PUT",
+      item: `${markerFolder}vault`,
+      sha256: emptySha256,
+      size: 0,
+      contentType: "",
+      body: new Uint8Array(0),
+      more: withFacts(undefined, { acl: "private" }),
     });
   }
   backend.put("vault/gone.3f9a2c1b.png", hidden);

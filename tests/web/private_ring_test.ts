@@ -14,14 +14,7 @@ testWithNet("a stranger gets the published site, and nothing else", async () => 
     const [method = "", target = ""] = line.split(" ");
     return site.ask({ method, target, headers: { Authorization: `Bearer ${secretText}` } });
   };
-  const names = [
-    "404.html",
-    "tax.txt",
-    "www.html",
-    "www/index.html",
-    "www/app.3f9a2c1b.js",
-    "www/d/a",
-  ];
+  const names = ["404.html", "tax.txt", "www.html", "www/index.html", "www/app.3f9a2c1b.js", "www/d/a"];
   for (const name of names) site.backend.put(name, `[/${name}]`);
   // The quick reader keeps this reply.
   assertEquals((await site.ask("/tax.txt")).status, 200);
@@ -52,48 +45,35 @@ testWithNet("a stranger gets the published site, and nothing else", async () => 
     const { status, text } = await site.ask({ method, target, headers });
     assertEquals([line, status, /\[\/(404|tax|www\.)/.test(text)], [line, expected, false]);
   }
-  const caching = async (target: string) =>
-    (await asOwner(`GET ${target}`)).header("cache-control");
+  const caching = async (target: string) => (await asOwner(`GET ${target}`)).header("cache-control");
   assertEquals(await caching("/www/app.3f9a2c1b.js"), "public, max-age=31536000, immutable");
   assertEquals(await caching("/tax.txt"), "private, no-cache");
   await asOwner("POST /_ring/access?folder=www/&acl=private");
   assertEquals((await site.ask("/www/")).status, 401);
 });
 
-testWithNet(
-  "a server that cannot find out whether the ring is private answers no visitor",
-  async () => {
-    await using site = await openSite({ secret: new Secret(secretText) }, { "a.txt": "a" });
-    site.backend.isCurrent = false;
-    site.backend.answer = { status: 503 };
-    const statusOf = async (target: string, headers = {}) =>
-      (await site.ask({ target, headers })).status;
-    for (
-      const target of ["/a.txt", "/_ring/", "/_ring/status.json", "/_ring/events", "/_ring/metrics"]
-    ) {
-      assertEquals([target, await statusOf(target)], [target, 503]);
-    }
-    assertEquals(await statusOf("/_ring/health"), 200);
-    assertEquals(
-      await statusOf("/_ring/status.json", { Authorization: `Bearer ${secretText}` }),
-      200,
-    );
-  },
-);
+testWithNet("a server that cannot find out whether the ring is private answers no visitor", async () => {
+  await using site = await openSite({ secret: new Secret(secretText) }, { "a.txt": "a" });
+  site.backend.isCurrent = false;
+  site.backend.answer = { status: 503 };
+  const statusOf = async (target: string, headers = {}) => (await site.ask({ target, headers })).status;
+  for (const target of ["/a.txt", "/_ring/", "/_ring/status.json", "/_ring/events", "/_ring/metrics"]) {
+    assertEquals([target, await statusOf(target)], [target, 503]);
+  }
+  assertEquals(await statusOf("/_ring/health"), 200);
+  assertEquals(await statusOf("/_ring/status.json", { Authorization: `Bearer ${secretText}` }), 200);
+});
 
-testWithNet(
-  "a visitor's events end when the ring becomes private, and so does its ticket",
-  async () => {
-    await using site = await openSite({ secret: new Secret(secretText) });
-    const { ticket } = JSON.parse((await site.ask("/_ring/status.json")).text);
-    const url = `http://127.0.0.1:${site.port}/_ring/events?ticket=${ticket}`;
-    const events = await fetch(url);
-    site.backend.put(privateRingName, "");
-    site.backend.put("tax.txt", "");
-    assertEquals([events.status, (await events.text()).includes("tax.txt")], [200, false]);
-    assertEquals((await site.ask(`/_ring/events?ticket=${ticket}`)).status, 401);
-  },
-);
+testWithNet("a visitor's events end when the ring becomes private, and so does its ticket", async () => {
+  await using site = await openSite({ secret: new Secret(secretText) });
+  const { ticket } = JSON.parse((await site.ask("/_ring/status.json")).text);
+  const url = `http://127.0.0.1:${site.port}/_ring/events?ticket=${ticket}`;
+  const events = await fetch(url);
+  site.backend.put(privateRingName, "");
+  site.backend.put("tax.txt", "");
+  assertEquals([events.status, (await events.text()).includes("tax.txt")], [200, false]);
+  assertEquals((await site.ask(`/_ring/events?ticket=${ticket}`)).status, 401);
+});
 
 testWithNet("a read is checked again if a server has arrived before its answer", async () => {
   await using site = await openSite({ secret: new Secret(secretText) });

@@ -10,12 +10,7 @@ const id = sha256Of(pack);
 const folder = id.slice(0, 2);
 
 /** The status of a request of restic. */
-async function ask(
-  site: OpenSite,
-  method: string,
-  target: string,
-  body?: Uint8Array | string,
-): Promise<number> {
+async function ask(site: OpenSite, method: string, target: string, body?: Uint8Array | string): Promise<number> {
   const { status } = await site.ask({ method, target, headers, ...body !== undefined && { body } });
   return status;
 }

@@ -1,11 +1,6 @@
 /** Shares: links that give people access to one folder, and folders to which people add files. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import {
-  createKey,
-  decodeKey,
-  encodeKey,
-  keyFileOf,
-} from "../../lib/protocol/own_files/access_key.ts";
+import { createKey, decodeKey, encodeKey, keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
 import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { stampLast } from "../../lib/ring/stamp.ts";
@@ -20,8 +15,7 @@ const files = { "holiday/a.txt": "a photo", "inbox/a.txt": "from others", "other
 /** A private ring, and the ways in which its owner and their guests use it. */
 async function openShared() {
   const site = await openSite({ secret: new Secret(secretText), isPrivate: true }, files);
-  const act = (target: string) =>
-    site.ask({ method: "POST", target: `/_ring/${target}`, headers: owner });
+  const act = (target: string) => site.ask({ method: "POST", target: `/_ring/${target}`, headers: owner });
   /** Makes a share, opens its link, and returns the cookie of that browser and its new address. */
   const share = async (query: string) => {
     const { link, name } = JSON.parse((await act(`share?${query}`)).text);
@@ -43,9 +37,7 @@ testWithNet("a link shows one folder, and nothing else, until the share ends", a
   assertEquals(await statusOf("/inbox/a.txt"), 403);
   assertEquals(await statusOf("/other.txt"), 403);
   const list = await site.ask({ target: "/_ring/files.json", headers: guest });
-  assertEquals(JSON.parse(list.text).files.map(({ name }: { name: string }) => name), [
-    "holiday/a.txt",
-  ]);
+  assertEquals(JSON.parse(list.text).files.map(({ name }: { name: string }) => name), ["holiday/a.txt"]);
   for (const path of ["share?folder=holiday/&kind=read", "unshare?name=x", "access?folder=a/"]) {
     const answer = await site.ask({ method: "POST", target: `/_ring/${path}`, headers: guest });
     assertEquals(answer.status, 403);
@@ -76,7 +68,9 @@ testWithNet("two links in one browser both work, and end the login of the owner"
   const jar = new Map<string, string>();
   const ask = async (target: string, method = "GET") => {
     const answer = await site.ask({
-      ...{ method, target, headers: { cookie: [...jar.values()].join("; ") } },
+      method,
+      target,
+      headers: { cookie: [...jar.values()].join("; ") },
       ...(method === "PUT" && { body: "new" }),
     });
     const [cookie = ""] = answer.header("set-cookie")?.split(";") ?? [];
@@ -103,38 +97,31 @@ testWithNet("two links in one browser both work, and end the login of the owner"
   assertEquals(await statuses(), [403, true, 401]);
 });
 
-testWithNet(
-  "a link keeps its letters, is shown again, and is extended after its time",
-  async () => {
-    const { site, act } = await openShared();
-    await using _ = site;
-    const json = async (action: string) => JSON.parse((await act(action)).text);
-    const listed = async () =>
-      JSON.parse((await site.ask({ target: "/_ring/shares.json", headers: owner })).text);
-    const made = await json("share?folder=holiday/&kind=read&name=Oma%20K%C3%A4the%0A");
-    assertEquals((await json("link?name=Oma-Kathe")).link, made.link);
-    assertEquals((await listed()).shares[0].label, "Oma Käthe");
+testWithNet("a link keeps its letters, is shown again, and is extended after its time", async () => {
+  const { site, act } = await openShared();
+  await using _ = site;
+  const json = async (action: string) => JSON.parse((await act(action)).text);
+  const listed = async () => JSON.parse((await site.ask({ target: "/_ring/shares.json", headers: owner })).text);
+  const made = await json("share?folder=holiday/&kind=read&name=Oma%20K%C3%A4the%0A");
+  assertEquals((await json("link?name=Oma-Kathe")).link, made.link);
+  assertEquals((await listed()).shares[0].label, "Oma Käthe");
 
-    const rights = { name: "Opa", read: ["holiday/"], write: [], isLink: true } as const;
-    site.backend.put(keyFileOf("Opa"), createKey({ ...rights, until: Date.now() - 1000 }).body);
-    const open = async () => (await site.ask(`/${(await json("link?name=Opa")).link}`)).status;
-    assertEquals([await open(), (await listed()).expired[0].name], [401, "Opa"]);
-    const { until } = await json("extend?name=Opa&days=30");
-    assertEquals([await open(), (await listed()).shares[1].until], [200, until]);
-    assertEquals((await json("extend?name=Opa&days=1")).until, until);
+  const rights = { name: "Opa", read: ["holiday/"], write: [], isLink: true } as const;
+  site.backend.put(keyFileOf("Opa"), createKey({ ...rights, until: Date.now() - 1000 }).body);
+  const open = async () => (await site.ask(`/${(await json("link?name=Opa")).link}`)).status;
+  assertEquals([await open(), (await listed()).expired[0].name], [401, "Opa"]);
+  const { until } = await json("extend?name=Opa&days=30");
+  assertEquals([await open(), (await listed()).shares[1].until], [200, until]);
+  assertEquals((await json("extend?name=Opa&days=1")).until, until);
 
-    site.backend.put(keyFileOf("Opa"), createKey({ ...rights, until: 1 }).body);
-    assertEquals(await open(), 401, "a later link of this name is not extended");
-    site.backend.put(
-      keyFileOf("deploy"),
-      createKey({ name: "deploy", read: [], write: [""] }).body,
-    );
-    for (const action of ["link?name=deploy", "extend?name=deploy", "link?name=nobody"]) {
-      assertEquals((await act(action)).status, 404);
-    }
-    assertEquals((await act("extend?name=Opa&days=0")).status, 400);
-  },
-);
+  site.backend.put(keyFileOf("Opa"), createKey({ ...rights, until: 1 }).body);
+  assertEquals(await open(), 401, "a later link of this name is not extended");
+  site.backend.put(keyFileOf("deploy"), createKey({ name: "deploy", read: [], write: [""] }).body);
+  for (const action of ["link?name=deploy", "extend?name=deploy", "link?name=nobody"]) {
+    assertEquals((await act(action)).status, 404);
+  }
+  assertEquals((await act("extend?name=Opa&days=0")).status, 400);
+});
 
 testWithNet("a server that catches up refuses a link whose end it has missed", async () => {
   const { site, share } = await openShared();
@@ -146,8 +133,7 @@ testWithNet("a server that catches up refuses a link whose end it has missed", a
   assertEquals((await ask()).status, 200);
   const request = backend.request.bind(backend);
   const note = { type: "GET", item: linkNoteOf("Oma"), status: 200, stamp: stampLast } as const;
-  backend.request = (ask) =>
-    ask.item === note.item ? Promise.resolve({ answer: note }) : request(ask);
+  backend.request = (ask) => ask.item === note.item ? Promise.resolve({ answer: note }) : request(ask);
   backend.listVersion++;
   assertEquals((await ask()).status, 503);
 });
@@ -160,8 +146,7 @@ testWithNet("a link to a file shows that file, and nothing beside it", async () 
   }
   const { guest, refresh } = await share("file=holiday/a.txt&kind=read");
   assertEquals(refresh, "0; url=./#/files/holiday/a.txt");
-  const ask = (target: string, method = "GET") =>
-    site.ask({ method, target, headers: { ...guest, "Depth": "1" } });
+  const ask = (target: string, method = "GET") => site.ask({ method, target, headers: { ...guest, "Depth": "1" } });
   assertEquals((await ask("/holiday/a.txt")).text, "a photo");
   for (const target of ["/holiday/a.txt.old", "/holiday/b.txt", "/holiday/", "/other.txt"]) {
     assertEquals([target, (await ask(target)).status], [target, 403]);
@@ -169,8 +154,9 @@ testWithNet("a link to a file shows that file, and nothing beside it", async () 
   assertEquals((await ask("/holiday/a.txt", "DELETE")).status, 403);
   assertEquals((await ask("/_ring/versions.json?name=holiday/a.txt")).status, 403);
   const lists = await Promise.all([
-    ...["/_ring/files.json", "/_ring/files.json?search=t", "/_ring/folder.json?name=holiday/"]
-      .map((target) => ask(target)),
+    ...["/_ring/files.json", "/_ring/files.json?search=t", "/_ring/folder.json?name=holiday/"].map((target) =>
+      ask(target)
+    ),
     ask("/holiday/", "PROPFIND"),
   ]);
   for (const { text } of lists) {
@@ -181,39 +167,27 @@ testWithNet("a link to a file shows that file, and nothing beside it", async () 
   for (const query of refused) assertEquals((await act(`share?file=${query}`)).status, 400);
 });
 
-testWithNet(
-  "additions end when the folder has its size, and go on when there is room",
-  async () => {
-    const { site, act, share } = await openShared();
-    await using _ = site;
-    // The folder has 11 bytes.
-    const { guest } = await share("folder=inbox/&kind=add&bytes=21");
-    const add = async (name: string) =>
-      (await site.ask({
-        method: "PUT",
-        target: `/_ring/add/${name}`,
-        body: "12345",
-        headers: guest,
-      }))
-        .status;
-    assertEquals((await Promise.all(["1", "2", "3"].map(add))).sort(), [201, 201, 507]);
-    await site.ask({ method: "DELETE", target: "/inbox/a.txt", headers: owner });
-    assertEquals(await add("4"), 201);
-    for (const query of ["kind=read&bytes=5", "kind=add&bytes=0", "kind=add&bytes=much"]) {
-      assertEquals((await act(`share?folder=inbox/&${query}`)).status, 400);
-    }
-  },
-);
+testWithNet("additions end when the folder has its size, and go on when there is room", async () => {
+  const { site, act, share } = await openShared();
+  await using _ = site;
+  // The folder has 11 bytes.
+  const { guest } = await share("folder=inbox/&kind=add&bytes=21");
+  const add = async (name: string) =>
+    (await site.ask({ method: "PUT", target: `/_ring/add/${name}`, body: "12345", headers: guest })).status;
+  assertEquals((await Promise.all(["1", "2", "3"].map(add))).sort(), [201, 201, 507]);
+  await site.ask({ method: "DELETE", target: "/inbox/a.txt", headers: owner });
+  assertEquals(await add("4"), 201);
+  for (const query of ["kind=read&bytes=5", "kind=add&bytes=0", "kind=add&bytes=much"]) {
+    assertEquals((await act(`share?folder=inbox/&${query}`)).status, 400);
+  }
+});
 
 testWithNet("people who are asked for files only add them, and replace nothing", async () => {
   const { site, share } = await openShared();
   await using _ = site;
   const { guest } = await share("folder=inbox/&kind=add");
   const add = (name: string, headers: Readonly<Record<string, string>> = {}) =>
-    site.ask({
-      ...{ method: "PUT", target: `/_ring/add/${name}`, body: "new" },
-      headers: { ...guest, ...headers },
-    });
+    site.ask({ method: "PUT", target: `/_ring/add/${name}`, body: "new", headers: { ...guest, ...headers } });
   assertEquals((await add("a.txt")).status, 201);
   assertEquals((await add("b.html", { "Content-Type": "text/html" })).status, 201);
   for (const name of ["_DSC0042.JPG", "Speech.docx", "_headers", "404.html"]) {
@@ -235,28 +209,20 @@ testWithNet("people who are asked for files only add them, and replace nothing",
   assertEquals(JSON.parse(list.text).files, []);
   const put = await site.ask({ method: "PUT", target: "/inbox/c", body: "c", headers: guest });
   assertEquals(put.status, 403);
-  const other = await site.ask({
-    method: "PUT",
-    target: "/_ring/add/c",
-    body: "c",
-    headers: owner,
-  });
+  const other = await site.ask({ method: "PUT", target: "/_ring/add/c", body: "c", headers: owner });
   assertStringIncludes(other.text, "Only people who were asked");
 });
 
-testWithNet(
-  "the owner can log in on a phone with a link from the page; guests cannot make one",
-  async () => {
-    const { site, act, share } = await openShared();
-    await using _ = site;
-    const { link } = JSON.parse((await act("pass")).text);
-    const answer = await site.ask({ target: `/${link}` });
-    assertMatch(`${answer.header("set-cookie")}`, /^ring_session\w+=/);
-    const { guest } = await share("folder=holiday/&kind=write");
-    const refused = await site.ask({ method: "POST", target: "/_ring/pass", headers: guest });
-    assertEquals(refused.status, 403);
-  },
-);
+testWithNet("the owner can log in on a phone with a link from the page; guests cannot make one", async () => {
+  const { site, act, share } = await openShared();
+  await using _ = site;
+  const { link } = JSON.parse((await act("pass")).text);
+  const answer = await site.ask({ target: `/${link}` });
+  assertMatch(`${answer.header("set-cookie")}`, /^ring_session\w+=/);
+  const { guest } = await share("folder=holiday/&kind=write");
+  const refused = await site.ask({ method: "POST", target: "/_ring/pass", headers: guest });
+  assertEquals(refused.status, 403);
+});
 
 testWithNet("the owner makes a folder public and private, and the list says so", async () => {
   const { site, act } = await openShared();
@@ -273,10 +239,7 @@ testWithNet("a folder in a private one stays as it is when somebody makes it pub
   const site = await openSite({ secret: new Secret(secretText) }, files);
   await using _ = site;
   const setAccess = (folder: string, acl: string) =>
-    site.ask({
-      ...{ method: "POST", headers: owner },
-      target: `/_ring/access?folder=${folder}&acl=${acl}`,
-    });
+    site.ask({ method: "POST", headers: owner, target: `/_ring/access?folder=${folder}&acl=${acl}` });
   for (const folder of ["holiday/", "holiday/beach/"]) {
     assertEquals((await setAccess(folder, "private")).status, 200);
   }
@@ -284,10 +247,7 @@ testWithNet("a folder in a private one stays as it is when somebody makes it pub
   assertEquals(refused.status, 409);
   assertStringIncludes(refused.text, "it is in holiday/, which is private");
   assertEquals((await setAccess("holiday/", "public")).status, 200);
-  const folder = await site.ask({
-    target: "/_ring/folder.json?name=holiday/beach/",
-    headers: owner,
-  });
+  const folder = await site.ask({ target: "/_ring/folder.json?name=holiday/beach/", headers: owner });
   assertEquals(JSON.parse(folder.text).isPrivate, true);
 });
 
@@ -331,7 +291,6 @@ testWithNet("a share without a folder or a file is refused", async () => {
   const { site } = await openShared();
   await using _ = site;
   const statusOf = async (query: string) =>
-    (await site.ask({ method: "POST", target: `/_ring/share?kind=read&${query}`, headers: owner }))
-      .status;
+    (await site.ask({ method: "POST", target: `/_ring/share?kind=read&${query}`, headers: owner })).status;
   assertEquals([await statusOf("foldr=holiday/"), await statusOf("folder=")], [400, 200]);
 });

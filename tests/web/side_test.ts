@@ -15,10 +15,11 @@ const files = { "a.html": "<h1>a</h1>", "docs/b c.html": "b" };
 const apart = { ringHttpPort: 0 };
 
 /** Everything under `/_ring/` that returns data or changes something. */
-const ringPaths = [
-  ...["", "page.css", "page.js", "status.json", "files.json", "metrics", "events"],
-  ...["login", "logout", "none"],
-].map((name) => `/_ring/${name}`);
+const ringPaths = [...["", "page.css", "page.js", "status.json", "files.json", "metrics", "events"], ...[
+  "login",
+  "logout",
+  "none",
+]].map((name) => `/_ring/${name}`);
 
 /** Logs in at the ring's port, like a browser. Returns the header that the browser then sends to both ports. */
 async function logIn(site: OpenSite): Promise<Record<string, string>> {
@@ -38,36 +39,30 @@ function put(ask: OpenSite["ask"], headers: Record<string, string>): Promise<Htt
   return ask({ method: "PUT", target: "/new", headers, body: "new" });
 }
 
-testWithNet(
-  "the port of the files serves nothing of the ring except to load balancers",
-  async () => {
-    await using site = await openSite({ ...apart, secret }, files);
-    for (const target of [...ringPaths, "/_ring"]) {
-      for (const method of ["GET", "HEAD", "POST", "OPTIONS", "PUT"]) {
-        const answer = await site.ask({ method, target, headers: { ...bearer } });
-        assertEquals(answer.status, 404, `${method} ${target}`);
-      }
+testWithNet("the port of the files serves nothing of the ring except to load balancers", async () => {
+  await using site = await openSite({ ...apart, secret }, files);
+  for (const target of [...ringPaths, "/_ring"]) {
+    for (const method of ["GET", "HEAD", "POST", "OPTIONS", "PUT"]) {
+      const answer = await site.ask({ method, target, headers: { ...bearer } });
+      assertEquals(answer.status, 404, `${method} ${target}`);
     }
-    assertEquals((await site.ask("/_ring/health")).text, "ok\n");
-    assertEquals((await site.ask("/_ring/ready")).status, 503);
-    const browser = { target: "/", headers: { Accept: "text/html" } };
-    assertEquals((await site.ask(browser)).status, 404, "without an index.html, not even the page");
-    assertEquals((await site.ask("/a.html")).text, "<h1>a</h1>");
-  },
-);
+  }
+  assertEquals((await site.ask("/_ring/health")).text, "ok\n");
+  assertEquals((await site.ask("/_ring/ready")).status, 503);
+  const browser = { target: "/", headers: { Accept: "text/html" } };
+  assertEquals((await site.ask(browser)).status, 404, "without an index.html, not even the page");
+  assertEquals((await site.ask("/a.html")).text, "<h1>a</h1>");
+});
 
-testWithNet(
-  "wrong secrets at the port of the files do not prevent a login",
-  async () => {
-    await using site = await openSite({ ...apart, secret }, files);
-    for (let count = 0; count < attemptsMax; count++) {
-      const wrong = { "Authorization": `Bearer wrong-${count}` };
-      assertEquals((await put(site.ask, wrong)).status, 401);
-    }
-    assertEquals((await put(site.ask, bearer)).status, 429);
-    await logIn(site);
-  },
-);
+testWithNet("wrong secrets at the port of the files do not prevent a login", async () => {
+  await using site = await openSite({ ...apart, secret }, files);
+  for (let count = 0; count < attemptsMax; count++) {
+    const wrong = { "Authorization": `Bearer wrong-${count}` };
+    assertEquals((await put(site.ask, wrong)).status, 401);
+  }
+  assertEquals((await put(site.ask, bearer)).status, 429);
+  await logIn(site);
+});
 
 testWithNet("the port of the files links to the page of the ring, and to the login", async () => {
   await using site = await openSite({ ...apart, secret, isPrivate: true }, files);
@@ -123,62 +118,55 @@ testWithNet("the port of the ring redirects to the port of the files", async () 
   assertEquals(answer.header("location"), `http://nas.local:${site.port}/a.html`);
 });
 
-testWithNet(
-  "a session permits writing at the port of the ring, and not at the port of the files",
-  async () => {
-    await using site = await openSite({ ...apart, secret }, files);
-    const cookie = await logIn(site);
-    assertEquals((await put(site.ask, cookie)).status, 401);
-    const removal = { method: "DELETE", target: "/a.html", headers: cookie };
-    assertEquals((await site.ask(removal)).status, 401);
-    assertEquals(site.backend.asked, []);
-    assertEquals((await put(site.ask, bearer)).status, 201);
-    assertEquals((await put(site.askRing, cookie)).status, 204);
-    assertEquals((await site.askRing(removal)).status, 204);
-    assertEquals((await put(site.askRing, {})).status, 401);
-  },
-);
+testWithNet("a session permits writing at the port of the ring, and not at the port of the files", async () => {
+  await using site = await openSite({ ...apart, secret }, files);
+  const cookie = await logIn(site);
+  assertEquals((await put(site.ask, cookie)).status, 401);
+  const removal = { method: "DELETE", target: "/a.html", headers: cookie };
+  assertEquals((await site.ask(removal)).status, 401);
+  assertEquals(site.backend.asked, []);
+  assertEquals((await put(site.ask, bearer)).status, 201);
+  assertEquals((await put(site.askRing, cookie)).status, 204);
+  assertEquals((await site.askRing(removal)).status, 204);
+  assertEquals((await put(site.askRing, {})).status, 401);
+});
 
-testWithNet(
-  "a script in a stored file cannot write at the port of the ring, with or without a session",
-  async () => {
-    for (const options of [apart, { ...apart, secret }]) {
-      await using site = await openSite({ ...options, cors: "*" }, files);
-      const cookie = "secret" in options ? await logIn(site) : {};
-      const own = { "Host": `127.0.0.1:${site.ringPort}`, ...cookie };
-      const origin = `http://127.0.0.1:${site.port}`;
-      for (
-        const headers of [
-          { "Origin": origin },
-          { "Origin": origin, "Sec-Fetch-Site": "same-site" },
-          { "Sec-Fetch-Site": "same-site" },
-        ]
-      ) {
-        const asked = { ...own, ...headers };
-        assertEquals((await put(site.askRing, asked)).status, 403);
-        const login = { method: "POST", target: "/_ring/login", headers: asked, body: "secret=x" };
-        if ("secret" in options) assertEquals((await site.askRing(login)).status, 403);
-        for (const target of ["/_ring/status.json", "/_ring/files.json", "/a.html"]) {
-          for (const method of ["GET", "OPTIONS"]) {
-            const answer = await site.askRing({
-              ...{ method, target },
-              headers: { ...asked, "Access-Control-Request-Method": "PUT" },
-            });
-            assertEquals(answer.header("access-control-allow-origin"), undefined, target);
-          }
+testWithNet("a script in a stored file cannot write at the port of the ring, with or without a session", async () => {
+  for (const options of [apart, { ...apart, secret }]) {
+    await using site = await openSite({ ...options, cors: "*" }, files);
+    const cookie = "secret" in options ? await logIn(site) : {};
+    const own = { "Host": `127.0.0.1:${site.ringPort}`, ...cookie };
+    const origin = `http://127.0.0.1:${site.port}`;
+    for (
+      const headers of [
+        { "Origin": origin },
+        { "Origin": origin, "Sec-Fetch-Site": "same-site" },
+        { "Sec-Fetch-Site": "same-site" },
+      ]
+    ) {
+      const asked = { ...own, ...headers };
+      assertEquals((await put(site.askRing, asked)).status, 403);
+      const login = { method: "POST", target: "/_ring/login", headers: asked, body: "secret=x" };
+      if ("secret" in options) assertEquals((await site.askRing(login)).status, 403);
+      for (const target of ["/_ring/status.json", "/_ring/files.json", "/a.html"]) {
+        for (const method of ["GET", "OPTIONS"]) {
+          const answer = await site.askRing({
+            method,
+            target,
+            headers: { ...asked, "Access-Control-Request-Method": "PUT" },
+          });
+          assertEquals(answer.header("access-control-allow-origin"), undefined, target);
         }
       }
-      assertEquals(site.backend.asked, []);
-      const page = { ...own, "Origin": `http://127.0.0.1:${site.ringPort}` };
-      assertEquals((await put(site.askRing, page)).status, 201);
     }
-  },
-);
+    assertEquals(site.backend.asked, []);
+    const page = { ...own, "Origin": `http://127.0.0.1:${site.ringPort}` };
+    assertEquals((await put(site.askRing, page)).status, 201);
+  }
+});
 
 testWithNet("with --private shared caches may not store files", async () => {
-  for (
-    const cacheControl of ["max-age=60", "public, max-age=60", "private, max-age=60", "no-store"]
-  ) {
+  for (const cacheControl of ["max-age=60", "public, max-age=60", "private, max-age=60", "no-store"]) {
     await using site = await openSite({ ...apart, secret, isPrivate: true, cacheControl }, files);
     const answer = await site.ask({ target: "/a.html", headers: await logIn(site) });
     const expected = cacheControl === "no-store" ? cacheControl : "private, max-age=60";
@@ -200,9 +188,7 @@ testWithNet("with --private a browser that has logged in can read the files, too
 
 testWithNet("a program that speaks S3 to the page's port is told the right one", async () => {
   await using site = await openSite({ ...apart, secret }, files);
-  const answer = await site.askRing(
-    signedRequest({ method: "GET", target: "/docs" }, { secretKey: text }),
-  );
+  const answer = await site.askRing(signedRequest({ method: "GET", target: "/docs" }, { secretKey: text }));
   assertEquals(answer.status, 400);
   assertMatch(answer.text, new RegExp(`<Message>.* use http://\\S+:${site.port}/ as the endpoint`));
 });

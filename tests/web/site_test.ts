@@ -34,9 +34,7 @@ testWithNet("paths under /_ring/ can only be read, and OPTIONS says so", async (
   await using site = await openSite({ cors: "*" });
   const reading = "GET, HEAD, OPTIONS";
   const headers = { "Origin": "https://page.test", "Access-Control-Request-Method": "PUT" };
-  for (
-    const path of ["_ring", "_ring/", "_ring/page.css", "_ring/health", "_ring/events", "_ring/a"]
-  ) {
+  for (const path of ["_ring", "_ring/", "_ring/page.css", "_ring/health", "_ring/events", "_ring/a"]) {
     const target = `/${path}`;
     const options = await site.ask({ method: "OPTIONS", target, headers });
     assertEquals([options.status, options.header("allow")], [204, reading], target);
@@ -129,18 +127,13 @@ testWithNet("a refused client gets its answer also while it goes on sending", as
   assert(await connection.isEnded());
 });
 
-testWithNet(
-  'a refused client that waits for "100 Continue" does not get it',
-  async () => {
-    await using site = await openSite();
-    using connection = await site.connect();
-    await connection.send(
-      "PUT /a/ HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 5\r\n\r\n",
-    );
-    const answer = await connection.receive();
-    assertEquals([answer.status, answer.interim, answer.header("connection")], [409, [], "close"]);
-  },
-);
+testWithNet('a refused client that waits for "100 Continue" does not get it', async () => {
+  await using site = await openSite();
+  using connection = await site.connect();
+  await connection.send("PUT /a/ HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 5\r\n\r\n");
+  const answer = await connection.receive();
+  assertEquals([answer.status, answer.interim, answer.header("connection")], [409, [], "close"]);
+});
 
 testWithNet("pages of other origins may not read files without --cors", async () => {
   await using site = await openSite({}, { "a": "abc" });
@@ -223,14 +216,14 @@ testWithNet("paths under /_ring/ are pages of the ring, never files", async () =
 });
 
 testWithNet("a preflight gets the CORS fields of _headers, and no others", async () => {
-  const _headers =
-    "/api/*\n  Access-Control-Allow-Origin: *\n  Access-Control-Allow-Headers: X-Token\n  X-Other: 1\n";
+  const _headers = "/api/*\n  Access-Control-Allow-Origin: *\n  Access-Control-Allow-Headers: X-Token\n  X-Other: 1\n";
   await using site = await openSite({}, { _headers });
   const fieldsAt = async (target: string) => {
     const headers = { "Origin": "https://a.org", "Access-Control-Request-Method": "GET" };
     const answer = await site.ask({ method: "OPTIONS", target, headers });
-    return ["access-control-allow-origin", "access-control-allow-headers", "x-other"]
-      .map((name) => answer.header(name));
+    return ["access-control-allow-origin", "access-control-allow-headers", "x-other"].map((name) =>
+      answer.header(name)
+    );
   };
   assertEquals(await fieldsAt("/api/a.json"), ["*", "X-Token", undefined]);
   assertEquals(await fieldsAt("/a.json"), [undefined, undefined, undefined]);

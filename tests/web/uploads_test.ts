@@ -15,13 +15,7 @@ import { openSite } from "./open_site.ts";
 Deno.test("a sweep deletes the uploads that are a day old or have lost their link, and no others", async () => {
   const backend = new FakeBackend();
   const begin = (name: string, until?: number) => {
-    const rights = {
-      name,
-      read: [],
-      write: ["a/"],
-      isLink: true,
-      ...(until && { until }),
-    } as const;
+    const rights = { name, read: [], write: ["a/"], isLink: true, ...(until && { until }) } as const;
     const { stamp } = backend.put(keyFileOf(name), createKey(rights).body);
     const upload = { name: "a/film", size: 9, key: { name, stamp } };
     backend.put(`${partFolder}open/${name}/1`, JSON.stringify(upload));
@@ -41,10 +35,12 @@ Deno.test("a sweep deletes the uploads that are a day old or have lost their lin
   backend.delete(keyFileOf("ended"));
   await sweepUploads(backend);
   const left = await backend.list({ prefix: partFolder, limit: 100 }) ?? [];
-  assertEquals(left.map(({ name }) => name.slice(partFolder.length)), [
-    multipart,
-    ...["bytes/slow/1/0", "bytes/slow/1/4", "done/slow/2", "open/slow/1"],
-  ]);
+  assertEquals(left.map(({ name }) => name.slice(partFolder.length)), [multipart, ...[
+    "bytes/slow/1/0",
+    "bytes/slow/1/4",
+    "done/slow/2",
+    "open/slow/1",
+  ]]);
 });
 
 Deno.test("only a client that knows the ID of an upload of S3 lists its parts", async () => {
@@ -53,14 +49,10 @@ Deno.test("only a client that knows the ID of an upload of S3 lists its parts", 
   backend.put(`${folder}00001`, "private");
   const { key, body } = createKey({ name: "ada", read: [], write: ["a/"] });
   const [record, secret] = [backend.put(keyFileOf("ada"), body), new Secret(Secret.generate())];
-  const views = [
-    visibleFiles(backend, () => true),
-    keyFiles(backend, new Key({ key, record, secret }, backend)),
-  ];
+  const views = [visibleFiles(backend, () => true), keyFiles(backend, new Key({ key, record, secret }, backend))];
   for (const files of views) {
     const count = async (prefix: string) =>
-      (await files.list({ prefix, limit: 9 }))?.filter(({ name }) => name.startsWith(folder))
-        .length;
+      (await files.list({ prefix, limit: 9 }))?.filter(({ name }) => name.startsWith(folder)).length;
     const prefixes = ["_ring/", partFolder, folder.slice(0, -2), folder];
     assertEquals(await Promise.all(prefixes.map(count)), [0, 0, 0, 1]);
   }
@@ -71,7 +63,8 @@ testWithNet("a client has a limited number of unfinished uploads, and each of pa
   const tus = { "Tus-Resumable": "1.0.0" };
   const begin = () =>
     site.ask({
-      ...{ method: "POST", target: "/_ring/tus/" },
+      method: "POST",
+      target: "/_ring/tus/",
       headers: { ...tus, "Upload-Length": "99999", "Upload-Metadata": "filename YQ==" },
     });
   const id = (await begin()).header("location");
@@ -79,12 +72,10 @@ testWithNet("a client has a limited number of unfinished uploads, and each of pa
     site.backend.put(`${partFolder}bytes/ring/${id}/${`${offset}`.padStart(16, "0")}`, "x");
   }
   const patch = await site.ask({
-    ...{ method: "PATCH", target: `/_ring/tus/${id}`, body: "x" },
-    headers: {
-      ...tus,
-      "Upload-Offset": `${partsMax}`,
-      "Content-Type": "application/offset+octet-stream",
-    },
+    method: "PATCH",
+    target: `/_ring/tus/${id}`,
+    body: "x",
+    headers: { ...tus, "Upload-Offset": `${partsMax}`, "Content-Type": "application/offset+octet-stream" },
   });
   assertEquals(patch.status, 413);
   for (let count = 2; count < openUploadsMax; count++) {

@@ -8,8 +8,7 @@ import { Authority } from "../tls/authority.ts";
 import { HttpConnection } from "./exchange.ts";
 
 /** How a fixture listens. */
-export interface FixtureOptions
-  extends Pick<WebListenOptions, "headMs" | "stallMs" | "idleMs" | "browserIdleMs"> {
+export interface FixtureOptions extends Pick<WebListenOptions, "headMs" | "stallMs" | "idleMs" | "browserIdleMs"> {
   readonly admission?: Admission;
   /** Whether the server uses TLS. The test then needs OpenSSL. */
   readonly isEncrypted?: boolean;
@@ -33,7 +32,10 @@ export class Fixture implements AsyncDisposable {
     const authority = isEncrypted ? await Authority.create() : undefined;
     const credentials = await authority?.credentials("a");
     const web = await WebServer.listen({
-      ...{ ip: "127.0.0.1", port: 0, firstPort: 0, ...options },
+      ip: "127.0.0.1",
+      port: 0,
+      firstPort: 0,
+      ...options,
       ...(credentials === undefined ? {} : { credentials }),
     });
     const fixture = new Fixture(web, authority);

@@ -56,11 +56,13 @@ async function install({ laptop, machine }: Scene): Promise<void> {
   const npm = (...args: string[]) => machine.run(args, { program: ["npm"] });
   await npm("cache", "add", windowsRuntime, `--cache=${laptop.path("C:\\ring\\cache")}`);
   const registry = (await npm("config", "get", "registry")).stdout.trim();
-  await laptop.run([
-    ...["npm", "install", "--global", `dist\\ring-server-windows-${metadata.version}.tgz`],
-    ...["--offline", "--cache", "C:\\ring\\cache", "--registry", registry],
-    ...["--prefix", "C:\\ring\\npm", "--ignore-scripts", "--no-audit", "--no-update-notifier"],
-  ]);
+  await laptop.run([...["npm", "install", "--global", `dist\\ring-server-windows-${metadata.version}.tgz`], ...[
+    "--offline",
+    "--cache",
+    "C:\\ring\\cache",
+    "--registry",
+    registry,
+  ], ...["--prefix", "C:\\ring\\npm", "--ignore-scripts", "--no-audit", "--no-update-notifier"]]);
   const archive = laptop.path("dist/ring-windows-x64.tar.gz");
   await machine.run(["-xf", archive, "-C", laptop.path(".")], { program: ["tar"] });
   assertEquals(await laptop.run(["ring\\ring", "--version"]), `ring ${metadata.version}\n`);
@@ -93,8 +95,7 @@ async function deploy({ laptop, machine, linux }: Scene): Promise<void> {
 
   await laptop.run(["ring", "get", "css\\ä.css", "-o", "new\\"]);
   assertEquals(laptop.read("new/ä.css"), "css");
-  const [, saved = ""] =
-    /in (.*)/.exec(await laptop.run(["ring", "get", "12:30.txt", "-o", "."])) ?? [];
+  const [, saved = ""] = /in (.*)/.exec(await laptop.run(["ring", "get", "12:30.txt", "-o", "."])) ?? [];
   assertEquals([saved.startsWith("12_30~"), laptop.read(saved)], [true, "noon"]);
 
   const watch = laptop.spawn(["ring", "sync", "site", "--watch", "--keep"]);
@@ -119,8 +120,7 @@ async function backUp({ laptop, machine, linux }: Scene): Promise<void> {
 async function mirror(scene: Scene): Promise<void> {
   const { laptop, machine, linux, flags } = scene;
   const there = (name: string) => ifFound(() => Deno.readTextFileSync(machine.path("docs", name)));
-  const saveThere = (name: string, text: string) =>
-    Deno.writeTextFileSync(machine.path("docs", name), text);
+  const saveThere = (name: string, text: string) => Deno.writeTextFileSync(machine.path("docs", name), text);
   await Deno.mkdir(machine.path("docs/deep"), { recursive: true });
   const unusable = ["why?.txt", "end.", "deep/aux.c"];
   for (const name of ["deep/plan.txt", "open.txt", ...unusable]) saveThere(name, "first");
@@ -134,8 +134,7 @@ async function mirror(scene: Scene): Promise<void> {
   };
   const start = () => laptop.spawn(["ring", "mirror", "docs\\", "--private"]);
   let running = start();
-  const says = (text: RegExp) =>
-    eventually(() => text.test(running.output), { withinMs, what: `${text}` });
+  const says = (text: RegExp) => eventually(() => text.test(running.output), { withinMs, what: `${text}` });
   await mirrorThere("first files", () => laptop.read("docs/deep/plan.txt") === "first");
   await says(/equal with the ring, except for 3 that are stuck/);
   await eventually(async () => /Windows does not allow/.test(await linux("status")), { withinMs });
@@ -149,17 +148,9 @@ async function mirror(scene: Scene): Promise<void> {
   };
   await python("for i in range(2000): open(f'docs/deep/{i}.txt', 'w').write(str(i))").code;
   const numbers = Array.from({ length: 2000 }, (_, index) => `${index}`);
-  await mirrorThere(
-    "2,000 files",
-    () => numbers.every((text) => there(`deep/${text}.txt`) === text),
-  );
-  await python(
-    "import os; os.rename('docs/deep/1.txt', 'docs/One.txt'); os.remove('docs/deep/2.txt')",
-  ).code;
-  await mirrorThere(
-    "changes after a burst",
-    () => there("One.txt") === "1" && !there("deep/2.txt"),
-  );
+  await mirrorThere("2,000 files", () => numbers.every((text) => there(`deep/${text}.txt`) === text));
+  await python("import os; os.rename('docs/deep/1.txt', 'docs/One.txt'); os.remove('docs/deep/2.txt')").code;
+  await mirrorThere("changes after a burst", () => there("One.txt") === "1" && !there("deep/2.txt"));
 
   const holder = python(`
 import os, time
@@ -177,10 +168,7 @@ with open('docs/open.txt'):
   laptop.save({ "docs/deep/plan.txt": "from Windows" });
   Deno.utimeSync(laptop.path("docs/deep/plan.txt"), new Date(), new Date(Date.now() - 5000));
   saveThere("deep/plan.txt", "from Linux");
-  await mirrorThere(
-    "a save",
-    async () => await linux("get", "docs/deep/plan.txt") === "from Linux",
-  );
+  await mirrorThere("a save", async () => await linux("get", "docs/deep/plan.txt") === "from Linux");
   running = await startTask(laptop);
   await says(/Conflict in deep\/plan.txt/);
   const [, copy = ""] = /Yours is kept: (.*)/.exec(running.output) ?? [];
@@ -198,9 +186,7 @@ async function startTask(laptop: Laptop) {
   const line = escaped.replace(/&#(\d+);/g, (_, code) => String.fromCodePoint(Number(code)));
   assertStringIncludes(line, `mirror "${home}\\docs" --private`);
   // Python passes a text on as the whole command line, as the scheduler does.
-  laptop.save({
-    "task.py": `import subprocess; subprocess.run(${JSON.stringify(`cmd.exe ${line}`)})`,
-  });
+  laptop.save({ "task.py": `import subprocess; subprocess.run(${JSON.stringify(`cmd.exe ${line}`)})` });
   return laptop.spawn(["python", "task.py"]);
 }
 
@@ -216,10 +202,7 @@ async function serve({ laptop, machine, linux }: Scene): Promise<void> {
   const [, web] = /^web (\S+)/m.exec(server.output) ?? [];
   assertEquals(await (await fetch(`${web}served.txt`)).text(), "served");
   // For this, the server reads a file of its program after it has given up all others.
-  await Deno.writeFile(
-    machine.path("a.png"),
-    png([900, 600], (x, y) => [x % 256, y % 256, 0, 255]),
-  );
+  await Deno.writeFile(machine.path("a.png"), png([900, 600], (x, y) => [x % 256, y % 256, 0, 255]));
   await linux("put", "a.png");
   const tile = await fetch(`${web}_ring/picture?size=tile&name=a.png`);
   assertEquals(tile.status, 200, await tile.text());

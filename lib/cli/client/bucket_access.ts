@@ -21,11 +21,7 @@ const authorityLengthMax = 32 * 1024;
 export async function readBucketAccess({ endpoint }: MountPlace): Promise<MountCredentials> {
   const region = regionVariables.map((name) => Deno.env.get(name)).find(Boolean);
   const path = endpoint.startsWith("https:") ? Deno.env.get(authorityVariable) : undefined;
-  return {
-    ...readKey() ?? await askForKey(),
-    region,
-    authority: path && await readAuthority(path),
-  };
+  return { ...readKey() ?? await askForKey(), region, authority: path && await readAuthority(path) };
 }
 
 /** The key of the bucket in the environment. */
@@ -62,9 +58,7 @@ async function askForKey(): Promise<MountCredentials> {
   const accessKey = Deno.stdin.isTerminal() ? prompt("Access key of the bucket:")?.trim() : "";
   const secretKey = accessKey ? await readHidden("Secret key of the bucket: ") : "";
   if (accessKey && secretKey) return { accessKey, secretKey };
-  throw new LocalError(
-    `Put the key of the bucket into $${accessKeyVariable} and $${secretKeyVariable}`,
-  );
+  throw new LocalError(`Put the key of the bucket into $${accessKeyVariable} and $${secretKeyVariable}`);
 }
 
 /** Reads a line from the terminal without showing it. */

@@ -138,7 +138,9 @@ export class ClientContext extends Remote implements Report {
 function remoteOptionsOf(options: ClientOptions & FoundRing): RemoteOptions {
   const { addresses, joined } = options;
   return {
-    ...{ addresses, isJoined: joined !== undefined, answering: joined?.answering },
+    addresses,
+    isJoined: joined !== undefined,
+    answering: joined?.answering,
     readOptions: () => readConnectOptions(options),
     hintFor: (serverCount) => hintFor(serverCount, options),
     ...(joined && { onServers: (servers) => JoinedRings.ofUser().noteServers(joined, servers) }),

@@ -88,11 +88,10 @@ export async function deleteFiles(
     if (files.length === 0) { for (const name of folders) context.print(`deleted ${name}`); }
   }
   return await showPlace(context, {
-    outcome: {
-      exitCode: tally.exitCodeFor(tally.files.length),
-      json: { command: "delete", files: tally.files },
-    },
-    ...{ names, isGone: true, hasChanged: deleted.size > 0 },
+    outcome: { exitCode: tally.exitCodeFor(tally.files.length), json: { command: "delete", files: tally.files } },
+    names,
+    isGone: true,
+    hasChanged: deleted.size > 0,
     deleted: records.filter(({ name }) => deleted.has(name)),
     question,
   });
@@ -165,7 +164,5 @@ type NotDone = "deleted" | "synced" | "undone" | "published";
 export function confirmDeletion(files: string, notDone: NotDone): void {
   if (Deno.stdin.isTerminal() && confirm(`Delete ${files}?`)) return;
   const other = notDone === "synced" ? ", or --no-delete to delete nothing" : "";
-  throw new LocalError(
-    `Nothing was ${notDone}, as this would delete ${files}; add --yes to do it${other}`,
-  );
+  throw new LocalError(`Nothing was ${notDone}, as this would delete ${files}; add --yes to do it${other}`);
 }

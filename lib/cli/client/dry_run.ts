@@ -19,17 +19,12 @@ export interface PlannedStep {
 }
 
 /** The step that would upload a local file. */
-export function plannedPut(
-  { path, name, size }: Pick<Upload, "path" | "name" | "size">,
-): PlannedStep {
+export function plannedPut({ path, name, size }: Pick<Upload, "path" | "name" | "size">): PlannedStep {
   return { type: "put", path, name, size };
 }
 
 /** Prints a line for each step. Returns the properties for `--json`. */
-export function printPlanned(
-  context: ClientContext,
-  steps: readonly PlannedStep[],
-): Outcome["json"] {
+export function printPlanned(context: ClientContext, steps: readonly PlannedStep[]): Outcome["json"] {
   for (const { type, name, size, from } of steps) {
     const names = from === undefined ? name : `${from} to ${name}`;
     context.print(`would ${type} ${names}${size === undefined ? "" : ` ${sizeText(size)}`}`);

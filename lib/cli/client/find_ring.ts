@@ -78,8 +78,9 @@ export function findRing(
   { ip, port, secretFile, secret: given, isForServer = false }: Target,
   known: KnownRings,
 ): FoundRing {
-  const { settingsIn, joined, service: serviceOn }: KnownRings =
-    secretFile === undefined && given === undefined ? known : nothing;
+  const { settingsIn, joined, service: serviceOn }: KnownRings = secretFile === undefined && given === undefined
+    ? known
+    : nothing;
   const here = settingsIn(folderOf(port));
   if (ip === undefined && port === undefined && !(isForServer && here !== undefined)) {
     const [last] = joined();
@@ -88,21 +89,15 @@ export function findRing(
   const service = here === undefined && ip === undefined ? serviceOn?.(port) : undefined;
   const settings = service === "closed" ? undefined : here ?? service;
   const host = ip ?? settings?.ip;
-  const addresses = (host === undefined ? ipDefaults : [host])
-    .map((host) => formatAddress({ host, port: port ?? settings?.port ?? portDefault }));
+  const addresses = (host === undefined ? ipDefaults : [host]).map((host) =>
+    formatAddress({ host, port: port ?? settings?.port ?? portDefault })
+  );
   const others = ip === undefined || isLoopback(ip)
     ? []
     : joined().map(({ secret }) => secret).filter(({ user }) => user === undefined);
-  const [secret, ...more] = [
-    ...(settings?.secret === undefined ? [] : [settings.secret]),
-    ...others,
-  ];
+  const [secret, ...more] = [...(settings?.secret === undefined ? [] : [settings.secret]), ...others];
   if (secret === undefined) {
-    return {
-      addresses,
-      ...optional("secret", given),
-      ...(service === "closed" ? { isServiceClosed: true } : {}),
-    };
+    return { addresses, ...optional("secret", given), ...(service === "closed" ? { isServiceClosed: true } : {}) };
   }
   return { addresses, secret: new Secret(secret.reveal(), more) };
 }
@@ -187,10 +182,7 @@ export class JoinedRings {
   /** Notes which server answers, for the commands of the next minutes. It is no error if that cannot be written. */
   noteAnswering(ring: JoinedRing, address: Address): void {
     try {
-      writePrivateFile(
-        `${this.#folder}/${fileOf(ring)}${answeringEnding}`,
-        `${Date.now()} ${address}`,
-      );
+      writePrivateFile(`${this.#folder}/${fileOf(ring)}${answeringEnding}`, `${Date.now()} ${address}`);
     } catch (error) {
       if (!(error instanceof LocalError)) throw error;
     }
@@ -222,24 +214,18 @@ export async function joinRing(
 ): Promise<Outcome> {
   const { timeoutMs } = context;
   const { address } = invitation;
-  const { secret } = "secret" in invitation
-    ? invitation
-    : await acceptInvitation(invitation, { timeoutMs });
+  const { secret } = "secret" in invitation ? invitation : await acceptInvitation(invitation, { timeoutMs });
   const client = await RingClient.connect(address, { timeoutMs, secret });
   try {
     const { members } = await client.status();
     const addresses = withFirst(address, members.map(({ address }) => address));
     const path = JoinedRings.ofUser().write({ addresses, secret, joinedAt: Date.now() });
     if (path === undefined) {
-      throw new LocalError(
-        "Cannot save the ring's secret: set the environment variable HOME or XDG_CONFIG_HOME",
-      );
+      throw new LocalError("Cannot save the ring's secret: set the environment variable HOME or XDG_CONFIG_HOME");
     }
     context.print(`joined the ring of ${address}: all commands use it from now on`);
     const { user } = secret;
-    context.print(
-      `${user === undefined ? "the ring's secret" : `the key ${user}`} is saved in ${path}`,
-    );
+    context.print(`${user === undefined ? "the ring's secret" : `the key ${user}`} is saved in ${path}`);
     return { exitCode: exitCode.done, json: { command: "join", address, path } };
   } finally {
     client.close();
@@ -260,9 +246,7 @@ function withFirst(first: Address, others: readonly Address[]): readonly Address
 
 function namesIn(folder: string): readonly string[] {
   try {
-    return [...Deno.readDirSync(folder)].map(({ name }) => name).filter((name) =>
-      name.endsWith(".json")
-    );
+    return [...Deno.readDirSync(folder)].map(({ name }) => name).filter((name) => name.endsWith(".json"));
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return [];
     throw error;

@@ -5,12 +5,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
-import {
-  keptPathIn,
-  partPathBeside,
-  removeAtInterrupt,
-  saveFile,
-} from "../../sync/folder/part_files.ts";
+import { keptPathIn, partPathBeside, removeAtInterrupt, saveFile } from "../../sync/folder/part_files.ts";
 import { privateListName, writePrivateList } from "../../sync/folder/private_list.ts";
 import { findOutput, findTarget, outputOf } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
@@ -31,17 +26,11 @@ import { expandNames, isHidden, type RemoteFile } from "./list.ts";
 import { Tally } from "./tally.ts";
 
 /** Writes one file to stdout, or saves it. */
-export async function getFile(
-  context: ClientContext,
-  action: ClientAction & { type: "get" },
-): Promise<Outcome> {
+export async function getFile(context: ClientContext, action: ClientAction & { type: "get" }): Promise<Outcome> {
   const { name, output } = action;
   const bases = output === undefined ? undefined : basesAt(await outputOf(output, name));
   try {
-    return await getOnce(context, action, {
-      bases,
-      options: prepareBases(bases) ? { brief: true } : {},
-    });
+    return await getOnce(context, action, { bases, options: prepareBases(bases) ? { brief: true } : {} });
   } catch (error) {
     if (!(error instanceof PatchError)) throw error;
     return await getOnce(context, action, { bases, options: {} });
@@ -61,14 +50,10 @@ function getOnce(
   return context.ask(async (client) => {
     const time = at === undefined ? undefined : await resolveTime(client, at);
     if (time !== undefined) context.remark(`${name} as of ${formatTime(time)}`);
-    const download = time === undefined
-      ? client.get(name, options)
-      : getPast(client, { name }, { time, ...options });
+    const download = time === undefined ? client.get(name, options) : getPast(client, { name }, { time, ...options });
     const { answer } = await download.catch(async (error) => {
       if (await isFolder(client, { name, error })) {
-        const text = `Cannot get ${
-          quoteText(name)
-        }: it is a folder; use ring get ${name}/ -o FOLDER`;
+        const text = `Cannot get ${quoteText(name)}: it is a folder; use ring get ${name}/ -o FOLDER`;
         throw new RingError("notFound", text, { cause: error });
       }
       throw error;
@@ -98,15 +83,10 @@ function getOnce(
       const ask = async (client: RingClient) =>
         isHidden(await client.status(), name) || await isProtected(client, name);
       if (await (client.closed ? context.ask(ask) : ask(client))) {
-        context.print(
-          `not everybody can read it in the ring: \`ring put ${output}\` does not keep it private`,
-        );
+        context.print(`not everybody can read it in the ring: \`ring put ${output}\` does not keep it private`);
       }
     }
-    return {
-      exitCode: exitCode.done,
-      json: { command: "get", name, output, size, sha256, contentType, stamp },
-    };
+    return { exitCode: exitCode.done, json: { command: "get", name, output, size, sha256, contentType, stamp } };
   });
 }
 
@@ -150,16 +130,11 @@ export async function getFiles(
   const count = found.length + tally.failures.length;
   assertPathsDiffer(found);
   if (dryRun) {
-    const existing = time === undefined
-      ? await context.ask((client) => findExisting(client, found, tally))
-      : found;
+    const existing = time === undefined ? await context.ask((client) => findExisting(client, found, tally)) : found;
     const steps = existing.map((
       { name, path, record },
     ) => ({ type: "get", name, path: join(folder, path), size: record?.size } as const));
-    return {
-      exitCode: tally.exitCodeFor(count),
-      json: { command: "get", ...printPlanned(context, steps) },
-    };
+    return { exitCode: tally.exitCodeFor(count), json: { command: "get", ...printPlanned(context, steps) } };
   }
   await makeFolder(folder);
   const disk = await findDiskRules(folder);
@@ -184,13 +159,9 @@ export async function getFiles(
         "newer version, run the command again",
     );
   }
-  context.print(
-    `${countText(tally.doneCount, ["file", "files"])}, ${sizeText(bytes)}, in ${folder}`,
-  );
+  context.print(`${countText(tally.doneCount, ["file", "files"])}, ${sizeText(bytes)}, in ${folder}`);
   if (places.size > 0) {
-    context.print(
-      `some are private: ${join(folder, privateListName)} keeps them so for \`ring put\``,
-    );
+    context.print(`some are private: ${join(folder, privateListName)} keeps them so for \`ring put\``);
   }
   return { exitCode: tally.exitCodeFor(count), json: { command: "get", files: tally.files } };
 }
@@ -199,11 +170,7 @@ export async function getFiles(
 async function saveFiles(
   context: ClientContext,
   files: readonly RemoteFile[],
-  { folder, time, tally }: {
-    readonly folder: string;
-    readonly time: number | undefined;
-    readonly tally: Tally;
-  },
+  { folder, time, tally }: { readonly folder: string; readonly time: number | undefined; readonly tally: Tally },
 ): Promise<number> {
   const totalBytes = files.reduce((sum, { record }) => sum + (record?.size ?? 0), 0);
   const progress = context.progress("get", { totalBytes, totalFiles: files.length });

@@ -22,16 +22,15 @@ const repeatsMax = 3;
 const foldedMax = 10_000;
 
 /** Lists commands, the newest first. */
-export function showLog(
-  context: ClientContext,
-  { limit }: ClientAction & { type: "log" },
-): Promise<Outcome> {
+export function showLog(context: ClientContext, { limit }: ClientAction & { type: "log" }): Promise<Outcome> {
   return context.askPast(async (client) => {
     const { commands, folded } = context.json
       ? { commands: await Array.fromAsync(client.log({ limit })), folded: new Map() }
       : await foldRepeats(client, limit);
     const now = Date.now();
-    const rows = commands.map((command) => [
+    const rows = commands.map((
+      command,
+    ) => [
       command.id,
       formatAgo(now - command.until),
       command.by ?? "",
@@ -41,10 +40,7 @@ export function showLog(
     if (commands.length === 0) {
       context.remark("The log is empty. A server with --keep-versions 0 keeps no log");
     }
-    return {
-      exitCode: exitCode.done,
-      json: { command: "log", commands: commands.map(commandJson) },
-    };
+    return { exitCode: exitCode.done, json: { command: "log", commands: commands.map(commandJson) } };
   });
 }
 
@@ -84,10 +80,9 @@ export function describeCommand({ what = "", put, deleted, names }: LoggedComman
   const [name = ""] = names;
   const isOne = put + deleted === 1;
   if (isOne && what.endsWith(name)) return what;
-  const changes = isOne ? [`${put === 1 ? "put" : "deleted"} ${name}`] : [
-    ...(put === 0 ? [] : [`${numberText(put)} put`]),
-    ...(deleted === 0 ? [] : [`${numberText(deleted)} deleted`]),
-  ];
+  const changes = isOne
+    ? [`${put === 1 ? "put" : "deleted"} ${name}`]
+    : [...(put === 0 ? [] : [`${numberText(put)} put`]), ...(deleted === 0 ? [] : [`${numberText(deleted)} deleted`])];
   const least = put + deleted >= logRecordsMax ? "at least " : "";
   return `${what === "" ? "" : `${what}: `}${least}${changes.join(", ")}`;
 }
@@ -105,17 +100,11 @@ function commandJson({ from, until, ...command }: LoggedCommand): Record<string,
 }
 
 /** Lists the versions of a file, the newest first, deletions included. */
-export function showVersions(
-  context: ClientContext,
-  { name }: ClientAction & { type: "versions" },
-): Promise<Outcome> {
+export function showVersions(context: ClientContext, { name }: ClientAction & { type: "versions" }): Promise<Outcome> {
   return context.ask(async (client) => {
     const versions = await Array.fromAsync(client.versions(name));
     if (versions.length === 0) {
-      throw new RingError(
-        "notFound",
-        `Cannot find ${quoteText(name)}: the ring has no versions of such a file`,
-      );
+      throw new RingError("notFound", `Cannot find ${quoteText(name)}: the ring has no versions of such a file`);
     }
     const rows = versions.map((record) => {
       const { command = "", by = "", what = "" } = originOf(record);
@@ -149,10 +138,7 @@ export async function resolveTime(client: RingClient, at: PastTime): Promise<num
 }
 
 /** The command with this ID, if the log still has it. */
-export async function findCommand(
-  client: RingClient,
-  id: string,
-): Promise<LoggedCommand | undefined> {
+export async function findCommand(client: RingClient, id: string): Promise<LoggedCommand | undefined> {
   for await (const command of client.log()) {
     if (command.id === id) return command;
     if (command.until < commandTime(id) - searchMs) return undefined;

@@ -25,14 +25,7 @@ Usage
 `,
   groups: [{
     title: "Flags, with defaults in brackets",
-    flags: [
-      {
-        name: "for",
-        value: "TIME",
-        help: "how long the invitation is valid: 10m, 1h, 7d (1h)",
-      },
-      ...ringFlags,
-    ],
+    flags: [{ name: "for", value: "TIME", help: "how long the invitation is valid: 10m, 1h, 7d (1h)" }, ...ringFlags],
   }],
   notes: `\
 Send an invitation only to people you trust: it gives access to all files of the ring. It
@@ -54,10 +47,7 @@ export function runInvite(args: readonly string[]): Promise<ExitCode> {
     assertNoKey(secret, "invite");
     // The server knows the address at which others reach it, and checks the secret.
     const address = entranceOf(await context.ask((client) => client.status()));
-    const invitation = makeInvitation(secret, {
-      address,
-      validMs: given.value("for")?.milliseconds(validMs),
-    });
+    const invitation = makeInvitation(secret, { address, validMs: given.value("for")?.milliseconds(validMs) });
     if (!context.json) printLine(invitation);
     if (!context.json && Deno.stdout.isTerminal()) {
       context.remark("Use it on another machine: ring server --join INVITATION, or ring join");

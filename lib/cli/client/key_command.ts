@@ -49,11 +49,7 @@ interface KeyCommand extends Flag {
   readonly synonyms: readonly string[];
   readonly usage: string;
   readonly flags: readonly Flag[];
-  readonly run: (
-    client: RingClient,
-    context: ClientContext,
-    given: GivenFlags,
-  ) => Promise<RingResult>;
+  readonly run: (client: RingClient, context: ClientContext, given: GivenFlags) => Promise<RingResult>;
 }
 
 const addCommand: KeyCommand = {
@@ -106,19 +102,16 @@ function tableOf(command: KeyCommand): FlagTable {
     command: `ring key ${name}`,
     stem: command,
     introduction,
-    groups: [
-      ...(flags.length === 0 ? [] : [{ title: "Options", flags }]),
-      { title: "Flags, with defaults in brackets", flags: ringFlags },
-    ],
+    groups: [...(flags.length === 0 ? [] : [{ title: "Options", flags }]), {
+      title: "Flags, with defaults in brackets",
+      flags: ringFlags,
+    }],
     notes,
   };
 }
 
 /** The flags of `ring key`, and its help: `add` has all of them. */
-export const keyFlags: FlagTable = {
-  ...tableOf(addCommand),
-  subcommands: keyCommands.map(({ name }) => name),
-};
+export const keyFlags: FlagTable = { ...tableOf(addCommand), subcommands: keyCommands.map(({ name }) => name) };
 
 /** Runs `ring key` with the arguments that follow these words; returns the exit code. */
 export async function runKey([word = "", ...args]: readonly string[]): Promise<ExitCode> {
@@ -159,11 +152,7 @@ function keyIn(given: GivenFlags): Omit<AccessKey, "nonce"> {
   return { name, write, read };
 }
 
-async function addKey(
-  client: RingClient,
-  context: ClientContext,
-  given: GivenFlags,
-): Promise<RingResult> {
+async function addKey(client: RingClient, context: ClientContext, given: GivenFlags): Promise<RingResult> {
   const { secret } = client;
   if (secret === undefined) {
     throw new LocalError(
@@ -195,9 +184,7 @@ async function addKey(
   if (!context.json && Deno.stdout.isTerminal()) {
     context.remark("The password is not shown again: to get another one, add the key again");
     const address = isHidden(client.address) ? entranceOf(await client.status()) : client.address;
-    context.remark(
-      `For commands such as ring sync, type on another machine: ring join ${address}/${password}`,
-    );
+    context.remark(`For commands such as ring sync, type on another machine: ring join ${address}/${password}`);
   }
   return { name: key.name, password };
 }
@@ -238,19 +225,12 @@ async function describeRights(client: RingClient, record: FileRecord): Promise<r
 }
 
 /** Whether the servers have noted that the file or the folder of a link is gone. */
-async function hasLostPlace(
-  client: RingClient,
-  { name, stamp }: Pick<FileRecord, "name" | "stamp">,
-): Promise<boolean> {
+async function hasLostPlace(client: RingClient, { name, stamp }: Pick<FileRecord, "name" | "stamp">): Promise<boolean> {
   if (await findRecord(client, linkNoteOf(name)) === undefined) return false;
   return decodeLinkNote(await readText(client, linkNoteOf(name)), stamp)?.ended !== undefined;
 }
 
-async function removeKey(
-  client: RingClient,
-  context: ClientContext,
-  given: GivenFlags,
-): Promise<RingResult> {
+async function removeKey(client: RingClient, context: ClientContext, given: GivenFlags): Promise<RingResult> {
   const name = given.value("remove")?.text ?? "";
   const error = keyNameError(name);
   if (error !== undefined) throw new UsageError(error, "ring key");
@@ -258,9 +238,7 @@ async function removeKey(
     await client.delete(keyFileOf(name));
   } catch (error) {
     if (!(error instanceof RingError && error.kind === "notFound")) throw error;
-    throw new RingError("notFound", `There is no key ${name}; \`ring key list\` shows them`, {
-      cause: error,
-    });
+    throw new RingError("notFound", `There is no key ${name}; \`ring key list\` shows them`, { cause: error });
   }
   context.print(`removed ${name}`);
   return { name };

@@ -4,13 +4,7 @@ import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
-import {
-  foldersAbove,
-  isFolderName,
-  isWithin,
-  lockFolder,
-  quoteText,
-} from "../../protocol/records/name.ts";
+import { foldersAbove, isFolderName, isWithin, lockFolder, quoteText } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import type { Privacy } from "../../ring/request.ts";
 import { isProtected } from "../../sync/public_places.ts";
@@ -59,10 +53,7 @@ function recordJson(record: FileRecord): Record<string, unknown> {
 }
 
 /** `--list --locks`: lists the locks of files and folders, with their owners. */
-export function listLocks(
-  context: ClientContext,
-  { prefix }: ClientAction & { type: "list" },
-): Promise<Outcome> {
+export function listLocks(context: ClientContext, { prefix }: ClientAction & { type: "list" }): Promise<Outcome> {
   return context.ask(async (client) => {
     const locks: Record<string, unknown>[] = [];
     for await (const { name } of client.list(lockFolder + prefix)) {
@@ -96,11 +87,7 @@ export interface RemoteFile {
 /** The files of a folder as they were at a time, in milliseconds since 1970. */
 async function* listAt(
   client: RingClient,
-  { prefix, at, places }: {
-    readonly prefix: string;
-    readonly at: number;
-    readonly places: Set<string> | undefined;
-  },
+  { prefix, at, places }: { readonly prefix: string; readonly at: number; readonly places: Set<string> | undefined },
 ): AsyncGenerator<FileRecord, void, void> {
   const { steps } = await client.plan({ prefix, at }, `get ${quoteText(prefix || "/")}`);
   const changed = new Set(steps.map(({ item }) => item));
@@ -117,17 +104,13 @@ async function* listAt(
  *
  * @throws {RingError} `notFound` if there is no `fail`, or the only name is that of such a folder.
  */
-export async function expandNames(
-  client: RingClient,
-  names: readonly string[],
-  { at, places, privacy = {}, fail }: {
-    readonly at?: number | undefined;
-    readonly places?: Set<string>;
-    /** The privacy of the ring: its private part is among the `places`, too. */
-    readonly privacy?: Privacy;
-    readonly fail?: (folder: { readonly name: string }, error: RingError) => void;
-  } = {},
-): Promise<RemoteFile[]> {
+export async function expandNames(client: RingClient, names: readonly string[], { at, places, privacy = {}, fail }: {
+  readonly at?: number | undefined;
+  readonly places?: Set<string>;
+  /** The privacy of the ring: its private part is among the `places`, too. */
+  readonly privacy?: Privacy;
+  readonly fail?: (folder: { readonly name: string }, error: RingError) => void;
+} = {}): Promise<RemoteFile[]> {
   const files: RemoteFile[] = [];
   for (const name of names) {
     if (!isFolderName(name)) {
@@ -171,7 +154,6 @@ function hiddenPlaceOf(
   { privacy: { published = [] }, prefix }: { readonly privacy: Privacy; readonly prefix: string },
 ): string {
   return ["", ...foldersAbove(name)].find((folder) =>
-    folder.length >= prefix.length &&
-    !published.some((place) => isWithin(place, folder.normalize()))
+    folder.length >= prefix.length && !published.some((place) => isWithin(place, folder.normalize()))
   ) ?? name;
 }

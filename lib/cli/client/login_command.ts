@@ -24,26 +24,14 @@ import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
 
 /** A word that can follow `ring login`. */
 interface LoginCommand extends Flag {
-  readonly run: (
-    client: RingClient,
-    context: ClientContext,
-    given: GivenFlags,
-  ) => Promise<RingResult>;
+  readonly run: (client: RingClient, context: ClientContext, given: GivenFlags) => Promise<RingResult>;
 }
 
 const loginCommands: readonly LoginCommand[] = [
   { name: "list", help: "list the browsers that are logged in", run: listLogins },
   { name: "end", value: "ID", help: "log one of them out, such as a lost phone", run: endLogin },
-  {
-    name: "separate",
-    help: "give the page a port of its own, as in a new ring",
-    run: separatePage,
-  },
-  {
-    name: "shared",
-    help: "serve it with the site, whose scripts can then use logins",
-    run: sharePage,
-  },
+  { name: "separate", help: "give the page a port of its own, as in a new ring", run: separatePage },
+  { name: "shared", help: "serve it with the site, whose scripts can then use logins", run: sharePage },
 ];
 
 /** The flags of `ring login`, and its help. */
@@ -56,9 +44,9 @@ ring login: print a link that opens the ring's page in your browser, logged in
 Usage
   ring login
 ${
-    loginCommands.map(({ name, value = "", help }) =>
-      `  ring login ${`${name} ${value}`.padEnd(10)}${help}\n`
-    ).join("")
+    loginCommands.map(({ name, value = "", help }) => `  ring login ${`${name} ${value}`.padEnd(10)}${help}\n`).join(
+      "",
+    )
   }`,
   groups: [{ title: "Flags, with defaults in brackets", flags: ringFlags }],
   notes: `\
@@ -91,8 +79,7 @@ async function printLink(context: ClientContext): Promise<RingResult> {
     throw new LocalError(`Cannot log in, as the server ${address} has no page (--no-http)`);
   }
   if (secret === undefined) context.remark("This ring has no secret: its page needs no login");
-  const makeUrl = () =>
-    secret === undefined ? `${new URL("_ring/", web)}` : makeLoginUrl(secret, web);
+  const makeUrl = () => secret === undefined ? `${new URL("_ring/", web)}` : makeLoginUrl(secret, web);
   if (context.json) return { url: makeUrl() };
   printLine(makeUrl());
   if (Deno.stdout.isTerminal()) {
@@ -138,11 +125,7 @@ async function listLogins(client: RingClient, context: ClientContext): Promise<R
   };
 }
 
-async function endLogin(
-  client: RingClient,
-  context: ClientContext,
-  given: GivenFlags,
-): Promise<RingResult> {
+async function endLogin(client: RingClient, context: ClientContext, given: GivenFlags): Promise<RingResult> {
   const id = given.value("end")?.text ?? "";
   const unknown = `There is no login ${quoteText(id)}; \`ring login list\` shows them`;
   if (!isLoginId(id)) throw new UsageError(unknown, "ring login");
@@ -157,9 +140,7 @@ async function separatePage(client: RingClient, context: ClientContext): Promise
   await client.put(separatePageFile, { size: 0, body: new Uint8Array(), modified: Date.now() });
   const { page } = await client.status();
   if (page === undefined) {
-    context.remark(
-      "The ring has stored this, but this server is of an older version, or has no page",
-    );
+    context.remark("The ring has stored this, but this server is of an older version, or has no page");
     return {};
   }
   context.remark(

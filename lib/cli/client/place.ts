@@ -12,16 +12,7 @@ import type { ClientContext, Outcome } from "./client_context.ts";
 /** Ends a command about these files: prints how to undo it and their address, and adds both to the result. */
 export async function showPlace(
   context: ClientContext,
-  {
-    outcome,
-    names,
-    isGone = false,
-    hasChanged = true,
-    hasReplaced = true,
-    deleted = [],
-    known,
-    question,
-  }: {
+  { outcome, names, isGone = false, hasChanged = true, hasReplaced = true, deleted = [], known, question }: {
     readonly outcome: Outcome;
     readonly names: readonly string[];
     /** Whether the files were deleted: then it is the address of the site. */
@@ -77,11 +68,7 @@ function mayUndo({ status: { undoBytes, mounts }, names, deleted }: ChangedFiles
 }
 
 /** Prints how to undo the command, or what cannot be undone. Returns whether an undo would bring everything back. */
-async function showUndo(
-  context: ClientContext,
-  client: RingClient,
-  change: ChangedFiles,
-): Promise<boolean> {
+async function showUndo(context: ClientContext, client: RingClient, change: ChangedFiles): Promise<boolean> {
   const { commandId = "" } = context;
   if (!mayUndo(change)) {
     context.remark(

@@ -24,14 +24,7 @@ const flags = [{ title: "Flags, with defaults in brackets", flags: [dryRunFlag, 
 /** The flags of `ring private`, and its help. */
 export const privateFlags: FlagTable = {
   command: "ring private",
-  stem: {
-    name: "private",
-    value: "FOLDER/",
-    many: true,
-    optional: true,
-    isInRing: true,
-    help: "the folders or files",
-  },
+  stem: { name: "private", value: "FOLDER/", many: true, optional: true, isInRing: true, help: "the folders or files" },
   introduction: `\
 ring private: let only people with the ring's secret read a folder, or with a key for it
 
@@ -47,13 +40,7 @@ Usage
 /** The flags of `ring public`, and its help. */
 export const publicFlags: FlagTable = {
   command: "ring public",
-  stem: {
-    name: "public",
-    value: "FOLDER/",
-    many: true,
-    isInRing: true,
-    help: "the folders or files",
-  },
+  stem: { name: "public", value: "FOLDER/", many: true, isInRing: true, help: "the folders or files" },
   introduction: `\
 ring public: let everybody read a private folder again who can reach a server
 
@@ -99,9 +86,7 @@ async function listPrivate(client: RingClient, context: ClientContext): Promise<
   for await (const file of client.list()) {
     const acl = factOf(file, "acl");
     const isException = acl === "public-read" &&
-      (isPublished(status, file.name)
-        ? isInPrivate(file.name)
-        : isPublishedAlone(status, file.name));
+      (isPublished(status, file.name) ? isInPrivate(file.name) : isPublishedAlone(status, file.name));
     if (acl === "private" || isException) {
       places.set(file.name, isException ? "public " : "private");
     }
@@ -124,11 +109,7 @@ async function listPrivate(client: RingClient, context: ClientContext): Promise<
  *
  * @throws {LocalError} If that would have no effect.
  */
-export async function setAcl(
-  context: ClientContext,
-  names: readonly string[],
-  acl: Acl,
-): Promise<RingResult> {
+export async function setAcl(context: ClientContext, names: readonly string[], acl: Acl): Promise<RingResult> {
   const verb = acl === "private" ? "private" : "public";
   context.beginCommand(`${verb} ${names.join(" ")}`);
   using _ = context.keepConnection();
@@ -137,11 +118,7 @@ export async function setAcl(
   const { change, openings } = await compareAndChange(context, async () => {
     const plan = await context.ask((client) => planAccess(client, names, acl));
     before ??= await askReaders(context, plan.change.places);
-    await sendAll(context, plan.steps, {
-      mode: "whole",
-      report: context,
-      status: plan.change.status,
-    });
+    await sendAll(context, plan.steps, { mode: "whole", report: context, status: plan.change.status });
     if (acl === "private") await context.ask((client) => assertClosed(client, plan.change.places));
     return plan;
   });
@@ -153,9 +130,7 @@ export async function setAcl(
   const question = acl === "private" ? { before, closing: places } : { before, places, advice };
   const readers = await reportReaders(context, question);
   for (const opening of openings) reportSecrets(context, opening);
-  const sentences = await context.ask((client) =>
-    Array.fromAsync(describePrivacyChange(client, change))
-  );
+  const sentences = await context.ask((client) => Array.fromAsync(describePrivacyChange(client, change)));
   for (const sentence of sentences) context.note(sentence);
   return { ...readers, ...(meant.length > 0 && { meant }) };
 }
@@ -172,26 +147,21 @@ async function reportEmpty(
     const done = verb === "private" ? "closed" : "opened";
     const text = `${quoteText(folder)} has no files yet, so none was ${done}`;
     if (meant === undefined) context.remark(text);
-    else {context.note(
-        `${text}. Did you mean ${quoteText(meant)}? Then type: ring ${verb} ${shellWord(meant)}`,
-      );}
+    else context.note(`${text}. Did you mean ${quoteText(meant)}? Then type: ring ${verb} ${shellWord(meant)}`);
     if (meant !== undefined) found.push(meant);
   }
   return found;
 }
 
 /** Prints what {@linkcode setAcl} would do. */
-async function printAccess(
-  context: ClientContext,
-  names: readonly string[],
-  acl: Acl,
-): Promise<RingResult> {
+async function printAccess(context: ClientContext, names: readonly string[], acl: Acl): Promise<RingResult> {
   const { change, openings } = await context.ask((client) => planAccess(client, names, acl));
   const verb = acl === "private" ? "private" : "public";
   for (const place of change.places) context.print(`would make ${place || "/"} ${verb}`);
   const readers = await askReaders(context, openings.map(({ folder }) => folder));
-  const opened = [...new Set(openings.flatMap(({ files }) => files))]
-    .filter((name) => !isHeadersFile(name) && readers.files.get(name.normalize()) !== "password");
+  const opened = [...new Set(openings.flatMap(({ files }) => files))].filter((name) =>
+    !isHeadersFile(name) && readers.files.get(name.normalize()) !== "password"
+  );
   for (const name of opened) context.print(`would open ${name}`);
   return { names, dryRun: true, opened };
 }

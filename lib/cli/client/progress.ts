@@ -93,15 +93,12 @@ export class ProgressBar implements Progress {
     if (!this.#enabled || now - this.#begun < showAfterMs || now - this.#drawnAt < redrawMs) return;
     this.#drawnAt = now;
     const elapsedMs = now - this.#begun;
-    const line = renderProgress(
-      {
-        ...this.#state,
-        doneBytes: this.#doneBytes,
-        elapsedMs,
-        ...(this.#files.total > 1 && { files: this.#files }),
-      },
-      terminalColumns() - 1,
-    );
+    const line = renderProgress({
+      ...this.#state,
+      doneBytes: this.#doneBytes,
+      elapsedMs,
+      ...(this.#files.total > 1 && { files: this.#files }),
+    }, terminalColumns() - 1);
     this.#write(`\r${line}\x1b[K`);
     this.#drawn = true;
   }

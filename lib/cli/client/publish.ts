@@ -32,16 +32,12 @@ export async function publishPreview(
   const { folder = "", files: localFiles = files.length } = facts;
   const status = await context.ask((client) => client.status());
   const before = new ReaderMap();
-  const records = await context.ask((client) =>
-    collectFiles(client.list(folder, { readers: before }))
-  );
+  const records = await context.ask((client) => collectFiles(client.list(folder, { readers: before })));
   let gone = new Set(files.filter(({ sha256 }) => sha256 === undefined).map(({ name }) => name));
   const deleted = records.filter(({ name }) => gone.has(name));
   if (dryRun) {
     const planned = printPlanned(context, [
-      ...files.filter(({ name }) => !gone.has(name)).map((
-        { name, size },
-      ) => ({ type: "put", name, size } as const)),
+      ...files.filter(({ name }) => !gone.has(name)).map(({ name, size }) => ({ type: "put", name, size } as const)),
       ...deleted.map(({ name }) => ({ type: "delete", name } as const)),
     ]);
     return { exitCode: exitCode.done, json: { command: "publish", id: short, ...planned } };
@@ -57,15 +53,14 @@ export async function publishPreview(
     before,
   });
   // The server has noted in each line whether the preview closes it.
-  const names = added.flatMap(({ name, readers }) => readers ? [] : name.normalize())
-    .filter((name) => formerNames.has(name));
+  const names = added.flatMap(({ name, readers }) => readers ? [] : name.normalize()).filter((name) =>
+    formerNames.has(name)
+  );
   if (!yes) confirmRenamed(await findPublicIn(context, { formerNames, names }), "published");
   const ruled = ruledFolders(files);
   await addMounted(context, { readers: before, places: ruled });
   try {
-    const { replaced = 0, copies, stamp, refused = [] } = await context.ask((client) =>
-      client.publish(sha256)
-    );
+    const { replaced = 0, copies, stamp, refused = [] } = await context.ask((client) => client.publish(sha256));
     const put = written.map(({ name, size }) => ({ name, size }));
     // Others had deleted some of the files already.
     gone = gone.difference(new Set(refused.map(({ item }) => item)));
@@ -73,24 +68,14 @@ export async function publishPreview(
     for (const name of gone) context.print(`deleted ${name}`);
     const counts = `${numberText(put.length)} put, ${numberText(gone.size)} deleted`;
     context.print(`${short}: ${counts}, ${countText(copies ?? 1, ["copy", "copies"])}`);
-    const json = {
-      command: "publish",
-      id: short,
-      files: put,
-      deleted: [...gone],
-      copies,
-      stamp,
-    };
+    const json = { command: "publish", id: short, files: put, deleted: [...gone], copies, stamp };
     return await showPlace(context, {
       outcome: { exitCode: exitCode.done, json },
-      ...{ names: [folder], deleted },
-      ...{ hasChanged: files.length > 0, hasReplaced: replaced > 0 },
-      question: {
-        before,
-        formerNames,
-        places: written.flatMap(({ name }) => placeOf(name) ?? []),
-        ruled,
-      },
+      names: [folder],
+      deleted,
+      hasChanged: files.length > 0,
+      hasReplaced: replaced > 0,
+      question: { before, formerNames, places: written.flatMap(({ name }) => placeOf(name) ?? []), ruled },
     });
   } catch (error) {
     if (!(error instanceof ChangedError)) throw error;
@@ -105,10 +90,7 @@ export async function publishPreview(
 }
 
 /** At a terminal, asks before closed files are published under another name. A script goes on, and gets the report. */
-export function confirmRenamed(
-  renamed: ReadonlyMap<string, string>,
-  notDone: "synced" | "published",
-): void {
+export function confirmRenamed(renamed: ReadonlyMap<string, string>, notDone: "synced" | "published"): void {
   if (renamed.size === 0 || !Deno.stdin.isTerminal()) return;
   if (confirm(`Publish ${describeRenamed(renamed)}?`)) return;
   throw new LocalError(
@@ -118,18 +100,15 @@ export function confirmRenamed(
 }
 
 /** Prints the address of a preview and how to publish it, and adds both to the result. */
-export function showPreview(
-  context: ClientContext,
-  { outcome, sha256, folder, status, hasWorker }: {
-    readonly outcome: Outcome;
-    /** The hash of its list. */
-    readonly sha256: string;
-    readonly folder: string;
-    readonly status: StatusAnswer;
-    /** Whether the site has a service worker, now or in the preview. */
-    readonly hasWorker: boolean;
-  },
-): Outcome {
+export function showPreview(context: ClientContext, { outcome, sha256, folder, status, hasWorker }: {
+  readonly outcome: Outcome;
+  /** The hash of its list. */
+  readonly sha256: string;
+  readonly folder: string;
+  readonly status: StatusAnswer;
+  /** Whether the site has a service worker, now or in the preview. */
+  readonly hasWorker: boolean;
+}): Outcome {
   const id = sha256.slice(0, idDigits);
   const urls = previewUrls(sha256, { folder, status, hasWorker });
   const isHidden = (url: URL) => runsWorkers(url) && !isPreviewHost(url.host);

@@ -39,11 +39,7 @@ export async function purge(
   const away = members.filter((member) => !isLive(member)).map(({ address }) => address);
   if (away.length > 0) {
     const what = isFolder ? "files" : "file";
-    context.note(
-      `These servers are not running, and will delete the ${what} when they return: ${
-        away.join(", ")
-      }`,
-    );
+    context.note(`These servers are not running, and will delete the ${what} when they return: ${away.join(", ")}`);
   }
   context.note(copiesElsewhere);
   const json = { command: "purge", name, ...(isFolder ? { files } : files[0]), away };
@@ -56,13 +52,9 @@ async function showPurged(
   { name, names }: { readonly name: string; readonly names: readonly string[] },
 ): Promise<Outcome> {
   const counted = await Array.fromAsync(context.each(names, { act: countVersions }));
-  const files = counted.filter(({ versions }) => versions > 0).sort((a, b) =>
-    a.name < b.name ? -1 : 1
-  );
+  const files = counted.filter(({ versions }) => versions > 0).sort((a, b) => a.name < b.name ? -1 : 1);
   for (const { name, versions, size } of files) {
-    context.print(
-      `would purge ${name}: ${countText(versions, ["version", "versions"])}, ${sizeText(size)}`,
-    );
+    context.print(`would purge ${name}: ${countText(versions, ["version", "versions"])}, ${sizeText(size)}`);
   }
   if (files.length === 0) context.remark(`There is nothing to purge at ${name}`);
   return { exitCode: exitCode.done, json: { command: "purge", name, dryRun: true, files } };

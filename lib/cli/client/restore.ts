@@ -47,18 +47,12 @@ export async function undoCommand(
 }
 
 /** Asks the user to confirm an undo that brings nothing back, and deletes more than half of the files. */
-async function assertSiteStays(
-  context: ClientContext,
-  steps: readonly PlannedStep[],
-): Promise<void> {
+async function assertSiteStays(context: ClientContext, steps: readonly PlannedStep[]): Promise<void> {
   if (steps.some(({ to }) => to !== undefined)) return;
   const count = steps.filter((step) => obstacleTo(step) === undefined).length;
   const { files } = await context.ask((client) => client.status());
   if (count * 2 <= files) return;
-  confirmDeletion(
-    `${numberText(count)} of ${countText(files, ["file", "files"])} in the ring`,
-    "undone",
-  );
+  confirmDeletion(`${numberText(count)} of ${countText(files, ["file", "files"])} in the ring`, "undone");
 }
 
 /** Brings files back as they were at a time. */
@@ -81,12 +75,7 @@ export async function restoreFiles(
   const json = { command: "restore", name, at: new Date(time) };
   if (dryRun) return printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
-  return await carryOut(context, {
-    steps,
-    json,
-    status,
-    deploy: status && deployOf(status, [name]),
-  });
+  return await carryOut(context, { steps, json, status, deploy: status && deployOf(status, [name]) });
 }
 
 /**
@@ -117,10 +106,7 @@ async function assertExisted(
 }
 
 /** Whether there is a folder of this name, or was one at that time. */
-async function isFolder(
-  client: RingClient,
-  { name, time }: { name: string; time: number },
-): Promise<boolean> {
+async function isFolder(client: RingClient, { name, time }: { name: string; time: number }): Promise<boolean> {
   const { steps } = await client.plan({ prefix: `${name}/`, at: time });
   if (steps.length > 0) return true;
   for await (const _ of client.list(`${name}/`)) return true;
@@ -141,9 +127,7 @@ function printSteps(
       return { name, error: failureJson(describeFailure(obstacle)) };
     }
     counts[to === undefined ? "deleted" : "restored"]++;
-    context.print(
-      to === undefined ? `would delete ${name}` : `would restore ${name} ${sizeText(to.size)}`,
-    );
+    context.print(to === undefined ? `would delete ${name}` : `would restore ${name} ${sizeText(to.size)}`);
     return to === undefined ? { name, deleted: true } : { name, size: to.size, stamp: to.stamp };
   });
   context.print(summary({ ...counts, isPlan: true }));
@@ -161,10 +145,7 @@ function obstacleTo({ item, changed, lost, moved }: PlannedStep): RingError | un
     return new RingError("conflict", `${name} stays as it is: it was changed again since then`);
   }
   if (!lost) return undefined;
-  return new RingError(
-    "notFound",
-    `${name} cannot come back: this server has no version of it from that time`,
-  );
+  return new RingError("notFound", `${name} cannot come back: this server has no version of it from that time`);
 }
 
 function summary(
@@ -242,14 +223,6 @@ async function carryOut(
     );
   }
   const outcome = { exitCode: tally.exitCodeFor(steps.length), json: { ...json, files } };
-  const names = files.flatMap(({ name, error }) =>
-    typeof name === "string" && error === undefined ? [name] : []
-  );
-  return await showPlace(context, {
-    outcome,
-    names,
-    isGone: counts.restored === 0,
-    hasChanged,
-    question,
-  });
+  const names = files.flatMap(({ name, error }) => typeof name === "string" && error === undefined ? [name] : []);
+  return await showPlace(context, { outcome, names, isGone: counts.restored === 0, hasChanged, question });
 }

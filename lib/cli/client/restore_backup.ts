@@ -47,8 +47,7 @@ export async function restoreBackup(
   if (!status.changes || !status.keepsPrivate) {
     throw new RingError(
       "failed",
-      "Cannot restore permissions and types, as a server of an older version is in the ring: " +
-        "update it first",
+      "Cannot restore permissions and types, as a server of an older version is in the ring: " + "update it first",
     );
   }
   // A dry run also tests the backup.
@@ -67,10 +66,7 @@ export async function restoreBackup(
   const tasks = files.map(taskOf);
   const same = chosen.all.length - chosen.files.length;
   const uploads = new Uploads(context);
-  uploads.noteFound({
-    ...{ files: [], wrong: [], skipped: [], excluded: [] },
-    ...{ failures, places: chosen.places },
-  });
+  uploads.noteFound({ files: [], wrong: [], skipped: [], excluded: [], failures, places: chosen.places });
   const conclude = (summary: (putCount: number) => string) => {
     const { json, ...outcome } = uploads.conclude(checked.length, { summary });
     return { ...outcome, json: { ...json, command: "restore", name, from: folder, same } };
@@ -94,7 +90,12 @@ export async function restoreBackup(
   );
   // First, so that no private file is public for a moment.
   const lines = markers.map(({ name, sha256, size, contentType, modified, more }) => ({
-    ...{ name, sha256, size, contentType, modified, ...optional("more", more) },
+    name,
+    sha256,
+    size,
+    contentType,
+    modified,
+    ...optional("more", more),
     replaces: chosen.replacedBy(name),
   }));
   const closing = [...privacy.lines, ...lines];
@@ -104,18 +105,11 @@ export async function restoreBackup(
   const steps = files.map((file): Upload => {
     const { facts, ...task } = taskOf(file);
     const fields = { ...facts, more: withFacts(file.more, { restores: {} }) };
-    return {
-      type: "upload",
-      ...task,
-      fields,
-      ...optional("readers", privacy.readersOf(file) ?? readersOf(file)),
-    };
+    return { type: "upload", ...task, fields, ...optional("readers", privacy.readersOf(file) ?? readersOf(file)) };
   });
   await uploads.change(steps, { path: folder, mode: "whole", status });
   if (!uploads.canRetry) await context.ask((client) => putOwn(client, others));
-  const outcome = conclude((putCount) =>
-    `${folder}: ${numberText(putCount)} restored, ${numberText(same)} unchanged`
-  );
+  const outcome = conclude((putCount) => `${folder}: ${numberText(putCount)} restored, ${numberText(same)} unchanged`);
   const { putNames: names, hasReplaced } = uploads;
   return await showPlace(context, { outcome, names, hasReplaced, question });
 }

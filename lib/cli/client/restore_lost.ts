@@ -54,8 +54,7 @@ export async function restoreLost(
   );
   const json = { command: "restore", name, from: folder, dryRun, restored, lost: missing };
   if (missing.length === 0) return { exitCode: exitCode.done, json };
-  const message =
-    "Some files are still lost: use another backup, upload them again, or delete them";
+  const message = "Some files are still lost: use another backup, upload them again, or delete them";
   context.note(message);
   const error = failureJson({ kind: "failed", message, exitCode: exitCode.failed });
   return { exitCode: exitCode.failed, json: { ...json, error } };
@@ -65,9 +64,7 @@ export async function restoreLost(
 async function listLost(client: RingClient, name: string): Promise<readonly FileRecord[]> {
   const lost = new Set<string>();
   const records = await listRecords(client, name === "/" ? "" : name, { lost });
-  return records.filter((record) =>
-    lost.has(record.sha256) && (name.endsWith("/") || record.name === name)
-  );
+  return records.filter((record) => lost.has(record.sha256) && (name.endsWith("/") || record.name === name));
 }
 
 /** The first of these files of a backup that is not damaged. */

@@ -1,12 +1,6 @@
 /** `ring status`: shows the servers of the ring, how much the connected server stores, the mirrors and the backups. */
 import type { RingClient } from "../../client/client.ts";
-import {
-  describeBackup,
-  describeEvent,
-  describeMirror,
-  describeStuck,
-  nameMirror,
-} from "../../page/mirrors.js";
+import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../page/mirrors.js";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { isFolderName } from "../../protocol/records/name.ts";
 import { repositoryParts } from "../../protocol/records/program_files.ts";
@@ -35,11 +29,7 @@ export function showStatus(context: ClientContext): Promise<Outcome> {
     const exposed = await findExposed(client, answer);
     for (const place of exposed) context.note(exposedText(place));
     const { type: _type, status: _status, mirrorDigest: _digest, ...json } = answer;
-    const mirrors = {
-      mirroredFolders: list.mirrors,
-      mirrorEvents: list.events,
-      backups: list.backups,
-    };
+    const mirrors = { mirroredFolders: list.mirrors, mirrorEvents: list.events, backups: list.backups };
     return {
       exitCode: exitCode.done,
       json: { command: "status", ...json, ...mirrors, ...(exposed.length > 0 && { exposed }) },
@@ -58,9 +48,7 @@ function exposedText(place: string): string {
     ? "the repository of restic in"
     : "the state of Terraform, with its passwords, in";
   const places = place === "" ? repositoryParts : [place];
-  return `Everybody can read ${what} ${place || "/"}; to close it: ring private ${
-    places.map(shellWord).join(" ")
-  }`;
+  return `Everybody can read ${what} ${place || "/"}; to close it: ring private ${places.map(shellWord).join(" ")}`;
 }
 
 /** The lines of a status, for people. */
@@ -70,19 +58,16 @@ export function statusLines(answer: StatusAnswer): string[] {
   return [
     ...memberLines(answer),
     "",
-    ...(readOnly === undefined
-      ? []
-      : [`disk     full: this server accepts no files until there is space${missing}`]),
+    ...(readOnly === undefined ? [] : [`disk     full: this server accepts no files until there is space${missing}`]),
     ...(compared === undefined || readOnly
       ? []
       : [`joining  ${countText(compared, ["file", "files"])} compared with another server so far`]),
     answer.hidesTotals
       ? "files    not counted for this key, as some are private"
       : `files    ${countText(files, ["file", "files"])}, ${sizeText(bytes)}`,
-    ...(pastBytes === undefined ? [] : [
-      `older    ${sizeText(pastBytes.versions)} in older versions of files`,
-      `log      ${sizeText(pastBytes.log)}`,
-    ]),
+    ...(pastBytes === undefined
+      ? []
+      : [`older    ${sizeText(pastBytes.versions)} in older versions of files`, `log      ${sizeText(pastBytes.log)}`]),
     ...(answer.dropped === undefined ? [] : [droppedLine(answer.dropped)]),
     `digest   ${digest}`,
     ...(certifiedUntil === undefined
@@ -93,24 +78,20 @@ export function statusLines(answer: StatusAnswer): string[] {
 }
 
 function droppedLine({ versions, bytes, lastAt }: DroppedEarly): string {
-  return `dropped  ${countText(versions, ["older version", "older versions"])} (${
-    sizeText(bytes)
-  }) ` +
+  return `dropped  ${countText(versions, ["older version", "older versions"])} (${sizeText(bytes)}) ` +
     `early to make room, the last on ${dateText(new Date(lastAt))}`;
 }
 
 /** A line for each mirror, with its stuck files below it; one for each backup; and the latest events. */
 function mirrorLines({ mirrors, events, backups }: MirrorList): string[] {
   const lines = [
-    ...mirrors.flatMap((mirror) => [
-      `mirror   ${nameMirror(mirror)}:${mirror.path} of ${mirror.folder || "/"}: ${
-        describeMirror(mirror)
-      }`,
+    ...mirrors.flatMap((
+      mirror,
+    ) => [
+      `mirror   ${nameMirror(mirror)}:${mirror.path} of ${mirror.folder || "/"}: ${describeMirror(mirror)}`,
       ...describeStuck(mirror).map((line) => `  stuck  ${line}`),
     ]),
-    ...backups.map((backup) =>
-      `backup   ${backup.machine}:${backup.path}: ${describeBackup(backup, Date.now())}`
-    ),
+    ...backups.map((backup) => `backup   ${backup.machine}:${backup.path}: ${describeBackup(backup, Date.now())}`),
     ...events.slice(0, eventsShownMax).map(describeEvent),
   ];
   return lines.length === 0 ? [] : ["", ...lines];
@@ -122,7 +103,9 @@ function memberLines(answer: StatusAnswer): string[] {
   if (members.length === 0) return [`${address} is still joining its ring`];
   const hasWeb = members.some(({ web }) => web !== undefined);
   const hasHidden = members.some(({ address }) => isHidden(address));
-  const rows = members.map((member) => [
+  const rows = members.map((
+    member,
+  ) => [
     localAddressOf(member.address),
     stateOf(member, answer),
     member.id.slice(0, idDigits),
@@ -132,14 +115,7 @@ function memberLines(answer: StatusAnswer): string[] {
   ]);
   // As wide as the longest status, so that the columns do not move when the command is repeated.
   const status = "STATUS".padEnd("joining".length);
-  const titles = [
-    "ADDRESS",
-    status,
-    "ID",
-    ...(hasWeb ? ["WEB"] : []),
-    ...(hasHidden ? ["REACHED"] : []),
-    "",
-  ];
+  const titles = ["ADDRESS", status, "ID", ...(hasWeb ? ["WEB"] : []), ...(hasHidden ? ["REACHED"] : []), ""];
   const widths = titles.map((title, column) => widthOf([title, ...rows.map((row) => row[column])]));
   return [titles, ...rows].map((row) =>
     row.map((text, column) => text.padEnd(widths[column] ?? 0)).join("  ").trimEnd()
@@ -155,7 +131,5 @@ function wayOf({ address, relay }: ListedMember): string {
 /** A full server is missing files, but unlike a joining one does not get them. */
 function stateOf(member: ListedMember, { id, readOnly }: StatusAnswer): string {
   const isFull = member.full ?? (member.id === id && readOnly);
-  return isFull && (member.status === "alive" || member.status === "joining")
-    ? "full"
-    : member.status;
+  return isFull && (member.status === "alive" || member.status === "joining") ? "full" : member.status;
 }

@@ -30,9 +30,7 @@ export class Tally {
   }
 
   /** Passes on the results of the steps that were tried. At the end, says how many were not. */
-  async *attempted(
-    results: AsyncIterable<Result>,
-  ): AsyncGenerator<Exclude<Result, { type: "left" }>, void, void> {
+  async *attempted(results: AsyncIterable<Result>): AsyncGenerator<Exclude<Result, { type: "left" }>, void, void> {
     let left = 0;
     for await (const result of results) {
       if (result.type === "left") left++;

@@ -10,12 +10,7 @@ import {
 } from "../../sync/folder/excluded_files.ts";
 import type { LocalFiles } from "../../sync/folder/local_files.ts";
 import { findIgnoredLines } from "../../sync/folder/site_rule_files.ts";
-import {
-  closeFolders,
-  findUnmatched,
-  planPrivate,
-  withPasswords,
-} from "../../sync/send/private_places.ts";
+import { closeFolders, findUnmatched, planPrivate, withPasswords } from "../../sync/send/private_places.ts";
 import {
   canChange,
   type Changed,
@@ -36,9 +31,7 @@ import { Tally } from "./tally.ts";
 const fileWords = ["file", "files"] as const;
 
 /** Options of `send`, and the local `path` for the report of an error. */
-type UploadOptions = Pick<SendOptions, "status" | "deploy" | "isBack" | "tags"> & {
-  readonly path: string;
-};
+type UploadOptions = Pick<SendOptions, "status" | "deploy" | "isBack" | "tags"> & { readonly path: string };
 
 /** Reports the files of one upload. */
 export class Uploads {
@@ -103,13 +96,13 @@ export class Uploads {
     const { status, tags } = options;
     const privateParts = await planPrivate(context, this.#listed);
     await closeFolders(context, privateParts);
-    const planned = withPasswords(steps, {
-      files: this.#listed.files,
-      isInBucket: tags !== undefined,
-    });
+    const planned = withPasswords(steps, { files: this.#listed.files, isInBucket: tags !== undefined });
     const results = send(context, uploadsLast(planned), {
-      ...{ ...options, mode, privateParts },
-      ...{ report: context, showsProgress: true },
+      ...options,
+      mode,
+      privateParts,
+      report: context,
+      showsProgress: true,
     });
     const isWhole = mode === "whole" && status !== undefined && canChange(status, steps);
     for await (const { step, answer } of this.#succeeded(results, { path, isWhole })) {
@@ -129,8 +122,10 @@ export class Uploads {
     const context = this.#context;
     const privateParts = await planPrivate(context, this.#listed);
     const preview = sendPreview(context, uploadsLast(steps), {
-      ...{ ...options, privateParts },
-      ...{ report: context, showsProgress: true },
+      ...options,
+      privateParts,
+      report: context,
+      showsProgress: true,
     });
     let [sha256, putCount]: [string | undefined, number] = [undefined, 0];
     const results = async function* () {
@@ -169,21 +164,14 @@ export class Uploads {
       else this.#unreachable = describeFailure(error);
     }
     if (isWhole && this.canRetry) {
-      const changed = doneCount === 0
-        ? "Nothing was changed"
-        : `Only ${countText(doneCount, fileWords)} changed`;
+      const changed = doneCount === 0 ? "Nothing was changed" : `Only ${countText(doneCount, fileWords)} changed`;
       this.#context.note(`${changed} because of these errors. Run the command again`);
     } else if (left.length > 0) {
-      this.#context.note(
-        `Not done yet because of these errors: ${leftText(left)}. Run the command again`,
-      );
+      this.#context.note(`Not done yet because of these errors: ${leftText(left)}. Run the command again`);
     }
   }
 
-  #notePut(
-    { name, path }: Upload,
-    { size = 0, status, copies, sha256, stamp, hasReplaced }: Changed,
-  ): void {
+  #notePut({ name, path }: Upload, { size = 0, status, copies, sha256, stamp, hasReplaced }: Changed): void {
     this.#hasReplaced ||= hasReplaced === true;
     this.#putNames.push(name);
     this.#putBytes += size;
@@ -233,22 +221,14 @@ export class Uploads {
   }
 
   /** Prints the last line, and returns the result. `summary` makes that line from the number of uploaded files. */
-  conclude(
-    taskCount: number,
-    { summary }: { summary?: (putCount: number) => string } = {},
-  ): Outcome {
+  conclude(taskCount: number, { summary }: { summary?: (putCount: number) => string } = {}): Outcome {
     const unreachable = this.#unreachable;
     const published = this.#published.length === 0 ? {} : { published: this.#published };
     const warnings = this.#warnings.length === 0 ? {} : { warnings: this.#warnings };
-    const json = {
-      ...{ command: "put", files: this.#tally.files, skipped: this.#skipped },
-      ...published,
-      ...warnings,
-    };
+    const json = { command: "put", files: this.#tally.files, skipped: this.#skipped, ...published, ...warnings };
     const { length: putCount } = this.#putNames;
     const put = countText(putCount, fileWords);
-    const last = summary?.(putCount) ??
-      (putCount > 1 ? `${put}, ${sizeText(this.#putBytes)}` : undefined);
+    const last = summary?.(putCount) ?? (putCount > 1 ? `${put}, ${sizeText(this.#putBytes)}` : undefined);
     if (last !== undefined) this.#context.print(last);
     if (unreachable !== undefined) {
       this.#context.note(unreachable.message);

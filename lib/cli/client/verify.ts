@@ -34,11 +34,7 @@ export async function verifyRing(context: ClientContext): Promise<Outcome> {
   };
   if (problems.length === 0) {
     const count = members.length;
-    context.print(
-      count === 1
-        ? "This is the only server of its ring."
-        : `All ${count} servers have the same files.`,
-    );
+    context.print(count === 1 ? "This is the only server of its ring." : `All ${count} servers have the same files.`);
     return { exitCode: exitCode.done, json };
   }
   for (const problem of problems) context.note(problem);
@@ -79,26 +75,22 @@ export function verdictText(verdict: Verdict): string {
     ...(repairedCount === 0
       ? []
       : [`${numberText(repairedCount)} damaged and repaired${namesText(repaired, repairedCount)}`]),
-    ...(lostCount === 0
-      ? []
-      : [`${numberText(lostCount)} damaged and lost${namesText(lost, lostCount)}`]),
+    ...(lostCount === 0 ? [] : [`${numberText(lostCount)} damaged and lost${namesText(lost, lostCount)}`]),
     ...(missing ? ["some were missing, and are being copied from other servers"] : []),
     ...(versions === undefined ? [] : [versionsText(versions)]),
   ].join("; ");
 }
 
 function versionsText({ repaired, lost, waiting, names }: DamagedVersions): string {
-  const outcomes = Object.entries({ repaired, lost, "not repaired yet": waiting })
-    .filter(([, count]) => count > 0).map(([outcome, count]) => `${numberText(count)} ${outcome}`);
+  const outcomes = Object.entries({ repaired, lost, "not repaired yet": waiting }).filter(([, count]) => count > 0).map(
+    ([outcome, count]) => `${numberText(count)} ${outcome}`,
+  );
   return `${countText(repaired + lost + waiting, olderVersions)} damaged, ` +
     `${outcomes.join(", ")}${namesText(names, names.length)}`;
 }
 
 /** The problems of the ring, each in a sentence that says what to do. */
-export function findProblems(
-  verdicts: readonly Verdict[],
-  standings: readonly Standing[],
-): string[] {
+export function findProblems(verdicts: readonly Verdict[], standings: readonly Standing[]): string[] {
   if (verdicts.length === 0) return ["The server has not joined its ring yet: run --verify again"];
   const known = new Set(verdicts.map(({ member }) => member.id));
   return [
@@ -127,18 +119,12 @@ function verdictProblems(verdict: Verdict): string[] {
       return [
         lostCount > 0 &&
         `${address} has lost ${files}, and no other server has a copy: run --verify again, ` +
-          `use \`ring restore / --lost --from BACKUP\`, or upload again${
-            namesText(lost, lostCount)
-          }`,
+          `use \`ring restore / --lost --from BACKUP\`, or upload again${namesText(lost, lostCount)}`,
         versions?.lost &&
-        `${address} has lost ${
-            countText(versions.lost, olderVersions)
-          }, and no other server has a copy: ` +
+        `${address} has lost ${countText(versions.lost, olderVersions)}, and no other server has a copy: ` +
           "only a backup can bring that content back",
         versions?.waiting &&
-        `${address} cannot read ${
-            countText(versions.waiting, olderVersions)
-          } until it gets a copy: ` +
+        `${address} cannot read ${countText(versions.waiting, olderVersions)} until it gets a copy: ` +
           "start the servers that are off, restore lost files, and run --verify again",
       ].filter((problem) => typeof problem === "string");
     }

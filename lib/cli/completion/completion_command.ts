@@ -32,9 +32,11 @@ Add the line for your shell to its file, and open a new terminal
 };
 
 /** The candidates for a word: a list, or the names of the ring that these flags reach. */
-export type Completion =
-  | { readonly type: "words"; readonly words: readonly string[] }
-  | { readonly type: "names"; readonly start: string; readonly connection: readonly string[] };
+export type Completion = { readonly type: "words"; readonly words: readonly string[] } | {
+  readonly type: "names";
+  readonly start: string;
+  readonly connection: readonly string[];
+};
 
 /** Runs `ring completion` with the arguments that follow these words; returns the exit code. */
 export async function runCompletion(args: readonly string[]): Promise<ExitCode> {
@@ -63,8 +65,7 @@ export async function complete(words: readonly string[]): Promise<Completion> {
   if (typeof table !== "object") return among([]);
   const flags = flagsOf(table);
   if (start.startsWith("-")) return among(flags.map(({ name }) => `--${name}`));
-  const flagOf = (word = "") =>
-    flags.find(({ name, short }) => word === `--${name}` || word === `-${short}`);
+  const flagOf = (word = "") => flags.find(({ name, short }) => word === `--${name}` || word === `-${short}`);
   const previous = flagOf(before.at(-1));
   const isValue = previous?.value !== undefined;
   if (!isValue && before.length === 1 && table.subcommands) return among(table.subcommands);

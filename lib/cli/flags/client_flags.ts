@@ -3,13 +3,7 @@ import { rateMin } from "../../client/rate_limit.ts";
 import { optional } from "../../protocol/field.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { portDefault } from "../../ring/address.ts";
-import {
-  clientSecret,
-  clientSecretFlag,
-  readEnvironment,
-  type TlsFiles,
-  tlsFiles,
-} from "../credential_files.ts";
+import { clientSecret, clientSecretFlag, readEnvironment, type TlsFiles, tlsFiles } from "../credential_files.ts";
 import { UsageError } from "../errors.ts";
 import { ipDefaults } from "../server/server_folder.ts";
 import { actionFlags, type ClientAction } from "./client_actions.ts";
@@ -86,11 +80,7 @@ export const connectionFlags: readonly Flag<ClientOptions>[] = withVariables([
   clientSecretFlag,
   publicFlag,
   { name: "tls", help: "encrypt, and trust the same CAs as browsers do" },
-  {
-    name: "tls-ca",
-    value: "FILE",
-    help: "encrypt, and trust only the CA certificate in this file",
-  },
+  { name: "tls-ca", value: "FILE", help: "encrypt, and trust only the CA certificate in this file" },
   {
     name: "tls-cert",
     value: "FILE",
@@ -185,10 +175,7 @@ export function shortCommandFlags(name: string): FlagTable | undefined {
     command: `ring ${name}`,
     stem,
     introduction: `ring ${name}: ${stem.help}\n\nUsage\n${stem.usage}\n${ringNote}`,
-    groups: [
-      ...(details.length === 0 ? [] : [{ title: "Options", flags: details }]),
-      ...commonGroups,
-    ],
+    groups: [...(details.length === 0 ? [] : [{ title: "Options", flags: details }]), ...commonGroups],
     notes: isUpload ? `${uploadNote}\n${exitCodeNote}` : exitCodeNote,
   };
 }
@@ -212,12 +199,7 @@ export function parseClientCommand(
       table.command,
     );
   }
-  return {
-    type: "ask",
-    action,
-    ...readConnection(given, variables),
-    ...given.options(outputFlags),
-  };
+  return { type: "ask", action, ...readConnection(given, variables), ...given.options(outputFlags) };
 }
 
 /** Reads {@linkcode connectionFlags}. The options for the output have their defaults. */

@@ -13,13 +13,7 @@ interface DetailFlag extends Flag {
 
 /** The options of the actions. `needs` names the actions that an option is for. */
 export const detailFlags: readonly DetailFlag[] = [
-  {
-    name: "as",
-    value: "NAME",
-    help: "store the file under this name",
-    needs: ["put"],
-    excludes: ["to"],
-  },
+  { name: "as", value: "NAME", help: "store the file under this name", needs: ["put"], excludes: ["to"] },
   {
     name: "output",
     synonyms: ["dir", "out", "directory"],
@@ -28,18 +22,8 @@ export const detailFlags: readonly DetailFlag[] = [
     help: "save to this file, or in this folder",
     needs: ["get"],
   },
-  {
-    name: "all",
-    help: "also upload files that are normally left out, such as .env",
-    needs: ["put", "sync"],
-  },
-  {
-    name: "to",
-    value: "FOLDER/",
-    isInRing: true,
-    help: "use this folder of the ring",
-    needs: ["put", "sync"],
-  },
+  { name: "all", help: "also upload files that are normally left out, such as .env", needs: ["put", "sync"] },
+  { name: "to", value: "FOLDER/", isInRing: true, help: "use this folder of the ring", needs: ["put", "sync"] },
   { name: "no-delete", formerly: "keep", help: "delete nothing", needs: ["sync"] },
   {
     name: "delete-private",
@@ -55,21 +39,7 @@ export const detailFlags: readonly DetailFlag[] = [
     needs: ["backup"],
     isOnlyShort: true,
   },
-  {
-    ...dryRunFlag,
-    needs: [
-      "put",
-      "sync",
-      "mirror",
-      "publish",
-      "get",
-      "delete",
-      "backup",
-      "undo",
-      "restore",
-      "purge",
-    ],
-  },
+  { ...dryRunFlag, needs: ["put", "sync", "mirror", "publish", "get", "delete", "backup", "undo", "restore", "purge"] },
   { name: "watch", help: "repeat whenever a file in the folder changes", needs: ["sync"] },
   {
     name: "preview",

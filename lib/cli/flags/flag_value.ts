@@ -1,10 +1,6 @@
 /** The value of a flag, as a person types it: a number, a size such as `500MB`, a time such as `10m`, a host. */
 import { isCommandId } from "../../protocol/records/command_id.ts";
-import {
-  type Invitation,
-  InvitationError,
-  parseInvitation,
-} from "../../protocol/wire/invitation.ts";
+import { type Invitation, InvitationError, parseInvitation } from "../../protocol/wire/invitation.ts";
 import { formatAddress, parseAddress } from "../../ring/address.ts";
 import { formatTime, parsePastTime, timeExamples } from "../../sync/past_time.ts";
 import { readableNames } from "../../system/files.ts";
@@ -35,10 +31,7 @@ export class FlagValue {
   /** All values, if the flag takes several. */
   readonly texts: readonly string[];
 
-  constructor(
-    flag: string,
-    { texts, command }: { readonly texts: readonly string[]; readonly command: string },
-  ) {
+  constructor(flag: string, { texts, command }: { readonly texts: readonly string[]; readonly command: string }) {
     this.flag = flag;
     this.#command = command;
     this.texts = texts;
@@ -90,14 +83,8 @@ export class FlagValue {
     const isAllowed = (ms = NaN) => ms >= min && ms <= max;
     const duration = parseDuration(this.text);
     if (duration !== undefined && isAllowed(duration)) return duration;
-    const examples = ["500ms", "30s", "5m", "12h", "7d"].filter((text) =>
-      isAllowed(parseDuration(text))
-    );
-    throw this.mustBe(
-      `a time from ${formatDuration(min)} to ${formatDuration(max)}, such as ${
-        examples.join(" or ")
-      }`,
-    );
+    const examples = ["500ms", "30s", "5m", "12h", "7d"].filter((text) => isAllowed(parseDuration(text)));
+    throw this.mustBe(`a time from ${formatDuration(min)} to ${formatDuration(max)}, such as ${examples.join(" or ")}`);
   }
 
   /** A time in the past, in milliseconds since 1970; or the ID of a command, for the time before it. */

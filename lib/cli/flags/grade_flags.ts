@@ -30,51 +30,41 @@ A program is one server. It reads a line of JSON, and answers with a line. Time,
 and faults are simulated, so a run that fails can be repeated. A PROGRAM is a file that
 ends in .py, .js, .java or .go, an executable, or a folder with one of these.
 `,
-  groups: [{
-    title: "For students, with defaults in brackets",
-    flags: [
-      {
-        name: "template",
-        synonyms: ["init", "new"],
-        value: "LANGUAGE",
-        help: "write a first program: python, javascript, java or go",
-        excludes: ["tasks"],
-      },
-      { name: "tasks", synonyms: ["list"], help: "describe the ten tasks" },
-      {
-        name: "task",
-        synonyms: ["only"],
-        value: "LIST",
-        help: "play only these tasks: 3 or 1-6,9",
-      },
-      { name: "all", help: "go on after a broken task" },
-      { name: "runs", value: "N", help: `play each task this often (${gradeDefaults.runs})` },
-      helpFlag,
-    ],
-  }, {
-    title: "For teachers",
-    flags: [
-      { name: "seed", value: "WORD", help: "play other runs than those that students know" },
-      { name: "line", help: "print the table even for one program", excludes: ["json"] },
-      { name: "json", help: "print a line of JSON for each program, with its story and link" },
-      {
-        name: "time",
-        value: "TIME",
-        help: `stop a program after this time (${gradeDefaults.msPerRun / 1000}s times --runs)`,
-      },
-      { name: "memory", value: "SIZE", help: "stop a program if one server uses more (1GiB)" },
-      {
-        name: "jobs",
-        value: "N",
-        help: "grade this many programs at once (2 × cores + 1, at most 8)",
-      },
-      {
-        name: "lab",
-        value: "URL",
-        help: `link to the lab at this address, instead of writing ${labFile}`,
-      },
-    ],
-  }],
+  groups: [
+    {
+      title: "For students, with defaults in brackets",
+      flags: [
+        {
+          name: "template",
+          synonyms: ["init", "new"],
+          value: "LANGUAGE",
+          help: "write a first program: python, javascript, java or go",
+          excludes: ["tasks"],
+        },
+        { name: "tasks", synonyms: ["list"], help: "describe the ten tasks" },
+        { name: "task", synonyms: ["only"], value: "LIST", help: "play only these tasks: 3 or 1-6,9" },
+        { name: "all", help: "go on after a broken task" },
+        { name: "runs", value: "N", help: `play each task this often (${gradeDefaults.runs})` },
+        helpFlag,
+      ],
+    },
+    {
+      title: "For teachers",
+      flags: [
+        { name: "seed", value: "WORD", help: "play other runs than those that students know" },
+        { name: "line", help: "print the table even for one program", excludes: ["json"] },
+        { name: "json", help: "print a line of JSON for each program, with its story and link" },
+        {
+          name: "time",
+          value: "TIME",
+          help: `stop a program after this time (${gradeDefaults.msPerRun / 1000}s times --runs)`,
+        },
+        { name: "memory", value: "SIZE", help: "stop a program if one server uses more (1GiB)" },
+        { name: "jobs", value: "N", help: "grade this many programs at once (2 × cores + 1, at most 8)" },
+        { name: "lab", value: "URL", help: `link to the lab at this address, instead of writing ${labFile}` },
+      ],
+    },
+  ],
   notes: `\
 A program that is graded can do everything that you can. Grade the programs of others in a
 container.

@@ -22,24 +22,9 @@ at /_ring/lab/.
   groups: [{
     title: "Flags, with defaults in brackets",
     flags: [
-      {
-        name: "port",
-        short: "p",
-        value: "PORT",
-        help: `use this port (${portDefault}, or any free one)`,
-      },
-      {
-        name: "lessons",
-        value: "FILE",
-        existing: true,
-        help: "add the lessons in this file (docs/teaching.md)",
-      },
-      {
-        name: "out",
-        value: "FOLDER",
-        excludes: ["port"],
-        help: "write the lab into this folder, and exit",
-      },
+      { name: "port", short: "p", value: "PORT", help: `use this port (${portDefault}, or any free one)` },
+      { name: "lessons", value: "FILE", existing: true, help: "add the lessons in this file (docs/teaching.md)" },
+      { name: "out", value: "FOLDER", excludes: ["port"], help: "write the lab into this folder, and exit" },
       helpFlag,
     ],
   }],

@@ -74,26 +74,16 @@ export interface FlagTable {
 export const helpFlag: Flag = { name: "help", short: "h", help: "show this help" };
 
 /** The switch of every command that changes files. */
-export const dryRunFlag: Flag = {
-  name: "dry-run",
-  synonyms: ["n"],
-  help: "only print what would be done",
-};
+export const dryRunFlag: Flag = { name: "dry-run", synonyms: ["n"], help: "only print what would be done" };
 
 /** The switch for scripts. */
-export const jsonFlag: Flag = {
-  name: "json",
-  help: "print the result, or the error, as one JSON object on stdout",
-};
+export const jsonFlag: Flag = { name: "json", help: "print the result, or the error, as one JSON object on stdout" };
 
 /** The switch for jobs that only report failures. */
 export const quietFlag: Flag = { name: "quiet", short: "q", help: "print errors only" };
 
 /** The start of the program also reads this flag, and sets the permissions by it (`lib/start/reach.ts`). */
-export const publicFlag: Flag = {
-  name: "public",
-  help: "allow public IP addresses, not only private networks",
-};
+export const publicFlag: Flag = { name: "public", help: "allow public IP addresses, not only private networks" };
 
 /** The flags that were given on a command line, or by environment variables. */
 export class GivenFlags {
@@ -171,11 +161,7 @@ export function flagsOf({ groups }: Pick<FlagTable, "groups">): readonly Flag[] 
  * @throws {UsageError} if a flag is unknown, repeated, lacks its value or does not go with another one, or if an
  * argument belongs to no flag.
  */
-export function parseFlags(
-  args: readonly string[],
-  table: FlagTable,
-  variables: Variables = readVariable,
-): GivenFlags {
+export function parseFlags(args: readonly string[], table: FlagTable, variables: Variables = readVariable): GivenFlags {
   const { command, stem } = table;
   const flags = [...(stem === undefined ? [] : [stem]), ...flagsOf(table)];
   const valued = flags.filter((flag) => flag.value !== undefined);
@@ -184,9 +170,7 @@ export function parseFlags(
     string: ["_", ...valued.map((flag) => flag.name)],
     boolean: flags.filter((flag) => flag.value === undefined).map((flag) => flag.name),
     collect: valued.map((flag) => flag.name),
-    alias: Object.fromEntries(
-      flags.flatMap(({ name, short }) => short === undefined ? [] : [[short, name]]),
-    ),
+    alias: Object.fromEntries(flags.flatMap(({ name, short }) => short === undefined ? [] : [[short, name]])),
     unknown: (arg, key) => key === undefined || (unknown.push(arg), false),
   });
   if (parsed[helpFlag.name] === true) return new GivenFlags(table, new Map([["help", []]]));
@@ -273,9 +257,7 @@ function assertValues(
       arg.startsWith("-") && normalizeArg(args[index - 1] ?? "", known) === `--${name}`
     );
     const hint = isFollowedByDash ? `; if it begins with a dash, write --${name}=${value}` : "";
-    const missing = flag === name
-      ? `${command} needs an argument: ${command}`
-      : `${flag} needs a value: ${flag}`;
+    const missing = flag === name ? `${command} needs an argument: ${command}` : `${flag} needs a value: ${flag}`;
     throw new UsageError(`${missing} ${value}${hint}`, command);
   }
   const straight = existing ? undefined : withoutCurlyQuotes(given[0] ?? "");
@@ -286,11 +268,7 @@ function assertValues(
   );
 }
 
-function assertGoTogether(
-  { name, needs = [], excludes = [] }: Flag,
-  given: GivenFlags,
-  command: string,
-): void {
+function assertGoTogether({ name, needs = [], excludes = [] }: Flag, given: GivenFlags, command: string): void {
   const spelling = given.spelling(name);
   const excluded = excludes.find((other) => given.has(other));
   if (excluded !== undefined) {
@@ -325,10 +303,7 @@ function texts(value: unknown): string[] {
 }
 
 /** The name of the flag that the user most likely meant by a mistyped word, or by the word of another program. */
-export function nearestFlag(
-  word: string,
-  flags: readonly Pick<Flag, "name" | "synonyms">[],
-): string | undefined {
+export function nearestFlag(word: string, flags: readonly Pick<Flag, "name" | "synonyms">[]): string | undefined {
   const typed = word.toLowerCase();
   const meant = flags.find(({ synonyms }) => synonyms?.includes(typed));
   return meant?.name ?? nearest(word, flags.map(({ name }) => name));
@@ -345,9 +320,7 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   if (word.length > wordLengthMax || candidates.length === 0) return undefined;
   const typed = word.toLowerCase();
   if (typed.length < 2) return undefined;
-  const longer = candidates.find((candidate) =>
-    candidate.startsWith(typed) || typed.startsWith(`${candidate}-`)
-  );
+  const longer = candidates.find((candidate) => candidate.startsWith(typed) || typed.startsWith(`${candidate}-`));
   if (longer !== undefined || typed.length === 2) return longer;
   const closest = closestString(typed, candidates, { compareFn: countMistakes });
   return countMistakes(typed, closest) <= Math.ceil(typed.length / 3) ? closest : undefined;
@@ -376,10 +349,7 @@ const quotedAtOneEnd = new RegExp(`^${quotes}|${quotes}$`);
  */
 export function assertNoLongDashes(
   args: readonly string[],
-  { command, flags }: {
-    readonly command: string;
-    readonly flags: readonly Pick<Flag, "name" | "short">[];
-  },
+  { command, flags }: { readonly command: string; readonly flags: readonly Pick<Flag, "name" | "short">[] },
 ): void {
   for (const arg of args) {
     if (arg === "--") return;
@@ -389,10 +359,7 @@ export function assertNoLongDashes(
     const isShort = flags.some(({ short }) => short === word);
     if (!isShort && name === undefined) continue;
     const meant = isShort ? `-${word}` : `--${name}`;
-    throw new UsageError(
-      `${JSON.stringify(arg)} begins with a long dash; write ${meant}`,
-      command,
-    );
+    throw new UsageError(`${JSON.stringify(arg)} begins with a long dash; write ${meant}`, command);
   }
 }
 

@@ -11,22 +11,10 @@ import type { ServerOptions } from "../../server/options.ts";
 import { filesMaxDefault } from "../../storage/store_rules.ts";
 import { numberText } from "../../sync/words.ts";
 import type { Domain, WebOptions } from "../../web/web_options.ts";
-import {
-  readEnvironment,
-  secretFile,
-  secretFileFlag,
-  type TlsFiles,
-  tlsFiles,
-} from "../credential_files.ts";
+import { readEnvironment, secretFile, secretFileFlag, type TlsFiles, tlsFiles } from "../credential_files.ts";
 import { UsageError } from "../errors.ts";
 import { folderOf, ipDefaults } from "../server/server_folder.ts";
-import {
-  type FlagValue,
-  isLoopback,
-  listeningPorts,
-  parseHost,
-  remotePorts,
-} from "./flag_value.ts";
+import { type FlagValue, isLoopback, listeningPorts, parseHost, remotePorts } from "./flag_value.ts";
 import {
   type Flag,
   type FlagGroup,
@@ -55,8 +43,7 @@ const domainsMax = 100;
 const letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory";
 
 /** A public host name: it contains a dot, and is not an IP address. */
-const publicName =
-  /^(?=.{1,253}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z][a-z0-9-]{0,61}[a-z0-9]$/;
+const publicName = /^(?=.{1,253}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z][a-z0-9-]{0,61}[a-z0-9]$/;
 
 const ringFlags: readonly Flag<ServerOptions>[] = [
   {
@@ -92,11 +79,7 @@ const ringFlags: readonly Flag<ServerOptions>[] = [
     value: "DIR",
     help: "folder for the server's data, not for your site (ring-data/PORT)",
   },
-  {
-    name: "memory",
-    help: "store the files in memory; they are lost when the server stops",
-    excludes: ["data"],
-  },
+  { name: "memory", help: "store the files in memory; they are lost when the server stops", excludes: ["data"] },
 ];
 
 const siteFlags: readonly Flag<WebOptions>[] = [
@@ -106,12 +89,7 @@ const siteFlags: readonly Flag<WebOptions>[] = [
     help: "HTTP port (the server's port + 4000, or the next free one)",
     sets: (value) => ({ port: value.wholeNumber(listeningPorts) }),
   },
-  {
-    name: "http-ip",
-    value: "IP",
-    help: "HTTP address (same as --ip)",
-    sets: (value) => ({ ip: value.host() }),
-  },
+  { name: "http-ip", value: "IP", help: "HTTP address (same as --ip)", sets: (value) => ({ ip: value.host() }) },
   {
     name: "ring-http-port",
     value: "PORT",
@@ -130,11 +108,7 @@ const siteFlags: readonly Flag<WebOptions>[] = [
     help: "address of the page's port behind a proxy",
     sets: (value) => ({ pageUrl: value.rootUrl() }),
   },
-  {
-    name: "private",
-    help: "make the whole ring private, as `ring private /` does",
-    sets: () => ({ isPrivate: true }),
-  },
+  { name: "private", help: "make the whole ring private, as `ring private /` does", sets: () => ({ isPrivate: true }) },
   {
     name: "append-only",
     help: "refuse to replace or delete files over HTTP, for backups",
@@ -146,21 +120,9 @@ const siteFlags: readonly Flag<WebOptions>[] = [
     help: "refuse larger uploads over HTTP, such as 500MB (1GiB)",
     sets: (value) => ({ fileBytesMax: value.bytes() }),
   },
-  {
-    name: "listing",
-    help: "list the files of folders that have no index.html",
-    sets: () => ({ listing: true }),
-  },
-  {
-    name: "spa",
-    help: "for single-page apps: serve index.html for missing pages",
-    sets: () => ({ spa: true }),
-  },
-  {
-    name: "no-clean-urls",
-    help: "do not serve about.html at /about",
-    sets: () => ({ cleanUrls: false }),
-  },
+  { name: "listing", help: "list the files of folders that have no index.html", sets: () => ({ listing: true }) },
+  { name: "spa", help: "for single-page apps: serve index.html for missing pages", sets: () => ({ spa: true }) },
+  { name: "no-clean-urls", help: "do not serve about.html at /about", sets: () => ({ cleanUrls: false }) },
   {
     name: "cache-control",
     value: "TEXT",
@@ -173,11 +135,7 @@ const siteFlags: readonly Flag<WebOptions>[] = [
     help: "allow web pages of this origin, or *, to use the files",
     sets: (value) => ({ cors: readOrigin(value) }),
   },
-  {
-    name: "no-dav",
-    help: "turn off WebDAV, which file managers use",
-    sets: () => ({ dav: false }),
-  },
+  { name: "no-dav", help: "turn off WebDAV, which file managers use", sets: () => ({ dav: false }) },
 ];
 
 const domainFlags: readonly Flag<WebOptions>[] = [
@@ -189,11 +147,7 @@ const domainFlags: readonly Flag<WebOptions>[] = [
     excludes: ["tls-cert"],
     sets: (value) => ({ domains: readDomains(value) }),
   },
-  {
-    name: "agree",
-    help: "agree to the terms of service of the certificate authority",
-    needs: ["domain"],
-  },
+  { name: "agree", help: "agree to the terms of service of the certificate authority", needs: ["domain"] },
   {
     name: "email",
     value: "ADDRESS",
@@ -219,12 +173,7 @@ const domainFlags: readonly Flag<WebOptions>[] = [
     help: "ACME directory of the certificate authority (Let's Encrypt)",
     needs: ["domain"],
   },
-  {
-    name: "acme-ca",
-    value: "FILE",
-    help: "CA certificate for connections to that authority",
-    needs: ["domain"],
-  },
+  { name: "acme-ca", value: "FILE", help: "CA certificate for connections to that authority", needs: ["domain"] },
 ];
 
 const httpFlags = [...siteFlags, ...domainFlags];
@@ -254,11 +203,7 @@ const accessFlags: readonly Flag[] = [
 ];
 
 const networkFlags: readonly Flag<ServerOptions>[] = [
-  {
-    name: "prev-ip",
-    value: "IP",
-    help: "join the ring, right after the server at this IP (own IP)",
-  },
+  { name: "prev-ip", value: "IP", help: "join the ring, right after the server at this IP (own IP)" },
   { name: "prev-port", value: "PORT", help: `the port of that server (${portDefault})` },
   {
     name: "merge",
@@ -320,9 +265,7 @@ const limitFlags: readonly Flag<ServerOptions>[] = [
     name: "max-per-address",
     value: "N",
     help: "at most N of these from one IP address; 0: no limit (half)",
-    sets: (value) => ({
-      connectionsPerAddressMax: value.wholeNumber({ ...connections, min: 0 }),
-    }),
+    sets: (value) => ({ connectionsPerAddressMax: value.wholeNumber({ ...connections, min: 0 }) }),
   },
 ];
 
@@ -337,14 +280,7 @@ const groups: readonly FlagGroup[] = [
   { title: "The server", flags: [...ringFlags, helpFlag] },
   {
     title: "The web site",
-    flags: [
-      ...siteFlags,
-      {
-        name: "no-http",
-        help: "do not serve HTTP",
-        excludes: httpFlags.map(({ name }) => name),
-      },
-    ],
+    flags: [...siteFlags, { name: "no-http", help: "do not serve HTTP", excludes: httpFlags.map(({ name }) => name) }],
   },
   { title: "HTTPS for a public site", flags: domainFlags },
   { title: "Access and encryption", flags: accessFlags },
@@ -449,10 +385,7 @@ export interface ServeCommand {
  *
  * @throws {UsageError} if they are not valid.
  */
-export function parseServerCommand(
-  args: readonly string[],
-  variables: Variables = () => undefined,
-): ServerCommand {
+export function parseServerCommand(args: readonly string[], variables: Variables = () => undefined): ServerCommand {
   const given = parseFlags(args, serverFlags, variables);
   if (given.has("help")) return { type: "help" };
   const web = given.has("no-http") ? undefined : given.options(httpFlags);
@@ -472,8 +405,7 @@ export function parseServerCommand(
   const environment = readEnvironment(variables);
   const secret = secretFile(given, environment);
   const isGuarded = secret !== undefined || given.has("insecure");
-  const openHost = [ip, web?.ip, advertise].find((host) => host && !isLoopback(host)) ??
-    web?.domains?.[0]?.name;
+  const openHost = [ip, web?.ip, advertise].find((host) => host && !isLoopback(host)) ?? web?.domains?.[0]?.name;
   return {
     type: "serve",
     options,
@@ -504,10 +436,8 @@ export function isNewcomer({ invitation, previousIp, previousPort }: ServeComman
 /** The options of a server on `ip`. */
 export function serverOptions(command: ServeCommand, ip: string): ServerOptions {
   const { options, data, invitation, previousIp, previousPort } = command;
-  const previous = invitation?.address ?? formatAddress({
-    host: previousIp ?? ownHost(ip),
-    port: previousPort ?? portDefault,
-  });
+  const previous = invitation?.address ??
+    formatAddress({ host: previousIp ?? ownHost(ip), port: previousPort ?? portDefault });
   return {
     ...options,
     ip,
@@ -540,9 +470,7 @@ function authorityOf(given: GivenFlags): AuthorityFlags {
   const directory = given.value("acme")?.text ?? letsEncrypt;
   if (!URL.canParse(directory) || new URL(directory).protocol !== "https:") {
     throw new UsageError(
-      `${given.spelling("acme")} must be the https URL of an ACME directory, not ${
-        JSON.stringify(directory)
-      }`,
+      `${given.spelling("acme")} must be the https URL of an ACME directory, not ${JSON.stringify(directory)}`,
       serverFlags.command,
     );
   }
@@ -582,9 +510,7 @@ function readCacheControl(value: FlagValue): string {
   const text = value.text.replace(/^\s*cache-control\s*:\s*/i, "");
   // The value of a header field: visible characters and spaces (RFC 9110, 5.5).
   if (/^[\x20-\x7e]+$/.test(text) && text.length <= cacheControlLengthMax) return text;
-  throw value.error(
-    `${value.flag} must be at most ${cacheControlLengthMax} visible ASCII characters`,
-  );
+  throw value.error(`${value.flag} must be at most ${cacheControlLengthMax} visible ASCII characters`);
 }
 
 function readOrigin(value: FlagValue): string {
@@ -599,9 +525,7 @@ function readWebhook(value: FlagValue): string {
   const url = URL.canParse(value.text) ? new URL(value.text) : undefined;
   // The address may be secret, so no message repeats it.
   if (url?.protocol !== "https:" && url?.protocol !== "http:") {
-    throw value.error(
-      `${value.flag} must be the http or https URL of a webhook, such as https://ntfy.sh/TOPIC`,
-    );
+    throw value.error(`${value.flag} must be the http or https URL of a webhook, such as https://ntfy.sh/TOPIC`);
   }
   return url.href;
 }
@@ -621,9 +545,7 @@ function readDomain(text: string, value: FlagValue): Domain {
   const [, given = "", folder = ""] = /^([^=]*)(?:=(.*))?$/s.exec(text) ?? [];
   const name = given.toLowerCase().replace(/\.$/, "");
   if (!publicName.test(name)) {
-    throw value.error(
-      `${value.flag} must be a public host name, such as example.org, not ${JSON.stringify(given)}`,
-    );
+    throw value.error(`${value.flag} must be a public host name, such as example.org, not ${JSON.stringify(given)}`);
   }
   const path = folder.replace(/^\/+/, "").replace(/\/+$/, "");
   const error = path === "" ? undefined : nameError(path);

@@ -20,11 +20,7 @@ data are restored.
     title: "Flags, with defaults in brackets",
     flags: [
       { name: "service", value: "NAME", help: "the name of the systemd service (ring)" },
-      {
-        name: "data",
-        value: "DIR",
-        help: "the folder with the server's data (that of the service)",
-      },
+      { name: "data", value: "DIR", help: "the folder with the server's data (that of the service)" },
       {
         name: "check",
         help: "change nothing: only test whether this program can read the data",

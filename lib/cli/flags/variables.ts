@@ -66,14 +66,8 @@ export function isOn(text: string | undefined): boolean {
   return text === "true" || text === "1";
 }
 
-function readSwitch(
-  text: string,
-  { name, command }: { readonly name: string; readonly command: string },
-): boolean {
+function readSwitch(text: string, { name, command }: { readonly name: string; readonly command: string }): boolean {
   if (isOn(text)) return true;
   if (text === "false" || text === "0") return false;
-  throw new UsageError(
-    `${variableOf(name)} must be true or false, not ${JSON.stringify(text)}`,
-    command,
-  );
+  throw new UsageError(`${variableOf(name)} must be true or false, not ${JSON.stringify(text)}`, command);
 }

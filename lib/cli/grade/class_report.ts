@@ -8,11 +8,7 @@ import { printable } from "../../protocol/records/name.ts";
 import { printLine, widthOf } from "../output.ts";
 import type { LabLinks } from "./lab_links.ts";
 
-const marks: Readonly<Record<Result["verdict"], string>> = {
-  holds: "+",
-  broken: "X",
-  skipped: "-",
-};
+const marks: Readonly<Record<Result["verdict"], string>> = { holds: "+", broken: "X", skipped: "-" };
 
 /** The report on one program: a line of `--json`. */
 interface Report {
@@ -45,25 +41,17 @@ interface ClassOptions {
 }
 
 /** Prints the lines in the order of the submissions. Returns whether all tasks hold for all programs. */
-export async function gradeClass(
-  submissions: readonly Submission[],
-  options: ClassOptions,
-): Promise<boolean> {
+export async function gradeClass(submissions: readonly Submission[], options: ClassOptions): Promise<boolean> {
   const { settings, jobs, json } = options;
   const nameWidth = widthOf(["program", ...submissions.map(({ name }) => printable(name))]);
   const row = (name: string, cells: readonly (string | number)[]) =>
     name.padEnd(nameWidth) + cells.map((cell) => String(cell).padStart(3)).join("");
   if (!json) {
-    printLine(
-      `${row("program", settings.tasks.map(({ number }) => number))}  holds  first problem`,
-    );
+    printLine(`${row("program", settings.tasks.map(({ number }) => number))}  holds  first problem`);
   }
   const print = (report: Report) => {
     if (json) return printLine(JSON.stringify(report));
-    const verdicts = row(
-      printable(report.program),
-      report.tasks.map(({ verdict }) => marks[verdict]),
-    );
+    const verdicts = row(printable(report.program), report.tasks.map(({ verdict }) => marks[verdict]));
     const score = `${report.holds}/${report.tasks.length}`.padStart(5);
     printLine(`${verdicts}  ${score}  ${printable(firstProblem(report))}`.trimEnd());
   };
@@ -84,10 +72,7 @@ export async function gradeClass(
   return reports.every((report) => report?.holds === settings.tasks.length);
 }
 
-async function reportOn(
-  submission: Submission,
-  { settings, json, links }: ClassOptions,
-): Promise<Report> {
+async function reportOn(submission: Submission, { settings, json, links }: ClassOptions): Promise<Report> {
   const about = { program: submission.name, seed: settings.seed };
   const tasks: TaskReport[] = [];
   try {

@@ -34,10 +34,7 @@ export function runGrade(args: readonly string[]): Promise<ExitCode> {
   });
 }
 
-async function gradeAll(
-  given: GivenFlags,
-  submissions: readonly [Submission, ...Submission[]],
-): Promise<ExitCode> {
+async function gradeAll(given: GivenFlags, submissions: readonly [Submission, ...Submission[]]): Promise<ExitCode> {
   // The programs have process groups of their own, so Ctrl-C does not reach them.
   const interruption = new AbortController();
   const settings = readSettings(given, interruption.signal);
@@ -66,9 +63,7 @@ async function gradeAll(
 /** A build with `--fixed` has the permissions of a server for all commands. */
 function assertMayRun(): void {
   if (Deno.permissions.querySync({ name: "run" }).state === "granted") return;
-  throw new LocalError(
-    "This build of ring may not run programs: for ring grade, build one without --fixed",
-  );
+  throw new LocalError("This build of ring may not run programs: for ring grade, build one without --fixed");
 }
 
 /** Prints each result as soon as it is known. Returns whether all tasks hold. */
@@ -160,9 +155,7 @@ function readTasks(value: FlagValue | undefined): readonly Task[] {
     if (min >= 1 && min <= max && max <= tasks.length) return { min, max };
     throw value.mustBe(`numbers from 1 to ${tasks.length}, such as 3 or 1-6,9`);
   });
-  return tasks.filter(({ number }) =>
-    ranges.some(({ min, max }) => min <= number && number <= max)
-  );
+  return tasks.filter(({ number }) => ranges.some(({ min, max }) => min <= number && number <= max));
 }
 
 function readLabAddress(value: FlagValue | undefined): URL | undefined {

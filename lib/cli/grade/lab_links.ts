@@ -43,10 +43,10 @@ export async function labPage(film: string): Promise<string> {
     const bytes = new TextEncoder().encode(await browserFile(`lab/${name}`));
     return `"data:${type};charset=utf-8;base64,${bytes.toBase64()}"`;
   };
-  return (await browserFile("lab/index.html"))
-    .replace("<body", `<body data-film="${film}"`)
-    .replace('"./lab.css"', await inline("lab.css", "text/css"))
-    .replace('"./lab.js"', await inline("lab.js", "text/javascript"));
+  return (await browserFile("lab/index.html")).replace("<body", `<body data-film="${film}"`).replace(
+    '"./lab.css"',
+    await inline("lab.css", "text/css"),
+  ).replace('"./lab.js"', await inline("lab.js", "text/javascript"));
 }
 
 async function writeLab(film: string): Promise<URL | undefined> {

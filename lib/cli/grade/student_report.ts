@@ -16,8 +16,7 @@ const columns = 86;
 const titleWidth = widthOf(tasks.map(({ title }) => title));
 
 /** The hint of a task is about its idea, and a request without an answer often has a smaller cause. */
-const unansweredHint =
-  "Which message was the server waiting for before it would answer? Look whether it was sent, " +
+const unansweredHint = "Which message was the server waiting for before it would answer? Look whether it was sent, " +
   "to whom, and with which type.";
 
 /** Prints the goal of each task. */

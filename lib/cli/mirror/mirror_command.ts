@@ -14,21 +14,11 @@ import { exists } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { Alarm } from "../../sync/mirror/alarm.ts";
 import type { MirrorParts } from "../../sync/mirror/bookkeeping.ts";
-import {
-  FolderWriter,
-  guessDisk,
-  makeOwnFolder,
-  prepareDisk,
-} from "../../sync/mirror/folder_writer.ts";
+import { FolderWriter, guessDisk, makeOwnFolder, prepareDisk } from "../../sync/mirror/folder_writer.ts";
 import { checkRing, findJoined, serversIn } from "../../sync/mirror/known_servers.ts";
 import { LocalBodies } from "../../sync/mirror/local_bodies.ts";
 import { LocalTree } from "../../sync/mirror/local_tree.ts";
-import {
-  guardState,
-  identifyFolder,
-  LostStateError,
-  regainState,
-} from "../../sync/mirror/lost_state.ts";
+import { guardState, identifyFolder, LostStateError, regainState } from "../../sync/mirror/lost_state.ts";
 import { Mirror } from "../../sync/mirror/mirror.ts";
 import { MirroredFolder } from "../../sync/mirror/mirrored_folder.ts";
 import { MirroredNames } from "../../sync/mirror/mirrored_names.ts";
@@ -84,13 +74,10 @@ export async function mirrorFolder(
     ? await waitForRing(() => reachRing(context), { context, signal, clock, waitsIf: isCut })
     : undefined;
   if (data !== undefined && !isServerFolder(data)) {
-    throw new LocalError(
-      `Cannot use --data ${quoteText(data)}: it is not the folder of a ring server`,
-    );
+    throw new LocalError(`Cannot use --data ${quoteText(data)}: it is not the folder of a ring server`);
   }
   prepareFolder(folder, { dryRun });
-  const choose = (state: MirrorState) =>
-    prepareRing(context, action, { state, status, signal, clock });
+  const choose = (state: MirrorState) => prepareRing(context, action, { state, status, signal, clock });
   const opening = { choose, clock, watchFs };
   if (dryRun) return await showPlan(context, action, opening);
   // Before the signals are caught: Ctrl-C has to end a question.
@@ -119,14 +106,18 @@ export async function mirrorFolder(
     await regainState(opened, { place, servers, ignored, folderId, signal: end });
     if (end.aborted) break;
     makeOwnFolder(folder);
-    opened = await openMirror(context, { ...action, acceptsNewRing: false }, {
-      ...opening,
-      choose(state) {
-        const before = placeIn(state);
-        assertSamePlace(folder, { before, prefix: place.prefix });
-        return { ...place, isPrivate: place.isPrivate || before?.isPrivate === true };
+    opened = await openMirror(
+      context,
+      { ...action, acceptsNewRing: false },
+      {
+        ...opening,
+        choose(state) {
+          const before = placeIn(state);
+          assertSamePlace(folder, { before, prefix: place.prefix });
+          return { ...place, isPrivate: place.isPrivate || before?.isPrivate === true };
+        },
       },
-    });
+    );
   }
   return { exitCode: exitCode.done, json: { command: "mirror" } };
 }
@@ -189,12 +180,7 @@ async function prepareRing(
     assertState();
     const check = { path, prefix: before?.prefix ?? "", state, status, acceptsNewRing };
     const isNew = await context.ask((client) => checkRing(client, check)) === "new";
-    return await preparePlace(context, action, {
-      before,
-      status,
-      isNew,
-      ...(canAsk && { askPrivate: askOnce }),
-    });
+    return await preparePlace(context, action, { before, status, isNew, ...(canAsk && { askPrivate: askOnce }) });
   };
   // A laptop starts its mirror before it has a network. At a first start, the address may be wrong.
   return await waitForRing(prepare, { context, signal, clock, waitsIf: isKnown ? isAway : isCut });
@@ -228,8 +214,7 @@ function isCut(error: unknown): error is RingError {
   const causes: unknown[] = [error];
   for (const one of causes) if (one instanceof Error && one.cause) causes.push(one.cause);
   const isClosed = (one: unknown) =>
-    [ConnectionError, Deno.errors.ConnectionReset, Deno.errors.BrokenPipe]
-      .some((kind) => one instanceof kind);
+    [ConnectionError, Deno.errors.ConnectionReset, Deno.errors.BrokenPipe].some((kind) => one instanceof kind);
   return isAway(error) && (causes.length === 1 || causes.some(isClosed));
 }
 
@@ -262,9 +247,7 @@ async function waitForRing<Result>(
  */
 async function reachRing(context: ClientContext): Promise<StatusAnswer> {
   const status = await context.ask((client) => client.status());
-  const others = status.members.filter(({ id, status: state }) =>
-    id !== status.id && state === "alive"
-  );
+  const others = status.members.filter(({ id, status: state }) => id !== status.id && state === "alive");
   const options = { ...await context.connectOptions(), connectMs: connectMsMax };
   const answers = others.map(async ({ address }) => {
     let client: RingClient | undefined;
@@ -363,47 +346,40 @@ async function openMirror(
   const tree = new LocalTree(root, traits);
   const alarm = new Alarm(clock);
   const notes = opened.use(new Notes(context, { ...place, clock }));
-  const ring = new MirroredRing(context, {
-    path,
-    prefix: place.prefix,
-    state,
-    alarm,
-    clock,
-    notes,
-    acceptsNewRing,
-  });
+  const ring = new MirroredRing(context, { path, prefix: place.prefix, state, alarm, clock, notes, acceptsNewRing });
   const selection = new MirroredNames({
-    ...{ tree, state, ring, notes, scope: place.isPrivate ? "private" : "site" },
-    ...{ secrets: context.secrets, secret: (await context.connectOptions()).secret },
+    tree,
+    state,
+    ring,
+    notes,
+    scope: place.isPrivate ? "private" : "site",
+    secrets: context.secrets,
+    secret: (await context.connectOptions()).secret,
   });
-  const folder = opened.use(
-    new MirroredFolder({ tree, selection, state, notes, alarm, clock, watchFs }),
-  );
+  const folder = opened.use(new MirroredFolder({ tree, selection, state, notes, alarm, clock, watchFs }));
   const writer = new FolderWriter(tree, clock);
-  const bodies = new LocalBodies(root, {
-    servers: data === undefined ? findServerFolders() : [data],
-  });
+  const bodies = new LocalBodies(root, { servers: data === undefined ? findServerFolders() : [data] });
   if (bodies.sharesBlocks) {
     context.remark("Large files share their blocks with the server on this disk");
   }
   const stack = opened.move();
   return {
-    ...{
-      remote: context,
-      report: context,
-      path,
-      place,
-      tree,
-      selection,
-      folder,
-      writer,
-      bodies,
-      ring,
-      state,
-      notes,
-      alarm,
-    },
-    ...{ yes, clock, watchFs },
+    remote: context,
+    report: context,
+    path,
+    place,
+    tree,
+    selection,
+    folder,
+    writer,
+    bodies,
+    ring,
+    state,
+    notes,
+    alarm,
+    yes,
+    clock,
+    watchFs,
     [Symbol.dispose]: () => stack.dispose(),
   };
 }
@@ -423,11 +399,7 @@ function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState
 }
 
 /** Prints what the first comparison would change. A folder that does not exist yet counts as an empty one. */
-async function showPlan(
-  context: ClientContext,
-  action: MirrorAction,
-  opening: Opening,
-): Promise<Outcome> {
+async function showPlan(context: ClientContext, action: MirrorAction, opening: Opening): Promise<Outcome> {
   using stack = new DisposableStack();
   const folder = exists(action.folder)
     ? action.folder
@@ -452,8 +424,7 @@ async function showPlan(
     }
   };
   for (const step of steps) context.print(describe(step));
-  const namesOf = (type: string) =>
-    steps.filter((step) => step.type === type).map(({ name }) => name);
+  const namesOf = (type: string) => steps.filter((step) => step.type === type).map(({ name }) => name);
   const [put, deletedInRing, got, deleted] = ["put", "remove", "get", "erase"].map(namesOf);
   const count = (names: readonly string[] = []) => numberText(names.length);
   context.print(

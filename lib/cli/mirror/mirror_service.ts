@@ -47,10 +47,7 @@ export function mirrorUnit(
   return launchdList(checked, { folder, log });
 }
 
-function systemdUnit(
-  words: readonly string[],
-  { state, folder }: { state: string; folder: string },
-): string {
+function systemdUnit(words: readonly string[], { state, folder }: { state: string; folder: string }): string {
   return `\
 # ~/.config/systemd/user/ring-mirror.service, made by \`ring service mirror\`. To start it:
 #   ring ${
@@ -75,10 +72,7 @@ WantedBy=default.target
 `;
 }
 
-function launchdList(
-  words: readonly string[],
-  { folder, log }: { folder: string; log: string },
-): string {
+function launchdList(words: readonly string[], { folder, log }: { folder: string; log: string }): string {
   return `\
 <?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">

@@ -101,10 +101,7 @@ async function isOtherRing(
 }
 
 function readData(folder: string, options: ServerOptions): Data {
-  const store = openStore({ ...options, dataDirectory: () => folder }, {
-    port: 0,
-    isDamaged: false,
-  });
+  const store = openStore({ ...options, dataDirectory: () => folder }, { port: 0, isDamaged: false });
   try {
     const hasRecords = store.scan({ limit: 1, tombstones: true }).length > 0;
     return { members: store.load().members, hasRecords };

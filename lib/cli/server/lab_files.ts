@@ -50,9 +50,7 @@ export async function writeLab(folder: string, lessons: string | undefined): Pro
   try {
     await Deno.mkdir(folder, { recursive: true });
     if (await hasOtherPage(folder)) {
-      throw new LocalError(
-        `${JSON.stringify(folder)} has an index.html that is not the lab; choose a new folder`,
-      );
+      throw new LocalError(`${JSON.stringify(folder)} has an index.html that is not the lab; choose a new folder`);
     }
     for (const name of ["index.html", "lab.css", "lab.js"] as const) {
       await Deno.writeTextFile(join(folder, name), await browserFile(`lab/${name}`));

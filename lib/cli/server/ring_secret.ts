@@ -12,12 +12,7 @@
 import { RingError } from "../../client/ring_error.ts";
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
-import {
-  type Invitation,
-  invitationFault,
-  invitationKey,
-  type Redeemed,
-} from "../../protocol/wire/invitation.ts";
+import { type Invitation, invitationFault, invitationKey, type Redeemed } from "../../protocol/wire/invitation.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, isWildcard } from "../../ring/address.ts";
 import { ServerError, type ServerOptions } from "../../server/options.ts";
@@ -73,18 +68,13 @@ export interface NewSecret {
  * @throws {RingError} if the invitation is rejected.
  * @throws {ServerError} if the server needs a secret, and there is none.
  */
-export async function findRingSecret(
-  command: ServeCommand,
-  { given, onNewSecret }: FindOptions,
-): Promise<RingSecret> {
+export async function findRingSecret(command: ServeCommand, { given, onNewSecret }: FindOptions): Promise<RingSecret> {
   const { data, invitation, options } = command;
   const expected = data === "memory" ? undefined : data?.directory ?? folderOf(options.port);
   // Without a port, a server that joins is a new one, and the folder for the default port may be that of another server.
   const isNew = isNewcomer(command) && data === undefined && options.port === undefined;
   const isChosen = (invitation ?? given ?? command.isInsecure) !== undefined;
-  const saved: SavedSettings = expected === undefined || (isNew && isChosen)
-    ? {}
-    : readSettings(expected);
+  const saved: SavedSettings = expected === undefined || (isNew && isChosen) ? {} : readSettings(expected);
   const secretFile = isNew || isChosen ? command.secretFile : saved.secretFile;
   const inFile = given ?? (secretFile === undefined ? undefined : await readAgain(secretFile));
   const hasData = expected !== undefined && !isNew && isServerFolder(expected);
@@ -101,10 +91,7 @@ export async function findRingSecret(
   const chosen = inFile ?? accepted?.secret ?? inFolder ?? inVariable;
   // A saved address must not open a server to other machines that has no secret now.
   const isGuarded = (chosen ?? saved.secret) !== undefined || command.isInsecure;
-  const addresses = await findAddresses(command, {
-    saved: isGuarded ? saved : {},
-    joinedFrom: accepted?.localHost,
-  });
+  const addresses = await findAddresses(command, { saved: isGuarded ? saved : {}, joinedFrom: accepted?.localHost });
   const named = optional("name", options.name);
   const flags: SavedFlags = {
     ...addresses,
@@ -118,15 +105,16 @@ export async function findRingSecret(
   return {
     ...where,
     ...(via && { follow: { via, onMove: (ip: string) => keepFlags(home, { ...flags, ip }) } }),
-    ...(hasData && isNewcomer(command) && {
-      joining: {
-        folder: expected,
-        secret: chosen,
-        formerSecret: inFolder ?? await readFormerFile(saved.secretFile),
-        isInvited: invitation !== undefined,
-        wasReachable: [saved.ip, saved.advertise].some((host) => host && !isLoopback(host)),
-      },
-    }),
+    ...(hasData && isNewcomer(command) &&
+      {
+        joining: {
+          folder: expected,
+          secret: chosen,
+          formerSecret: inFolder ?? await readFormerFile(saved.secretFile),
+          isInvited: invitation !== undefined,
+          wasReachable: [saved.ip, saved.advertise].some((host) => host && !isLoopback(host)),
+        },
+      }),
     secretIn: (folder, others) => {
       const kept = folder === undefined ? undefined : readSettings(folder).secret;
       const known = inFile ?? (accepted === undefined ? kept : undefined);
@@ -149,10 +137,7 @@ export async function findRingSecret(
  * Asks for the secret of an invitation, unless the server has it. A service starts with the same invitation each time, also
  * when that has expired, or the secret has changed. So a server that has a secret goes on if the invitation fails.
  */
-async function acceptIfNew(
-  invitation: Invitation,
-  own: Secret | undefined,
-): Promise<Redeemed | undefined> {
+async function acceptIfNew(invitation: Invitation, own: Secret | undefined): Promise<Redeemed | undefined> {
   const accept = () => acceptInvitation(invitation, { timeoutMs: invitationMs });
   if (own === undefined) return await accept();
   if (isInvitationOf(invitation, own) || invitationFault(invitation.end, Date.now())) {
@@ -186,9 +171,7 @@ function warnIfUnused(
 ): void {
   const [first = ""] = secretText?.trim().split(/\s/) ?? [];
   if (secretText === undefined || secret?.is(first)) return;
-  const reason = secret === undefined
-    ? "it runs with --insecure"
-    : `it has another secret, in ${place}`;
+  const reason = secret === undefined ? "it runs with --insecure" : `it has another secret, in ${place}`;
   log.warn(`This server does not use ${secretVariable}, as ${reason}`);
 }
 
@@ -205,8 +188,7 @@ async function readAgain(path: string): Promise<Secret> {
     return secret;
   } catch (cause) {
     if (!(cause instanceof LocalError)) throw cause;
-    const text =
-      `This server had the secret of its ring from --secret-file: add that flag. ${cause.message}`;
+    const text = `This server had the secret of its ring from --secret-file: add that flag. ${cause.message}`;
     throw new ServerError("usage", text, { cause });
   }
 }
@@ -222,8 +204,7 @@ async function findAddresses(
   const via = follows ? serverOptions(command, last ?? "").previous ?? saved.via : undefined;
   const ip = last !== undefined && via !== undefined ? await findOwnHost(last, via) : last;
   const isElsewhere = options.ip !== undefined && options.ip !== saved.ip;
-  const advertise = options.advertise ??
-    (isElsewhere || options.isHidden ? undefined : saved.advertise);
+  const advertise = options.advertise ?? (isElsewhere || options.isHidden ? undefined : saved.advertise);
   if (isElsewhere && advertise === undefined && saved.advertise !== undefined) {
     log.warn(
       `With another --ip, this server does not advertise ${saved.advertise} any more. If others ` +

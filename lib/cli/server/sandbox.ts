@@ -44,9 +44,7 @@ export function sandboxed(
   let directory: string | undefined;
   return {
     ...options,
-    ...(dataDirectory === undefined ? {} : {
-      dataDirectory: (port) => directory = dataDirectory(port),
-    }),
+    ...(dataDirectory === undefined ? {} : { dataDirectory: (port) => directory = dataDirectory(port) }),
     onListening: (address) => {
       const data = directory === undefined ? [] : withTargets([directory]);
       const program = Object.values(builtFiles ?? {}).map((url) => fileURLToPath(url));

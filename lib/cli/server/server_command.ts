@@ -12,22 +12,11 @@ import { assertSystemStores } from "../../storage/data_directory.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { AccessLog } from "../../web/http/access_log.ts";
-import {
-  assertNoKey,
-  isReadableByOthers,
-  readCredentials,
-  readSecret,
-  type TlsFiles,
-} from "../credential_files.ts";
+import { assertNoKey, isReadableByOthers, readCredentials, readSecret, type TlsFiles } from "../credential_files.ts";
 import { type ExitCode, exitCode } from "../errors.ts";
 import { asksFor, describeFailure, refusedHostText, reportFailure } from "../failure.ts";
 import { helpText } from "../flags/help.ts";
-import {
-  parseServerCommand,
-  type ServeCommand,
-  serverFlags,
-  serverOptions,
-} from "../flags/server_flags.ts";
+import { parseServerCommand, type ServeCommand, serverFlags, serverOptions } from "../flags/server_flags.ts";
 import { readVariable, variableOf } from "../flags/variables.ts";
 import { makeInvitation } from "../invitation.ts";
 import { OutputClosedError, type Painter, painterFor, printLine, printText } from "../output.ts";
@@ -94,20 +83,14 @@ function assertWebhookAllowed({ options: { notify } }: ServeCommand): void {
 }
 
 /** Reads the files that the command names, and starts the server. */
-async function start(
-  command: ServeCommand,
-  accessLog: AccessLog | undefined,
-): Promise<RunningServer> {
+async function start(command: ServeCommand, accessLog: AccessLog | undefined): Promise<RunningServer> {
   const files: CommandFiles = {
     secret: await secretOf(command),
     credentials: await credentialsOf(command),
     authority: await authorityOf(command),
     accessLog,
   };
-  return await startAtHome(
-    await withWebhookAuthority(command),
-    (command) => startWith(files, command),
-  );
+  return await startAtHome(await withWebhookAuthority(command), (command) => startWith(files, command));
 }
 
 /** The content of the files that the command names. */
@@ -130,34 +113,37 @@ async function startWith(
   });
   let folder: string | undefined;
   const options = (ip: string): ServerOptions =>
-    sandboxed({
-      ...optional("name", hostNameAt(ip)),
-      ...serverOptions(command, ip),
-      ...found,
-      ...optional("authority", authority),
-      ...optional("accessLog", accessLog),
-      ...optional("credentials", credentials),
-      onListening: (address) => {
-        output.print(`listening ${address}`);
-        keepPort(command, address);
+    sandboxed(
+      {
+        ...optional("name", hostNameAt(ip)),
+        ...serverOptions(command, ip),
+        ...found,
+        ...optional("authority", authority),
+        ...optional("accessLog", accessLog),
+        ...optional("credentials", credentials),
+        onListening: (address) => {
+          output.print(`listening ${address}`);
+          keepPort(command, address);
+        },
+        onHidden: () =>
+          log.info(
+            "Other networks cannot connect to this server, so it keeps connections to the ring open. " +
+              "It is a full member",
+          ),
+        // `href` leaves out the default port.
+        onWeb: (url) => output.print(`web ${new URL(url).href}`),
+        onPage: (url) => output.printPage(url),
+        // A ring that gets its first secret has no logins to keep.
+        separatesPage: (isNewRing) => isNewRing || made.length > 0,
+        onSharedOrigin: () => hintAtSeparatePage(folder),
+        onCircle: (members) => output.printRing(members.map(({ address }) => address)),
       },
-      onHidden: () =>
-        log.info(
-          "Other networks cannot connect to this server, so it keeps connections to the ring open. " +
-            "It is a full member",
-        ),
-      // `href` leaves out the default port.
-      onWeb: (url) => output.print(`web ${new URL(url).href}`),
-      onPage: (url) => output.printPage(url),
-      // A ring that gets its first secret has no logins to keep.
-      separatesPage: (isNewRing) => isNewRing || made.length > 0,
-      onSharedOrigin: () => hintAtSeparatePage(folder),
-      onCircle: (members) => output.printRing(members.map(({ address }) => address)),
-    }, {
-      certificates: Object.values(command.tls ?? {}),
-      written: command.accessLog === undefined ? [] : [command.accessLog],
-      onData: (directory) => output.print(`data ${folder = directory}`),
-    });
+      {
+        certificates: Object.values(command.tls ?? {}),
+        written: command.accessLog === undefined ? [] : [command.accessLog],
+        onData: (directory) => output.print(`data ${folder = directory}`),
+      },
+    );
   const { previous, ...others } = options(ip ?? ipDefaults[0]);
   if (joining !== undefined && previous !== undefined && !command.merges) {
     await keepRingsApart(joining, { ...others, previous });
@@ -192,16 +178,12 @@ function openAccessLog(path: string | undefined): AccessLog | undefined {
 }
 
 /** Starts the server at `ip`. The default is the first loopback address that exists on this machine. */
-async function startAt(
-  ip: string | undefined,
-  options: (ip: string) => ServerOptions,
-): Promise<RunningServer> {
+async function startAt(ip: string | undefined, options: (ip: string) => ServerOptions): Promise<RunningServer> {
   const [first, ...others] = ip === undefined ? ipDefaults : [ip];
   try {
     return await startServer(options(first));
   } catch (error) {
-    const isMissing = error instanceof ServerError &&
-      error.cause instanceof Deno.errors.AddrNotAvailable;
+    const isMissing = error instanceof ServerError && error.cause instanceof Deno.errors.AddrNotAvailable;
     const [next] = others;
     if (!isMissing || next === undefined) throw error;
     log.warn(`This machine has no address ${first}, so the server uses ${next}`);
@@ -248,9 +230,7 @@ async function withWebhookAuthority(command: ServeCommand): Promise<ServeCommand
   if (options.notify === undefined || path === undefined) return command;
   const authority = await readTextFile(path, "CA certificate");
   if (!authority.includes("-----BEGIN CERTIFICATE-----")) {
-    throw new LocalError(
-      `${quoteText(path)} has no certificate: --notify-ca needs one in PEM format`,
-    );
+    throw new LocalError(`${quoteText(path)} has no certificate: --notify-ca needs one in PEM format`);
   }
   return { ...command, options: { ...options, notify: { ...options.notify, authority } } };
 }
@@ -350,9 +330,7 @@ class ServerOutput {
       : "This ring keeps its files, which everybody can read who reaches this server, unless they are private. " +
         "It is encrypted with a new secret now";
     for (const other of others ?? []) {
-      log.warn(
-        `${other} lacks the new secret: start it with --join, or type \`ring forget ${other}\``,
-      );
+      log.warn(`${other} lacks the new secret: start it with --join, or type \`ring forget ${other}\``);
     }
     if (isLoopback(address)) {
       return log.warn(

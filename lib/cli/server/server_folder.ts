@@ -67,10 +67,9 @@ export function folderOf(port: number = portDefault): string {
 /** The ports of the servers that have a default folder with data in the folder `root`, the lowest first. */
 export function portsWithData(root = "."): readonly number[] {
   const common = `${root}/${commonFolder}`;
-  return namesIn(common)
-    .filter((name) => /^[1-9]\d{0,4}$/.test(name) && isServerFolder(`${common}/${name}`))
-    .map(Number)
-    .sort((a, b) => a - b);
+  return namesIn(common).filter((name) => /^[1-9]\d{0,4}$/.test(name) && isServerFolder(`${common}/${name}`)).map(
+    Number,
+  ).sort((a, b) => a - b);
 }
 
 /** The folder in which a service of this system runs (`ring service`). macOS has no /var/lib. */
@@ -82,18 +81,12 @@ export function serviceFolderOf(os: typeof Deno.build.os = Deno.build.os): strin
  * The settings of the server that runs as a service on this machine: the one on this port, or the first one. `closed` if
  * this user may not read them; `undefined` if there is none.
  */
-export function readServiceSettings(
-  port?: number,
-  root = serviceFolderOf(),
-): SavedSettings | "closed" | undefined {
+export function readServiceSettings(port?: number, root = serviceFolderOf()): SavedSettings | "closed" | undefined {
   try {
     const found = portsWithData(root).find((other) => port === undefined || other === port);
-    return found === undefined
-      ? undefined
-      : { ...readSettings(`${root}/${folderOf(found)}`), port: found };
+    return found === undefined ? undefined : { ...readSettings(`${root}/${folderOf(found)}`), port: found };
   } catch (error) {
-    const isClosed = error instanceof LocalError &&
-      error.cause instanceof Deno.errors.PermissionDenied;
+    const isClosed = error instanceof LocalError && error.cause instanceof Deno.errors.PermissionDenied;
     if (isClosed) return "closed";
     throw error;
   }
@@ -127,8 +120,9 @@ export function readSettings(folder: string): SavedSettings {
   const read = (name: string) => readPrivateFile(`${folder}/${name}`);
   const [secret, ip, advertise, port] = ["secret", "ip", "advertise", "port"].map(read);
   const [via = "", name = ""] = ["via", "name"].map((name) => read(name)?.trim());
-  const [secretFile, certificate, key, authority] = ["secret-file", "tls-cert", "tls-key", "tls-ca"]
-    .map((name) => read(name)?.replace(/\n$/, ""));
+  const [secretFile, certificate, key, authority] = ["secret-file", "tls-cert", "tls-key", "tls-ca"].map((name) =>
+    read(name)?.replace(/\n$/, "")
+  );
   return {
     ...(secret === undefined ? {} : { secret: parseSecret(secret, secretPathIn(folder)) }),
     ...optional("ip", ip === undefined ? undefined : parseHost(ip.trim())),
@@ -156,10 +150,7 @@ export function savePort(folder: string, port: number): void {
  *
  * @throws {LocalError} if they cannot be written.
  */
-export function saveSettings(
-  folder: string,
-  { secret, ...flags }: SavedFlags & { readonly secret: Secret },
-): void {
+export function saveSettings(folder: string, { secret, ...flags }: SavedFlags & { readonly secret: Secret }): void {
   saveFlags(folder, flags);
   writePrivateFile(secretPathIn(folder), `${secret.reveal()}\n`);
 }

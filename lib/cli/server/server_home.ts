@@ -88,9 +88,7 @@ function warnIfDiskMayLack(command: ServeCommand): void {
   const { directory = "" } = command.data === "memory" ? {} : command.data ?? {};
   if (!isAbsolute(directory) || isNewcomer(command) || exists(dirname(directory))) return;
   log.warn(
-    `There is no folder ${
-      quoteText(dirname(directory))
-    }, so this server starts a new, empty ring ` +
+    `There is no folder ${quoteText(dirname(directory))}, so this server starts a new, empty ring ` +
       "there. If it had files, stop it, and mount their disk",
   );
 }
@@ -106,8 +104,7 @@ function findHome(command: ServeCommand): Home | undefined {
   }
   // The server to join is a different one, so this server cannot use its folder.
   const ports = portsWithData().filter((port) => previousIp !== undefined || port !== previousPort);
-  const own = ports.find((port) => !isInUse(folderOf(port))) ??
-    (isNewcomer(command) ? undefined : ports[0]);
+  const own = ports.find((port) => !isInUse(folderOf(port))) ?? (isNewcomer(command) ? undefined : ports[0]);
   return own === undefined ? undefined : { folder: folderOf(own), port: own };
 }
 
@@ -133,13 +130,10 @@ function explain(error: ServerError, { folder, port }: Home): ServerError {
     lockDirectory(folder).close();
   } catch (cause) {
     if (!(cause instanceof StoreInUseError)) throw cause;
-    const hint = port === undefined
-      ? ""
-      : `; to start another server in the same ring, add --prev-port ${port}`;
+    const hint = port === undefined ? "" : `; to start another server in the same ring, add --prev-port ${port}`;
     return new ServerError("store", `${cause.message}${hint}`, { cause });
   }
-  const remedy =
-    `stop the program that has it, which \`${system.portsCommand}\` shows, or add --port PORT ` +
+  const remedy = `stop the program that has it, which \`${system.portsCommand}\` shows, or add --port PORT ` +
     `--data ${quoteText(folder)}`;
   return new ServerError(error.kind, `${error.message}: ${remedy}`, { cause: error.cause });
 }

@@ -17,13 +17,7 @@ import { systemOf } from "../../system/system.ts";
 import { findUnusable, type ScheduledTask, taskXml } from "../../system/task_scheduler.ts";
 import { type ExitCode, exitCode } from "../errors.ts";
 import { reportFailure } from "../failure.ts";
-import {
-  flagsOf,
-  type FlagTable,
-  type GivenFlags,
-  parseFlags,
-  publicFlag,
-} from "../flags/parse_flags.ts";
+import { flagsOf, type FlagTable, type GivenFlags, parseFlags, publicFlag } from "../flags/parse_flags.ts";
 import { parseServerCommand, serverFlags } from "../flags/server_flags.ts";
 import { readVariable, variableOf, type Variables } from "../flags/variables.ts";
 import { printNote, printText } from "../output.ts";
@@ -99,9 +93,7 @@ export async function runService(args: readonly string[]): Promise<ExitCode> {
     const privatePart = Deno.build.os === "linux" ? privatePartOf(program) : undefined;
     if (privatePart !== undefined) {
       printNote(
-        `The service cannot run ${quoteText(program)}, as ${
-          quoteText(privatePart)
-        } is private. Install ring ` +
+        `The service cannot run ${quoteText(program)}, as ${quoteText(privatePart)} is private. Install ring ` +
           "for all users, as with sudo sh install.sh, and repeat this command",
       );
     }
@@ -176,9 +168,7 @@ export function serviceUnit(
   const service: Service = {
     ...optional("secretFile", secretFile),
     words: [program, "server", ...words],
-    ...(data === undefined || data === "memory"
-      ? {}
-      : { dataFolder: resolve(folder, data.directory) }),
+    ...(data === undefined || data === "memory" ? {} : { dataFolder: resolve(folder, data.directory) }),
     ...(accessLog === undefined ? {} : { logFolder: dirname(resolve(folder, accessLog)) }),
     needsPrivilege,
   };
@@ -194,18 +184,13 @@ export function serviceUnit(
  *
  * @throws {LocalError} if a task cannot have this command.
  */
-export function windowsTask(
-  command: Omit<ScheduledTask, "user">,
-  variables: Variables = readVariable,
-): string {
+export function windowsTask(command: Omit<ScheduledTask, "user">, variables: Variables = readVariable): string {
   const user = [variables("USERDOMAIN"), variables("USERNAME")].filter(Boolean).join("\\");
   const task = { ...command, user };
   const word = findUnusable(task);
   if (word === undefined) return taskXml(task);
   throw new LocalError(
-    `Cannot make a task with ${
-      quoteText(word)
-    }: Windows would change a % or a quote; use another name`,
+    `Cannot make a task with ${quoteText(word)}: Windows would change a % or a quote; use another name`,
   );
 }
 
@@ -223,15 +208,11 @@ export function wordsOf(
   });
 }
 
-function systemdUnit(
-  { words, dataFolder, logFolder, secretFile, needsPrivilege }: Service,
-): string {
+function systemdUnit({ words, dataFolder, logFolder, secretFile, needsPrivilege }: Service): string {
   const directory = dataFolder === undefined ? undefined : quoteWord(dataFolder);
   // Without its disk, the server would begin an empty ring in the folder below the mount point.
   const mounts = directory === undefined ? "" : `RequiresMountsFor=${directory}\n`;
-  const secret = secretFile === undefined
-    ? ""
-    : `EnvironmentFile=${secretFile.replaceAll("%", "%%")}\n`;
+  const secret = secretFile === undefined ? "" : `EnvironmentFile=${secretFile.replaceAll("%", "%%")}\n`;
   const lines = [
     // The plus sign lets systemd create the folder as root.
     ...(directory === undefined ? [] : [
@@ -239,10 +220,7 @@ function systemdUnit(
       `ReadWritePaths=${directory}`,
     ]),
     // systemd creates /var/log/ring. Another folder has to exist, and belong to the user.
-    ...(logFolder === undefined ? [] : [
-      "LogsDirectory=ring",
-      `ReadWritePaths=-${quoteWord(logFolder)}`,
-    ]),
+    ...(logFolder === undefined ? [] : ["LogsDirectory=ring", `ReadWritePaths=-${quoteWord(logFolder)}`]),
     ...(needsPrivilege ? ["AmbientCapabilities=CAP_NET_BIND_SERVICE"] : []),
   ];
   return `\
@@ -280,9 +258,7 @@ WantedBy=multi-user.target
 /** On macOS only root can listen on an address of the machine with a port below 1024. */
 function launchdList({ secretFile, needsPrivilege, ...service }: Service, owner: string): string {
   // launchd reads no variables from files.
-  const shell = secretFile === undefined
-    ? []
-    : ["/bin/sh", "-c", 'set -a; . "$0"; exec "$@"', secretFile];
+  const shell = secretFile === undefined ? [] : ["/bin/sh", "-c", 'set -a; . "$0"; exec "$@"', secretFile];
   const words = [...shell, ...service.words];
   const user = needsPrivilege ? "root" : owner;
   const folder = serviceFolderOf("darwin");

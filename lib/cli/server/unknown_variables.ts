@@ -16,16 +16,15 @@ export function warningsAbout(environment: Readonly<Record<string, string>>): re
   const flags = [...serverFlags.groups.flatMap(({ flags }) => flags), ...connectionFlags];
   const known = [...others, ...flags.filter(({ isVariable }) => isVariable)];
   const names = new Set(known.map(({ name }) => variableOf(name)));
-  return Object.entries(environment)
-    .filter(([name, value]) => name.startsWith("RING_") && !names.has(name) && value !== "")
-    .filter(([name, value]) => !linked.test(name) && !value.startsWith("tcp://"))
-    .map(([name]) => {
-      const meant = nearestFlag(name.slice("RING_".length).replaceAll("_", "-"), known);
-      const advice = meant === undefined
-        ? "`ring server --help` lists the flags that variables can set"
-        : `did you mean ${variableOf(meant)}?`;
-      return `The variable ${printable(name)} is unknown, and has no effect; ${advice}`;
-    });
+  return Object.entries(environment).filter(([name, value]) =>
+    name.startsWith("RING_") && !names.has(name) && value !== ""
+  ).filter(([name, value]) => !linked.test(name) && !value.startsWith("tcp://")).map(([name]) => {
+    const meant = nearestFlag(name.slice("RING_".length).replaceAll("_", "-"), known);
+    const advice = meant === undefined
+      ? "`ring server --help` lists the flags that variables can set"
+      : `did you mean ${variableOf(meant)}?`;
+    return `The variable ${printable(name)} is unknown, and has no effect; ${advice}`;
+  });
 }
 
 /** The variables of this process; none if it may not list them, as with `deno run --allow-env=RING_*` alone. */

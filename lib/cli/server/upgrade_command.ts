@@ -61,8 +61,7 @@ export function runUpgrade(args: readonly string[]): Promise<ExitCode> {
       }
       return exitCode.done;
     } catch (error) {
-      const isDenied = error instanceof LocalError &&
-        error.cause instanceof Deno.errors.PermissionDenied;
+      const isDenied = error instanceof LocalError && error.cause instanceof Deno.errors.PermissionDenied;
       if (!isDenied) throw error;
       throw new LocalError(`${error.message}; run this command with sudo`, { cause: error.cause });
     }
@@ -71,16 +70,13 @@ export function runUpgrade(args: readonly string[]): Promise<ExitCode> {
 
 async function upgradeOrCheck(given: GivenFlags, say: Say): Promise<Outcome> {
   if (system.whyNoStore !== undefined) {
-    throw new LocalError(
-      `A server on ${system.name} has no data to upgrade: install the new version like the old one`,
-    );
+    throw new LocalError(`A server on ${system.name} has no data to upgrade: install the new version like the old one`);
   }
   const file = given.value("upgrade")?.texts[0];
   const data = given.value("data")?.text;
   if (given.has("check")) {
     if (file === undefined) return check(findData(data ?? "."), say);
-    const text =
-      "--check tests the program that you run, and takes no FILE: type FILE upgrade --check";
+    const text = "--check tests the program that you run, and takes no FILE: type FILE upgrade --check";
     throw new UsageError(text, upgradeFlags.command);
   }
   if ((file === undefined) !== given.has("expand")) {
@@ -94,9 +90,7 @@ async function upgradeOrCheck(given: GivenFlags, say: Say): Promise<Outcome> {
   const name = given.value("service")?.text;
   const service = findService(name ?? "ring");
   if (service === undefined && name !== undefined) {
-    throw new LocalError(
-      `There is no service ${quoteText(name)}: \`systemctl list-units\` shows the services`,
-    );
+    throw new LocalError(`There is no service ${quoteText(name)}: \`systemctl list-units\` shows the services`);
   }
   const folder = findData(data ?? service?.folder ?? ".");
   return await (file === undefined ? expand(folder, say) : upgrade(file, { service, folder, say }));
@@ -145,21 +139,14 @@ async function upgrade(
   file: string,
   { service, folder, say }: { service: Service | undefined; folder: string; say: Say },
 ): Promise<Outcome> {
-  const program = attempt(
-    "find the program",
-    () => Deno.realPathSync(service?.program ?? programPath()),
-  );
+  const program = attempt("find the program", () => Deno.realPathSync(service?.program ?? programPath()));
   if (existsSync(`${dirname(program)}/ring.js`)) {
     throw new LocalError(
-      `npm has installed ${
-        quoteText(program)
-      }: upgrade it with npm install -g FILE, and restart the server`,
+      `npm has installed ${quoteText(program)}: upgrade it with npm install -g FILE, and restart the server`,
     );
   }
   if (service?.isActive && !isInUse(folder)) {
-    throw new LocalError(
-      `The service ${service.name} does not use the data in ${quoteText(folder)}: add --data DIR`,
-    );
+    throw new LocalError(`The service ${service.name} does not use the data in ${quoteText(folder)}: add --data DIR`);
   }
   const source = attempt(`read ${quoteText(file)}`, () => Deno.realPathSync(file));
   if (source === program) {
@@ -192,10 +179,7 @@ async function upgrade(
 }
 
 /** Lets the new program open a copy of the data. */
-function examine(
-  staged: string,
-  { file, folder }: { readonly file: string; readonly folder: string },
-): Findings {
+function examine(staged: string, { file, folder }: { readonly file: string; readonly folder: string }): Findings {
   const name = quoteText(file);
   // A self-extracting executable uses files that another copy has extracted before. With an empty cache it extracts its
   // own, and fails if it is damaged.
@@ -234,12 +218,15 @@ function examine(
  * Restarts the service with the new program, and goes back to the old one if the new one does not answer. Returns the web
  * address at which it has answered, if one was asked.
  */
-async function switchOver(service: Service, { program, staged, folder, findings }: {
-  readonly program: string;
-  readonly staged: string;
-  readonly folder: string;
-  readonly findings: Findings;
-}): Promise<string | undefined> {
+async function switchOver(
+  service: Service,
+  { program, staged, folder, findings }: {
+    readonly program: string;
+    readonly staged: string;
+    readonly folder: string;
+    readonly findings: Findings;
+  },
+): Promise<string | undefined> {
   const { converts, web } = findings;
   // Checks the new server at its web address only if the old one answers there: otherwise a missing answer would prove
   // nothing. With HTTPS the address is a host name, which several servers may have.
@@ -247,8 +234,7 @@ async function switchOver(service: Service, { program, staged, folder, findings 
   const before = processIn(folder);
   const saved = converts ? saveDatabase(service, folder) : undefined;
   Deno.renameSync(staged, program);
-  const isRunning = systemctl("restart", service) &&
-    await hasStarted(service, { url, folder, before });
+  const isRunning = systemctl("restart", service) && await hasStarted(service, { url, folder, before });
   if (isRunning) {
     saved?.[Symbol.dispose]();
     return url;
@@ -320,9 +306,7 @@ async function waitUntilReady(url: string | undefined, say: Say): Promise<void> 
   for (let isNoted = false; await ask(url) !== 200; isNoted = true) {
     if (!isNoted) say("waiting until it has every file");
     if (performance.now() >= giveUpAt) {
-      throw new LocalError(
-        `The new server runs, but does not have every file yet: see ${url}_ring/ready`,
-      );
+      throw new LocalError(`The new server runs, but does not have every file yet: see ${url}_ring/ready`);
     }
     await pause();
   }
@@ -353,9 +337,7 @@ function findData(folder: string): string {
   if (isServerFolder(folder)) return folder;
   const [port] = portsWithData(folder);
   if (port !== undefined) return `${folder}/${folderOf(port)}`;
-  throw new LocalError(
-    `There is no data of a ring server in ${quoteText(resolve(folder))}: add --data DIR`,
-  );
+  throw new LocalError(`There is no data of a ring server in ${quoteText(resolve(folder))}: add --data DIR`);
 }
 
 /** Finds a service of systemd; `undefined` if there is none. */
@@ -388,11 +370,7 @@ interface Output {
 }
 
 /** Runs a program; `undefined` if that is not possible, as it does not exist or is for another system. */
-function execute(
-  program: string,
-  args: readonly string[],
-  env: Record<string, string> = {},
-): Output | undefined {
+function execute(program: string, args: readonly string[], env: Record<string, string> = {}): Output | undefined {
   try {
     const command = new Deno.Command(program, { args: [...args], env });
     const { code, stdout, stderr } = command.outputSync();

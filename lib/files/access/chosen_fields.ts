@@ -4,11 +4,7 @@
  * choice for each new one. Guests get even fewer (`guest_view.ts`).
  */
 import type { RingEvent } from "../../load/activity.ts";
-import {
-  commandKindOf,
-  conflictText,
-  hasWonConflict,
-} from "../../protocol/records/command_kind.ts";
+import { commandKindOf, conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
 import { type Facts, factsOf, withFacts } from "../../protocol/records/facts.ts";
 import { deployDepthOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -47,16 +43,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
 };
 
 /** The fields that every status has. */
-type RequiredField =
-  | "type"
-  | "status"
-  | "version"
-  | "id"
-  | "address"
-  | "members"
-  | "files"
-  | "bytes"
-  | "digest";
+type RequiredField = "type" | "status" | "version" | "id" | "address" | "members" | "files" | "bytes" | "digest";
 
 const factChoice: Choice<Facts> = {
   by: true,
@@ -93,10 +80,7 @@ const factChoice: Choice<Facts> = {
 };
 
 /** The status for a visitor or a key. `maySee` tells whether the client may know a mounted folder. */
-export function chooseStatus(
-  answer: StatusAnswer,
-  maySee: (folder: string) => boolean,
-): StatusAnswer {
+export function chooseStatus(answer: StatusAnswer, maySee: (folder: string) => boolean): StatusAnswer {
   const { type, status, version, id, address, members, files, bytes, digest, mounts } = answer;
   const required = { type, status, version, id, address, members, files, bytes, digest };
   return {

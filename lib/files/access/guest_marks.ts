@@ -11,12 +11,7 @@
  * refused if a browser could run it.
  */
 import { currentRequester } from "../../load/client_changes.ts";
-import {
-  type AccessKey,
-  decodeKey,
-  keyFileOf,
-  keyNameError,
-} from "../../protocol/own_files/access_key.ts";
+import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { isActiveType, isFromGuest } from "../../protocol/records/guest_files.ts";
@@ -35,16 +30,11 @@ import type { Backend } from "../server_backend.ts";
 export type MarkingBackend = Pick<Backend, "look" | "openBody" | "past" | "keepsMore" | "folderOf">;
 
 /** Adds the mark to a request if it stores a guest's content, or returns why it is refused. */
-export function markRequest(
-  backend: MarkingBackend,
-  ask: FileRequest,
-  options?: NameOptions,
-): FileRequest | Refused {
+export function markRequest(backend: MarkingBackend, ask: FileRequest, options?: NameOptions): FileRequest | Refused {
   if (ask.type !== "PUT") return ask;
   const line = withGuestMark(backend, { ...ask, name: ask.item }, options);
   const { more } = line;
-  return refuseMarked(backend, line) ??
-    (more === undefined || more === ask.more ? ask : { ...ask, more });
+  return refuseMarked(backend, line) ?? (more === undefined || more === ask.more ? ask : { ...ask, more });
 }
 
 /** Adds the mark to a write if its content is a guest's. `sources` are the files that it copies. */
@@ -116,9 +106,7 @@ function isOlderGuestVersion(backend: MarkingBackend, name: string, stamp: Stamp
   const link = findLink(backend, by);
   // The link may have ended after a later version got the mark.
   return (link !== undefined && link.since < stamp) ||
-    versions.some((other) =>
-      other.sha256 === version.sha256 && originOf(other).by === by && isFromGuest(other)
-    );
+    versions.some((other) => other.sha256 === version.sha256 && originOf(other).by === by && isFromGuest(other));
 }
 
 /** The link of this name, also after its time, and the stamp with which it was made. */
@@ -167,9 +155,7 @@ function refuseMarked(backend: MarkingBackend, line: FileChange): Refused | unde
   if (![contentTypeOf(name), contentType, factOf(line, "type") ?? ""].some(isActiveType)) {
     return undefined;
   }
-  const why = backend.keepsMore
-    ? "in a bucket"
-    : "while a server of an older version is in the ring";
+  const why = backend.keepsMore ? "in a bucket" : "while a server of an older version is in the ring";
   const error = `${quoteText(name)} comes from a link, and browsers would run it ${why}: ` +
     "add .txt to its name, or pack it into an archive";
   return { status: 403, error };

@@ -14,7 +14,14 @@ import type { Key } from "./key.ts";
 export function statusForGuest(status: StatusAnswer): StatusAnswer {
   const { type, version, id, members, readOnly, undoBytes, isPrivate, mounts = [] } = status;
   return {
-    ...{ type, status: status.status, version, id, address: "", files: 0, bytes: 0, digest: "" },
+    type,
+    status: status.status,
+    version,
+    id,
+    address: "",
+    files: 0,
+    bytes: 0,
+    digest: "",
     members: members.filter((member) => member.id === id).map(withoutAddress),
     // The page warns before it deletes files in a bucket.
     mounts,

@@ -23,13 +23,7 @@ import type { FileChange, Refused } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
 import { findNewest } from "./newest_records.ts";
-import {
-  hasPermission,
-  isDeclared,
-  isTooLong,
-  permissionOfFile,
-  withPermission,
-} from "./permission.ts";
+import { hasPermission, isDeclared, isTooLong, permissionOfFile, withPermission } from "./permission.ts";
 import { PermittedList } from "./permitted_list.ts";
 import { aclOf, deletedFoldersOf, withPrivate } from "./private_folders.ts";
 import { closeProgramData, mayBeProgramData } from "./program_data.ts";
@@ -69,17 +63,14 @@ export class KeptPermissions {
     if (placeOf(name) === undefined && subjectOf(name).type !== "upload") return await send(ask);
     const before = this.#waiting.get(name);
     const { sources, readers } = options;
-    const isOfProgram = this.#hasSecret && mayBeProgramData(ask, options) &&
-      this.#backend.keepsMore;
+    const isOfProgram = this.#hasSecret && mayBeProgramData(ask, options) && this.#backend.keepsMore;
     const isPlain = (before ?? sources ?? readers) === undefined && this.#isPlain(ask);
     if (isPlain && !isOfProgram) return await send(ask);
     const turn = Promise.withResolvers<void>();
     this.#waiting.set(name, turn.promise);
     try {
       await before;
-      const write = isOfProgram
-        ? await closeProgramData(this.#backend, { ask, options })
-        : { ask, options };
+      const write = isOfProgram ? await closeProgramData(this.#backend, { ask, options }) : { ask, options };
       if ("status" in write) return { answer: { type, item: name, ...write } };
       const line = { ...write.ask, name, ...(readers && { readers }) };
       const kept = await this.ofChange([line], write.options);
@@ -121,10 +112,7 @@ export class KeptPermissions {
    * The list of a change, with the permissions of its files and the markers that they need; or why it is refused.
    * `single` are the options of a write that is no part of a change.
    */
-  async ofChange(
-    files: readonly FileChange[],
-    single?: NameOptions,
-  ): Promise<KeptChange | Refused> {
+  async ofChange(files: readonly FileChange[], single?: NameOptions): Promise<KeptChange | Refused> {
     const backend = this.#backend;
     // A server that lacks files remembers the answers of the others for a moment. A write needs new ones.
     const finder = backend.isCurrent ? this.readers : new ReaderFinder(backend);
@@ -148,10 +136,7 @@ export class KeptPermissions {
         if (isSame && isDeclared(permission) && !isDeclared(factsOf(here))) closed.push(line.name);
         let was = finder.findEnd(here);
         if (was?.password) was = await finder.findEndAfterReading(here);
-        list.addFile(withPermission(withPutBy(backend, write), { ...permission, was }), {
-          write,
-          ...limits,
-        });
+        list.addFile(withPermission(withPutBy(backend, write), { ...permission, was }), { write, ...limits });
       }
     }
     const unsettled = await list.settle();
@@ -180,8 +165,10 @@ export class KeptPermissions {
     const isInBucket = ({ name }: FileChange) => !folderOf(this.#backend, name).hasRecords;
     if (!files.some(isInBucket)) return undefined;
     // The content of a file in a bucket has no hash here.
-    const copies = files.filter((file) => file.source && (isInBucket(file) || isOwnFile(file.name)))
-      .map((file) => ({ sha256: emptySha256, ...file }));
+    const copies = files.filter((file) => file.source && (isInBucket(file) || isOwnFile(file.name))).map((file) => ({
+      sha256: emptySha256,
+      ...file,
+    }));
     const kept = await this.ofChange(copies);
     return "status" in kept ? kept : undefined;
   }

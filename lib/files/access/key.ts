@@ -61,10 +61,7 @@ export class Key {
   readonly #key: AccessKey;
   readonly #backend: KeyBackend;
 
-  constructor(
-    { key, record, secret }: { key: AccessKey; record: FileRecord; secret: Secret },
-    backend: KeyBackend,
-  ) {
+  constructor({ key, record, secret }: { key: AccessKey; record: FileRecord; secret: Secret }, backend: KeyBackend) {
     const [first = "", ...others] = secret.all.map((one) => passwordOf(one, key));
     this.name = key.name;
     this.record = record;
@@ -76,8 +73,9 @@ export class Key {
     const bytes = key.bytes ?? (key.add && folderBytesDefault);
     this.limit = bytes === undefined ? undefined : { folder, bytes };
     this.label = key.label ?? key.name;
-    this.files = (key.files ?? []).map((name) => name.normalize())
-      .filter((name) => !isOwnFile(name) && !isWithin(this.folders, name));
+    this.files = (key.files ?? []).map((name) => name.normalize()).filter((name) =>
+      !isOwnFile(name) && !isWithin(this.folders, name)
+    );
     this.isLink = key.isLink === true;
     this.hidesPlaces = key.hidesPlaces === true;
     this.#key = key;
@@ -98,8 +96,7 @@ export class Key {
   get hasEnded(): boolean {
     const { name, until = Infinity } = this.#key;
     // Only a link whose first time is over has to look for a later one.
-    const isOver = until <= Date.now() &&
-      untilOf(this.#backend, { name, until, record: this.record }) <= Date.now();
+    const isOver = until <= Date.now() && untilOf(this.#backend, { name, until, record: this.record }) <= Date.now();
     return isOver || this.#state?.hasEnded === true;
   }
 
@@ -171,11 +168,10 @@ export class Key {
    */
   refusalOfPast(folder: string): Problem | undefined {
     const inner = this.folders.filter((own) => own.startsWith(folder.normalize()));
-    const may = this.mayWrite(folder) ||
-      (inner.length > 0 && inner.every((own) => this.mayWrite(own)));
-    return may ? undefined : this.refuse(
-      `list older versions in ${quoteText(`/${folder}`)}: it may not write everything there`,
-    );
+    const may = this.mayWrite(folder) || (inner.length > 0 && inner.every((own) => this.mayWrite(own)));
+    return may
+      ? undefined
+      : this.refuse(`list older versions in ${quoteText(`/${folder}`)}: it may not write everything there`);
   }
 
   /** The refusal of something that the key may not do. */
@@ -194,10 +190,7 @@ export function untilOf(
   const file = backend.look(linkTimeOf(name));
   const body = file === undefined || file.deleted ? undefined : backend.openBody(file.sha256);
   try {
-    return Math.max(
-      until,
-      decodeLinkTime(new TextDecoder().decode(body?.bytes), record.stamp) ?? 0,
-    );
+    return Math.max(until, decodeLinkTime(new TextDecoder().decode(body?.bytes), record.stamp) ?? 0);
   } finally {
     body?.close();
   }

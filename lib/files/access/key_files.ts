@@ -5,12 +5,7 @@
  * The ring's own files, such as locks and the markers of folders, have the permissions of the file or the folder that
  * they belong to. Clients with the key always see its folders, even if these are empty.
  */
-import {
-  isListedUnder,
-  placeOf,
-  type Subject,
-  subjectOf,
-} from "../../protocol/own_files/own_files.ts";
+import { isListedUnder, placeOf, type Subject, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
 import { changeName, emptySha256, type FileRecord } from "../../ring/file_record.ts";
@@ -77,8 +72,7 @@ export function keyFiles(backend: Backend, key: Key): Backend {
     past: pastOf(backend.past, key),
     openPreview: () => Promise.resolve(refuse("open previews")),
     listPreviews: () => Promise.resolve([]),
-    publish: () =>
-      Promise.resolve({ type: "CHANGE", item: changeName, ...refuse("publish previews") }),
+    publish: () => Promise.resolve({ type: "CHANGE", item: changeName, ...refuse("publish previews") }),
     forget: () => ({ type: "FORGET", ...refuse("forget servers") }),
     leave: () => Promise.resolve({ type: "LEAVE", ...refuse("stop servers") }),
   };
@@ -99,9 +93,7 @@ function statusFor(key: Key, backend: Backend): StatusAnswer {
 /** Older versions are for clients that may write a file, because deleted files are among them. */
 function pastOf(past: History, key: Key): History {
   const shown = (name: string, records: readonly FileRecord[]) =>
-    key.mayWrite(name)
-      ? versionsFor(key, { records, past }).map((record) => chooseRecord(record, key))
-      : [];
+    key.mayWrite(name) ? versionsFor(key, { records, past }).map((record) => chooseRecord(record, key)) : [];
   const versions = (name: string) => shown(name, past.versions(name));
   return withMembers<History>(past, {
     versions,
@@ -116,9 +108,7 @@ function pastOf(past: History, key: Key): History {
       return { ...page, files: new Map(entries.filter(([, records]) => records.length > 0)) };
     },
     listVersions: (ask) =>
-      key.mayWrite(ask.item) && !key.isLink
-        ? past.listVersions(ask)
-        : { type: "VERSIONS", status: 200, records: [] },
+      key.mayWrite(ask.item) && !key.isLink ? past.listVersions(ask) : { type: "VERSIONS", status: 200, records: [] },
     log: (ask) =>
       key.mayWrite("") && !key.isLink
         ? past.log(ask)
@@ -128,12 +118,7 @@ function pastOf(past: History, key: Key): History {
   });
 }
 
-const noPlan = {
-  type: "PLAN",
-  status: 404,
-  steps: [],
-  error: "This needs the ring's secret",
-} as const;
+const noPlan = { type: "PLAN", status: 404, steps: [], error: "This needs the ring's secret" } as const;
 
 /** Whether the key permits a request to the ring. */
 function mayRequest(key: Key, ask: FileRequest): boolean {
@@ -190,11 +175,7 @@ interface Range {
 }
 
 /** Lists only the folders of the key: others may have millions of files. */
-async function listFiles(
-  backend: Backend,
-  key: Key,
-  query: ListQuery,
-): Promise<readonly ClientFile[] | undefined> {
+async function listFiles(backend: Backend, key: Key, query: ListQuery): Promise<readonly ClientFile[] | undefined> {
   const { prefix = "", after = "", limit, areKeys = false, tombstones } = query;
   const found: ClientFile[] = [];
   for (const { name, isFile } of rangesIn(key, prefix)) {
@@ -204,9 +185,7 @@ async function listFiles(
     const page = await listRange(
       backend,
       { after, prefix: name, limit: rest, areKeys, tombstones },
-      (record) =>
-        mayRead(key, record.name) && isListedUnder(record.name, prefix) &&
-        (!isFile || record.name === name),
+      (record) => mayRead(key, record.name) && isListedUnder(record.name, prefix) && (!isFile || record.name === name),
     );
     if (page === undefined) return undefined;
     found.push(...page);
@@ -217,12 +196,7 @@ async function listFiles(
 }
 
 /** The marker of a folder that has none. */
-const empty = {
-  sha256: emptySha256,
-  size: 0,
-  contentType: "",
-  more: withFacts(undefined, { claimed: false }),
-};
+const empty = { sha256: emptySha256, size: 0, contentType: "", more: withFacts(undefined, { claimed: false }) };
 
 async function listRange(
   backend: Backend,

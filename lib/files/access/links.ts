@@ -1,10 +1,5 @@
 /** Links: their names, their times, and the list of all. `lib/web/status/shares.ts` has the actions that use these. */
-import {
-  type AccessKey,
-  decodeKey,
-  keyFileOf,
-  keyNameError,
-} from "../../protocol/own_files/access_key.ts";
+import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { encodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { accessFolder } from "../../protocol/records/name.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
@@ -86,8 +81,7 @@ export async function meetPlace(backend: Backend, place: string): Promise<Stamp>
   if (place.endsWith("/")) await markFolder(backend, place);
   const isFolder = place === "" || place.endsWith("/");
   const files = await backend.list({ prefix: place, limit: isFolder ? metMax : 1 }) ?? [];
-  const stamps = files.filter((file) => isInRing(file) && (isFolder || file.name === place))
-    .map(({ stamp }) => stamp);
+  const stamps = files.filter((file) => isInRing(file) && (isFolder || file.name === place)).map(({ stamp }) => stamp);
   if (stamps.length === 0) return stampLast;
   // A file that was written while its folder was renamed can be older than that rename.
   const removals = place.endsWith("/") ? await findRemovals(backend, place) : [];

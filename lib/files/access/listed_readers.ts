@@ -25,22 +25,16 @@ const exposedMax = 100;
  * Finds what protects a file or a folder from visitors. In a private ring, the passwords of a site open only what is
  * published.
  */
-export function findProtection(
-  name: string,
-  { backend, rules, isPast = false }: {
-    readonly backend: Pick<Backend, "privacy">;
-    readonly rules: SiteRules;
-    /** Whether the older versions of the file are meant. */
-    readonly isPast?: boolean;
-  },
-): FoundProtection | Promise<FoundProtection> {
+export function findProtection(name: string, { backend, rules, isPast = false }: {
+  readonly backend: Pick<Backend, "privacy">;
+  readonly rules: SiteRules;
+  /** Whether the older versions of the file are meant. */
+  readonly isPast?: boolean;
+}): FoundProtection | Promise<FoundProtection> {
   const privacy = backend.privacy.now;
   if (isPublished(privacy, name)) return rules.protectionOf(name, { isPast });
   if (isPast || !isPublishedAlone(privacy, name)) return secretOnly;
-  return andThen(
-    rules.folders.isException(name),
-    (isException) => isException ? rules.protectionOf(name) : secretOnly,
-  );
+  return andThen(rules.folders.isException(name), (isException) => isException ? rules.protectionOf(name) : secretOnly);
 }
 
 /** The readers of a page of files; `undefined` if this server cannot find out now. */
@@ -58,10 +52,7 @@ export async function listReaders(
   return { place, files, ...keys };
 }
 
-async function findVisitors(
-  backend: Backend,
-  names: readonly string[],
-): Promise<readonly Visitors[] | undefined> {
+async function findVisitors(backend: Backend, names: readonly string[]): Promise<readonly Visitors[] | undefined> {
   if (await backend.privacy.learn() !== undefined) return undefined;
   const [rules, turns] = [new SiteRules(backend), new Turns()];
   const found: Visitors[] = [];
@@ -76,17 +67,15 @@ async function findVisitors(
 }
 
 /** The links and keys that work now, and read something at a place. */
-async function findKeys(
-  backend: Backend,
-  place: string,
-): Promise<Pick<ListedReaders, "keys" | "hasMoreKeys">> {
+async function findKeys(backend: Backend, place: string): Promise<Pick<ListedReaders, "keys" | "hasMoreKeys">> {
   const lists = await listKeys(backend);
   if (lists === undefined) return {};
   const keys: ReachingKey[] = [];
   let length = 0;
   for (const { name, label = name, isLink, read, write, files = [] } of lists.shares ?? []) {
-    const places = [...read, ...write, ...files].map((own) => own.normalize())
-      .filter((own) => isWithin(place, own) || isWithin(own, place));
+    const places = [...read, ...write, ...files].map((own) => own.normalize()).filter((own) =>
+      isWithin(place, own) || isWithin(own, place)
+    );
     if (places.length === 0) continue;
     const key: ReachingKey = { name: label, places, ...(isLink && { isLink }) };
     length += JSON.stringify(key).length;
@@ -116,8 +105,7 @@ export async function findExposed(backend: Backend): Promise<readonly string[]> 
 async function* namesWith(backend: Backend, text: string): AsyncGenerator<string, void, void> {
   for (let after: string | undefined = ""; after !== undefined; await nextTurn()) {
     const found: SearchPage | undefined = backend.search({ text, prefix: "", after });
-    const files: readonly ClientFile[] = found?.files ??
-      await backend.list({ after, limit: pageRecordsMax }) ?? [];
+    const files: readonly ClientFile[] = found?.files ?? await backend.list({ after, limit: pageRecordsMax }) ?? [];
     for (const { name } of files) yield name;
     after = found === undefined ? files[pageRecordsMax - 1]?.name : found.next;
   }

@@ -26,10 +26,7 @@ export class MissedEnds {
    * Refuses a client if another server has a newer record of its key, of the note of its link, or of one of the
    * `loginFiles`. Returns no promise if this server has every file.
    */
-  find(
-    key: Key | undefined,
-    loginFiles: readonly string[] = [],
-  ): Promise<Problem | undefined> | undefined {
+  find(key: Key | undefined, loginFiles: readonly string[] = []): Promise<Problem | undefined> | undefined {
     if (this.#backend.isCurrent) return undefined;
     const names = [...loginFiles];
     if (key !== undefined) names.push(key.record.name);

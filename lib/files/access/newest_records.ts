@@ -26,12 +26,7 @@ export async function lookUp(
   const { status, stamp, error = "The other servers do not answer; try again" } = answer;
   if (status !== 200 && status !== 404) return { status, detail: error };
   if (stamp === undefined) return undefined;
-  return {
-    name,
-    stamp,
-    ...(status === 404 && { deleted: true }),
-    ...(more !== undefined && { more }),
-  };
+  return { name, stamp, ...(status === 404 && { deleted: true }), ...(more !== undefined && { more }) };
 }
 
 /**
@@ -43,8 +38,9 @@ export async function findNewest(
   files: readonly { readonly name: string }[],
 ): Promise<Backend["look"]> {
   if (backend.isCurrent) return (name) => backend.look(name);
-  const names = files.map(({ name }) => name.normalize())
-    .filter((name) => placeOf(name) !== undefined && folderOf(backend, name).hasRecords);
+  const names = files.map(({ name }) => name.normalize()).filter((name) =>
+    placeOf(name) !== undefined && folderOf(backend, name).hasRecords
+  );
   const found = new Map<string, FileRecord>();
   // A list has either the ring's own files or the others.
   for (const group of Map.groupBy(names, isOwnFile).values()) {

@@ -113,8 +113,8 @@ function permissionOfVersion(
   const name = permissionOfName(here);
   if (aclOf(record) === "public-read") {
     const staysPrivate = factOf(record, "staysPrivate");
-    const isNameClosed = isDeclared(name) && !(staysPrivate && end.stamp === here?.stamp &&
-      end.sha256 !== record.sha256);
+    const isNameClosed = isDeclared(name) &&
+      !(staysPrivate && end.stamp === here?.stamp && end.sha256 !== record.sha256);
     // Equal stamps mean one change. Making the folder private in that change ends the exception; deleting or keeping it
     // does not, and neither does a copy into it.
     const isFolderClosed = markersAbove(backend, record.name).some((marker) => {
@@ -139,8 +139,9 @@ function wasOpen(backend: Pick<Backend, "look" | "isCurrent">, name: string): bo
 
 /** The markers of the private folders that a file is in, also of those that are deleted. */
 function markersAbove(backend: Pick<Backend, "look">, name: string): readonly FileRecord[] {
-  return foldersOf(name).flatMap((folder) => backend.look(markerFolder + folder) ?? [])
-    .filter((marker) => aclOf(marker) === "private");
+  return foldersOf(name).flatMap((folder) => backend.look(markerFolder + folder) ?? []).filter((marker) =>
+    aclOf(marker) === "private"
+  );
 }
 
 /** Whether the field `more` may have facts of a permission, or `restores`. Does not parse it. */
@@ -165,8 +166,5 @@ export function withPermission<Line extends { readonly more?: string }>(
 /** Whether a write has more facts than the other servers accept. */
 export function isTooLong({ more = "" }: { readonly more?: string }): boolean {
   return isLongerThan(more, factsBytesMax) &&
-    isLongerThan(
-      withFacts(more, { by: undefined, command: undefined, what: undefined }),
-      factsBytesMax,
-    );
+    isLongerThan(withFacts(more, { by: undefined, command: undefined, what: undefined }), factsBytesMax);
 }

@@ -33,10 +33,7 @@ const pageRecords = 1000;
 /** Records in a marker that its folder was private before. */
 const wasPrivate = { private: 0 } as const;
 
-const unlisted = {
-  status: 503,
-  error: "No server that holds every file can be reached; try again",
-} as const;
+const unlisted = { status: 503, error: "No server that holds every file can be reached; try again" } as const;
 
 /** A file in the list whose content has limited readers. */
 interface Copy extends Limits {
@@ -101,10 +98,7 @@ export class PermittedList {
   }
 
   /** Adds a file with the permission of its name. `readers` limit who may read its content. */
-  addFile(
-    line: ListedFile,
-    { write, readers, passwordFrom }: Limits & { readonly write: Write },
-  ): void {
+  addFile(line: ListedFile, { write, readers, passwordFrom }: Limits & { readonly write: Write }): void {
     const { name } = line;
     const { version, here, sources: [source] } = write;
     const index = this.lines.length;
@@ -112,8 +106,7 @@ export class PermittedList {
     if (readers.length > 0) this.#copies.push({ index, name, from, readers, passwordFrom });
     if (typeof version === "object") this.#restored.set(name, version.record.stamp);
     this.#undoes ??= factOf(write.line, "restores")?.undoes;
-    const isNew = here === undefined || here.deleted || version !== undefined ||
-      source !== undefined;
+    const isNew = here === undefined || here.deleted || version !== undefined || source !== undefined;
     const isAsked = aclOf(write.line) === "private" && source === undefined;
     const isPrivate = line.sha256 !== undefined && aclOf(line) === "private";
     const hasLostException = aclOf(write.line) === "public-read" && aclOf(line) === undefined &&
@@ -153,10 +146,7 @@ export class PermittedList {
       const kept = here?.deleted ? undefined : aclOf(here);
       // The undo of a command that has opened the folder needs `was`, also if the command marks the folder afterwards.
       const isSameCommand = here && originOf(here).command === currentRequester()?.command;
-      permission = {
-        acl: isNew ? acl : kept,
-        was: isSameCommand ? factOf(here, "was") : undefined,
-      };
+      permission = { acl: isNew ? acl : kept, was: isSameCommand ? factOf(here, "was") : undefined };
     }
     this.#markers.set(folder, this.lines.length);
     // A folder that a program has made stays its folder when it is closed or opened.
@@ -170,8 +160,7 @@ export class PermittedList {
     if (!this.#isSingle) {
       await this.#takeBack();
       // Without a list of its files, the exceptions in a folder would stay open.
-      const isUnlisted = this.#declared.length > 0 &&
-        await this.#backend.list({ limit: 1 }) === undefined;
+      const isUnlisted = this.#declared.length > 0 && await this.#backend.list({ limit: 1 }) === undefined;
       if (isUnlisted) return unlisted;
       for (const folder of this.#declared) await this.#endExceptions(folder);
     }
@@ -249,8 +238,7 @@ export class PermittedList {
   async *#findTakenBack(): AsyncGenerator<FileRecord> {
     if (this.#undoes !== undefined) {
       for await (const marker of this.#recordsIn(markerFolder, { tombstones: true })) {
-        const isOwn = marker.more?.includes(this.#undoes) &&
-          originOf(marker).command === this.#undoes;
+        const isOwn = marker.more?.includes(this.#undoes) && originOf(marker).command === this.#undoes;
         if (isOwn) yield marker;
       }
     } else if (this.#restored.size > 0) {
@@ -272,9 +260,7 @@ export class PermittedList {
       if (names.has(name)) continue;
       // A restore of some files must not open the others.
       if (stamp < since && this.#undoes === undefined) return false;
-      const before = stamp < since
-        ? { sha256 }
-        : this.#backend.past.versions(name).find(({ stamp }) => stamp < since);
+      const before = stamp < since ? { sha256 } : this.#backend.past.versions(name).find(({ stamp }) => stamp < since);
       if (before?.sha256 !== sha256) return false;
     }
     return true;
@@ -318,8 +304,9 @@ export class PermittedList {
     if (this.#copied.length === 0) return;
     const foldersOfCopies = (isPrivate: boolean) =>
       withOuterFolders(
-        this.#copies.filter(({ readers }) => readers.some((one) => one.isPrivate) === isPrivate)
-          .map(({ name }) => folderAbove(name)),
+        this.#copies.filter(({ readers }) => readers.some((one) => one.isPrivate) === isPrivate).map(({ name }) =>
+          folderAbove(name)
+        ),
       );
     const [withPassword, withPrivate] = [foldersOfCopies(false), foldersOfCopies(true)];
     for (const folder of this.#copied) {
@@ -390,13 +377,9 @@ export class PermittedList {
   }
 
   /** The records whose names begin with a prefix. Files in a bucket have none. */
-  async *#recordsIn(
-    prefix: string,
-    options: { tombstones?: true } = {},
-  ): AsyncGenerator<FileRecord> {
+  async *#recordsIn(prefix: string, options: { tombstones?: true } = {}): AsyncGenerator<FileRecord> {
     for (let after = "";;) {
-      const page = await this.#backend.list({ prefix, after, limit: pageRecords, ...options }) ??
-        [];
+      const page = await this.#backend.list({ prefix, after, limit: pageRecords, ...options }) ?? [];
       if (!page.every(isInRing)) return;
       yield* page;
       if (page.length < pageRecords) return;

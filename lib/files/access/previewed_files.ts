@@ -42,8 +42,7 @@ export function previewedFiles(
       if (record === undefined) return await backend.request(ask, options);
       if (backend.isCurrent || record.deleted) return open(backend, record);
       const mark = await findRecord(backend, purgedFolder + record.name);
-      const isThere = mark.outcome === "missing" ||
-        (mark.outcome === "found" && !isPurgedSince(made, mark.record));
+      const isThere = mark.outcome === "missing" || (mark.outcome === "found" && !isPurgedSince(made, mark.record));
       return isThere ? open(backend, record) : await backend.request(ask, options);
     },
     list: (query) => list(backend, { records, dropPurged }, query),

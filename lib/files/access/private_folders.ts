@@ -43,9 +43,7 @@ export async function markFolder(
   const put = await receiveFile(backend, { name, size: 0 }, sourceOf(new Uint8Array(0)));
   const { answer } = await backend.request({
     ...put,
-    ...(access === undefined
-      ? { replaces: "" }
-      : { more: withFacts(undefined, { acl, claimed: true }) }),
+    ...(access === undefined ? { replaces: "" } : { more: withFacts(undefined, { acl, claimed: true }) }),
   });
   return answer;
 }
@@ -72,8 +70,7 @@ export function markerOf(backend: Pick<Backend, "look">, folder: string): FileRe
 
 /** Whether the command of a marker has closed its folder as a side effect, which an undo takes back. */
 export function isUndoable(marker: FileRecord): boolean {
-  return isClosing(marker) && factOf(marker, "aclFrom") !== undefined &&
-    factOf(marker, "was") === undefined;
+  return isClosing(marker) && factOf(marker, "aclFrom") !== undefined && factOf(marker, "was") === undefined;
 }
 
 /** The private folders that a file is in and that are deleted, each with a slash at its end. */
@@ -85,13 +82,9 @@ export function deletedFoldersOf(backend: Pick<Backend, "look">, name: string): 
 }
 
 /** The readers from an earlier time, without the private folder if somebody has opened that since. */
-export function stillHolding(
-  backend: Pick<Backend, "look">,
-  readers: Readers,
-): Readers | undefined {
+export function stillHolding(backend: Pick<Backend, "look">, readers: Readers): Readers | undefined {
   const { isPrivate, ...rest } = readers;
-  const isOpened = isPrivate && rest.place.endsWith("/") &&
-    aclOf(markerOf(backend, rest.place)) === "public-read";
+  const isOpened = isPrivate && rest.place.endsWith("/") && aclOf(markerOf(backend, rest.place)) === "public-read";
   if (!isOpened) return readers;
   return rest.users?.length === 0 ? undefined : rest;
 }
@@ -151,18 +144,13 @@ export class PrivateFolders {
     if (known !== undefined || privateOf.has(folder)) return known;
     const path = folder.slice(0, -1);
     const marker = this.#backend.look(markerFolder + path);
-    const found = isClosing(marker)
-      ? folder
-      : this.#privateOf(path.slice(0, path.lastIndexOf("/") + 1));
+    const found = isClosing(marker) ? folder : this.#privateOf(path.slice(0, path.lastIndexOf("/") + 1));
     privateOf.set(folder, found);
     return found;
   }
 
   async #findElsewhere(name: string): Promise<string | Problem | undefined> {
-    const folders = foldersOf(name).map((folder) => ({
-      asked: markerFolder + folder,
-      place: `${folder}/`,
-    }));
+    const folders = foldersOf(name).map((folder) => ({ asked: markerFolder + folder, place: `${folder}/` }));
     const isKnownHere = name.endsWith("/") || !folderOf(this.#backend, name).hasRecords;
     const own = isKnownHere ? [] : [{ asked: name, place: name }];
     for (const { asked, place } of [...own, ...folders.reverse()]) {

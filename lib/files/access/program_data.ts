@@ -4,12 +4,7 @@
  */
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { folderAbove, isOwnFile, quoteText } from "../../protocol/records/name.ts";
-import {
-  beginsAsState,
-  hasStateName,
-  repositoryOf,
-  repositoryParts,
-} from "../../protocol/records/program_files.ts";
+import { beginsAsState, hasStateName, repositoryOf, repositoryParts } from "../../protocol/records/program_files.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import { findRecord, type NameOptions } from "../backend.ts";
 import type { Refused } from "../change.ts";
@@ -24,10 +19,7 @@ export interface ProgramWrite {
   readonly options: NameOptions;
 }
 
-const unlisted: Refused = {
-  status: 503,
-  error: "No server that holds every file can be reached; try again",
-};
+const unlisted: Refused = { status: 503, error: "No server that holds every file can be reached; try again" };
 
 /** Whether a write may begin a repository or a state. A client that names a permission or a source has decided itself. */
 export function mayBeProgramData(ask: FileRequest, options: NameOptions): ask is PutRequest {
@@ -38,10 +30,7 @@ export function mayBeProgramData(ask: FileRequest, options: NameOptions): ask is
 }
 
 /** Closes the folders of a new repository, and gives a new state its permission. Returns the write to send. */
-export async function closeProgramData(
-  backend: Backend,
-  write: ProgramWrite,
-): Promise<ProgramWrite | Refused> {
+export async function closeProgramData(backend: Backend, write: ProgramWrite): Promise<ProgramWrite | Refused> {
   const { ask, options } = write;
   const repository = options.program === "restic" ? folderAbove(ask.item) : repositoryOf(ask.item);
   const isForState = options.program === "terraform" || isState(ask);
@@ -57,13 +46,9 @@ export async function closeProgramData(
     return isForState && !isInPrivate ? refuseInBucket(ask.item) : write;
   }
   // A repository among other files has only private subfolders. Its `config` is beside them.
-  const isLoneConfig = !isForState && !isInPrivate &&
-    await folders.find(`${folderAbove(ask.item)}keys/`) !== undefined;
+  const isLoneConfig = !isForState && !isInPrivate && await folders.find(`${folderAbove(ask.item)}keys/`) !== undefined;
   if (!isForState && !isLoneConfig) return write;
-  return {
-    ask: { ...ask, more: withFacts(ask.more, { acl: "private" }) },
-    options: { ...options, setsAcl: true },
-  };
+  return { ask: { ...ask, more: withFacts(ask.more, { acl: "private" }) }, options: { ...options, setsAcl: true } };
 }
 
 function isState({ item, body }: PutRequest): boolean {
@@ -77,9 +62,7 @@ async function closeRepository(backend: Backend, folder: string): Promise<Refuse
     const files = await backend.list({ prefix: place, limit: 1 });
     if (files === undefined) return unlisted;
     if (files.length > 0) continue;
-    const { status, error = unlisted.error } = await markFolder(backend, place, {
-      isPrivate: true,
-    });
+    const { status, error = unlisted.error } = await markFolder(backend, place, { isPrivate: true });
     if (status >= 300) return { status, ...(error !== undefined && { error }) };
     if (place === folder) break;
   }

@@ -56,10 +56,7 @@ export function isCovered({ users, isPrivate }: Readers, guard: Guard | undefine
 }
 
 /** The rules as they will be after a change. */
-export async function rulesAfter(
-  backend: Backend,
-  lines: Iterable<ListedFile>,
-): Promise<SiteRules> {
+export async function rulesAfter(backend: Backend, lines: Iterable<ListedFile>): Promise<SiteRules> {
   const records = await PendingRecords.from(
     Iterator.from(lines).map((line) => recordOfListed(line, { stamp: stampLast })),
   );
@@ -94,10 +91,7 @@ export class ReaderFinder {
     // An older file was public before, and is public again after the undo.
     const mayOpen = marker !== undefined && isUndoable(marker) && marker.stamp <= stamp;
     if (!mayOpen && !hasPassword) return undefined;
-    return {
-      ...(mayOpen && { private: foldersOf(folder ?? "").length }),
-      ...(hasPassword && { password: true }),
-    };
+    return { ...(mayOpen && { private: foldersOf(folder ?? "").length }), ...(hasPassword && { password: true }) };
   }
 
   /** As {@linkcode findEnd}, which takes a large `_headers` for one with passwords until it has been read. */
@@ -110,8 +104,7 @@ export class ReaderFinder {
   findRestored(line: ListedFile, here: FileRecord | undefined): Pick<Write, "version" | "latest"> {
     const restores = factOf(line, "restores");
     if (restores === undefined || line.sha256 === undefined) return {};
-    const versions = this.#versionsOf(line.name, here)
-      .filter(({ record }) => record.sha256 === line.sha256);
+    const versions = this.#versionsOf(line.name, here).filter(({ record }) => record.sha256 === line.sha256);
     const version = versions.find(({ record }) => record.stamp === restores.stamp);
     const [latest] = line.sha256 === here?.sha256 ? [] : versions;
     return {
@@ -140,13 +133,9 @@ export class ReaderFinder {
     if (found.length !== 1) return { readers };
     if (version !== undefined) {
       const hadNoPassword = factOf(version.end, "was")?.password === undefined;
-      return hadNoPassword
-        ? { readers, passwordFrom: factOf(version.record, "passwordFrom") }
-        : { readers };
+      return hadNoPassword ? { readers, passwordFrom: factOf(version.record, "passwordFrom") } : { readers };
     }
-    return passwordFrom && this.#admits(here, passwordFrom)
-      ? { readers, passwordFrom }
-      : { readers };
+    return passwordFrom && this.#admits(here, passwordFrom) ? { readers, passwordFrom } : { readers };
   }
 
   /**

@@ -86,8 +86,9 @@ export class RingPrivacy {
   /** Asks the other servers, if this one may lack records. Resolves to a problem if they cannot tell. */
   learn(): Promise<Problem | undefined> | undefined {
     if (this.#backend.isCurrent) return undefined;
-    return this.#asked.get(privateRingName, () => this.#ask())
-      .then((problem) => this.#backend.isCurrent ? undefined : problem);
+    return this.#asked.get(privateRingName, () => this.#ask()).then((problem) =>
+      this.#backend.isCurrent ? undefined : problem
+    );
   }
 
   /** A list only tells which places may be published. Each record that counts comes from all servers. */
@@ -96,9 +97,9 @@ export class RingPrivacy {
     if (isProblem(all)) return unknown;
     const isPrivate = all !== undefined && !all.deleted;
     const listed = isPrivate ? await this.#backend.list(privacyQuery) ?? [] : [];
-    const names = [...listed, ...isPrivate ? this.#scan(privacyQuery) : []]
-      .filter(({ name, deleted }) => !deleted && name !== privateRingName)
-      .map(({ name }) => name);
+    const names = [...listed, ...isPrivate ? this.#scan(privacyQuery) : []].filter(({ name, deleted }) =>
+      !deleted && name !== privateRingName
+    ).map(({ name }) => name);
     const found = await Promise.all([...new Set(names)].map((name) => lookUp(this.#backend, name)));
     if (found.some(isProblem)) return unknown;
     this.#learnt = [all, ...found].flatMap((record) => isProblem(record) ? [] : record ?? []);

@@ -101,8 +101,7 @@ export class SiteRules {
     const { record, record: { size, sha256 } } = file;
     const known = parse(file);
     if (known !== undefined || size <= inlineBytesMax || size > ruleBytesMax) return known;
-    return readWhole(size, () => this.#backend.openBody(sha256))
-      .then((bytes) => bytes && parse({ record, bytes }));
+    return readWhole(size, () => this.#backend.openBody(sha256)).then((bytes) => bytes && parse({ record, bytes }));
   }
 
   /**
@@ -168,9 +167,7 @@ export class SiteRules {
     const isPrivate = this.#isUnread(name) ||
       deletedFoldersOf(this.#backend, name).length > 0 ||
       this.folders.findHere(folderAbove(name)) !== undefined ||
-      versions.some((record) =>
-        aclOf(record) === "private" || factOf(record, "was")?.private !== undefined
-      );
+      versions.some((record) => aclOf(record) === "private" || factOf(record, "was")?.private !== undefined);
     if (isPrivate) return closed;
     // The passwords at the end of each version that had some; `undefined` if their `_headers` is gone.
     const ends = versions.flatMap((end, index) =>
@@ -182,8 +179,7 @@ export class SiteRules {
     return andThen(found, (guard) => {
       // A password that was added later must not open these versions.
       const isKept = (before: Guard | undefined) =>
-        guard !== undefined && before !== undefined &&
-        usersOf(guard).every((user) => usersOf(before).includes(user));
+        guard !== undefined && before !== undefined && usersOf(guard).every((user) => usersOf(before).includes(user));
       return ends.every(isKept) ? guard : closed;
     });
   }
@@ -226,14 +222,12 @@ export class SiteRules {
   }
 
   #isUnread(name: string): boolean {
-    return headersFile.test(name.slice(name.lastIndexOf("/"))) &&
-      !folderOf(this.#backend, name).hasRecords;
+    return headersFile.test(name.slice(name.lastIndexOf("/"))) && !folderOf(this.#backend, name).hasRecords;
   }
 
   /** Whether a file is protected, or may be: a server that catches up can get a file before its permission. */
   isProtected(name: string): boolean {
-    return !this.#backend.isCurrent || this.hasPasswordHere(name) ||
-      this.folders.findHere(name) !== undefined;
+    return !this.#backend.isCurrent || this.hasPasswordHere(name) || this.folders.findHere(name) !== undefined;
   }
 
   /** Whether a file needs a password, as far as this server has the files. */
@@ -305,9 +299,7 @@ export class SiteRules {
     const headers = await this.#parse(record, reader);
     if (headers !== undefined) return headers;
     // The body is lost here.
-    return reader === undefined
-      ? await this.#read(await this.#files.findElsewhere(record.name))
-      : unreadable;
+    return reader === undefined ? await this.#read(await this.#files.findElsewhere(record.name)) : unreadable;
   }
 
   /**
@@ -390,10 +382,13 @@ export function readersAt(guard: Guard): Readers {
 }
 
 /** Finds what protects a file by rules that are not those of a ring. `closed` is its nearest private folder. */
-export function guardAmong(name: string, { headersIn, closed }: {
-  readonly headersIn: (folder: string) => SiteHeaders | "damaged" | undefined;
-  readonly closed: string | undefined;
-}): Guard | undefined {
+export function guardAmong(
+  name: string,
+  { headersIn, closed }: {
+    readonly headersIn: (folder: string) => SiteHeaders | "damaged" | undefined;
+    readonly closed: string | undefined;
+  },
+): Guard | undefined {
   const find = ({ folder, path }: Place) => {
     const headers = headersIn(folder);
     return protectionIn(headers === "damaged" ? unreadable : headers, path);
@@ -415,14 +410,10 @@ export function opens(password: Guard, closed: string): boolean {
 }
 
 /** Decides between the passwords for a place, and the permission `private` of a place. */
-function nearer(
-  password: Guard | undefined,
-  place: string | Problem | undefined,
-): Guard | undefined {
+function nearer(password: Guard | undefined, place: string | Problem | undefined): Guard | undefined {
   if (typeof place === "object") return { protection: place, place: "" };
   if (place === undefined) return password;
-  const decides = password !== undefined &&
-    (opens(password, place) || "detail" in password.protection);
+  const decides = password !== undefined && (opens(password, place) || "detail" in password.protection);
   return { ...(decides ? password : { protection: secretOnly, place }), closed: place };
 }
 
@@ -435,14 +426,8 @@ function placeOf(rule: string, { name, folder }: { name: string; folder: string 
 
 /** Searches all sites that a file can be in, from the innermost folder upwards. */
 function search(name: string, find: (place: Place) => FoundProtection): Guard | undefined;
-function search(
-  name: string,
-  find: (place: Place) => FoundProtection | Promise<FoundProtection>,
-): FoundGuard;
-function search(
-  name: string,
-  find: (place: Place) => FoundProtection | Promise<FoundProtection>,
-): FoundGuard {
+function search(name: string, find: (place: Place) => FoundProtection | Promise<FoundProtection>): FoundGuard;
+function search(name: string, find: (place: Place) => FoundProtection | Promise<FoundProtection>): FoundGuard {
   let end = -1;
   for (let depth = 0; depth < siteDepthMax; depth++) {
     const next = name.indexOf("/", end + 1);

@@ -25,8 +25,7 @@ type MayRead = (name: string, options?: { readonly isPast: boolean }) => boolean
 export function visibleFiles(backend: Backend, mayRead: MayRead): Backend {
   const mayUse: MayRead = (name, options) => mayUseSubject(subjectOf(name), mayRead, options);
   return withMembers(backend, {
-    status: () =>
-      chooseStatus(statusWithoutPrivateTotals(backend), (folder) => mayRead(folder) === true),
+    status: () => chooseStatus(statusWithoutPrivateTotals(backend), (folder) => mayRead(folder) === true),
     // While this server may lack files, `request` finds them.
     look: (name) => mayUse(name) === true ? backend.look(name) : undefined,
     request: async (ask, options) => {
@@ -38,9 +37,7 @@ export function visibleFiles(backend: Backend, mayRead: MayRead): Backend {
       changeAllowed(backend, files, {
         ...options,
         refusalOf: async (name) =>
-          await mayUse(name)
-            ? undefined
-            : { status: 403, error: `${quoteText(name)} needs a password` },
+          await mayUse(name) ? undefined : { status: 403, error: `${quoteText(name)} needs a password` },
       }),
     list: (query) => listVisible(backend, query, mayUse),
     search: () => undefined,
@@ -59,10 +56,7 @@ function mayUseSubject(
       return mayRead(subject.name, options);
     case "path":
       // This can be a file or a folder.
-      return andThen(
-        mayRead(subject.name, options),
-        (may) => may && mayRead(`${subject.name}/`, options),
-      );
+      return andThen(mayRead(subject.name, options), (may) => may && mayRead(`${subject.name}/`, options));
     case "object":
     case "bucket":
       return mayRead(subject.name.normalize(), options);
@@ -86,8 +80,7 @@ export async function searchVisible(
   for (const record of page.files) {
     await turns.share();
     // The folder that is searched may be a public folder inside a protected one.
-    const folders = foldersAbove(record.name)
-      .filter((folder) => folder.length > options.prefix.length);
+    const folders = foldersAbove(record.name).filter((folder) => folder.length > options.prefix.length);
     if (await areAll([...folders, record.name], mayRead)) files.push(record);
   }
   return { ...page, files };
@@ -110,10 +103,7 @@ function visiblePast(past: History, mayRead: (name: string) => boolean): History
 }
 
 /** An object in which some members are replaced. */
-export function withMembers<Target extends object>(
-  target: Target,
-  members: Partial<Target>,
-): Target {
+export function withMembers<Target extends object>(target: Target, members: Partial<Target>): Target {
   return new Proxy(target, {
     get(_, key) {
       const value: unknown = Reflect.get(key in members ? members : target, key);

@@ -154,10 +154,7 @@ export function utf16Of([first, second]: Uint8Array): "utf-16le" | "utf-16be" | 
 }
 
 /** The lines of a file that are neither empty nor comments, with their numbers. */
-export function readLines(
-  text: string,
-): readonly { readonly line: number; readonly text: string }[] {
-  return text.replace(/^\ufeff/, "").split(/\r\n|\n|\r/)
-    .map((text, index) => ({ line: index + 1, text: text.trim() }))
+export function readLines(text: string): readonly { readonly line: number; readonly text: string }[] {
+  return text.replace(/^\ufeff/, "").split(/\r\n|\n|\r/).map((text, index) => ({ line: index + 1, text: text.trim() }))
     .filter(({ text }) => text !== "" && !text.startsWith("#"));
 }

@@ -11,14 +11,7 @@
  * `/a /a/ 301` applies to `/a`, but not to `/a/`: the browser would go round for ever. For the same reason, a rule that
  * only adds or removes the slash never replaces a file: that redirects to its own address.
  */
-import {
-  fillIn,
-  type LineProblem,
-  notUtf8,
-  PathTable,
-  readLines,
-  withoutSlash,
-} from "./path_table.ts";
+import { fillIn, type LineProblem, notUtf8, PathTable, readLines, withoutSlash } from "./path_table.ts";
 
 /** The name of the file, in the folder of a site. */
 export const redirectsName = "_redirects";

@@ -11,10 +11,13 @@ import { isLoopback } from "../../ring/address.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 
 /** The names that the usual tools give to a worker. */
-export const workerNames: readonly string[] = [
-  ...["sw.js", "service-worker.js", "serviceworker.js", "serviceWorker.js", "service_worker.js"],
-  ...["ngsw-worker.js", "flutter_service_worker.js"],
-];
+export const workerNames: readonly string[] = [...[
+  "sw.js",
+  "service-worker.js",
+  "serviceworker.js",
+  "serviceWorker.js",
+  "service_worker.js",
+], ...["ngsw-worker.js", "flutter_service_worker.js"]];
 
 /** Whether a file has one of {@linkcode workerNames}, in any folder. */
 export function isWorkerName(name: string): boolean {

@@ -21,15 +21,7 @@
  */
 import { parseUsers, type Protection } from "../access/basic_auth.ts";
 import type { ReplyFields } from "../problem.ts";
-import {
-  decodeRules,
-  fillIn,
-  type LineProblem,
-  notUtf8,
-  PathTable,
-  readLines,
-  utf16Of,
-} from "./path_table.ts";
+import { decodeRules, fillIn, type LineProblem, notUtf8, PathTable, readLines, utf16Of } from "./path_table.ts";
 
 /** For how many paths the header fields are kept, and how many characters the values of one path may have. */
 const keptMax = 500;
@@ -125,8 +117,7 @@ export class SiteHeaders {
 
   #find(path: string): ReplyFields {
     const values: Record<string, string> = {};
-    const matches = [...this.#table.match(path)]
-      .sort((one, other) => one.rule.path.length - other.rule.path.length);
+    const matches = [...this.#table.match(path)].sort((one, other) => one.rule.path.length - other.rule.path.length);
     for (const { rule, captures } of matches) {
       for (const [name, value] of rule.fields) {
         if (value === undefined) delete values[name];
@@ -140,8 +131,10 @@ export class SiteHeaders {
   protectionOf(path: string): Protection | undefined {
     if (!this.hasPasswords) return undefined;
     const paths = addressesOf(path);
-    const rule = paths.flatMap((path) => this.#protected.match(path)).map(({ rule }) => rule)
-      .reduce<Rule | undefined>(longer, undefined);
+    const rule = paths.flatMap((path) => this.#protected.match(path)).map(({ rule }) => rule).reduce<Rule | undefined>(
+      longer,
+      undefined,
+    );
     if (rule?.users === undefined) return undefined;
     const setsCaching = this.#table.match(path).some(({ rule: other }) =>
       other.path.length >= rule.path.length && other.fields.get("Cache-Control") !== undefined
@@ -171,7 +164,8 @@ export function headersProblem(bytes: Uint8Array): string | undefined {
   if (flaw?.reason === notUtf8 || (hasPasswords && utf16Of(bytes) !== undefined)) {
     return "It has passwords, but is not in UTF-8, so they would protect nothing: save it as UTF-8";
   }
-  return flaw && `The passwords in line ${flaw.line} would protect nothing: ${flaw.reason}. ` +
+  return flaw &&
+    `The passwords in line ${flaw.line} would protect nothing: ${flaw.reason}. ` +
       "Write them below a path that begins with a slash, such as /members/*";
 }
 

@@ -17,13 +17,7 @@ import { isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts"
 import { keepsMarks } from "../access/guest_marks.ts";
 import type { Key } from "../access/key.ts";
 import { type ClientFile, findRecord, StatusError } from "../backend.ts";
-import {
-  type BodySource,
-  FileRefusedError,
-  nameForms,
-  type PutRequest,
-  receiveFile,
-} from "../file_request.ts";
+import { type BodySource, FileRefusedError, nameForms, type PutRequest, receiveFile } from "../file_request.ts";
 import { folderOf } from "../folder.ts";
 import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
@@ -108,9 +102,7 @@ export function wantedName(
   if (!onlyAdds(sender, name)) return name;
   // Programs hide files that begin with a dot, and read their settings from them.
   const parts = name.slice(folder.length).split("/");
-  if (
-    parts.some((part) => part.startsWith(".")) || (parts.length > 1 && !mayKnow(sender, folder))
-  ) {
+  if (parts.some((part) => part.startsWith(".")) || (parts.length > 1 && !mayKnow(sender, folder))) {
     throw new StatusError(400, "The name of the file has a slash, or begins with a dot");
   }
   return isActiveType(contentTypeOf(name)) && !keepsMarks(backend, name) ? `${name}.txt` : name;
@@ -145,10 +137,7 @@ export async function checkLimits(
  */
 export async function addFile(
   backend: Backend,
-  { open, room, ...options }: AddOptions & {
-    readonly open: (bytesMax: number) => BodySource;
-    readonly room: Room;
-  },
+  { open, room, ...options }: AddOptions & { readonly open: (bytesMax: number) => BodySource; readonly room: Room },
 ): Promise<Added & { readonly put: PutRequest }> {
   const source = open(await checkLimits(backend, { ...options, room }));
   const put = await receive(backend, { ...options, source });
@@ -176,8 +165,7 @@ export async function findPlace(
     (mayKnow(sender, other.name) || isFrom(sender, other))
   );
   const taken = new Set([...namesakes.map(({ name }) => name.normalize()), ...skipped]);
-  const isFree = (name: string) =>
-    !taken.has(name.normalize()) && !(onlyAdds(sender, name) && isRuleName(name));
+  const isFree = (name: string) => !taken.has(name.normalize()) && !(onlyAdds(sender, name) && isRuleName(name));
   const [stem, extension] = splitName(name);
   let free = name;
   for (let number = 2; !replaces && !isFree(free); number++) {
@@ -233,10 +221,7 @@ export async function commit(
     const place = await findPlace(backend, { sender, file: { ...file, sha256 }, skipped });
     if (place.isEqual) return place;
     const name = canRename ? place.name : put.item;
-    const { answer } = await backend.request({
-      ...{ ...put, item: name },
-      ...(!file.replaces && { replaces: "" }),
-    });
+    const { answer } = await backend.request({ ...put, item: name, ...(!file.replaces && { replaces: "" }) });
     const { status, copies, etag, error = "The ring has not confirmed this change" } = answer;
     if (status < 300) return { name, isEqual: false, copies, etag };
     // A folder has this name, which the guest must not learn.

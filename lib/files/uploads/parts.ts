@@ -26,8 +26,7 @@ const idRandomBytes = 10;
 
 /** Makes the ID of an upload of S3. */
 export function makeUploadId(): string {
-  return Date.now().toString(36).padStart(idTimeDigits, "0") +
-    randomBytes(idRandomBytes).toString("hex");
+  return Date.now().toString(36).padStart(idTimeDigits, "0") + randomBytes(idRandomBytes).toString("hex");
 }
 
 /** Deletes some of the old uploads of S3, with their parts and results. */
@@ -52,11 +51,7 @@ export async function sweepMultipart(backend: Backend): Promise<void> {
 export async function listAll(backend: Backend, prefix: string): Promise<readonly ClientFile[]> {
   const files: ClientFile[] = [];
   while (true) {
-    const page = await backend.list({
-      prefix,
-      after: files.at(-1)?.name ?? "",
-      limit: pageRecords,
-    });
+    const page = await backend.list({ prefix, after: files.at(-1)?.name ?? "", limit: pageRecords });
     if (page === undefined) throw new StatusError(503, "This server may lack files; try again");
     files.push(...page);
     if (page.length < pageRecords) return files;
@@ -75,8 +70,7 @@ export function sizeOf(files: readonly { readonly size: number }[]): number {
  * @throws {StatusError}
  */
 export async function store(backend: Backend, put: PutRequest): Promise<number | undefined> {
-  const { answer: { status, error = "The ring has not stored this", copies } } = await backend
-    .request(put);
+  const { answer: { status, error = "The ring has not stored this", copies } } = await backend.request(put);
   if (status >= 300) throw new StatusError(status, error);
   return copies;
 }
@@ -87,10 +81,7 @@ export async function storeJson(
   { name, value }: { readonly name: string; readonly value: object },
 ): Promise<number | undefined> {
   const body = new TextEncoder().encode(JSON.stringify(value));
-  return await store(
-    backend,
-    await receiveFile(backend, { name, size: body.length }, sourceOf(body)),
-  );
+  return await store(backend, await receiveFile(backend, { name, size: body.length }, sourceOf(body)));
 }
 
 /** Reads a file that {@linkcode storeJson} has written. */
@@ -103,10 +94,7 @@ export async function readJson<Value>(backend: Backend, file: ClientFile): Promi
  *
  * @throws {StatusError}
  */
-export async function remove(
-  backend: Backend,
-  files: readonly { readonly name: string }[],
-): Promise<void> {
+export async function remove(backend: Backend, files: readonly { readonly name: string }[]): Promise<void> {
   await forEachAtOnce(files, async ({ name }) => {
     const { answer } = await backend.request({ type: "DELETE", item: name });
     if (answer.status < 300 || answer.status === 404) return;
@@ -131,8 +119,5 @@ export function join(backend: Backend, parts: readonly ClientFile[]): BodySource
     if (found.outcome === "found" && found.body !== undefined) return found.body;
     throw new StatusError(503, "A part of this upload cannot be read now; try again");
   }
-  return {
-    chunks,
-    whole: async () => new Uint8Array(Buffer.concat(await Array.fromAsync(chunks()))),
-  };
+  return { chunks, whole: async () => new Uint8Array(Buffer.concat(await Array.fromAsync(chunks()))) };
 }

@@ -29,16 +29,7 @@ import {
   receive,
   type Sender,
 } from "./additions.ts";
-import {
-  join,
-  listAll,
-  readJson,
-  remove,
-  sizeOf,
-  store,
-  storeJson,
-  sweepMultipart,
-} from "./parts.ts";
+import { join, listAll, readJson, remove, sizeOf, store, storeJson, sweepMultipart } from "./parts.ts";
 import { type Claim, claimFolder, hasEnded, ownerOf, type Room } from "./room.ts";
 
 const bytesFolder = `${partFolder}bytes/`;
@@ -120,21 +111,13 @@ export class ResumableUploads {
     { isNew, ...file }: Addition & { readonly size: number; readonly isNew: boolean },
   ): Promise<Progress & { readonly id?: string }> {
     const { name, size, sha256, replaces = false } = file;
-    const facts = JSON.stringify([
-      ownerOf(sender.key),
-      sender.browser,
-      name,
-      size,
-      sha256,
-      replaces,
-    ]);
+    const facts = JSON.stringify([ownerOf(sender.key), sender.browser, name, size, sha256, replaces]);
     const id = hash("sha256", sha256 === undefined ? randomBytes(32) : facts, "hex").slice(0, 32);
     const request = { sender, id };
     return await this.#alone(request, async () => {
       const begun = await this.#read<Upload>(claimFolder, request);
       if (begun !== undefined) return { ...await this.#advance(request, begun), id };
-      const place = await this.#findInBucket(request) ??
-        await findPlace(this.#backend, { sender, file });
+      const place = await this.#findInBucket(request) ?? await findPlace(this.#backend, { sender, file });
       if (place.isEqual) return { size, offset: size, added: place };
       if (isNew && place.name !== name && mayKnow(sender, name)) {
         throw new StatusError(412, "There is already a file of this name");
@@ -184,11 +167,7 @@ export class ResumableUploads {
    * Runs one request for an upload at a time. A client that has lost its connection asks again before the server notices
    * that. So the earlier request is cut off, and its bytes are stored first.
    */
-  async #alone<Value>(
-    request: UploadRequest,
-    task: () => Promise<Value>,
-    interrupt = () => {},
-  ): Promise<Value> {
+  async #alone<Value>(request: UploadRequest, task: () => Promise<Value>, interrupt = () => {}): Promise<Value> {
     const path = pathOf(request);
     this.#interrupts.get(path)?.();
     this.#interrupts.set(path, interrupt);
@@ -208,8 +187,7 @@ export class ResumableUploads {
       throw new StatusError(429, `${openUploadsMax} uploads are unfinished; try again later`);
     }
     const needed = folderOf(backend, name).hasRecords ? 2 * size : size;
-    const isWhole = size > 0 &&
-      backend.putRefusal(bytesFolder + pathOf(request), needed) !== undefined;
+    const isWhole = size > 0 && backend.putRefusal(bytesFolder + pathOf(request), needed) !== undefined;
     const value: Upload = { ...file, key: ownerOf(sender.key), isWhole };
     const claim = { name: claimFolder + pathOf(request), value };
     const limit = sender.key?.limit;
@@ -302,8 +280,7 @@ export class ResumableUploads {
     const { size, added } = await this.#read<Result>(doneFolder, request) ?? {};
     if (added === undefined || folderOf(this.#backend, added.name).hasRecords) return undefined;
     const found = await findRecord(this.#backend, added.name);
-    const isEqual = found.outcome === "found" && found.record.size === size &&
-      found.record.etag === added.etag;
+    const isEqual = found.outcome === "found" && found.record.size === size && found.record.etag === added.etag;
     return isEqual ? { name: added.name, isEqual } : undefined;
   }
 
@@ -322,9 +299,7 @@ export class ResumableUploads {
     if (found.outcome === "unknown") throw new StatusError(found.status, found.error);
     if (found.outcome === "missing") return undefined;
     const value = await readJson<Value>(this.#backend, found.record);
-    return value.key?.stamp === request.sender.key?.record.stamp && !value.isBrief
-      ? value
-      : undefined;
+    return value.key?.stamp === request.sender.key?.record.stamp && !value.isBrief ? value : undefined;
   }
 
   /** The parts from the first byte on, without a gap. Servers that were apart may have stored others, too. */

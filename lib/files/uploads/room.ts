@@ -147,9 +147,7 @@ export class Room {
     const { limit } = key;
     if (limit === undefined) return files;
     const growthBy = ({ name, size, source }: FileChange) =>
-      isOwnFile(name) || !key.mayWrite(name)
-        ? 0
-        : (size ?? source?.size ?? 0) - (files.look(name)?.size ?? 0);
+      isOwnFile(name) || !key.mayWrite(name) ? 0 : (size ?? source?.size ?? 0) - (files.look(name)?.size ?? 0);
     // One at a time: a file could be moved away between the count and the write that replaces it.
     const change = <Result>(lines: readonly FileChange[], write: () => Promise<Result>) =>
       this.inTurn(`/${limit.folder}`, () => {
@@ -218,8 +216,5 @@ export async function bytesIn(backend: Backend, folder: string): Promise<number>
 }
 
 function noRoom(): StatusError {
-  return new StatusError(
-    507,
-    "There is no room for more files: tell the person who sent you the link",
-  );
+  return new StatusError(507, "There is no room for more files: tell the person who sent you the link");
 }

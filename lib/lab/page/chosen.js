@@ -15,7 +15,12 @@ const lengthBytes = 4;
 
 /** Actions whose buttons replace each other. */
 const pairs = /** @type {Record<string, string | undefined>} */ ({
-  ...{ kill: "life", start: "life", stop: "freeze", go: "freeze", fill: "disk", empty: "disk" },
+  kill: "life",
+  start: "life",
+  stop: "freeze",
+  go: "freeze",
+  fill: "disk",
+  empty: "disk",
 });
 
 /** How many files of a server are listed. */
@@ -87,16 +92,11 @@ export class Chosen {
    */
   #read(run, server) {
     const { process, disk, name, address } = server;
-    const members = run.listOf(server).map(({ id, status }) =>
-      `${run.world.trace.nameOf(id)} ${status}`
-    );
+    const members = run.listOf(server).map(({ id, status }) => `${run.world.trace.nameOf(id)} ${status}`);
     const files = disk.records.slice(0, filesMax).map(({ name, deleted, stamp }) =>
       `${name}${deleted ? ", deleted" : ""} (${run.describeStamp(stamp)})`
     );
-    const cuts = run.world.servers.map((other) => [
-      other.name,
-      run.world.network.isCutFrom(address, other.address),
-    ]);
+    const cuts = run.world.servers.map((other) => [other.name, run.world.network.isCutFrom(address, other.address)]);
     return { name, address, state: process?.state, isFull: disk.isFull, members, files, cuts };
   }
 
@@ -123,17 +123,11 @@ export class Chosen {
     const { name, isUp, process } = server;
     switch (control) {
       case "put":
-        return this.#button(`Put ${item} at ${name}`, action("put", name, item), {
-          disabled: !isUp,
-        });
+        return this.#button(`Put ${item} at ${name}`, action("put", name, item), { disabled: !isUp });
       case "get":
-        return this.#button(`Get ${item} at ${name}`, action("get", name, item), {
-          disabled: !isUp,
-        });
+        return this.#button(`Get ${item} at ${name}`, action("get", name, item), { disabled: !isUp });
       case "delete":
-        return this.#button(`Delete ${item} at ${name}`, action("delete", name, item), {
-          disabled: !isUp,
-        });
+        return this.#button(`Delete ${item} at ${name}`, action("delete", name, item), { disabled: !isUp });
       case "kill":
         return isUp
           ? this.#button(`Kill ${name}`, action("kill", name))
@@ -170,25 +164,20 @@ export class Chosen {
   /** @param {Server} server */
   #files({ name, isUp }) {
     const field = element("input", {
-      ...{ type: "text", value: this.#item, maxlength: itemLengthMax, "data-key": "item" },
-      ...{ "aria-label": "Name of the file", spellcheck: "false", autocomplete: "off" },
+      type: "text",
+      value: this.#item,
+      maxlength: itemLengthMax,
+      "data-key": "item",
+      "aria-label": "Name of the file",
+      spellcheck: "false",
+      autocomplete: "off",
     });
     field.addEventListener("input", () => {
       this.#item = field.value;
     });
     const row = element("div", { class: "row" }, field);
-    for (
-      const [type, label] of /** @type {const} */ ([
-        ["put", "Put"],
-        ["get", "Get"],
-        ["delete", "Delete"],
-      ])
-    ) {
-      const button = element(
-        "button",
-        { type: "button", disabled: !isUp, "data-key": type },
-        label,
-      );
+    for (const [type, label] of /** @type {const} */ ([["put", "Put"], ["get", "Get"], ["delete", "Delete"]])) {
+      const button = element("button", { type: "button", disabled: !isUp, "data-key": type }, label);
       button.addEventListener("click", () => {
         const item = this.#item.trim();
         if (item === "") return field.focus();
@@ -213,12 +202,7 @@ export class Chosen {
         title: isCut ? "Cut: click to repair" : "Click to cut this link",
       });
     });
-    return element(
-      "div",
-      { class: "row ways" },
-      element("span", { class: "soft" }, "It can send to"),
-      ...buttons,
-    );
+    return element("div", { class: "row ways" }, element("span", { class: "soft" }, "It can send to"), ...buttons);
   }
 }
 

@@ -104,12 +104,7 @@ class Player {
    */
   #makeEntry([at, text, topic], index) {
     const words = element(topic === "" ? "b" : "span", {}, text);
-    const button = element(
-      "button",
-      { type: "button" },
-      element("time", {}, formatTime(at)),
-      words,
-    );
+    const button = element("button", { type: "button" }, element("time", {}, formatTime(at)), words);
     button.addEventListener("click", () => this.#seekLine(index));
     return element("li", {}, button);
   }
@@ -177,9 +172,7 @@ class Player {
     setText(find("step", HTMLButtonElement), lines[this.#count - 1]?.[1] ?? "");
     setText(find("time", HTMLElement), formatTime(this.#now));
     this.#slider.value = `${this.#now}`;
-    this.#entries.forEach((entry, index) =>
-      entry.classList.toggle("to-come", index >= this.#count)
-    );
+    this.#entries.forEach((entry, index) => entry.classList.toggle("to-come", index >= this.#count));
     this.#scrollJournal();
   }
 
@@ -205,11 +198,15 @@ class Player {
       if (!isDead && isKnown) ways.set(name, next);
       return /** @type {const} */ ({
         member: {
-          ...{ id: name, incarnation: 0, position: name },
+          id: name,
+          incarnation: 0,
+          position: name,
           address: isDead || next === "" ? "" : `next: ${next === name ? "itself" : next}`,
           status: isDead ? "dead" : "alive",
         },
-        ...{ name, isChosen: false, files: "" },
+        name,
+        isChosen: false,
+        files: "",
         equality: "unknown",
         state: isDead ? "dead" : files,
       });

@@ -91,11 +91,7 @@ export class HandIn {
   /** @param {import("../work.ts").NotedExperiment} experiment */
   #entry({ note, link }) {
     const text = note || describeMoment(readLink(link));
-    const remove = element(
-      "button",
-      { type: "button", class: "quiet", "aria-label": `Remove ${text}` },
-      "Remove",
-    );
+    const remove = element("button", { type: "button", class: "quiet", "aria-label": `Remove ${text}` }, "Remove");
     remove.addEventListener("click", () => {
       const experiments = this.#progress.work.experiments.filter((each) => each.link !== link);
       this.#change({ experiments });

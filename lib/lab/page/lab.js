@@ -69,10 +69,7 @@ class Lab {
       onOpen: (lesson) => this.#chooseLesson(lesson),
       onAnswer: () => this.#goOn(),
     });
-    this.#handIn = new HandIn(course, {
-      progress,
-      onForget: () => this.#chooseLesson(course.first),
-    });
+    this.#handIn = new HandIn(course, { progress, onForget: () => this.#chooseLesson(course.first) });
     this.#stage = new Stage(find("picture", HTMLElement), {
       onFrame: (now) => this.#draw(now),
       onServer: (id) => this.#chooseServer(id),
@@ -183,13 +180,9 @@ class Lab {
     this.#clock = this.#timeline.now;
     this.#bugList.value = experiment.bug;
     const { subject } = experiment;
-    const [servers, minCopies] = subject.type === "ring"
-      ? [subject.servers, subject.minCopies]
-      : [1, 1];
+    const [servers, minCopies] = subject.type === "ring" ? [subject.servers, subject.minCopies] : [1, 1];
     const counts = Array.from({ length: servers }, (_, index) => index + 1);
-    this.#copies.replaceChildren(
-      ...counts.map((count) => element("option", { value: count }, `${count}`)),
-    );
+    this.#copies.replaceChildren(...counts.map((count) => element("option", { value: count }, `${count}`)));
     this.#copies.value = `${minCopies}`;
     this.#copies.disabled = subject.type !== "ring";
     this.#isMessageShown = false;
@@ -204,9 +197,7 @@ class Lab {
     if (phase === "predict") return [];
     if (this.#wantsAll || lesson === undefined || lesson.controls.includes("all")) return undefined;
     // A student who was wrong needs the journal.
-    return phase === "observe"
-      ? [...lesson.controls, /** @type {const} */ ("time")]
-      : lesson.controls;
+    return phase === "observe" ? [...lesson.controls, /** @type {const} */ ("time")] : lesson.controls;
   }
 
   /** @param {string | null} control */
@@ -339,8 +330,7 @@ class Lab {
     this.#shownSteps = run.stepCount;
     this.#stage.show(viewOf(run, this.#server));
     this.#story.show(timeline);
-    const server = run.world.servers.find(({ name }) => name === this.#server) ??
-      run.world.servers[0];
+    const server = run.world.servers.find(({ name }) => name === this.#server) ?? run.world.servers[0];
     if (server !== undefined && !this.#isMessageShown) {
       this.#chosen.showServer(run, server, this.#controls);
     }
@@ -375,11 +365,7 @@ class Lab {
     const title = rings > 1 ? `${rings} rings` : `${running.length} of ${servers.length} run`;
     setText(find("centre-title", HTMLElement), title);
     const digests = new Set(running.map(({ disk }) => disk.digest));
-    const text = running.length < 2
-      ? ""
-      : digests.size === 1
-      ? "all have the same files"
-      : "not the same files yet";
+    const text = running.length < 2 ? "" : digests.size === 1 ? "all have the same files" : "not the same files yet";
     setText(find("centre-text", HTMLElement), text);
   }
 

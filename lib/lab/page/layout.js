@@ -83,9 +83,7 @@ export function frameFor(width, height, circle) {
 export function placesOf(members, circle, { radius, size }) {
   const step = turn / Math.max(circle.length, 1);
   /** @type {Map<string, Place>} */
-  const places = new Map(
-    circle.map(({ id }, index) => [id, { angle: index * step, radius, size, opacity: 1 }]),
-  );
+  const places = new Map(circle.map(({ id }, index) => [id, { angle: index * step, radius, size, opacity: 1 }]));
   for (const [before, gone] of gapsOf(members, circle)) {
     const middle = (places.get(before)?.angle ?? 0) + step / 2;
     const stopped = { radius: radius * stoppedShare, size: Math.min(size * 0.8, stoppedSizeMax) };
@@ -128,11 +126,7 @@ export function bendOf(from, to) {
 export function chordOf(from, to) {
   const [first, last] = [pointOf(from), pointOf(to)];
   const bend = bendOf(first, last);
-  return {
-    start: towards(first, bend, from.size + 7),
-    bend,
-    end: towards(last, bend, to.size + 7),
-  };
+  return { start: towards(first, bend, from.size + 7), bend, end: towards(last, bend, to.size + 7) };
 }
 
 /**
@@ -159,9 +153,7 @@ function gapsOf(members, circle) {
   const gaps = new Map();
   const start = members.findIndex(({ id }) => id === circle[0]?.id);
   let before = "";
-  for (
-    const member of [...members.slice(Math.max(start, 0)), ...members.slice(0, Math.max(start, 0))]
-  ) {
+  for (const member of [...members.slice(Math.max(start, 0)), ...members.slice(0, Math.max(start, 0))]) {
     if (isLive(member)) before = member.id;
     else gaps.set(before, [...gaps.get(before) ?? [], member]);
   }

@@ -13,8 +13,7 @@ import { QuestionBox } from "./question_box.js";
 /** The texts for no lesson. */
 const freeWords = {
   title: "Your own experiment",
-  text:
-    "Click a server to see what it knows and to do something to it. Click a message to see its " +
+  text: "Click a server to see what it knows and to do something to it. Click a message to see its " +
     "contents. You can also go back in time.",
   task: "Break the ring. If a guarantee turns red without a planted bug, please send us the link.",
 };
@@ -165,9 +164,7 @@ export class LessonCard {
   #praise(lesson) {
     const { numbered } = this.#course;
     const number = numbered.indexOf(lesson) + 1;
-    return number === 0
-      ? "Well done!"
-      : `Well done! That was lesson ${number} of ${numbered.length}.`;
+    return number === 0 ? "Well done!" : `Well done! That was lesson ${number} of ${numbered.length}.`;
   }
 }
 

@@ -29,8 +29,6 @@ async function download(path) {
     return new Uint8Array(await response.arrayBuffer());
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    throw new LessonFileError(
-      "the download failed; the file has to be on the same site as the lab",
-    );
+    throw new LessonFileError("the download failed; the file has to be on the same site as the lab");
   }
 }

@@ -137,11 +137,7 @@ export class Picture {
     this.#frame = frameFor(width, height, live);
     const { shift } = this.#frame;
     this.#host.style.setProperty("--shift", `${shift}px`);
-    setAttributes(this.#svg, {
-      viewBox: `${-width / 2} ${-height / 2 - shift} ${width} ${height}`,
-      width,
-      height,
-    });
+    setAttributes(this.#svg, { viewBox: `${-width / 2} ${-height / 2 - shift} ${width} ${height}`, width, height });
     this.#host.classList.toggle("bare", !this.#frame.hasLabels);
     this.#host.classList.toggle("small", this.#frame.radius < smallRadius);
     const places = placesOf(this.#views.map(({ member }) => member), live, this.#frame);
@@ -177,8 +173,7 @@ export class Picture {
   /** An arc from each live server to the next, and a point in its middle that shows the direction. */
   #drawArcs() {
     const live = this.#live;
-    const ways = this.#ways ??
-      new Map(live.map(({ id }, index) => [id, live[(index + 1) % live.length]?.id ?? ""]));
+    const ways = this.#ways ?? new Map(live.map(({ id }, index) => [id, live[(index + 1) % live.length]?.id ?? ""]));
     while (this.#arcs.children.length > ways.size) this.#arcs.lastElementChild?.remove();
     [...ways].forEach(([id, next], index) => {
       const from = this.placeOf(id);
@@ -217,9 +212,7 @@ function drawArc(arc, from, to, isAlone) {
   const point = pointOf({ angle: middle, radius });
   setAttributes(arrow, {
     d: length > 0.12 ? "M-3.5 -4.5L3 0L-3.5 4.5" : "",
-    transform: `translate(${round(point.x)} ${round(point.y)}) rotate(${
-      round(middle * 180 / Math.PI)
-    })`,
+    transform: `translate(${round(point.x)} ${round(point.y)}) rotate(${round(middle * 180 / Math.PI)})`,
   });
 }
 
@@ -235,15 +228,10 @@ function drawChord(arc, from, to) {
   if (line === undefined || arrow === undefined) return;
   const { start, bend, end } = chordOf(from, to);
   setAttributes(line, {
-    d: `M${round(start.x)} ${round(start.y)}Q${round(bend.x)} ${round(bend.y)} ${round(end.x)} ${
-      round(end.y)
-    }`,
+    d: `M${round(start.x)} ${round(start.y)}Q${round(bend.x)} ${round(bend.y)} ${round(end.x)} ${round(end.y)}`,
   });
   const degrees = round(Math.atan2(end.y - start.y, end.x - start.x) * 180 / Math.PI);
   const x = round((start.x + 2 * bend.x + end.x) / 4);
   const y = round((start.y + 2 * bend.y + end.y) / 4);
-  setAttributes(arrow, {
-    d: "M-3.5 -4.5L3 0L-3.5 4.5",
-    transform: `translate(${x} ${y}) rotate(${degrees})`,
-  });
+  setAttributes(arrow, { d: "M-3.5 -4.5L3 0L-3.5 4.5", transform: `translate(${x} ${y}) rotate(${degrees})` });
 }

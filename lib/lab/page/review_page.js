@@ -91,11 +91,7 @@ function describeVerdict({ actionsMin }, verdict) {
     case "unsolved":
       return ["Not solved"];
     case "unconfirmed":
-      return [
-        element("b", { class: "bad" }, "✕ The run does not solve it"),
-        " · ",
-        watchLink(verdict.moment, "watch"),
-      ];
+      return [element("b", { class: "bad" }, "✕ The run does not solve it"), " · ", watchLink(verdict.moment, "watch")];
     case "solved": {
       const { tries, actions, moment } = verdict;
       const shortest = actionsMin === undefined ? "" : ` (the shortest has ${actionsMin})`;

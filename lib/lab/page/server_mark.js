@@ -34,12 +34,7 @@ export class ServerMark {
   #halo = shape("circle", { class: "halo" });
   #disc = shape("circle", { class: "disc" });
   #name = shape("text", { class: "short-name", "text-anchor": "middle", dy: "0.35em" });
-  #badge = shape(
-    "g",
-    { class: "badge" },
-    shape("circle", { r: 8 }),
-    shape("path", { d: "" }),
-  );
+  #badge = shape("g", { class: "badge" }, shape("circle", { r: 8 }), shape("path", { d: "" }));
   #writer = shape("text", { "text-anchor": "middle", dy: "0.36em" });
   /** Outside the link, and hidden from screen readers: the label of the link already names the writer. */
   #version = shape("g", { "aria-hidden": "true" }, shape("circle", { r: 9 }), this.#writer);
@@ -68,12 +63,8 @@ export class ServerMark {
     const { member, name, isChosen, state, files, equality, version } = view;
     this.#isGone = !isLive(member);
     const label = [state, files].filter(Boolean).join(" · ");
-    const written = version === undefined
-      ? ""
-      : `, ${version.deleted ? "deleted" : "written"} at ${version.writer}`;
-    setAttributes(this.root, {
-      class: version === undefined ? "mark" : `mark by-${version.colour}`,
-    });
+    const written = version === undefined ? "" : `, ${version.deleted ? "deleted" : "written"} at ${version.writer}`;
+    setAttributes(this.root, { class: version === undefined ? "mark" : `mark by-${version.colour}` });
     setAttributes(this.#link, {
       class: `server ${stateOf(member)}${isChosen ? " own" : ""}`,
       "aria-label": `${name} ${member.address} ${label}${written}`,
@@ -140,10 +131,7 @@ export class ServerMark {
   #draw() {
     const { size, opacity } = this.place;
     const { x, y } = pointOf(this.place);
-    setAttributes(this.root, {
-      transform: `translate(${round(x)} ${round(y)})`,
-      opacity: round(opacity),
-    });
+    setAttributes(this.root, { transform: `translate(${round(x)} ${round(y)})`, opacity: round(opacity) });
     setAttributes(this.#disc, { r: round(size) });
     setAttributes(this.#halo, { r: round(size) });
     setAttributes(this.#name, { "font-size": round(Math.max(9, Math.min(15, size * 0.52))) });
@@ -151,9 +139,7 @@ export class ServerMark {
       transform: `translate(${round(size * 0.74)} ${round(size * 0.74)})`,
       display: size < badgeSizeMin ? "none" : false,
     });
-    setAttributes(this.#version, {
-      transform: `translate(${round(size * 0.78)} ${round(size * -0.78)})`,
-    });
+    setAttributes(this.#version, { transform: `translate(${round(size * 0.78)} ${round(size * -0.78)})` });
     this.#drawLabel();
   }
 
@@ -180,9 +166,7 @@ export class ServerMark {
     const [, sign] = this.#badge.children;
     if (sign === undefined) return;
     setAttributes(sign, {
-      d: equality === "equal"
-        ? "M-3.4 0.2L-1 2.7L3.5 -2.5"
-        : "M-3.4 -1.5H3.4M-3.4 1.7H3.4M2 -4L-2 4",
+      d: equality === "equal" ? "M-3.4 0.2L-1 2.7L3.5 -2.5" : "M-3.4 -1.5H3.4M-3.4 1.7H3.4M2 -4L-2 4",
     });
   }
 }

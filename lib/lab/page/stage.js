@@ -38,10 +38,7 @@ export class Stage {
     });
     this.#travellers = new Travellers(this.#picture);
     this.#picture.travels.before(this.#cuts);
-    host.addEventListener(
-      "click",
-      (event) => this.#handleClick(event.target, { onServer, onMessage }),
-    );
+    host.addEventListener("click", (event) => this.#handleClick(event.target, { onServer, onMessage }));
     host.addEventListener("keydown", (event) => {
       if (event.key !== "Enter" && event.key !== " ") return;
       event.preventDefault();
@@ -68,9 +65,7 @@ export class Stage {
    */
   drawTravels(run, at) {
     this.#travellers.draw(at);
-    const travels = run.travels.filter(({ message, leavesAt }) =>
-      leavesAt <= at && !quiet.has(message.type)
-    );
+    const travels = run.travels.filter(({ message, leavesAt }) => leavesAt <= at && !quiet.has(message.type));
     this.#travellers.set(travels.map((travel) => this.#travelOf(run, travel)));
     this.#travellers.draw(at);
   }
@@ -84,14 +79,16 @@ export class Stage {
     if (known !== undefined) return known;
     const { from, to, message, leavesAt, arrivesAt } = travel;
     /** @param {string} address */
-    const idAt = (address) =>
-      run.world.servers.find((server) => server.address === address)?.disk.id ?? "";
+    const idAt = (address) => run.world.servers.find((server) => server.address === address)?.disk.id ?? "";
     const item = cargoOf(message);
     const writer = writerIn(run, message);
     const shown = {
       hop: {
-        ...{ message: message.type, direction: /** @type {const} */ ("sent") },
-        ...{ from: idAt(from), to: idAt(to), wire: message },
+        message: message.type,
+        direction: /** @type {const} */ ("sent"),
+        from: idAt(from),
+        to: idAt(to),
+        wire: message,
         ...(item === undefined ? {} : { item }),
         ...(writer === undefined ? {} : { writer, colour: colourOf(run, writer) }),
       },
@@ -131,15 +128,9 @@ export class Stage {
       return [
         shape("path", {
           class: "cut",
-          d: `M${round(start.x)} ${round(start.y)}Q${round(bend.x)} ${round(bend.y)} ${
-            round(end.x)
-          } ${round(end.y)}`,
+          d: `M${round(start.x)} ${round(start.y)}Q${round(bend.x)} ${round(bend.y)} ${round(end.x)} ${round(end.y)}`,
         }),
-        shape("path", {
-          class: "cut-mark",
-          d: "M0 -6V6",
-          transform: `translate(${x} ${y}) rotate(${turn})`,
-        }),
+        shape("path", { class: "cut-mark", d: "M0 -6V6", transform: `translate(${x} ${y}) rotate(${turn})` }),
       ];
     });
     if (marks.length > 0 || this.#cuts.childElementCount > 0) this.#cuts.replaceChildren(...marks);

@@ -34,9 +34,7 @@ export class Story {
     if (key === this.#shown) return;
     this.#shown = key;
     const focused = document.activeElement?.getAttribute("data-entry");
-    const entries = story.slice(-entriesMax).reverse().map((happening) =>
-      this.#entry(timeline, happening)
-    );
+    const entries = story.slice(-entriesMax).reverse().map((happening) => this.#entry(timeline, happening));
     this.#list.replaceChildren(...entries);
     const again = focused && this.#list.querySelector(`[data-entry="${focused}"]`);
     if (again instanceof HTMLElement) again.focus({ preventScroll: true });

@@ -25,12 +25,7 @@ const tailLength = 0.3;
 const nameLengthMax = 26;
 
 /** How a server reacts when a message arrives. */
-const reasons = /** @type {const} */ ({
-  CHECK: "checked",
-  FORWARD: "stored",
-  UPDATE: "listed",
-  PAGE: "stored",
-});
+const reasons = /** @type {const} */ ({ CHECK: "checked", FORWARD: "stored", UPDATE: "listed", PAGE: "stored" });
 
 /** Draws messages. */
 export class Travellers {
@@ -82,11 +77,7 @@ export class Travellers {
         return false;
       }
       traveller.root ??= this.#show(travel);
-      this.#move(
-        traveller.root,
-        travel,
-        (now - travel.startsAt) / (travel.endsAt - travel.startsAt),
-      );
+      this.#move(traveller.root, travel, (now - travel.startsAt) / (travel.endsAt - travel.startsAt));
       return true;
     });
     return this.#all.length > 0;
@@ -107,19 +98,14 @@ export class Travellers {
     root.append(
       kind === "update"
         ? shape("rect", { class: "head", x: -5, y: -5, width: 10, height: 10, rx: 1.5 })
-        : shape("circle", {
-          class: "head",
-          r: kind === "check" ? 4 : writer === undefined ? 6.5 : 8,
-        }),
+        : shape("circle", { class: "head", r: kind === "check" ? 4 : writer === undefined ? 6.5 : 8 }),
     );
     const isNamed = item !== undefined && !this.#all.some((other) => isNamedFrom(other, hop.from));
     if (isNamed) {
       root.append(shape("text", { class: "name", "text-anchor": "middle" }, shorten(item)));
     }
     if (writer !== undefined) {
-      root.append(
-        shape("text", { class: "writer", "text-anchor": "middle", dy: "0.36em" }, writer),
-      );
+      root.append(shape("text", { class: "writer", "text-anchor": "middle", dy: "0.36em" }, writer));
     }
     this.#picture.travels.append(root);
     return root;

@@ -72,9 +72,7 @@ export function keyFileOf(name: string): string {
 export function encodeKey(key: Omit<AccessKey, "name">): string {
   const { write, read, nonce, add, until, bytes, files, isLink = false, met, label } = key;
   const fields = { write, read, nonce, add, until, bytes, files, isLink, met, label };
-  return `${
-    JSON.stringify({ version: versionOf(key), ...fields, hidesPlaces: key.hidesPlaces })
-  }\n`;
+  return `${JSON.stringify({ version: versionOf(key), ...fields, hidesPlaces: key.hidesPlaces })}\n`;
 }
 
 /** The lowest version that knows all rights and limits of a key. Servers refuse keys of later versions. */
@@ -113,7 +111,10 @@ export function decodeKey(
   // `ring key add` named none. Only links had the fields of the versions 2 and 3.
   const isLink = fields.isLink ?? (version !== 1 || factOf(record, "what") !== undefined);
   const key = {
-    ...{ name, write, read, nonce },
+    name,
+    write,
+    read,
+    nonce,
     ...(isLink !== false && { isLink: true as const }),
     ...(typeof met === "string" && isStamp(met) && { met }),
     ...(typeof label === "string" && { label }),
@@ -136,8 +137,7 @@ export function decodeKey(
 }
 
 function areFiles(value: unknown): value is readonly string[] {
-  return Array.isArray(value) &&
-    value.every((name) => typeof name === "string" && nameError(name) === undefined);
+  return Array.isArray(value) && value.every((name) => typeof name === "string" && nameError(name) === undefined);
 }
 
 function areFolders(value: unknown): value is readonly string[] {

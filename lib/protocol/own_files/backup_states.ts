@@ -54,12 +54,8 @@ export function withReport(
 ): readonly ListedBackup[] {
   const before = backups.find((backup) => isSameBackup(backup, report));
   const { triedAt: doneAt } = report;
-  const interval = before?.doneAt === undefined
-    ? {}
-    : { intervalMs: Math.max(0, doneAt - before.doneAt) };
-  const after = report.failure === undefined
-    ? { ...report, doneAt, ...interval }
-    : { ...before, ...report };
+  const interval = before?.doneAt === undefined ? {} : { intervalMs: Math.max(0, doneAt - before.doneAt) };
+  const after = report.failure === undefined ? { ...report, doneAt, ...interval } : { ...before, ...report };
   return [after, ...backups.filter((backup) => backup !== before)];
 }
 
@@ -67,14 +63,10 @@ export function withReport(
  * The backups that the list keeps at the time `now`. A folder that was not used twice is no habit: it is dropped when
  * it is late, if its machine goes on with another one.
  */
-export function currentBackups(
-  backups: readonly ListedBackup[],
-  now: number,
-): readonly ListedBackup[] {
+export function currentBackups(backups: readonly ListedBackup[], now: number): readonly ListedBackup[] {
   const active = backups.filter((backup) => troubleOf(backup, now) === undefined);
   const isReplaced = (backup: ListedBackup) =>
     backup.intervalMs === undefined && troubleOf(backup, now) === "late" &&
     active.some(({ machine }) => machine === backup.machine);
-  return backups.filter((backup) => now - backup.triedAt <= keptMs && !isReplaced(backup))
-    .slice(0, backupsMax);
+  return backups.filter((backup) => now - backup.triedAt <= keptMs && !isReplaced(backup)).slice(0, backupsMax);
 }

@@ -55,12 +55,8 @@ export function decodeLogin(text: string): StoredLogin | undefined {
 }
 
 /** The logins that still work, the oldest first. `hasKey` returns whether the ring still has a key. */
-export function currentLogins(
-  logins: readonly StoredLogin[],
-  hasKey: (name: string) => boolean,
-): StoredLogin[] {
-  return logins.filter(({ user, until }) =>
-    until > Date.now() && (user === undefined || hasKey(user))
-  )
-    .sort((a, b) => a.since - b.since);
+export function currentLogins(logins: readonly StoredLogin[], hasKey: (name: string) => boolean): StoredLogin[] {
+  return logins.filter(({ user, until }) => until > Date.now() && (user === undefined || hasKey(user))).sort((a, b) =>
+    a.since - b.since
+  );
 }

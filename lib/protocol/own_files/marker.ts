@@ -34,6 +34,5 @@ export function isClaiming(marker: Pick<FileRecord, "deleted" | "more">): boolea
 
 /** Whether a mirror, a link or a program has made the folder of a marker. Only they write one without a permission. */
 export function isMade(marker: Pick<FileRecord, "deleted" | "more">): boolean {
-  return marker.deleted !== true &&
-    (factOf(marker, "claimed") ?? factOf(marker, "acl") === undefined);
+  return marker.deleted !== true && (factOf(marker, "claimed") ?? factOf(marker, "acl") === undefined);
 }

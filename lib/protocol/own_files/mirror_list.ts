@@ -10,17 +10,7 @@
  */
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
-import {
-  listOf,
-  objectOf,
-  oneOf,
-  readCount,
-  readDate,
-  readId,
-  readLabel,
-  readTrue,
-  textUpTo,
-} from "../field.ts";
+import { listOf, objectOf, oneOf, readCount, readDate, readId, readLabel, readTrue, textUpTo } from "../field.ts";
 import { isLongerThan, noticeFolder } from "../records/name.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import { backupsMax, backupTroubles, currentBackups, type ListedBackup } from "./backup_states.ts";
@@ -53,8 +43,7 @@ interface Source {
 }
 
 /** A mirror with its last report. */
-export interface ListedMirror
-  extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount"> {
+export interface ListedMirror extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount"> {
   /** The folder of the ring: empty for all files, or with a slash at its end. */
   readonly folder: string;
   readonly state: MirrorReport["state"] | "away";
@@ -88,25 +77,22 @@ const reported = {
   stuck: listOf(objectOf({ name: readText, reason: readText }), stuckNamedMax),
   stuckCount: readCount,
 };
-const event = {
-  id: readLabel,
-  type: oneOf(["conflict", "deletion", "exposure"]),
-  count: readCount,
-  name: readText,
-};
+const event = { id: readLabel, type: oneOf(["conflict", "deletion", "exposure"]), count: readCount, name: readText };
 const source = { machine: readText, path: readText };
 
 /** Decodes the report in a WATCH. */
-export const readMirrorReport = objectOf({
-  ...{ path: readText, state: oneOf(states), ...reported },
-  events: listOf(objectOf(event, { command: readLabel }), mirrorEventsMax),
-}, { machine: readText });
+export const readMirrorReport = objectOf(
+  {
+    path: readText,
+    state: oneOf(states),
+    ...reported,
+    events: listOf(objectOf(event, { command: readLabel }), mirrorEventsMax),
+  },
+  { machine: readText },
+);
 
 /** Decodes the report of a backup in a WATCH. */
-export const readBackupReport = objectOf(
-  { path: readText },
-  { machine: readText, failure: readText },
-);
+export const readBackupReport = objectOf({ path: readText }, { machine: readText, failure: readText });
 
 const readBackup = objectOf(
   { ...source, triedAt: readDate },
@@ -123,11 +109,10 @@ const readEvent = objectOf(
   { key: readText, command: readLabel, isTold: readTrue },
 );
 
-const readList = objectOf({
-  version: oneOf([1]),
-  mirrors: listOf(readMirror, mirrorsMax),
-  events: listOf(readEvent, mirrorEventsMax),
-}, { backups: listOf(readBackup, backupsMax) });
+const readList = objectOf(
+  { version: oneOf([1]), mirrors: listOf(readMirror, mirrorsMax), events: listOf(readEvent, mirrorEventsMax) },
+  { backups: listOf(readBackup, backupsMax) },
+);
 
 /** Shortens a text so that a report can have it. Keeps its start, which has the folders of a name, and its end. */
 export function fitText(text: string): string {
@@ -142,10 +127,7 @@ export function fitText(text: string): string {
 /** Decodes the file. A missing or damaged one, or one of a later version, is empty. */
 export function decodeMirrorList(text: string | undefined): MirrorList {
   try {
-    const { mirrors, events, backups = [] } = readList(
-      JSON.parse(text ?? ""),
-      "the list of mirrors",
-    );
+    const { mirrors, events, backups = [] } = readList(JSON.parse(text ?? ""), "the list of mirrors");
     return { mirrors, events, backups };
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof ProtocolError)) throw error;
@@ -173,18 +155,15 @@ export function currentList(
   const live = new Set(members.filter(isLive).map(({ id }) => id));
   const isAway = ({ state }: ListedMirror) => state === "away";
   const seen = new Set<string>();
-  const mirrors = list.mirrors
-    .map((mirror) => live.has(mirror.server ?? "") ? mirror : asAway(mirror))
-    .sort((a, b) =>
-      Number(a.key !== undefined) - Number(b.key !== undefined) ||
-      Number(isAway(a)) - Number(isAway(b)) || b.seenAt - a.seenAt
-    )
-    .filter((mirror) => {
-      const source = JSON.stringify([mirror.machine, mirror.path, mirror.key]);
-      const isOver = seen.has(source) || now - mirror.seenAt > keptMs.mirror;
-      seen.add(source);
-      return !(isAway(mirror) && isOver);
-    });
+  const mirrors = list.mirrors.map((mirror) => live.has(mirror.server ?? "") ? mirror : asAway(mirror)).sort((a, b) =>
+    Number(a.key !== undefined) - Number(b.key !== undefined) ||
+    Number(isAway(a)) - Number(isAway(b)) || b.seenAt - a.seenAt
+  ).filter((mirror) => {
+    const source = JSON.stringify([mirror.machine, mirror.path, mirror.key]);
+    const isOver = seen.has(source) || now - mirror.seenAt > keptMs.mirror;
+    seen.add(source);
+    return !(isAway(mirror) && isOver);
+  });
   const events = list.events.filter(({ at }) => now - at <= keptMs.event);
   return {
     mirrors: mirrors.slice(0, mirrorsMax),

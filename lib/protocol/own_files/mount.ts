@@ -82,9 +82,7 @@ export function mountedFolderOf(name: string): string {
 
 /** The content of the file with a mount. */
 export function encodeMount(
-  { folder, endpoint, bucket, prefix, credentials, habits }: Mount & {
-    readonly credentials: MountCredentials;
-  },
+  { folder, endpoint, bucket, prefix, credentials, habits }: Mount & { readonly credentials: MountCredentials },
   secret: Secret,
 ): string {
   const place = { endpoint, bucket, prefix };
@@ -97,11 +95,7 @@ export function encodeMount(
 }
 
 /** Reads the file with a mount; `undefined` if it is damaged, or from a later version. */
-export function decodeMount(
-  folder: string,
-  text: string,
-  secret: Secret | undefined,
-): Mount | undefined {
+export function decodeMount(folder: string, text: string, secret: Secret | undefined): Mount | undefined {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -110,9 +104,7 @@ export function decodeMount(
     throw error;
   }
   if (typeof value !== "object" || value === null) return undefined;
-  const { version, endpoint, bucket, prefix, key, habits }: Partial<Record<string, unknown>> = {
-    ...value,
-  };
+  const { version, endpoint, bucket, prefix, key, habits }: Partial<Record<string, unknown>> = { ...value };
   const isValid = version === 1 && typeof endpoint === "string" && URL.canParse(endpoint) &&
     typeof bucket === "string" && typeof prefix === "string" && typeof key === "string" &&
     nameError(folder.slice(0, -1)) === undefined;
@@ -175,9 +167,7 @@ export class MountPlaceError extends Error {
 export function parseMountPlace(text: string): MountPlace {
   const [, scheme = "", rest = ""] = /^(s3|https?):\/\/(.+)$/is.exec(text) ?? [];
   if (rest === "" || !URL.canParse(`http://${rest}`)) {
-    throw new MountPlaceError(
-      "The address of a bucket is s3://HOST/BUCKET, such as s3://s3.example.com/films",
-    );
+    throw new MountPlaceError("The address of a bucket is s3://HOST/BUCKET, such as s3://s3.example.com/films");
   }
   const url = new URL(`http://${rest}`);
   const { host, hostname, username, password, search, hash } = url;
@@ -197,11 +187,7 @@ export function parseMountPlace(text: string): MountPlace {
   const path = folders.filter((folder) => folder !== "").join("/");
   const isHere = /^(?:127\.|localhost$|\[::1\]$)/.test(hostname);
   const plain = scheme.toLowerCase() === "http" || (scheme.toLowerCase() === "s3" && isHere);
-  return {
-    endpoint: `${plain ? "http" : "https"}://${host}/`,
-    bucket,
-    prefix: path === "" ? "" : `${path}/`,
-  };
+  return { endpoint: `${plain ? "http" : "https"}://${host}/`, bucket, prefix: path === "" ? "" : `${path}/` };
 }
 
 function decodePath(path: string): string {

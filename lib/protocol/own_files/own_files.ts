@@ -65,12 +65,12 @@ const ownKinds: readonly OwnKind[] = [
 ];
 
 /** The folders of the files that are about one file or folder, and have its name. */
-export const pathFolders: readonly string[] = ownKinds
-  .filter(({ about }) => about === "path").map(({ folder }) => folder);
+export const pathFolders: readonly string[] = ownKinds.filter(({ about }) => about === "path").map(({ folder }) =>
+  folder
+);
 
 /** The folders of the files that belong to a file or a folder, and are in its copies and backups. */
-export const copiedFolders: readonly string[] = ownKinds
-  .filter(({ isCopied }) => isCopied).map(({ folder }) => folder);
+export const copiedFolders: readonly string[] = ownKinds.filter(({ isCopied }) => isCopied).map(({ folder }) => folder);
 
 /** The kind of one of the ring's own files; `undefined` for other files. */
 export function kindOf(name: string): OwnKind | undefined {

@@ -45,8 +45,9 @@ export function privacyOf(
   const files = records.filter(({ deleted }) => !deleted);
   const all = files.find(({ name }) => name === privateRingName);
   if (all === undefined) return {};
-  const published = files.filter(({ stamp = "" }) => stamp >= (all.stamp ?? ""))
-    .flatMap(({ name }) => publishedPlaceOf(name) ?? []);
+  const published = files.filter(({ stamp = "" }) => stamp >= (all.stamp ?? "")).flatMap(({ name }) =>
+    publishedPlaceOf(name) ?? []
+  );
   return { isPrivate: true, published: published.slice(0, publishedMax) };
 }
 
@@ -81,15 +82,13 @@ export function privacyLines(privacy: Privacy, place: string, acl: Acl): readonl
 }
 
 /** The lines that end the publications of these places, and of all that is in them. */
-export function endingLines(
-  { published = [] }: Privacy,
-  closed: readonly string[],
-): readonly ListedFile[] {
+export function endingLines({ published = [] }: Privacy, closed: readonly string[]): readonly ListedFile[] {
   const places = closed.map((place) => place.normalize());
   const contains = (place: string, name: string) =>
     place === "" || place.endsWith("/") ? name.startsWith(place) : name === place;
-  return published.filter((name) => places.some((place) => contains(place, name)))
-    .map((name) => ({ name: publicationOf(name) }));
+  return published.filter((name) => places.some((place) => contains(place, name))).map((name) => ({
+    name: publicationOf(name),
+  }));
 }
 
 /** The lines that give a public ring this privacy. */
@@ -99,8 +98,7 @@ export function linesOfPrivacy({ isPrivate, published = [] }: Privacy): readonly
 
 /** Whether a line of a change sets the ring's privacy. */
 export function isPrivacyLine({ name, sha256 = emptySha256 }: ListedFile): boolean {
-  return sha256 === emptySha256 &&
-    (name === privateRingName || publishedPlaceOf(name) !== undefined);
+  return sha256 === emptySha256 && (name === privateRingName || publishedPlaceOf(name) !== undefined);
 }
 
 function emptyFile(name: string): ListedFile {

@@ -5,10 +5,10 @@
 import { isCommandId } from "./command_id.ts";
 
 /** The kind of a command. `names` is the text after the verb; that of a move begins with the old name. */
-export type CommandKind =
-  | { readonly type: "undo"; readonly id: string }
-  | { readonly type: "move" | "private" | "public"; readonly names: string }
-  | { readonly type: "put" | "deploy" | "mirror" | "restore" | "purge" | "other" };
+export type CommandKind = { readonly type: "undo"; readonly id: string } | {
+  readonly type: "move" | "private" | "public";
+  readonly names: string;
+} | { readonly type: "put" | "deploy" | "mirror" | "restore" | "purge" | "other" };
 
 /** Finds the kind of a command. A text of one word names a program, even if that is called `sync`. */
 export function commandKindOf({ what = "" }: { readonly what?: string | undefined }): CommandKind {

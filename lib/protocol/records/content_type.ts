@@ -110,8 +110,7 @@ function isUtf8Label(charset: string): boolean {
 }
 
 function isUsable(given: string): boolean {
-  return given.length <= contentTypeLengthMax && mediaType.test(given) &&
-    !given.toLowerCase().startsWith(unaskedType);
+  return given.length <= contentTypeLengthMax && mediaType.test(given) && !given.toLowerCase().startsWith(unaskedType);
 }
 
 /** Whether two types are the same one, which may have several names: `application/javascript`, `text/javascript`. */

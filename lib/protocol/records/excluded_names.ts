@@ -27,22 +27,13 @@ export function isConflictCopy(name: string): boolean {
 
 /** Files and folders that are left out because of their names. The first pattern counts. */
 const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
-  [
-    "confidential",
-    /^(\.env.*|\.dev\.vars.*|\.ssh|\.gnupg|\.password-store|\.vault-token|.*\.kdbx)$/i,
-  ],
+  ["confidential", /^(\.env.*|\.dev\.vars.*|\.ssh|\.gnupg|\.password-store|\.vault-token|.*\.kdbx)$/i],
   ["confidential", /^(\.netrc|_netrc|\.pgpass|\.my\.cnf|\.mylogin\.cnf|\.ht(passwd|digest))$/i],
-  [
-    "confidential",
-    /^\.(git-credentials|npmrc|yarnrc(\.yml)?|pypirc|gem|cargo|m2|dockercfg|docker)$/i,
-  ],
+  ["confidential", /^\.(git-credentials|npmrc|yarnrc(\.yml)?|pypirc|gem|cargo|m2|dockercfg|docker)$/i],
   // Editors: their settings can have the passwords of servers.
   ["confidential", /^\.(vscode|idea|vs|fleet|zed)$/i],
   // Clouds, and programs that upload a site.
-  [
-    "confidential",
-    /^(\.aws|\.azure|\.gcloud|\.kube|\.s3cfg|\.boto|\.?rclone\.conf|\.ftp(config|pass))$/i,
-  ],
+  ["confidential", /^(\.aws|\.azure|\.gcloud|\.kube|\.s3cfg|\.boto|\.?rclone\.conf|\.ftp(config|pass))$/i],
   ["confidential", /^(sftp-config.*\.json|\.remote-sync\.json|ftpsync\.settings|winscp\.ini)$/i],
   // Terraform and WordPress; the histories of shells and databases.
   ["confidential", /^(.*\.tfstate(\..*)?|.*\.tfvars(\.json)?|\.terraform(rc)?|wp-config\.php.*)$/i],
@@ -53,17 +44,11 @@ const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
   ["system", /^\.(spotlight-v100|trashes|fseventsd|documentrevisions-v100|temporaryitems)$/i],
   ["system", /^(\.volumeicon\.icns|\.appledb|\.appledesktop|network trash folder)$/i],
   // Windows
-  [
-    "system",
-    /^(thumbs\.db|ehthumbs(_vista)?\.db|desktop\.ini|\$recycle\.bin|system volume information)$/i,
-  ],
+  ["system", /^(thumbs\.db|ehthumbs(_vista)?\.db|desktop\.ini|\$recycle\.bin|system volume information)$/i],
   // Linux
   ["system", /^(\.trash-.*|\.directory|\.nfs[0-9a-f]{8,}|\.fuse_hidden.*|lost\+found)$/i],
   // Vim; Emacs, and others that add a tilde; Word; LibreOffice; an interrupted `ring get`.
-  [
-    "system",
-    /^(\..*\.sw[g-p]|\.sw[g-p]|.*~|#.*#|\.#.*|~\$.*|\.~lock\..*#|lu\w+\.tmp|\.ring-[0-9a-f]+\.part)$/,
-  ],
+  ["system", /^(\..*\.sw[g-p]|\.sw[g-p]|.*~|#.*#|\.#.*|~\$.*|\.~lock\..*#|lu\w+\.tmp|\.ring-[0-9a-f]+\.part)$/],
   // Downloads of Firefox and yt-dlp, Chrome, rclone, and WinSCP. The temporary files of rsync begin with a dot.
   ["unfinished", /^.+\.(part|crdownload|partial|filepart)$/i],
   ["conflict", conflictCopy],
@@ -86,8 +71,7 @@ const passingNames = /^(\.ring|[.~].*\.(tmp|lock|lck)|.*\.kdbx\.lock|\.goutputst
 /** As {@linkcode exclusionReason}, for a private folder: it has all of a person's files. */
 export function privateExclusionReason(name: string): ExclusionReason | undefined {
   if (passingNames.test(name)) return "system";
-  return patterns.find(([reason, pattern]) => !siteReasons.includes(reason) && pattern.test(name))
-    ?.[0];
+  return patterns.find(([reason, pattern]) => !siteReasons.includes(reason) && pattern.test(name))?.[0];
 }
 
 /**

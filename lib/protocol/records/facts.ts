@@ -47,9 +47,9 @@ export type Algorithm = typeof algorithms[number];
 
 /** The header fields that S3 stores with an object, and sends with it again, by their names in lower case. */
 export const storedFieldNames: ReadonlyMap<string, string> = new Map(
-  ["Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Expires"].map(
-    (name) => [name.toLowerCase(), name],
-  ),
+  ["Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Expires"].map((
+    name,
+  ) => [name.toLowerCase(), name]),
 );
 
 /** The facts about a file. Each may be absent: a file from `ring put` has only the first three. */
@@ -111,11 +111,7 @@ export interface Facts {
   /** The sizes of the parts of an upload: `[[3, 8388608], [1, 100]]` for three of 8 MiB and one of 100 bytes. */
   readonly parts?: readonly (readonly [count: number, size: number])[] | undefined;
   /** The checksum that a client of S3 has sent, in base64. A composite one is that of the checksums of the parts. */
-  readonly sum?: {
-    readonly algorithm: Algorithm;
-    readonly value: string;
-    readonly isComposite?: boolean;
-  } | undefined;
+  readonly sum?: { readonly algorithm: Algorithm; readonly value: string; readonly isComposite?: boolean } | undefined;
   /**
    * When an object was stored, in milliseconds since 1970, if an older server had hidden it until this record was written
    * (`lib/server/buckets/hidden_objects.ts`).
@@ -144,9 +140,7 @@ export interface Facts {
 
 const readText = textThat(() => true, "text");
 const readCommand = textThat(isCommandId, "the ID of a command");
-const readSum = objectOf({ algorithm: oneOf(algorithms), value: readText }, {
-  isComposite: readBoolean,
-});
+const readSum = objectOf({ algorithm: oneOf(algorithms), value: readText }, { isComposite: readBoolean });
 
 /** Decodes the series of a mirror's write. */
 export const readSeries = objectOf({ after: emptyOr(readStamp), first: textUpTo(64) }, {});
@@ -252,8 +246,9 @@ function parseMore(more: string | undefined): Readonly<Record<string, unknown>> 
 
 /** The texts in an object whose keys pass a test. */
 function textsIn(value: unknown, test = (_key: string) => true): Readonly<Record<string, string>> {
-  const texts = Object.entries(isJsonObject(value) ? value : {})
-    .filter((entry): entry is [string, string] => typeof entry[1] === "string" && test(entry[0]));
+  const texts = Object.entries(isJsonObject(value) ? value : {}).filter((entry): entry is [string, string] =>
+    typeof entry[1] === "string" && test(entry[0])
+  );
   return Object.fromEntries(texts);
 }
 

@@ -40,9 +40,7 @@ function whyInvalid(name: string): string | undefined {
   if (name.startsWith("/")) return "it begins with a slash";
   const segment = invalidSegment.exec(name)?.[1];
   if (segment === undefined) return undefined;
-  return segment === ""
-    ? "a segment between slashes is empty"
-    : `"${segment}" may not be a segment`;
+  return segment === "" ? "a segment between slashes is empty" : `"${segment}" may not be a segment`;
 }
 
 const invalidSegment = /(?:^|\/)(\.{0,2})(?:\/|$)/;
@@ -160,8 +158,5 @@ export function quoteText(text: string): string {
 
 /** Makes untrusted text safe for a terminal: replaces everything unprintable by escapes. */
 export function printable(text: string): string {
-  return text.replace(
-    unprintable,
-    (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`,
-  );
+  return text.replace(unprintable, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`);
 }

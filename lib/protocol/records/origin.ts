@@ -83,16 +83,20 @@ export function isMirrorCommand(origin: Pick<Origin, "what">): boolean {
 /** The facts in a record that stay with the file when it is written again; `undefined` if there are none. */
 export function factsBesideOrigin(record: Pick<FileRecord, "more">): string | undefined {
   const none = {
-    ...{ by: undefined, command: undefined, what: undefined, from: undefined },
-    ...{ since: undefined, staysPrivate: undefined, was: undefined, restores: undefined },
+    by: undefined,
+    command: undefined,
+    what: undefined,
+    from: undefined,
+    since: undefined,
+    staysPrivate: undefined,
+    was: undefined,
+    restores: undefined,
     uncovers: undefined,
-    ...{ passwordFrom: undefined, series: undefined },
+    passwordFrom: undefined,
+    series: undefined,
   };
   // An older mirror has not written this fact, and its origin ends here.
-  const facts = withFacts(record.more, {
-    ...none,
-    ...(putByOf(record) === "mirror" && { putBy: "mirror" }),
-  });
+  const facts = withFacts(record.more, { ...none, ...(putByOf(record) === "mirror" && { putBy: "mirror" }) });
   return facts === "{}" ? undefined : facts;
 }
 

@@ -5,14 +5,7 @@
  */
 
 /** The files and folders in a repository of restic. */
-export const repositoryParts: readonly string[] = [
-  "config",
-  "data/",
-  "index/",
-  "keys/",
-  "locks/",
-  "snapshots/",
-];
+export const repositoryParts: readonly string[] = ["config", "data/", "index/", "keys/", "locks/", "snapshots/"];
 
 /** A key of a repository. restic writes it first, and every repository has one. */
 const keyPattern = /(?<=^|\/)keys\/[0-9a-f]{64}$/;

@@ -51,10 +51,10 @@ export function signatureDate(millis: number): string {
 /** Signs a request, in hexadecimal digits. */
 export function signContent(secretKey: string, content: SignedContent): string {
   const { method, path, fields, payload, date, scope } = content;
-  const parameters = content.parameters
-    .map(([name, value]) => [encodeText(name), encodeText(value)] as const)
-    .sort(([a, x], [b, y]) => a < b || (a === b && x < y) ? -1 : 1)
-    .map(([name, value]) => `${name}=${value}`);
+  const parameters = content.parameters.map(([name, value]) => [encodeText(name), encodeText(value)] as const).sort((
+    [a, x],
+    [b, y],
+  ) => a < b || (a === b && x < y) ? -1 : 1).map(([name, value]) => `${name}=${value}`);
   const canonical = [
     method,
     path,

@@ -31,10 +31,7 @@ export function createChecksum(algorithm: Algorithm): Checksum {
   }
   if (algorithm === "CRC32") {
     let sum = 0;
-    return {
-      update: (bytes) => void (sum = crc32(bytes, sum)),
-      digest: () => encodeWords(sum),
-    };
+    return { update: (bytes) => void (sum = crc32(bytes, sum)), digest: () => encodeWords(sum) };
   }
   return algorithm === "CRC32C" ? new Crc32c() : new Crc64();
 }

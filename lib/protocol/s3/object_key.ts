@@ -38,14 +38,11 @@ const segments: ReadonlyMap<string, string> = new Map([
   [dot, quote + dot],
   [dot + dot, quote + dot + dot],
 ]);
-const segmentsByName: ReadonlyMap<string, string> = new Map(
-  [...segments].map(([key, name]) => [name, key]),
-);
+const segmentsByName: ReadonlyMap<string, string> = new Map([...segments].map(([key, name]) => [name, key]));
 
 /** Control characters, the backslash, and the characters that replace or quote them. */
 const replaced = /[\p{Cc}\\\u201b\u2400-\u241f\u2421\uff3c]/gu;
-const replacing =
-  /\u201b(?:([\u201b\u2400-\u241f\u2421\uff3c])|([89][0-9A-F]))|[\u2400-\u241f\u2421\uff3c]/gu;
+const replacing = /\u201b(?:([\u201b\u2400-\u241f\u2421\uff3c])|([89][0-9A-F]))|[\u2400-\u241f\u2421\uff3c]/gu;
 
 /** A quick test: most keys and names are the same. */
 const mayDiffer = /[\p{Cc}\\\u201b\u2400-\u241f\u2421\uff3c\uff0e\uff0f]|(?:^|\/)\.{0,2}(?:\/|$)/u;
@@ -53,15 +50,13 @@ const mayDiffer = /[\p{Cc}\\\u201b\u2400-\u241f\u2421\uff3c\uff0e\uff0f]|(?:^|\/
 /** The name of the file with an object, without its bucket. It has the form of Unicode that the key has. */
 export function nameOfKey(key: string): string {
   if (!mayDiffer.test(key)) return key;
-  return key.split("/").map((segment) => isReplaced(segment) ? replace(segment) : segment)
-    .join("/");
+  return key.split("/").map((segment) => isReplaced(segment) ? replace(segment) : segment).join("/");
 }
 
 /** The key of the object in a file. `name` has no bucket. */
 export function keyOfName(name: string): string {
   if (!mayDiffer.test(name)) return name;
-  return name.split("/").map((segment) => isReplaced(segment) ? restore(segment) : segment)
-    .join("/");
+  return name.split("/").map((segment) => isReplaced(segment) ? restore(segment) : segment).join("/");
 }
 
 /**
@@ -85,15 +80,12 @@ function replace(segment: string): string {
 }
 
 function restore(segment: string): string {
-  return segmentsByName.get(segment) ??
-    segment.replace(replacing, (text, quoted?: string, digits?: string) => {
-      if (quoted !== undefined) return quoted;
-      if (digits !== undefined) return String.fromCodePoint(parseInt(digits, 16));
-      if (text === backslash) return "\\";
-      return text === pictureOfDelete
-        ? "\x7f"
-        : String.fromCodePoint((text.codePointAt(0) ?? 0) - pictures);
-    });
+  return segmentsByName.get(segment) ?? segment.replace(replacing, (text, quoted?: string, digits?: string) => {
+    if (quoted !== undefined) return quoted;
+    if (digits !== undefined) return String.fromCodePoint(parseInt(digits, 16));
+    if (text === backslash) return "\\";
+    return text === pictureOfDelete ? "\x7f" : String.fromCodePoint((text.codePointAt(0) ?? 0) - pictures);
+  });
 }
 
 /** An object of S3. */
@@ -153,9 +145,7 @@ function splitName(name: string): ObjectName {
  * The object in a file, if it belongs into the index: its key is not its name, or it is a folder that a program has
  * made (`markerFolder`), whose key ends with a slash.
  */
-export function objectToIndex(
-  record: Pick<FileRecord, "name" | "more">,
-): ObjectName | undefined {
+export function objectToIndex(record: Pick<FileRecord, "name" | "more">): ObjectName | undefined {
   const place = placeOf(record.name) ?? "";
   const isFolder = place.endsWith("/");
   const path = isFolder ? place.slice(0, -1) : place;

@@ -13,13 +13,7 @@ import { assert } from "../../ring/assert.ts";
 export { ConnectionError, StalledError } from "./byte_stream.ts";
 export type { ByteStream } from "./byte_stream.ts";
 import { type ByteStream, ConnectionError, readChunk, StalledError } from "./byte_stream.ts";
-import {
-  frameBytesMax,
-  FrameDecoder,
-  type FrameEvent,
-  type JsonObject,
-  sendQueueBytesMax,
-} from "./frame.ts";
+import { frameBytesMax, FrameDecoder, type FrameEvent, type JsonObject, sendQueueBytesMax } from "./frame.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { type StallOptions, StallTimer } from "./stall.ts";
 
@@ -162,10 +156,7 @@ export class FrameConnection {
   async readBody(bytesMax: number): Promise<Uint8Array> {
     const size = this.#bodySize ?? 0;
     if (size > bytesMax) {
-      throw new ProtocolError(
-        413,
-        `Cannot receive a body of ${size} bytes: it may have at most ${bytesMax}`,
-      );
+      throw new ProtocolError(413, `Cannot receive a body of ${size} bytes: it may have at most ${bytesMax}`);
     }
     const body = new Uint8Array(size);
     let filled = 0;
@@ -559,9 +550,7 @@ export class SendQueue {
     if (this.#failure !== undefined) return;
     if (sent !== body.size) {
       const amount = sent > body.size ? `${sent} or more` : `only ${sent}`;
-      throw new ConnectionError(
-        `Cannot send a body of ${body.size} bytes: its source has ${amount}`,
-      );
+      throw new ConnectionError(`Cannot send a body of ${body.size} bytes: its source has ${amount}`);
     }
     this.#bodies.delete(body);
     body.sent.resolve();

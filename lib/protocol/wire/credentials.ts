@@ -88,10 +88,7 @@ function certificatesIn(part: CertificatePart, text: string): [string, ...string
 }
 
 /** Finds the certificate that belongs to this key. The intermediate certificates may come before or after it. */
-function findOwn(
-  chain: readonly string[],
-  key: KeyObject,
-): { own: string; parsed: X509Certificate } {
+function findOwn(chain: readonly string[], key: KeyObject): { own: string; parsed: X509Certificate } {
   for (const own of chain) {
     const parsed = parseCertificate("certificate", own);
     if (parsed.checkPrivateKey(key)) return { own, parsed };
@@ -115,11 +112,7 @@ function parseKey(text: string): KeyObject {
   }
 }
 
-function assertValid(
-  part: CertificatePart,
-  { validFrom, validTo }: X509Certificate,
-  now: number,
-): void {
+function assertValid(part: CertificatePart, { validFrom, validTo }: X509Certificate, now: number): void {
   const from = new Date(validFrom);
   const to = new Date(validTo);
   if (now > to.getTime()) throw new CredentialsError(part, `expired on ${dayOf(to)}`);

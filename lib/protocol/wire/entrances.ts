@@ -7,14 +7,11 @@ const isIpAddress = /^[\d.]+$|^\[/;
 
 /** The addresses of the live members that accept connections from other networks. They are the relays, too. */
 export function reachableAddresses(members: readonly Member[]): readonly Address[] {
-  return members.filter((member) => isLive(member) && !isHidden(member.address))
-    .map(({ address }) => address);
+  return members.filter((member) => isLive(member) && !isHidden(member.address)).map(({ address }) => address);
 }
 
 /** The address for another machine: that of the server with this status, or of another one if that is hidden. */
-export function entranceOf(
-  { address, members }: Pick<StatusAnswer, "address" | "members">,
-): Address {
+export function entranceOf({ address, members }: Pick<StatusAnswer, "address" | "members">): Address {
   if (!isHidden(address)) return address;
   return reachableAddresses(members)[0] ?? localAddressOf(address);
 }

@@ -16,9 +16,7 @@ export interface FirstSuccessOptions<Result> {
   readonly isFatal?: (error: unknown) => boolean;
 }
 
-type End<Result> =
-  & { readonly index: number }
-  & ({ readonly result: Result } | { readonly error: unknown });
+type End<Result> = { readonly index: number } & ({ readonly result: Result } | { readonly error: unknown });
 
 /**
  * Returns the first result, and aborts the other attempts. A failure starts the next attempt at once. An attempt that is
@@ -35,8 +33,7 @@ export async function firstSuccess<Result>(
   try {
     for (const [index, { start, headStartMs }] of attempts.entries()) {
       const abort = new AbortController();
-      const end = start(abort.signal)
-        .then((result) => ({ index, result }), (error: unknown) => ({ index, error }));
+      const end = start(abort.signal).then((result) => ({ index, result }), (error: unknown) => ({ index, error }));
       running.set(index, { abort, end });
       const isLast = index === attempts.length - 1;
       do {
@@ -59,10 +56,7 @@ export async function firstSuccess<Result>(
 }
 
 /** The first result within this time, in milliseconds; `undefined` if there is none. */
-async function within<Value>(
-  milliseconds: number,
-  promises: readonly Promise<Value>[],
-): Promise<Value | undefined> {
+async function within<Value>(milliseconds: number, promises: readonly Promise<Value>[]): Promise<Value | undefined> {
   const { promise, resolve } = Promise.withResolvers<undefined>();
   const timer = setTimeout(() => resolve(undefined), milliseconds);
   try {

@@ -105,8 +105,7 @@ export class FrameDecoder {
 
   /** Whether all received bytes are decoded, and no frame or body is incomplete. */
   get idle(): boolean {
-    return this.#state === "length" && this.#lengthRead === 0 && this.#chunks.length === 0 &&
-      this.#error === undefined;
+    return this.#state === "length" && this.#lengthRead === 0 && this.#chunks.length === 0 && this.#error === undefined;
   }
 
   /**
@@ -124,8 +123,7 @@ export class FrameDecoder {
   #describeIncomplete(): string {
     switch (this.#state) {
       case "length":
-        return `frame: the connection ended after ${this.#lengthRead} of the ${lengthBytes} bytes ` +
-          `of its length`;
+        return `frame: the connection ended after ${this.#lengthRead} of the ${lengthBytes} bytes ` + `of its length`;
       case "object":
         return `frame: the connection ended after ${this.#partialRead} of its ${this.#length} bytes`;
       case "body":
@@ -240,8 +238,7 @@ export function isJsonObject(value: unknown): value is JsonObject {
 
 function checkLength(length: number, bytesMax: number): void {
   if (length >= 1 && length <= bytesMax) return;
-  const reason = otherProtocol(length) ??
-    `of ${length} bytes: it may have 1 to ${bytesMax}`;
+  const reason = otherProtocol(length) ?? `of ${length} bytes: it may have 1 to ${bytesMax}`;
   throw new ProtocolError(length === 0 ? 400 : 413, `Cannot read a frame ${reason}`);
 }
 

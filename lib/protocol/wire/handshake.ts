@@ -81,7 +81,9 @@ export async function greet(connection: FrameConnection, party: Party): Promise<
   const { secret, id, invitation } = party;
   const nonce = makeNonce(party);
   send(connection, {
-    ...{ type: "HELLO", nonce, id },
+    type: "HELLO",
+    nonce,
+    id,
     ...(invitation === undefined ? {} : { invitation }),
     ...(secret.user === undefined ? {} : { key: secret.user }),
   });
@@ -129,9 +131,7 @@ export async function welcome(connection: FrameConnection, party: Party): Promis
   const facts = factsOf(dialler, { nonce, id }, party);
   send(connection, { type: "HELLO", nonce, id, proof: secret.prove(listenerPurpose, facts) });
   const proof = await receiveFromStranger(connection);
-  const known = proof.type === "PROOF"
-    ? proverOf(proof, secret, { purpose: diallerPurpose, facts })
-    : undefined;
+  const known = proof.type === "PROOF" ? proverOf(proof, secret, { purpose: diallerPurpose, facts }) : undefined;
   if (known === undefined) {
     throw unproven("This ring has another secret");
   }
@@ -153,9 +153,7 @@ function secretFor({ invitation, key }: Hello, { secret, endPoint, passwordOf }:
 
 /** The error for a handshake at a server that has no secret. */
 export function unexpectedHello(): ProtocolError {
-  return unproven(
-    "This server has no secret: start it with --secret-file, or leave out that flag here",
-  );
+  return unproven("This server has no secret: start it with --secret-file, or leave out that flag here");
 }
 
 const needsSecret =
@@ -191,10 +189,7 @@ function helloOf({ type, nonce, id, invitation, key }: JsonObject): Hello {
   }
   if (invitation === undefined) return { nonce, id };
   if (Number.isSafeInteger(invitation)) return { nonce, id, invitation: Number(invitation) };
-  throw new ProtocolError(
-    400,
-    "Cannot read HELLO: the end of the invitation is not a whole number of seconds",
-  );
+  throw new ProtocolError(400, "Cannot read HELLO: the end of the invitation is not a whole number of seconds");
 }
 
 /** The secret with which the proof in a message was made; `undefined` if it is none of the accepted ones. */
@@ -250,10 +245,7 @@ async function receive(connection: FrameConnection, bytesMax?: number): Promise<
   const { value, size } = received;
   const isHandshake = value.type === "HELLO" || value.type === "PROOF";
   if (size === undefined || !isHandshake) return value;
-  throw new ProtocolError(
-    400,
-    `Cannot accept the ${size} bytes after a ${value.type}: this message has no body`,
-  );
+  throw new ProtocolError(400, `Cannot accept the ${size} bytes after a ${value.type}: this message has no body`);
 }
 
 function unproven(text: string): ProtocolError {

@@ -1,12 +1,6 @@
 /** Readers of the requests about older versions of files, and of their answers. */
 import { nameBytesMax, pageRecordsMax } from "../../ring/file_record.ts";
-import type {
-  EndedAnswer,
-  HistoryRequest,
-  LogAnswer,
-  PlanAnswer,
-  VersionsAnswer,
-} from "../../ring/request.ts";
+import type { EndedAnswer, HistoryRequest, LogAnswer, PlanAnswer, VersionsAnswer } from "../../ring/request.ts";
 import {
   emptyOr,
   listOf,
@@ -48,23 +42,22 @@ export const inCommand = { command: readCommandId, what: readWhat };
 /** Reads where a page of a plan ends: a name, or a stamp and a name. */
 const readPlanPlace = textUpTo(nameBytesMax + 64);
 
-const readUndo = objectOf({
-  type: oneOf(["PLAN"]),
-  undo: textThat(isCommandIdStart, "the ID of a command, or its beginning"),
-  after: readPlanPlace,
-}, { lost: readTrue, ageMs: readCount });
+const readUndo = objectOf(
+  {
+    type: oneOf(["PLAN"]),
+    undo: textThat(isCommandIdStart, "the ID of a command, or its beginning"),
+    after: readPlanPlace,
+  },
+  { lost: readTrue, ageMs: readCount },
+);
 
-const readRestore = objectOf({
-  type: oneOf(["PLAN"]),
-  prefix: textUpTo(nameBytesMax),
-  at: readDate,
-  after: textUpTo(nameBytesMax),
-}, { partial: readTrue });
+const readRestore = objectOf(
+  { type: oneOf(["PLAN"]), prefix: textUpTo(nameBytesMax), at: readDate, after: textUpTo(nameBytesMax) },
+  { partial: readTrue },
+);
 
 const readPlan: Reader<HistoryRequest> = (value, at) =>
-  isJsonObject(value) && Object.hasOwn(value, "undo")
-    ? readUndo(value, at)
-    : readRestore(value, at);
+  isJsonObject(value) && Object.hasOwn(value, "undo") ? readUndo(value, at) : readRestore(value, at);
 
 /** The readers of requests, by message type. */
 export const requestReaders: readonly [string, Reader<HistoryRequest>][] = [
@@ -73,39 +66,32 @@ export const requestReaders: readonly [string, Reader<HistoryRequest>][] = [
   ["PLAN", readPlan],
   [
     "RESTORE",
-    objectOf({
-      type: oneOf(["RESTORE"]),
-      item: readName,
-      stamp: readStamp,
-      replaces: emptyOr(readStamp),
-    }, inCommand),
+    objectOf({ type: oneOf(["RESTORE"]), item: readName, stamp: readStamp, replaces: emptyOr(readStamp) }, inCommand),
   ],
   ["PURGE", objectOf({ type: oneOf(["PURGE"]), item: readName }, inCommand)],
   ["ENDED", objectOf({ type: oneOf(["ENDED"]), after: readLabel })],
 ];
 
-const readLogged = objectOf({
-  id: emptyOr(readCommandId),
-  from: readCount,
-  until: readCount,
-  put: readCount,
-  deleted: readCount,
-  names: listOf(readName, logNamesMax),
-}, { by: readLabel, what: readWhat, folder: textUpTo(nameBytesMax), pictures: readCount });
+const readLogged = objectOf(
+  {
+    id: emptyOr(readCommandId),
+    from: readCount,
+    until: readCount,
+    put: readCount,
+    deleted: readCount,
+    names: listOf(readName, logNamesMax),
+  },
+  { by: readLabel, what: readWhat, folder: textUpTo(nameBytesMax), pictures: readCount },
+);
 
 /** The readers of answers, by message type. */
-export const answerReaders: readonly [
-  string,
-  Reader<LogAnswer | VersionsAnswer | PlanAnswer | EndedAnswer>,
-][] = [
+export const answerReaders: readonly [string, Reader<LogAnswer | VersionsAnswer | PlanAnswer | EndedAnswer>][] = [
   [
     "LOG",
-    objectOf({
-      type: oneOf(["LOG"]),
-      status: oneOf([200]),
-      commands: listOf(readLogged, logCommandsMax),
-      keptFrom: readCount,
-    }, { next: readStamp }),
+    objectOf(
+      { type: oneOf(["LOG"]), status: oneOf([200]), commands: listOf(readLogged, logCommandsMax), keptFrom: readCount },
+      { next: readStamp },
+    ),
   ],
   [
     "VERSIONS",
@@ -116,25 +102,31 @@ export const answerReaders: readonly [
   ],
   [
     "PLAN",
-    objectOf({
-      type: oneOf(["PLAN"]),
-      status: oneOf([200, 404, 409, 410]),
-      steps: listOf(
-        objectOf(
-          { item: readName, replaces: emptyOr(readStamp) },
-          { to: readRecord, more: readMore, changed: readTrue, lost: readTrue, moved: readTrue },
+    objectOf(
+      {
+        type: oneOf(["PLAN"]),
+        status: oneOf([200, 404, 409, 410]),
+        steps: listOf(
+          objectOf(
+            { item: readName, replaces: emptyOr(readStamp) },
+            { to: readRecord, more: readMore, changed: readTrue, lost: readTrue, moved: readTrue },
+          ),
+          pageRecordsMax,
         ),
-        pageRecordsMax,
-      ),
-    }, { next: readPlanPlace, command: readCommandId, undone: readLogged, error: readError }),
+      },
+      { next: readPlanPlace, command: readCommandId, undone: readLogged, error: readError },
+    ),
   ],
   [
     "ENDED",
-    objectOf({
-      type: oneOf(["ENDED"]),
-      status: oneOf([200]),
-      versions: listOf(objectOf({ record: readRecord, ended: readCount }), pageRecordsMax),
-      keptFrom: readCount,
-    }, { next: readLabel, bytes: readCount, partial: readTrue }),
+    objectOf(
+      {
+        type: oneOf(["ENDED"]),
+        status: oneOf([200]),
+        versions: listOf(objectOf({ record: readRecord, ended: readCount }), pageRecordsMax),
+        keptFrom: readCount,
+      },
+      { next: readLabel, bytes: readCount, partial: readTrue },
+    ),
   ],
 ];

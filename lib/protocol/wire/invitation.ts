@@ -41,10 +41,7 @@ export class InvitationError extends Error {
 /**
  * Creates an invitation to the ring with this secret. `address` is one of its servers. `end` is in seconds since 1970.
  */
-export function formatInvitation(
-  secret: Secret,
-  { address, end }: { address: Address; end: number },
-): string {
+export function formatInvitation(secret: Secret, { address, end }: { address: Address; end: number }): string {
   const place = shortAddress(address);
   const token = BigInt(end) << BigInt(8 * keyBytes) | BigInt(`0x${keyOf(secret, end)}`);
   return `${place}/${encode(token << BigInt(checkBits) | checkOf(place, token))}`;
@@ -80,10 +77,7 @@ export function parseInvitation(text: string): Invitation {
   if ((number & (1n << BigInt(checkBits)) - 1n) !== checkOf(shortAddress(address), content)) {
     throw new InvitationError("The invitation has a typing error, or a part of another one");
   }
-  const key = (content & (1n << BigInt(8 * keyBytes)) - 1n).toString(16).padStart(
-    2 * keyBytes,
-    "0",
-  );
+  const key = (content & (1n << BigInt(8 * keyBytes)) - 1n).toString(16).padStart(2 * keyBytes, "0");
   return { address, end: Number(content >> BigInt(8 * keyBytes)), key: new Secret(key) };
 }
 
@@ -201,9 +195,7 @@ export async function redeem(
   signal.addEventListener("abort", close);
   try {
     if (opened.party?.endPoint === undefined) {
-      throw new HandshakeError(
-        "The server does not accept invitations: it has no secret, or is too old",
-      );
+      throw new HandshakeError("The server does not accept invitations: it has no secret, or is too old");
     }
     await greetInTime(connection, opened.party, signal);
     const received = await connection.receive();

@@ -12,16 +12,7 @@
  */
 import { randomBytes } from "node:crypto";
 import type { Address } from "../../ring/address.ts";
-import {
-  objectOf,
-  oneOf,
-  readAddress,
-  readBoolean,
-  readError,
-  readLabel,
-  readStatus,
-  textThat,
-} from "../field.ts";
+import { objectOf, oneOf, readAddress, readBoolean, readError, readLabel, readStatus, textThat } from "../field.ts";
 import type { ByteStream } from "./byte_stream.ts";
 import { ConnectionError, type FrameConnection } from "./connection.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
@@ -117,10 +108,7 @@ export function decodeLineRequest(value: JsonObject): LineRequest | undefined {
 }
 
 /** Queues a message. A failure also ends the next `receive()`. */
-export function sendLineMessage(
-  connection: FrameConnection,
-  message: LineRequest | LineAnswer,
-): void {
+export function sendLineMessage(connection: FrameConnection, message: LineRequest | LineAnswer): void {
   connection.send(encodeFrame(message)).catch(() => {});
 }
 

@@ -68,11 +68,7 @@ import { publishedMax } from "../own_files/privacy.ts";
 import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
-import {
-  answerReaders as historyAnswers,
-  inCommand,
-  requestReaders as historyRequests,
-} from "./history_messages.ts";
+import { answerReaders as historyAnswers, inCommand, requestReaders as historyRequests } from "./history_messages.ts";
 import { pieceAnswers, pieceRequests, readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { isServerName, serverNameRule } from "./server_name.ts";
@@ -121,38 +117,22 @@ const circleName = { creator: readId, boot: readLabel, sequence: readCount };
 const readCircle = objectOf({
   ...circleName,
   attempt: readCount,
-  visited: listOf(
-    objectOf({ id: readId, deed: oneOf(deliveryStatuses) }, { by: readId }),
-    visitsMax,
-  ),
+  visited: listOf(objectOf({ id: readId, deed: oneOf(deliveryStatuses) }, { by: readId }), visitsMax),
 });
 
-const readSurvey = objectOf({
-  id: readId,
-  list: readDigest,
-  files: readDigest,
-  isSettled: readBoolean,
-});
+const readSurvey = objectOf({ id: readId, list: readDigest, files: readDigest, isSettled: readBoolean });
 
 /** Reads the names of files that others have changed, so that a CHANGE was not made. */
 const readChanged = listOf(readName, changedNamesMax);
 
 /** Reads the files that a CHANGE has left as they are. Their number is limited by the size of a frame. */
-const readRefused = listOf(
-  objectOf({ item: readName, status: readStatus, error: readError }),
-  listedFilesMax,
-);
+const readRefused = listOf(objectOf({ item: readName, status: readStatus, error: readError }), listedFilesMax);
 
 const readClaims = listOf(readStamp, claimsToldMax);
 
 const commandReaders: Readonly<Record<Command["type"], Reader<Command>>> = {
   WRITE: objectOf(
-    {
-      type: oneOf(["WRITE"]),
-      records: listOf(readRecord, writesMax),
-      holder: readId,
-      list: readDigest,
-    },
+    { type: oneOf(["WRITE"]), records: listOf(readRecord, writesMax), holder: readId, list: readDigest },
     { upload: readLabel, claims: readClaims },
   ),
   FIND: objectOf(
@@ -165,18 +145,13 @@ const commandReaders: Readonly<Record<Command["type"], Reader<Command>>> = {
       changed: readChanged,
     },
   ),
-  SURVEY: objectOf({
-    type: oneOf(["SURVEY"]),
-    upTo: readStamp,
-    surveys: listOf(readSurvey, membersMax),
-  }),
+  SURVEY: objectOf({ type: oneOf(["SURVEY"]), upTo: readStamp, surveys: listOf(readSurvey, membersMax) }),
   COLLECT: objectOf({ type: oneOf(["COLLECT"]), upTo: readStamp, list: readDigest }),
 };
 
 const readCommandType = objectOf({ type: oneOf(["WRITE", "FIND", "SURVEY", "COLLECT"]) });
 
-const readCommand: Reader<Command> = (value, at) =>
-  commandReaders[readCommandType(value, at).type](value, at);
+const readCommand: Reader<Command> = (value, at) => commandReaders[readCommandType(value, at).type](value, at);
 
 const envelope = { from: readId, to: readId };
 
@@ -184,44 +159,39 @@ const envelope = { from: readId, to: readId };
 const memberReaders = new Map<string, Reader<MemberMessage>>([
   [
     "INSERT",
-    objectOf({
-      type: oneOf(["INSERT"]),
-      from: readId,
-      incarnation: readCount,
-      address: readAddress,
-      position: readPosition,
-    }, { wall: readCount, passes: readCount }),
+    objectOf(
+      { type: oneOf(["INSERT"]), from: readId, incarnation: readCount, address: readAddress, position: readPosition },
+      { wall: readCount, passes: readCount },
+    ),
   ],
-  [
-    "INSERTED",
-    objectOf({
-      type: oneOf(["INSERTED"]),
-      ...envelope,
-      stamp: readStamp,
-      members: readMembers,
-    }),
-  ],
+  ["INSERTED", objectOf({ type: oneOf(["INSERTED"]), ...envelope, stamp: readStamp, members: readMembers })],
   [
     "CHECK",
-    objectOf({
-      type: oneOf(["CHECK"]),
-      ...envelope,
-      sequence: readCount,
-      list: readDigest,
-      files: readDigest,
-      wall: readCount,
-    }, { full: readTrue, level: readCount }),
+    objectOf(
+      {
+        type: oneOf(["CHECK"]),
+        ...envelope,
+        sequence: readCount,
+        list: readDigest,
+        files: readDigest,
+        wall: readCount,
+      },
+      { full: readTrue, level: readCount },
+    ),
   ],
   [
     "CHECKED",
-    objectOf({
-      type: oneOf(["CHECKED"]),
-      ...envelope,
-      sequence: readCount,
-      list: readDigest,
-      files: readDigest,
-      wall: readCount,
-    }, { full: readTrue, level: readCount, members: readMembers }),
+    objectOf(
+      {
+        type: oneOf(["CHECKED"]),
+        ...envelope,
+        sequence: readCount,
+        list: readDigest,
+        files: readDigest,
+        wall: readCount,
+      },
+      { full: readTrue, level: readCount, members: readMembers },
+    ),
   ],
   ["ASK", objectOf({ type: oneOf(["ASK"]), ...envelope, suspect: readId })],
   ["VOUCH", objectOf({ type: oneOf(["VOUCH"]), ...envelope, suspect: readId })],
@@ -238,34 +208,32 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
   ],
   [
     "FORWARD",
-    objectOf({
-      type: oneOf(["FORWARD"]),
-      ...envelope,
-      hop: readCount,
-      circle: readCircle,
-      errand: readCommand,
-    }, { members: readMembers }),
+    objectOf(
+      { type: oneOf(["FORWARD"]), ...envelope, hop: readCount, circle: readCircle, errand: readCommand },
+      { members: readMembers },
+    ),
   ],
   ["ACK", objectOf({ type: oneOf(["ACK"]), ...envelope, hop: readCount })],
   [
     "REPORT",
-    objectOf({
-      type: oneOf(["REPORT"]),
-      ...envelope,
-      circle: objectOf(circleName),
-      deed: oneOf(deliveryStatuses),
-    }, { members: readMembers, claims: readClaims }),
+    objectOf(
+      { type: oneOf(["REPORT"]), ...envelope, circle: objectOf(circleName), deed: oneOf(deliveryStatuses) },
+      { members: readMembers, claims: readClaims },
+    ),
   ],
   [
     "COMPARE",
-    objectOf({
-      type: oneOf(["COMPARE"]),
-      ...envelope,
-      sequence: readCount,
-      member: readMember,
-      digests: readBucketDigests,
-      after: emptyOr(readName),
-    }, { bodies: readTrue, level: readCount }),
+    objectOf(
+      {
+        type: oneOf(["COMPARE"]),
+        ...envelope,
+        sequence: readCount,
+        member: readMember,
+        digests: readBucketDigests,
+        after: emptyOr(readName),
+      },
+      { bodies: readTrue, level: readCount },
+    ),
   ],
   [
     "PAGE",
@@ -277,35 +245,39 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
   ["MISSED", objectOf({ type: oneOf(["MISSED"]), ...envelope })],
   [
     "REFUSE",
-    objectOf({
-      type: oneOf(["REFUSE"]),
-      ...envelope,
-      status: oneOf([403, 409, 421, 503]),
-      intended: emptyOr(readId),
-      error: readError,
-    }, { uptime: readCount }),
+    objectOf(
+      {
+        type: oneOf(["REFUSE"]),
+        ...envelope,
+        status: oneOf([403, 409, 421, 503]),
+        intended: emptyOr(readId),
+        error: readError,
+      },
+      { uptime: readCount },
+    ),
   ],
 ]);
 
 // Requests of clients, and transfers of bodies between servers.
 
-const readListOptions = objectOf({}, {
-  prefix: textUpTo(nameBytesMax),
-  after: textUpTo(nameBytesMax),
-  own: readTrue,
-  withPrivate: readTrue,
-  tombstones: readTrue,
-  versions: readTrue,
-  withHabits: readTrue,
-  withReaders: readTrue,
-  withExposed: readTrue,
-});
+const readListOptions = objectOf(
+  {},
+  {
+    prefix: textUpTo(nameBytesMax),
+    after: textUpTo(nameBytesMax),
+    own: readTrue,
+    withPrivate: readTrue,
+    tombstones: readTrue,
+    versions: readTrue,
+    withHabits: readTrue,
+    withReaders: readTrue,
+    withExposed: readTrue,
+  },
+);
 
 const readPlaces = listOf(textUpTo(nameBytesMax + 1), 2 * pageRecordsMax);
 const readVisitors = oneOf(["everybody", "password", "nobody"] as const);
-const readReachingKey = objectOf({ name: textUpTo(nameBytesMax), places: readPlaces }, {
-  isLink: readTrue,
-});
+const readReachingKey = objectOf({ name: textUpTo(nameBytesMax), places: readPlaces }, { isLink: readTrue });
 const readListedReaders = objectOf(
   { place: readVisitors, files: listOf(readVisitors, pageRecordsMax) },
   { keys: listOf(readReachingKey, pageRecordsMax), hasMoreKeys: readTrue },
@@ -315,19 +287,13 @@ const readListedReaders = objectOf(
 const readListSize: Reader<number> = (value, at) => {
   const size = readBodySize(value, at);
   if (size <= listBytesMax) return size;
-  throw new ProtocolError(
-    413,
-    `Cannot accept a list of ${size} bytes: the limit is ${listBytesMax}`,
-  );
+  throw new ProtocolError(413, `Cannot accept a list of ${size} bytes: the limit is ${listBytesMax}`);
 };
 
 const readPackFields = objectOf({
   type: oneOf(["PACK"]),
   size: readCount,
-  files: listOf(
-    objectOf({ item: readName, size: readCount }, { modified: readDate }),
-    packedFilesMax,
-  ),
+  files: listOf(objectOf({ item: readName, size: readCount }, { modified: readDate }), packedFilesMax),
 }, inCommand);
 
 /** Reads a pack: its files must be small, and have as many bytes as will follow. */
@@ -349,10 +315,7 @@ const readPack: Reader<ClientRequest> = (value, at) => {
 };
 
 /** Reads the hash of a list, or the beginning of the hash. */
-const readListStart = textThat(
-  (text) => /^[0-9a-f]{8,64}$/.test(text),
-  "8 to 64 lower-case hexadecimal digits",
-);
+const readListStart = textThat((text) => /^[0-9a-f]{8,64}$/.test(text), "8 to 64 lower-case hexadecimal digits");
 
 const readList: Reader<ClientRequest> = (value, at) => {
   const { prefix = "", after = "", ...rest } = readListOptions(value, at);
@@ -362,10 +325,7 @@ const readList: Reader<ClientRequest> = (value, at) => {
 const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | FetchMessage>>([
   ...historyRequests,
   ...pieceRequests,
-  [
-    "GET",
-    objectOf({ type: oneOf(["GET"]), item: readName }, { stamp: readStamp, brief: readTrue }),
-  ],
+  ["GET", objectOf({ type: oneOf(["GET"]), item: readName }, { stamp: readStamp, brief: readTrue })],
   [
     "PUT",
     objectOf(
@@ -390,32 +350,25 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
   ["PACK", readPack],
   [
     "CHANGE",
-    objectOf({ type: oneOf(["CHANGE"]), size: readListSize }, {
-      preview: readTrue,
-      deploy: objectOf({ folder: textUpTo(nameBytesMax) }, { since: emptyOr(readStamp) }),
-      ...inCommand,
-    }),
-  ],
-  [
-    "KEEP",
-    objectOf({ type: oneOf(["KEEP"]), item: readName, sha256: readDigest }, inCommand),
-  ],
-  ["PUBLISH", objectOf({ type: oneOf(["PUBLISH"]), list: readListStart }, inCommand)],
-  [
-    "DELETE",
     objectOf(
-      { type: oneOf(["DELETE"]), item: readName },
-      { replaces: emptyOr(readStamp), ...inCommand },
+      { type: oneOf(["CHANGE"]), size: readListSize },
+      {
+        preview: readTrue,
+        deploy: objectOf({ folder: textUpTo(nameBytesMax) }, { since: emptyOr(readStamp) }),
+        ...inCommand,
+      },
     ),
   ],
+  ["KEEP", objectOf({ type: oneOf(["KEEP"]), item: readName, sha256: readDigest }, inCommand)],
+  ["PUBLISH", objectOf({ type: oneOf(["PUBLISH"]), list: readListStart }, inCommand)],
+  ["DELETE", objectOf({ type: oneOf(["DELETE"]), item: readName }, { replaces: emptyOr(readStamp), ...inCommand })],
   ["LIST", readList],
   [
     "WATCH",
-    objectOf({ type: oneOf(["WATCH"]), prefix: textUpTo(nameBytesMax), after: textUpTo(64) }, {
-      mirror: readMirrorReport,
-      backup: readBackupReport,
-      markers: readTrue,
-    }),
+    objectOf(
+      { type: oneOf(["WATCH"]), prefix: textUpTo(nameBytesMax), after: textUpTo(64) },
+      { mirror: readMirrorReport, backup: readBackupReport, markers: readTrue },
+    ),
   ],
   ["STATUS", objectOf({ type: oneOf(["STATUS"]) })],
   ["LEAVE", objectOf({ type: oneOf(["LEAVE"]) }, { safely: readTrue })],
@@ -424,14 +377,17 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
   ["FORGET", objectOf({ type: oneOf(["FORGET"]), member: textUpTo(addressLengthMax) })],
   [
     "BODY",
-    objectOf({
-      type: oneOf(["BODY"]),
-      from: readId,
-      to: readId,
-      upload: readLabel,
-      visited: listOf(readId, membersMax),
-      size: readBodySize,
-    }, { label: readDigest }),
+    objectOf(
+      {
+        type: oneOf(["BODY"]),
+        from: readId,
+        to: readId,
+        upload: readLabel,
+        visited: listOf(readId, membersMax),
+        size: readBodySize,
+      },
+      { label: readDigest },
+    ),
   ],
   ["FETCH", objectOf({ type: oneOf(["FETCH"]), sha256: readDigest }, { offset: readCount })],
 ]);
@@ -473,12 +429,10 @@ const readFound = objectOf(
 const readNotFound = objectOf({ type: oneOf(["GET"]), ...fileFields }, fileOptions);
 const readGetStatus = objectOf({ status: readStatus });
 
-const readFetched = objectOf({
-  type: oneOf(["FETCH"]),
-  status: oneOf([200]),
-  sha256: readDigest,
-  size: readBodySize,
-}, { offset: readCount });
+const readFetched = objectOf(
+  { type: oneOf(["FETCH"]), status: oneOf([200]), sha256: readDigest, size: readBodySize },
+  { offset: readCount },
+);
 const readNotFetched = objectOf(
   { type: oneOf(["FETCH"]), status: oneOf([404]), sha256: readDigest },
   { error: readError, later: readTrue },
@@ -486,11 +440,10 @@ const readNotFetched = objectOf(
 const readFetchStatus = objectOf({ status: oneOf([200, 404]) });
 
 /** Reads the answer to a malformed request. */
-const readErrorAnswer: Reader<ErrorAnswer> = objectOf({
-  type: oneOf(["ERROR"]),
-  status: readStatus,
-  error: readError,
-}, { busy: readTrue });
+const readErrorAnswer: Reader<ErrorAnswer> = objectOf(
+  { type: oneOf(["ERROR"]), status: readStatus, error: readError },
+  { busy: readTrue },
+);
 
 /** Reads the answer to a FETCH. */
 const readFetchAnswer: Reader<FetchAnswer> = (value, at) =>
@@ -499,23 +452,20 @@ const readFetchAnswer: Reader<FetchAnswer> = (value, at) =>
 const answerReaders = new Map<string, Reader<ClientAnswer>>([
   ...historyAnswers,
   ...pieceAnswers,
-  [
-    "GET",
-    (value, at) =>
-      readGetStatus(value, at).status === 200 ? readFound(value, at) : readNotFound(value, at),
-  ],
+  ["GET", (value, at) => readGetStatus(value, at).status === 200 ? readFound(value, at) : readNotFound(value, at)],
   ["PUT", objectOf({ type: oneOf(["PUT"]), ...fileFields }, fileOptions)],
   [
     "PACK",
-    objectOf({ type: oneOf(["PACK"]), status: readStatus }, {
-      files: listOf(
-        objectOf({ sha256: readDigest, contentType: readContentType, modified: readDate }, {
-          isNew: readBoolean,
-        }),
-        packedFilesMax,
-      ),
-      error: readError,
-    }),
+    objectOf(
+      { type: oneOf(["PACK"]), status: readStatus },
+      {
+        files: listOf(
+          objectOf({ sha256: readDigest, contentType: readContentType, modified: readDate }, { isNew: readBoolean }),
+          packedFilesMax,
+        ),
+        error: readError,
+      },
+    ),
   ],
   ["DELETE", objectOf({ type: oneOf(["DELETE"]), ...fileFields }, fileOptions)],
   ["KEEP", objectOf({ type: oneOf(["KEEP"]), ...fileFields }, fileOptions)],
@@ -545,70 +495,68 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
   ],
   [
     "STATUS",
-    objectOf({
-      type: oneOf(["STATUS"]),
-      status: oneOf([200]),
-      version: readLabel,
-      id: readId,
-      address: readAddress,
-      members: readListedMembers,
-      files: readCount,
-      bytes: readCount,
-      digest: readDigest,
-    }, {
-      sites: readSites,
-      page: readUrl,
-      readOnly: readTrue,
-      compared: readCount,
-      certifiedFrom: readCount,
-      certifiedUntil: readCount,
-      undoBytes: readCount,
-      changes: readTrue,
-      isPrivate: readTrue,
-      published: listOf(textUpTo(nameBytesMax), publishedMax),
-      withPrivateFlag: listOf(readAddress, membersMax),
-      older: listOf(readAddress, membersMax),
-      keepsPrivate: readTrue,
-      hidesTotals: readTrue,
-      pastBytes: objectOf({ versions: readCount, log: readCount }),
-      dropped: objectOf({ versions: readCount, bytes: readCount, lastAt: readCount }),
-      namesObjects: readTrue,
-      mirrors: readTrue,
-      packs: readTrue,
-      pieces: readTrue,
-      lines: readTrue,
-      outerPage: readUrl,
-      deployed: emptyOr(readStamp),
-      mounts: readMounts,
-      mirrorDigest: readDigest,
-    }),
+    objectOf(
+      {
+        type: oneOf(["STATUS"]),
+        status: oneOf([200]),
+        version: readLabel,
+        id: readId,
+        address: readAddress,
+        members: readListedMembers,
+        files: readCount,
+        bytes: readCount,
+        digest: readDigest,
+      },
+      {
+        sites: readSites,
+        page: readUrl,
+        readOnly: readTrue,
+        compared: readCount,
+        certifiedFrom: readCount,
+        certifiedUntil: readCount,
+        undoBytes: readCount,
+        changes: readTrue,
+        isPrivate: readTrue,
+        published: listOf(textUpTo(nameBytesMax), publishedMax),
+        withPrivateFlag: listOf(readAddress, membersMax),
+        older: listOf(readAddress, membersMax),
+        keepsPrivate: readTrue,
+        hidesTotals: readTrue,
+        pastBytes: objectOf({ versions: readCount, log: readCount }),
+        dropped: objectOf({ versions: readCount, bytes: readCount, lastAt: readCount }),
+        namesObjects: readTrue,
+        mirrors: readTrue,
+        packs: readTrue,
+        pieces: readTrue,
+        lines: readTrue,
+        outerPage: readUrl,
+        deployed: emptyOr(readStamp),
+        mounts: readMounts,
+        mirrorDigest: readDigest,
+      },
+    ),
   ],
   ["LEAVE", objectOf({ type: oneOf(["LEAVE"]), status: readStatus }, memberOptions)],
   ["FORGET", objectOf({ type: oneOf(["FORGET"]), status: readStatus }, memberOptions)],
   [
     "GC",
-    objectOf(
-      { type: oneOf(["GC"]), status: oneOf([200, 409, 503, 504]) },
-      { dropped: readCount, error: readError },
-    ),
+    objectOf({ type: oneOf(["GC"]), status: oneOf([200, 409, 503, 504]) }, { dropped: readCount, error: readError }),
   ],
   [
     "VERIFY",
-    objectOf({ type: oneOf(["VERIFY"]), status: oneOf([200, 503]) }, {
-      checked: readCount,
-      damaged: readDamagedNames,
-      damagedCount: readCount,
-      lost: readDamagedNames,
-      lostCount: readCount,
-      missing: readTrue,
-      versions: objectOf({
-        repaired: readCount,
-        lost: readCount,
-        waiting: readCount,
-        names: readDamagedNames,
-      }),
-      error: readError,
-    }),
+    objectOf(
+      { type: oneOf(["VERIFY"]), status: oneOf([200, 503]) },
+      {
+        checked: readCount,
+        damaged: readDamagedNames,
+        damagedCount: readCount,
+        lost: readDamagedNames,
+        lostCount: readCount,
+        missing: readTrue,
+        versions: objectOf({ repaired: readCount, lost: readCount, waiting: readCount, names: readDamagedNames }),
+        error: readError,
+      },
+    ),
   ],
   ["ERROR", readErrorAnswer],
 ]);
@@ -668,10 +616,7 @@ export function decodeAnswer(value: JsonObject, size: number | undefined): Clien
  */
 export function withBody(message: Forward, body: Uint8Array): Forward {
   const expected = bodyBytes(message);
-  assert(
-    expected === body.length,
-    `the body of a FORWARD has ${body.length} bytes, not ${expected}`,
-  );
+  assert(expected === body.length, `the body of a FORWARD has ${body.length} bytes, not ${expected}`);
   return { ...message, body };
 }
 
@@ -680,17 +625,11 @@ interface DecodeOptions<T> {
   readonly readers: ReadonlyMap<string, Reader<T>>;
 }
 
-function decode<T extends Incoming | Reply | ClientAnswer>(
-  value: JsonObject,
-  { size, readers }: DecodeOptions<T>,
-): T {
+function decode<T extends Incoming | Reply | ClientAnswer>(value: JsonObject, { size, readers }: DecodeOptions<T>): T {
   const type = messageType(value);
   const read = readers.get(type);
   if (read === undefined) {
-    throw new ProtocolError(
-      400,
-      `Cannot handle ${quoteText(type)}: this message type is unknown`,
-    );
+    throw new ProtocolError(400, `Cannot handle ${quoteText(type)}: this message type is unknown`);
   }
   const message = read(value, type);
   if (size !== undefined) checkBody(message, size);
@@ -723,10 +662,7 @@ function checkBody(message: Incoming | Reply | ClientAnswer, size: number): void
       checkForwardBody(message, size);
       return;
   }
-  throw new ProtocolError(
-    400,
-    `Cannot accept the ${size} bytes after a ${message.type}: this message has no body`,
-  );
+  throw new ProtocolError(400, `Cannot accept the ${size} bytes after a ${message.type}: this message has no body`);
 }
 
 function checkForwardBody(message: Forward, size: number): void {
@@ -737,10 +673,7 @@ function checkForwardBody(message: Forward, size: number): void {
   }
   const bytesMax = forwardBytesMax(message);
   if (size > bytesMax) {
-    throw new ProtocolError(
-      413,
-      `Cannot accept the ${size} bytes after a FORWARD: the limit is ${bytesMax}`,
-    );
+    throw new ProtocolError(413, `Cannot accept the ${size} bytes after a FORWARD: the limit is ${bytesMax}`);
   }
 }
 
@@ -752,10 +685,7 @@ function forwardBytesMax({ errand }: Pick<Forward, "errand">): number {
 function checkPageBody({ records }: Page, size: number): void {
   const bytes = batchBodyBytes(records) ?? 0;
   if (size === bytes) return;
-  throw new ProtocolError(
-    400,
-    `Cannot accept the ${size} bytes after a PAGE: the files have ${bytes}`,
-  );
+  throw new ProtocolError(400, `Cannot accept the ${size} bytes after a PAGE: the files have ${bytes}`);
 }
 
 /** The size of a FORWARD's body; `undefined` if it may not have one. */

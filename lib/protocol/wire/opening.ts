@@ -5,12 +5,7 @@
  * certificate of its own, and the proofs of the secret include it. Older servers without certificates do not speak TLS:
  * the connection is opened again without it.
  */
-import {
-  type Address,
-  type HostAndPort,
-  localAddressOf,
-  parseAddress,
-} from "../../ring/address.ts";
+import { type Address, type HostAndPort, localAddressOf, parseAddress } from "../../ring/address.ts";
 import type { ByteStream } from "./byte_stream.ts";
 import type { FrameConnection } from "./connection.ts";
 import type { Credentials } from "./credentials.ts";
@@ -68,11 +63,7 @@ export async function open(options: OpenOptions): Promise<Opened> {
     return { stream, party: party && { ...party, endPoint }, localHost };
   } catch (error) {
     if (credentials !== undefined || !(error instanceof NoTlsError)) throw error;
-    return {
-      stream: await connect(options),
-      party: party && { ...party, canEncrypt: true },
-      localHost,
-    };
+    return { stream: await connect(options), party: party && { ...party, canEncrypt: true }, localHost };
   }
 }
 

@@ -19,12 +19,15 @@ const content = { item: readName, sha256: readDigest };
 
 const readContent = objectOf({ ...content, size: readCount });
 
-const readPatchFields = objectOf({
-  size: readCount,
-  sha256: readDigest,
-  offset: readCount,
-  copies: listOf(objectOf({ at: readCount, from: readCount, length: readCount }), copiesMax),
-}, { base: readContent });
+const readPatchFields = objectOf(
+  {
+    size: readCount,
+    sha256: readDigest,
+    offset: readCount,
+    copies: listOf(objectOf({ at: readCount, from: readCount, length: readCount }), copiesMax),
+  },
+  { base: readContent },
+);
 
 /** Reads the patch of a PUT: its copies must be in order, and within both contents. */
 export const readPatch: Reader<PutPatch> = (value, at) => {
@@ -63,21 +66,18 @@ const status = oneOf([200]);
 export const pieceAnswers: readonly (readonly [string, Reader<ClientAnswer>])[] = [
   [
     "OFFER",
-    objectOf(
-      { type: oneOf(["OFFER"]), status, received: readCount },
-      { base: readContent, hasSameSize: readTrue },
-    ),
+    objectOf({ type: oneOf(["OFFER"]), status, received: readCount }, { base: readContent, hasSameSize: readTrue }),
   ],
   [
     "PIECES",
-    objectOf({
-      type: oneOf(["PIECES"]),
-      status,
-      pieces: listOf(
-        objectOf({ hash: textUpTo(64), length: readCount }),
-        pageBytes / pieceBytesMin,
-      ),
-    }, { base: readDigest }),
+    objectOf(
+      {
+        type: oneOf(["PIECES"]),
+        status,
+        pieces: listOf(objectOf({ hash: textUpTo(64), length: readCount }), pageBytes / pieceBytesMin),
+      },
+      { base: readDigest },
+    ),
   ],
   ["READ", objectOf({ type: oneOf(["READ"]), status, size: readBodySize })],
 ];

@@ -79,11 +79,7 @@ export class StallTimer {
   #last: Watched = { bytesReceived: 0, bytesWritten: 0, isWriting: false, isMidway: false };
 
   /** `onStall` is called with the timeout that was exceeded, in milliseconds. */
-  constructor(
-    connection: Watched,
-    stallMs: number,
-    onStall: (stallMs: number) => void,
-  ) {
+  constructor(connection: Watched, stallMs: number, onStall: (stallMs: number) => void) {
     this.#connection = connection;
     this.#onStall = onStall;
     this.stallMs = stallMs;

@@ -14,7 +14,7 @@ export function standInsOf(
 ): readonly Address[] {
   const self = members.find((member) => member.id === id);
   if (!readOnly || self?.status !== "joining") return [];
-  return members.filter(({ status }) => status === "alive")
-    .sort((a, b) => Number(a.full ?? false) - Number(b.full ?? false))
-    .map(({ address }) => address);
+  return members.filter(({ status }) => status === "alive").sort((a, b) =>
+    Number(a.full ?? false) - Number(b.full ?? false)
+  ).map(({ address }) => address);
 }

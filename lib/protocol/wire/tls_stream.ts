@@ -14,13 +14,7 @@
  */
 import type { Buffer } from "node:buffer";
 import { isIP } from "node:net";
-import {
-  connect,
-  type ConnectionOptions,
-  createServer,
-  type PeerCertificate,
-  type TLSSocket,
-} from "node:tls";
+import { connect, type ConnectionOptions, createServer, type PeerCertificate, type TLSSocket } from "node:tls";
 import { selfSignedName } from "../../certificate/certificate.ts";
 import { ByteDuplex, ConnectionError, SocketStream } from "./byte_stream.ts";
 import { type Credentials, type CredentialTexts, dayOf } from "./credentials.ts";
@@ -79,10 +73,7 @@ export interface Accepted {
  * @throws {ConnectionError} if the connection ends during the handshake, for example because the other side has waited
  * for too long.
  */
-export function acceptTls(
-  below: ByteDuplex,
-  { certificate, key, authority }: Credentials,
-): Promise<Accepted> {
+export function acceptTls(below: ByteDuplex, { certificate, key, authority }: Credentials): Promise<Accepted> {
   const requestCert = authority !== undefined;
   return new Promise((resolve, reject) => {
     const onEnd = () => {
@@ -111,14 +102,9 @@ export function acceptTls(
     server.on("tlsClientError", (cause) => {
       const isCut = below.errored !== null;
       below.destroy();
-      reject(
-        isCut ? interrupted(cause) : new HandshakeError(acceptReason(cause), { cause }),
-      );
+      reject(isCut ? interrupted(cause) : new HandshakeError(acceptReason(cause), { cause }));
     });
-    below.once(
-      "close",
-      () => reject(new ConnectionError("the connection was closed during the TLS handshake")),
-    );
+    below.once("close", () => reject(new ConnectionError("the connection was closed during the TLS handshake")));
     server.emit("connection", below);
   });
 }
@@ -150,10 +136,7 @@ export interface SecureOptions {
  * @throws {HandshakeError} if the server's certificate is not accepted, or the TLS handshake fails.
  * @throws {ConnectionError} if the connection ends during the handshake.
  */
-export function connectTls(
-  below: ByteDuplex,
-  { credentials, host }: SecureOptions,
-): Promise<Connected> {
+export function connectTls(below: ByteDuplex, { credentials, host }: SecureOptions): Promise<Connected> {
   const { certificate, key, authority }: CredentialTexts = credentials ?? {};
   return new Promise((resolve, reject) => {
     const options: ConnectionOptions & { allowHalfOpen: boolean } = {
@@ -250,10 +233,7 @@ let lastHandshake: Promise<unknown> = Promise.resolve();
  * Performs handshakes that use neither a certificate nor an authority of our own one after the other. Deno 2.9 stores
  * the result of their certificate checks in one shared place, so parallel handshakes could read each other's result.
  */
-function serialize<T>(
-  { certificate, authority }: Credentials,
-  handshake: () => Promise<T>,
-): Promise<T> {
+function serialize<T>({ certificate, authority }: Credentials, handshake: () => Promise<T>): Promise<T> {
   if (certificate !== undefined || authority !== undefined) return handshake();
   const result = lastHandshake.then(handshake);
   lastHandshake = result.catch(() => {});
@@ -276,8 +256,7 @@ const wrongHostCode = "ERR_TLS_CERT_ALTNAME_INVALID";
 export const certifiedCode = "ERR_RING_CERTIFIED";
 
 /** The advice for a certificate of an unknown authority. */
-export const needsAuthority =
-  "This ring speaks TLS: name its authority with --tls-ca (a server also needs " +
+export const needsAuthority = "This ring speaks TLS: name its authority with --tls-ca (a server also needs " +
   "its own certificate, with --tls-cert and --tls-key)";
 
 /** The error codes of `node:tls` for a certificate from an unknown authority. */
@@ -329,9 +308,7 @@ export function connectReason(
     return `The server's certificate expired on ${dayOf(new Date(to))}: renew it on the server`;
   }
   if (from !== undefined && new Date(from).getTime() > Date.now()) {
-    return `The server's certificate is not valid before ${
-      dayOf(new Date(from))
-    }: is the clock of this machine right?`;
+    return `The server's certificate is not valid before ${dayOf(new Date(from))}: is the clock of this machine right?`;
   }
   if (unknownAuthority.has(code)) {
     return hasAuthority

@@ -84,10 +84,7 @@ export interface SessionOptions {
   readonly seconds?: number;
 }
 
-const cookieNames: Readonly<Record<SessionOrigin, string>> = {
-  page: "ring_page",
-  site: "ring_session",
-};
+const cookieNames: Readonly<Record<SessionOrigin, string>> = { page: "ring_page", site: "ring_session" };
 
 const cookiePattern = /^ring_(page|session)\w*=(.*)$/;
 
@@ -115,8 +112,9 @@ export function sessionsIn(cookies = ""): readonly Session[] {
 
 /** The cookies of a request with only this session, or with none. */
 export function withOnlySession(cookies: string, session: Session | undefined): string {
-  return cookies.split(";").map((text) => text.trim())
-    .filter((cookie) => cookie === session?.cookie || !cookiePattern.test(cookie)).join("; ");
+  return cookies.split(";").map((text) => text.trim()).filter((cookie) =>
+    cookie === session?.cookie || !cookiePattern.test(cookie)
+  ).join("; ");
 }
 
 /** Whether a session was made with this secret, and has not expired. */
@@ -162,11 +160,7 @@ export function isUploadTicket(token: Token, secret: Secret): boolean {
 
 /** A new ticket for a client without a login. It counts only while the ring is public. */
 export function issueVisitorTicket(secret: Secret): string {
-  return makeToken(secret, {
-    purpose: "ring visitor ticket",
-    seconds: ticketSeconds,
-    nonce: makeNonce(),
-  });
+  return makeToken(secret, { purpose: "ring visitor ticket", seconds: ticketSeconds, nonce: makeNonce() });
 }
 
 /** Whether a text is a valid ticket of a visitor. */
@@ -186,11 +180,7 @@ export function makeLoginUrl(secret: Secret, web: string): string {
 
 /** The same URL as a reference, relative to the root of a server. */
 export function makeLoginReference(secret: Secret): string {
-  const pass = makeToken(secret, {
-    purpose: "ring pass",
-    seconds: codeSeconds,
-    nonce: makeNonce(),
-  });
+  const pass = makeToken(secret, { purpose: "ring pass", seconds: codeSeconds, nonce: makeNonce() });
   // The log of requests hides the value of a `ticket`.
   return `_ring/login?ticket=${pass}`;
 }

@@ -47,10 +47,7 @@ export async function connectDirectly(address: Address, options: WayOptions): Pr
 
 /** The attempt to connect directly. */
 export function directWay(address: Address, options: WayOptions): Attempt<Greeted> {
-  return {
-    start: (signal) => connectDirectly(address, withSignal(options, signal)),
-    headStartMs: nearbyMs,
-  };
+  return { start: (signal) => connectDirectly(address, withSignal(options, signal)), headStartMs: nearbyMs };
 }
 
 /** The attempts to connect through each of the `relays`. They need the ring's secret. */

@@ -40,8 +40,7 @@ export interface BroadcastPlan {
 /** How a broadcast has ended. */
 export type BroadcastEnd =
   /** All live members have done their part; `command` is what the last message brought back, if any. */
-  | { readonly type: "complete"; readonly command: Command | undefined }
-  | { readonly type: "timeout" };
+  { readonly type: "complete"; readonly command: Command | undefined } | { readonly type: "timeout" };
 
 /** A message of this server that has come back, or for which there is no next member. */
 interface Returned {
@@ -336,12 +335,7 @@ export function mergeStatus(a: DeliveryStatus | undefined, b: DeliveryStatus): D
   return a === undefined || statusOrder[a] < statusOrder[b] ? b : a;
 }
 
-const statusOrder: Readonly<Record<DeliveryStatus, number>> = {
-  skipped: 0,
-  passed: 1,
-  failed: 2,
-  stored: 3,
-};
+const statusOrder: Readonly<Record<DeliveryStatus, number>> = { skipped: 0, passed: 1, failed: 2, stored: 3 };
 
 /** Whether a server has finished a command, with or without success. */
 function isFinal(status: DeliveryStatus | undefined): boolean {

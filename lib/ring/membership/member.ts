@@ -88,8 +88,7 @@ export function isLive(member: Pick<Member, "status">): boolean {
  * the narrowest gap, and makes room there.
  */
 export function compareDrop(a: Member, b: Member): number {
-  const rank = ({ status }: Member) =>
-    isLive({ status }) ? dropOrder.length : dropOrder.indexOf(status);
+  const rank = ({ status }: Member) => isLive({ status }) ? dropOrder.length : dropOrder.indexOf(status);
   return rank(a) - rank(b) || b.position.length - a.position.length ||
     compareText(a.position, b.position) || compareText(a.id, b.id);
 }
@@ -185,9 +184,7 @@ export class Membership {
    * them, to finish open requests before it stops.
    */
   get others(): readonly Member[] {
-    this.#others ??= this.fromSelf.filter((member) =>
-      member.id !== this.#parts.self && isLive(member)
-    );
+    this.#others ??= this.fromSelf.filter((member) => member.id !== this.#parts.self && isLive(member));
     return this.#others;
   }
 
@@ -285,12 +282,7 @@ export class Membership {
   setSelf(own: Pick<Member, "status" | "address" | "position">): void {
     const { self: id, web } = this.#parts;
     const known = this.self;
-    const record = {
-      id,
-      incarnation: this.#incarnation,
-      ...own,
-      ...(web === undefined ? {} : { web }),
-    };
+    const record = { id, incarnation: this.#incarnation, ...own, ...(web === undefined ? {} : { web }) };
     if (known !== undefined && compareMember(known, record) > 0) {
       this.#incarnation = known.incarnation + 1;
     }
@@ -448,11 +440,7 @@ export class Membership {
   /** Sends the list round the ring, to the member `first` before all others if that is given. */
   announce(first?: MemberId): void {
     const { self, circles } = this.#parts;
-    const circle = {
-      ...circles.name(),
-      attempt: 0,
-      visited: [{ id: self, deed: "stored" as const }],
-    };
+    const circle = { ...circles.name(), attempt: 0, visited: [{ id: self, deed: "stored" as const }] };
     const payload = { type: "UPDATE" as const, members: this.all };
     if (first === undefined) circles.pass(circle, payload);
     else circles.passTo(first, circle, payload);
@@ -571,8 +559,7 @@ function isCredible(message: MemberMessage, wall: number): boolean {
 function isCredibleCommand(errand: Command, isPossible: (stamp: Stamp) => boolean): boolean {
   switch (errand.type) {
     case "WRITE":
-      return errand.records.every(({ stamp }) => isPossible(stamp)) &&
-        errand.claims?.every(isPossible) !== false;
+      return errand.records.every(({ stamp }) => isPossible(stamp)) && errand.claims?.every(isPossible) !== false;
     case "FIND": {
       const record = errand.found?.record;
       return [errand.claim, errand.greater].every((claim) => isPossible(claim ?? stampZero)) &&

@@ -148,8 +148,7 @@ export class OwnDelays {
 
   /** Whether messages of others may have waited for seconds: then the others may miss the answers of this server. */
   #hasUnread(now: Now): boolean {
-    return this.#isOldestCheckOverdue(now) && this.#isSlowAt(now) &&
-      this.#parts.membership.successor !== undefined;
+    return this.#isOldestCheckOverdue(now) && this.#isSlowAt(now) && this.#parts.membership.successor !== undefined;
   }
 
   #isOldestCheckOverdue({ monotonic }: Now): boolean {
@@ -180,9 +179,6 @@ export class OwnDelays {
     if (at < this.#notedPause.at + pauseNoteMs && ms < 2 * this.#notedPause.ms) return;
     this.#notedPause = { ms, at };
     const seconds = Math.round(ms / 1000);
-    effects.note(
-      "warning",
-      `This server was stopped for ${seconds} s or had no CPU time, or its clock was set`,
-    );
+    effects.note("warning", `This server was stopped for ${seconds} s or had no CPU time, or its clock was set`);
   }
 }

@@ -132,8 +132,7 @@ export class Changes {
       const tookMs = effects.now.monotonic - claimedAt;
       // The monotonic clock stands still while a machine is suspended.
       const ageMs = Math.max(tookMs, effects.now.wall - stampMillis(claim));
-      const isSame = membership.version === version && writes.refusal() === undefined &&
-        ageMs < claimMsMax;
+      const isSame = membership.version === version && writes.refusal() === undefined && ageMs < claimMsMax;
       const mustWait = greatest >= claim || this.#isClaimed(result, claim);
       if (!mustWait && isSame) return this.#send(change, claim);
       clock.observe(greatest);
@@ -164,8 +163,7 @@ export class Changes {
     const arrived = new Set(claims.ofAllAbove(stamp));
     const missing = [...known].filter((claim) => !arrived.has(claim));
     if (missing.length === 0) return this.#end(200, { copies, stamp });
-    const mayArrive = effects.now.monotonic < storedAt + findTimeoutMs &&
-      areOwnersLive(membership, missing);
+    const mayArrive = effects.now.monotonic < storedAt + findTimeoutMs && areOwnersLive(membership, missing);
     if (!mayArrive) return this.#end(504, { error: unknownError });
     this.dueAt = effects.now.monotonic + claimsCheckMs;
   }
@@ -174,20 +172,14 @@ export class Changes {
    * Handles the claim of another server: adds the names of files for which this server has another record than the list
    * expects.
    */
-  handleClaim(
-    circle: Circle,
-    command: FindCommand,
-    { claim, list }: { claim: Stamp; list: BodyName },
-  ): void {
+  handleClaim(circle: Circle, command: FindCommand, { claim, list }: { claim: Stamp; list: BodyName }): void {
     const { circles, claims, clock, conditionalWrites, effects, membership } = this.#parts;
     claims.addForAll(claim);
     clock.forgo(claim, effects.now.wall);
-    const sources = membership.others.filter(({ id }) => id === circle.creator)
-      .map(({ address }) => address);
+    const sources = membership.others.filter(({ id }) => id === circle.creator).map(({ address }) => address);
     this.#check(claim, { list, sources }, (result) => {
       const own = this.#isClaimed(result, claim) ? claim : [];
-      const [greater] = [command.greater ?? [], own, claims.ofAllAbove(claim)].flat().sort()
-        .reverse();
+      const [greater] = [command.greater ?? [], own, claims.ofAllAbove(claim)].flat().sort().reverse();
       const changed = joinNames(command.changed ?? [], result.changed);
       const errand = { ...command, changed, ...(greater && { greater }) };
       circles.visitAndPass(circle, { type: "FORWARD", errand });
@@ -232,8 +224,7 @@ function joinNames(a: readonly string[], b: readonly string[]): readonly string[
   return [...new Set([...a, ...b])].slice(0, changedNamesMax);
 }
 
-const olderServerError =
-  "A server of an older version is in the ring, so files can only be changed one by one";
+const olderServerError = "A server of an older version is in the ring, so files can only be changed one by one";
 
 const unknownError = "Others may have changed the same files at the same time, so the outcome is " +
   "unknown; look, and try again";

@@ -30,14 +30,12 @@ export interface StoreJob {
 }
 
 /** How a {@linkcode StoreJob} has ended. */
-export type StoreResult =
-  | {
-    readonly status: "stored";
-    /** The record that was there; with `changed`, it was replaced, and otherwise it is newer and stays. */
-    readonly previous: FileRecord | undefined;
-    readonly changed: boolean;
-  }
-  | { readonly status: "failed"; readonly reason: "full" | "bodyMissing" };
+export type StoreResult = {
+  readonly status: "stored";
+  /** The record that was there; with `changed`, it was replaced, and otherwise it is newer and stays. */
+  readonly previous: FileRecord | undefined;
+  readonly changed: boolean;
+} | { readonly status: "failed"; readonly reason: "full" | "bodyMissing" };
 
 type Then = (result: StoreResult) => void;
 
@@ -119,11 +117,7 @@ export class LocalStore {
       sharing.push({ job, then });
       return false;
     }
-    const queue = upload !== undefined
-      ? this.#uploads
-      : hasLargeBody(record)
-      ? this.#largeFetches
-      : this.#smallFetches;
+    const queue = upload !== undefined ? this.#uploads : hasLargeBody(record) ? this.#largeFetches : this.#smallFetches;
     if (queue.running >= queue.runningMax) {
       queue.waiting.push({ job, then });
       return false;
@@ -131,8 +125,7 @@ export class LocalStore {
     queue.running++;
     const others: { readonly job: StoreJob; readonly then: Then }[] = [];
     this.#sharing.set(record.sha256, others);
-    const onMoving = () =>
-      [job, ...others.map((other) => other.job)].forEach((each) => each.onMoving?.());
+    const onMoving = () => [job, ...others.map((other) => other.job)].forEach((each) => each.onMoving?.());
     effects.fetch({ record, sources, upload, onMoving }, ({ ok, body, lacksRoom }) => {
       queue.running--;
       if (ok) {

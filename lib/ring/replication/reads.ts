@@ -30,17 +30,15 @@ export const lookUpsPerSecond = 1000;
 export type FindCommand = Extract<Command, { type: "FIND" }>;
 
 /** How a search on all servers has ended. */
-export type SearchResult =
-  | {
-    readonly outcome: "known";
-    /** The newest record, and which server has it; `undefined` if none has one. */
-    readonly find: Find | undefined;
-    /** For a conditional write: a greater claim that another server knows. */
-    readonly greater?: Stamp | undefined;
-    /** For a change: files that others have changed. */
-    readonly changed?: readonly string[] | undefined;
-  }
-  | { readonly outcome: "unknown"; readonly error: string };
+export type SearchResult = {
+  readonly outcome: "known";
+  /** The newest record, and which server has it; `undefined` if none has one. */
+  readonly find: Find | undefined;
+  /** For a conditional write: a greater claim that another server knows. */
+  readonly greater?: Stamp | undefined;
+  /** For a change: files that others have changed. */
+  readonly changed?: readonly string[] | undefined;
+} | { readonly outcome: "unknown"; readonly error: string };
 
 type Then = (result: SearchResult) => void;
 
@@ -165,16 +163,14 @@ export class Reads {
   handleFind(circle: Circle, command: FindCommand): void {
     const { self, circles, effects } = this.#parts;
     effects.look(command.item, (own) => {
-      const isNewer = own !== undefined &&
-        (command.found === undefined || own.stamp > command.found.record.stamp);
+      const isNewer = own !== undefined && (command.found === undefined || own.stamp > command.found.record.stamp);
       const errand = isNewer ? { ...command, found: { record: own, holder: self } } : command;
       circles.visitAndPass(circle, { type: "FORWARD", errand });
     });
   }
 }
 
-const tooManyLookUps = `This server looks for at most ${lookUpsPerSecond} names a second on the ` +
-  "others; try again";
+const tooManyLookUps = `This server looks for at most ${lookUpsPerSecond} names a second on the ` + "others; try again";
 
 /** Limits how often something is done: at most `perSecond` times at once, and then as often in each second. */
 export class TokenBucket {

@@ -20,12 +20,7 @@ import type { Backend, LinkState } from "../../files/server_backend.ts";
 import { sweepUploads } from "../../files/uploads/resumable.ts";
 import { logger } from "../../log.ts";
 import { decodeKey } from "../../protocol/own_files/access_key.ts";
-import {
-  decodeLinkNote,
-  encodeLinkNote,
-  type LinkNote,
-  linkNoteOf,
-} from "../../protocol/own_files/link_note.ts";
+import { decodeLinkNote, encodeLinkNote, type LinkNote, linkNoteOf } from "../../protocol/own_files/link_note.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { accessFolder, foldersAbove, foldersOf, isOwnFile } from "../../protocol/records/name.ts";
@@ -74,8 +69,7 @@ export class LinkEnds {
   constructor(backend: Backend, driver: Driver) {
     this.#backend = backend;
     this.#driver = driver;
-    const sweep = () =>
-      this.#sweep().catch((error) => log.warn(() => `Cannot check the links: ${String(error)}`));
+    const sweep = () => this.#sweep().catch((error) => log.warn(() => `Cannot check the links: ${String(error)}`));
     this.#timer = setInterval(sweep, sweepMs);
     Deno.unrefTimer(this.#timer);
   }
@@ -98,16 +92,11 @@ export class LinkEnds {
   ): Promise<FileAnswer> {
     if (this.#links.length === 0) return await send(lines);
     const { touched, removed, undoes } = summarize(lines);
-    const isRemoved = ({ place }: Link) =>
-      foldersOf(place).some((folder) => removed.has(`${folder}/`));
+    const isRemoved = ({ place }: Link) => foldersOf(place).some((folder) => removed.has(`${folder}/`));
     const isUndone = (link: Link) => undoes !== undefined && this.#noteOf(link)?.command === undoes;
-    const links = this.#links.filter((link) =>
-      touched.has(link.place) || isRemoved(link) || isUndone(link)
-    );
+    const links = this.#links.filter((link) => touched.has(link.place) || isRemoved(link) || isUndone(link));
     if (links.length === 0) return await send(lines);
-    const resumed = links.filter((link) =>
-      touched.has(link.place) ? this.#isBroughtBack(link, lines) : isUndone(link)
-    );
+    const resumed = links.filter((link) => touched.has(link.place) ? this.#isBroughtBack(link, lines) : isUndone(link));
     const sent = undoes === undefined ? lines : lines.map((line) => this.#keepFolder(line, links));
     const answer = await send(sent);
     const { status, stamp = stampAt(Date.now()) } = answer;
@@ -161,9 +150,7 @@ export class LinkEnds {
     const isSettled = found?.repaired === repaired && found.end === undefined;
     const newest = isSettled ? higherStamp(since, found.newest) : since;
     const result = this.#driver.read((store) =>
-      hasOldFile(store, { place, since: newest })
-        ? { end: undefined, newest }
-        : findEnd(store, { ...link, since })
+      hasOldFile(store, { place, since: newest }) ? { end: undefined, newest } : findEnd(store, { ...link, since })
     );
     link.found = { ...result, version, repaired };
     return result.end;
@@ -189,13 +176,11 @@ export class LinkEnds {
     const ended = this.#endOf(link);
     if (ended === undefined) return false;
     const since = this.#noteOf(link)?.resumed ?? link.since;
-    const versions = lines
-      .filter(({ name, sha256 }) => sha256 !== undefined && !isOwnFile(name) && isAt(link, name))
+    const versions = lines.filter(({ name, sha256 }) => sha256 !== undefined && !isOwnFile(name) && isAt(link, name))
       .map((line) => ({ name: line.name, stamp: factOf(line, "restores")?.stamp ?? ended }));
     // Still older versions belong to an earlier folder of this name.
     const isOfLink = ({ name, stamp }: { name: string; stamp: Stamp }) =>
-      (this.#backend.past.versions(name).findLast((next) => next.stamp > stamp)?.stamp ?? "") >
-        since;
+      (this.#backend.past.versions(name).findLast((next) => next.stamp > stamp)?.stamp ?? "") > since;
     return versions.every(({ stamp }) => stamp < ended) && versions.some(isOfLink);
   }
 
@@ -208,8 +193,7 @@ export class LinkEnds {
     const ended = this.#endOf(link) ?? "";
     // An undo leaves a file alone that has the same content as before.
     const isAsBefore = ({ name, sha256 }: ClientFile) =>
-      sha256 !== undefined &&
-      this.#backend.past.versions(name).find(({ stamp }) => stamp < ended)?.sha256 === sha256;
+      sha256 !== undefined && this.#backend.past.versions(name).find(({ stamp }) => stamp < ended)?.sha256 === sha256;
     const isOther = (file: ClientFile) =>
       isAt(link, file.name) && !restored.has(file.name.normalize()) && !isAsBefore(file);
     for (let after: string | undefined = ""; after !== undefined;) {
@@ -287,13 +271,7 @@ export class LinkEnds {
       ? met
       : record.stamp;
     const link = isLink && place !== ""
-      ? {
-        name,
-        record,
-        place: place.normalize(),
-        since,
-        isInbox: add.length > 0 && read.length === 0,
-      }
+      ? { name, record, place: place.normalize(), since, isInbox: add.length > 0 && read.length === 0 }
       : undefined;
     this.#keys.set(record.name, { stamp: record.stamp, link });
     return link;
@@ -311,8 +289,7 @@ export class LinkEnds {
 
 /** Whether a write deletes a file or a folder, or brings one back. */
 export function concernsLinks(line: ListedFile): boolean {
-  return (line.sha256 === undefined || factOf(line, "restores") !== undefined) &&
-    placeOf(line.name) !== undefined;
+  return (line.sha256 === undefined || factOf(line, "restores") !== undefined) && placeOf(line.name) !== undefined;
 }
 
 /**

@@ -11,13 +11,7 @@ import { handleFor } from "../../load/client_changes.ts";
 import { logger } from "../../log.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import {
-  accessFolder,
-  folderAbove,
-  isHeadersFile,
-  isOwnFile,
-  quoteText,
-} from "../../protocol/records/name.ts";
+import { accessFolder, folderAbove, isHeadersFile, isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -121,15 +115,12 @@ export class OlderGuestFiles {
     if (!isHeadersFile(name)) return false;
     const [rules, folder] = [new SiteRules(this.#backend), folderAbove(name)];
     const { headers } = await rules.rulesOf(folder);
-    return headers?.hasPasswords !== false &&
-      await rules.guardOf(folder, { outside: folder }) === undefined;
+    return headers?.hasPasswords !== false && await rules.guardOf(folder, { outside: folder }) === undefined;
   }
 
   async *#pagesIn(prefix: string): AsyncGenerator<readonly FileRecord[]> {
     for (let after = ""; !this.#isClosed;) {
-      const page = this.#driver.read((store) =>
-        store.scan({ prefix, after, limit: pageRecords, tombstones: false })
-      );
+      const page = this.#driver.read((store) => store.scan({ prefix, after, limit: pageRecords, tombstones: false }));
       yield page;
       if (page.length < pageRecords) return;
       after = page.at(-1)?.name ?? "";

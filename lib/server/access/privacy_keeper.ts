@@ -79,10 +79,10 @@ export class PrivacyKeeper {
     if (!privacy.isPrivate) return { withPrivateFlag: own };
     // Another server may have made the ring private since the circle has changed.
     if (!this.#hasAsked) this.refresh();
-    const known = driver.node.members.filter(({ status }) => status !== "forgotten")
-      .flatMap(({ id }) => this.#others.get(id) ?? []);
-    const addressesOf = (test: (other: Other) => boolean) =>
-      known.filter(test).map(({ address }) => address);
+    const known = driver.node.members.filter(({ status }) => status !== "forgotten").flatMap(({ id }) =>
+      this.#others.get(id) ?? []
+    );
+    const addressesOf = (test: (other: Other) => boolean) => known.filter(test).map(({ address }) => address);
     return {
       ...privacy,
       withPrivateFlag: [...own, ...addressesOf(({ hasFlag }) => hasFlag)],
@@ -109,8 +109,7 @@ export class PrivacyKeeper {
    * get the privacy that the change sets.
    */
   async complete(lines: readonly ListedFile[]): Promise<readonly ListedFile[] | Refused> {
-    const unstored = this.#backend.privacy.isRequested && lines.some(isPrivacyLine) &&
-      await this.#awaitFlag();
+    const unstored = this.#backend.privacy.isRequested && lines.some(isPrivacyLine) && await this.#awaitFlag();
     if (unstored) return unstored;
     const added = lines.filter((line) => line.sha256 !== undefined && isPrivacyLine(line));
     const closed = lines.flatMap((line) => closedBy(line) ?? []);
@@ -123,8 +122,7 @@ export class PrivacyKeeper {
         : { status: problem.status, error: problem.detail };
       if (refusal !== undefined) return refusal;
     }
-    const ending = endingLines(privacy.now, closed)
-      .filter(({ name }) => !lines.some((line) => line.name === name));
+    const ending = endingLines(privacy.now, closed).filter(({ name }) => !lines.some((line) => line.name === name));
     return ending.length === 0 ? lines : [...lines, ...ending];
   }
 
@@ -133,8 +131,7 @@ export class PrivacyKeeper {
     this.refresh();
     await this.#working;
     if (!this.#backend.privacy.isRequested) return undefined;
-    const error =
-      "This server has not stored its --private in the ring yet; try again, or ask another";
+    const error = "This server has not stored its --private in the ring yet; try again, or ask another";
     return { status: 503, error };
   }
 
@@ -152,8 +149,7 @@ export class PrivacyKeeper {
     }
     if (!closesRing) return undefined;
     await this.#askOthers();
-    const open = this.#options.driver.node.circle.flatMap(({ id }) => this.#others.get(id) ?? [])
-      .find(isOpen);
+    const open = this.#options.driver.node.circle.flatMap(({ id }) => this.#others.get(id) ?? []).find(isOpen);
     return open && { status: 409, error: `Cannot make the ring private: ${openText(open)}` };
   }
 
@@ -188,8 +184,13 @@ export class PrivacyKeeper {
   /** Stores `--private`. Returns whether it is stored. */
   async #store(): Promise<boolean> {
     const { answer: { status, error = String(status) } } = await this.#backend.request({
-      ...{ type: "PUT", item: privateRingName, replaces: "" },
-      ...{ sha256: emptySha256, size: 0, contentType: "", body: new Uint8Array(0) },
+      type: "PUT",
+      item: privateRingName,
+      replaces: "",
+      sha256: emptySha256,
+      size: 0,
+      contentType: "",
+      body: new Uint8Array(0),
     });
     if (status < 300) {
       log.info("--private has made the whole ring private: at all servers, also without the flag");

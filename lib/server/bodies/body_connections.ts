@@ -113,10 +113,7 @@ export class BodyConnections {
    * @throws What {@linkcode Dialler.dial} throws, and an error when this server stops.
    */
   async dial(address: Address): Promise<BodyConnection> {
-    const connection = await this.#dialler.dial(address, {
-      stallMs,
-      onStall: () => this.#refusals.note("silence"),
-    });
+    const connection = await this.#dialler.dial(address, { stallMs, onStall: () => this.#refusals.note("silence") });
     if (this.#isClosed) {
       connection.close();
       throw new Error(`Cannot connect to ${address}: this server is stopping`);
@@ -140,8 +137,9 @@ export class BodyConnections {
 
   /** Opens a connection for the next body, unless one is ready that will not be closed soon. */
   async prepare(address: Address): Promise<void> {
-    const isReady = (this.#idle.get(address) ?? [])
-      .some(({ connection }) => !connection.closed && connection.idleMs < readyMs);
+    const isReady = (this.#idle.get(address) ?? []).some(({ connection }) =>
+      !connection.closed && connection.idleMs < readyMs
+    );
     if (isReady || this.#isClosed || this.#preparing.has(address)) return;
     this.#preparing.add(address);
     try {

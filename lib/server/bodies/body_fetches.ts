@@ -106,8 +106,7 @@ export class BodyFetches {
   /** The part of a body that this server has received earlier, or an empty body. */
   #partOf(task: FetchTask): GrowingBody {
     const { record: { sha256, size }, upload } = task;
-    const body = (upload && this.#options.partialBodies.take(upload)) ||
-      this.#options.partialBodies.take(sha256);
+    const body = (upload && this.#options.partialBodies.take(upload)) || this.#options.partialBodies.take(sha256);
     if (body !== undefined && body.size <= size) return body;
     if (body !== undefined) this.#options.partialBodies.discard(body);
     return this.#newBody(task);
@@ -135,8 +134,7 @@ export class BodyFetches {
       fetch.usesPieces = false;
     }
     const kept = connections.take(address);
-    const attempt = (opened: Promise<BodyConnection>) =>
-      this.#attempt(fetch, () => this.#addRest(opened, fetch));
+    const attempt = (opened: Promise<BodyConnection>) => this.#attempt(fetch, () => this.#addRest(opened, fetch));
     // The other side may be closing a connection that was kept: then a new one is tried.
     let fetched = kept === undefined ? "broken" : await attempt(Promise.resolve(kept));
     if (fetched === "broken" && !this.#isClosed) {
@@ -194,9 +192,7 @@ export class BodyFetches {
         return "full";
       }
       // The other side has failed, so another source is asked.
-      log.debug(() =>
-        `cannot fetch ${name}, of which ${body.size} bytes are here: ${String(error)}`
-      );
+      log.debug(() => `cannot fetch ${name}, of which ${body.size} bytes are here: ${String(error)}`);
       return "broken";
     }
   }
@@ -224,10 +220,7 @@ export async function requestBody(
 }
 
 /** Removes the first bytes from a stream of chunks. Passes on chunks that are empty then, to show that data arrives. */
-async function* skip(
-  chunks: AsyncIterable<Uint8Array>,
-  bytes: number,
-): AsyncGenerator<Uint8Array> {
+async function* skip(chunks: AsyncIterable<Uint8Array>, bytes: number): AsyncGenerator<Uint8Array> {
   let left = bytes;
   for await (const chunk of chunks) {
     yield left === 0 ? chunk : chunk.subarray(left);

@@ -116,8 +116,10 @@ export class BodyTransfers {
     this.#connections = new BodyConnections(options.dialler, options.refusals);
     this.#partialBodies = new PartialBodies(options.partialBodyMs);
     this.#fetches = new BodyFetches({
-      ...{ store: options.store, lists: this.lists },
-      ...{ connections: this.#connections, partialBodies: this.#partialBodies },
+      store: options.store,
+      lists: this.lists,
+      connections: this.#connections,
+      partialBodies: this.#partialBodies,
     });
   }
 
@@ -150,11 +152,7 @@ export class BodyTransfers {
       throw error;
     }
     const stored = await body.commit();
-    await this.#send(GrowingBody.stored(store, stored), {
-      name: upload,
-      size: stored.size,
-      visited: [],
-    });
+    await this.#send(GrowingBody.stored(store, stored), { name: upload, size: stored.size, visited: [] });
     return { ...stored, upload };
   }
 
@@ -196,11 +194,7 @@ export class BodyTransfers {
    * Stores the body of an upload, or its rest after a `part`, and sends it on while it arrives. Throws if the source or the
    * store fails.
    */
-  receive(
-    chunks: AsyncIterable<Uint8Array>,
-    upload: Upload,
-    part?: GrowingBody,
-  ): Promise<StoredBody> {
+  receive(chunks: AsyncIterable<Uint8Array>, upload: Upload, part?: GrowingBody): Promise<StoredBody> {
     const { name, size, following } = upload;
     if (size === 0) {
       this.#partialBodies.abandon(name);
@@ -270,11 +264,7 @@ export class BodyTransfers {
     if (next !== undefined) void this.#connections.prepare(next.address);
   }
 
-  async #receive(
-    chunks: AsyncIterable<Uint8Array>,
-    body: GrowingBody,
-    upload: Upload,
-  ): Promise<StoredBody> {
+  async #receive(chunks: AsyncIterable<Uint8Array>, body: GrowingBody, upload: Upload): Promise<StoredBody> {
     const { store, others } = this.#options;
     const { name, visited, source, label, isPassedOn = true } = upload;
     const isFromClient = visited.length === 0;
@@ -332,16 +322,11 @@ export class BodyTransfers {
         const next = connections.take(address) ?? await connections.dial(address);
         log.debug(() => `sent BODY of ${size} bytes to ${address}`);
         const head = { type: "BODY", from: self, to: id, upload: name, visited, size } as const;
-        next.connection.send(encodeRequest({ ...head, ...optional("label", upload.label) })).catch(
-          () => {},
-        );
-        next.connection.sendBody(size, body.chunks()).then(
-          () => connections.keep(next),
-          (error) => {
-            log.debug(() => `cannot send the rest of a BODY to ${address}: ${String(error)}`);
-            next[Symbol.dispose]();
-          },
-        );
+        next.connection.send(encodeRequest({ ...head, ...optional("label", upload.label) })).catch(() => {});
+        next.connection.sendBody(size, body.chunks()).then(() => connections.keep(next), (error) => {
+          log.debug(() => `cannot send the rest of a BODY to ${address}: ${String(error)}`);
+          next[Symbol.dispose]();
+        });
         return;
       } catch (error) {
         log.debug(() => `cannot send BODY to ${address}: ${String(error)}`);

@@ -28,10 +28,7 @@ const log = logger("scrub");
 export class DamageLog {
   readonly #lostNames = new Set<string>();
   /** By the stamp and the name of each version. */
-  readonly #versions = new Map<
-    string,
-    { readonly name: string; readonly outcome: VersionOutcome }
-  >();
+  readonly #versions = new Map<string, { readonly name: string; readonly outcome: VersionOutcome }>();
 
   /** Logs the repair of a file. Without a record, a backup can only bring it back by its name. */
   noteFile(name: string, { isLost, hasRecord }: { isLost: boolean; hasRecord: boolean }): void {
@@ -74,10 +71,7 @@ export class DamageLog {
       if (outcome !== "waiting") this.#versions.delete(key);
     }
     if (all.length === 0) return undefined;
-    const { repaired = [], lost = [], waiting = [] } = Object.groupBy(
-      all,
-      ({ outcome }) => outcome,
-    );
+    const { repaired = [], lost = [], waiting = [] } = Object.groupBy(all, ({ outcome }) => outcome);
     const names = new Set([...lost, ...waiting, ...repaired].map(({ name }) => name));
     return {
       repaired: repaired.length,

@@ -63,8 +63,9 @@ export async function* fetchPieces(
   const status = await ask({ type: "STATUS" });
   if (status.type !== "STATUS" || !status.pieces) throw new PatchError("the source is older");
   const first = await askPage(0);
-  const sha256 = [first.base, store.look(record.name)?.sha256]
-    .find((sha256) => sha256 !== undefined && store.hasBody(sha256));
+  const sha256 = [first.base, store.look(record.name)?.sha256].find((sha256) =>
+    sha256 !== undefined && store.hasBody(sha256)
+  );
   const base = sha256 === undefined ? undefined : store.openBody(sha256);
   if (sha256 === undefined || base === undefined) throw new PatchError("there is no base");
   try {
@@ -82,10 +83,7 @@ export async function* fetchPieces(
     if (answer.type !== "READ" || answer.size !== bytesIn(ranges)) {
       throw new PatchError("the source lacks the body");
     }
-    yield* applyPatch(patch, {
-      gaps: source.connection.body(),
-      base: (range) => base.chunks(range),
-    });
+    yield* applyPatch(patch, { gaps: source.connection.body(), base: (range) => base.chunks(range) });
   } catch (error) {
     if (!(error instanceof BodyDamagedError)) throw error;
     throw new PatchError("the base is damaged", { cause: error });

@@ -10,11 +10,7 @@
  * A body is accepted only if it has the hash that was asked for.
  */
 import { logger } from "../../log.ts";
-import {
-  type FrameConnection,
-  type Received,
-  StalledError,
-} from "../../protocol/wire/connection.ts";
+import { type FrameConnection, type Received, StalledError } from "../../protocol/wire/connection.ts";
 import { decodeReply, encodeRequest } from "../../protocol/wire/messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Address } from "../../ring/address.ts";
@@ -173,14 +169,11 @@ class FetchPipeline {
   constructor(address: Address, dialler: Dialler) {
     this.#address = address;
     this.#dialler = dialler;
-    this.#run().then(
-      () => this.#end(this.#hasAnswered ? "closed" : "missing"),
-      (error) => {
-        log.debug(() => `cannot fetch from ${address}: ${String(error)}`);
-        const isBad = error instanceof ProtocolError || error instanceof StalledError;
-        this.#end(this.#hasAnswered && !isBad ? "closed" : "missing");
-      },
-    );
+    this.#run().then(() => this.#end(this.#hasAnswered ? "closed" : "missing"), (error) => {
+      log.debug(() => `cannot fetch from ${address}: ${String(error)}`);
+      const isBad = error instanceof ProtocolError || error instanceof StalledError;
+      this.#end(this.#hasAnswered && !isBad ? "closed" : "missing");
+    });
   }
 
   /** Whether it has ended: nothing more can be fetched through it. */
@@ -216,11 +209,7 @@ class FetchPipeline {
   }
 
   async #receive(connection: FrameConnection): Promise<void> {
-    for (
-      let received = await connection.receive();
-      received !== undefined;
-      received = await connection.receive()
-    ) {
+    for (let received = await connection.receive(); received !== undefined; received = await connection.receive()) {
       const [first] = this.#pending;
       if (first === undefined) {
         throw new ProtocolError(400, "Received the answer to a FETCH that was not sent");

@@ -5,13 +5,7 @@
  * from memory. A slow one, as on a slow link, reads from the disk, and does not slow down the source.
  */
 import { assert } from "../../ring/assert.ts";
-import {
-  BodyDamagedError,
-  type BodyWriter,
-  type NewBody,
-  type Store,
-  type WrittenBody,
-} from "../../storage/store.ts";
+import { BodyDamagedError, type BodyWriter, type NewBody, type Store, type WrittenBody } from "../../storage/store.ts";
 
 /** How long the next chunk waits for a reader that keeps up, in milliseconds. */
 const keepUpMs = 250;
@@ -49,10 +43,7 @@ export class GrowingBody {
   #reportedAt = performance.now();
 
   /** `isRead` means that `chunks` will be read while the body arrives. */
-  constructor(
-    store: Store,
-    { isRead = false, ...body }: NewBody & { readonly isRead?: boolean } = {},
-  ) {
+  constructor(store: Store, { isRead = false, ...body }: NewBody & { readonly isRead?: boolean } = {}) {
     this.#store = store;
     this.#body = body;
     this.#isRead = isRead;

@@ -46,8 +46,7 @@ const log = logger("scrub");
 export interface LostBodiesOptions {
   readonly store: Pick<
     Store,
-    | ("id" | "look" | "hasBody" | "keepVersions")
-    | ("findLost" | "checkBody" | "mayRecover" | "dropLost")
+    ("id" | "look" | "hasBody" | "keepVersions") | ("findLost" | "checkBody" | "mayRecover" | "dropLost")
   >;
   readonly driver: Pick<Driver, "repair" | "members" | "isCurrent" | "fail">;
   readonly fetcher: Pick<Fetcher, "fetch" | "isMissingAt">;
@@ -105,8 +104,7 @@ export class LostBodies {
   /** Checks and repairs a body. Returns the names of the files that were repaired with it. Never rejects. */
   repairBody(sha256: string): Promise<readonly string[]> {
     return this.#queued.getOrInsertComputed(sha256, () => {
-      const repaired = this.#last.then(() => this.#repairChain(sha256))
-        .catch((error) => this.#handleError(error))
+      const repaired = this.#last.then(() => this.#repairChain(sha256)).catch((error) => this.#handleError(error))
         .finally(() => this.#queued.delete(sha256));
       return this.#last = repaired;
     });
@@ -173,8 +171,7 @@ export class LostBodies {
       const missing = await store.checkBody(sha256);
       for (const body of missing) {
         // A difference is back as soon as its base is.
-        const isDue = !this.#closed && !store.hasBody(body.sha256) &&
-          !this.#hasJustFailed(body.sha256);
+        const isDue = !this.#closed && !store.hasBody(body.sha256) && !this.#hasJustFailed(body.sha256);
         if (isDue && await this.#fetch(body)) repaired.push(...body.names);
       }
       if (missing.length === 0 || this.#closed || !store.hasBody(sha256)) break;
@@ -222,9 +219,7 @@ export class LostBodies {
     const { driver, fetcher } = this.#options;
     const others = this.#others;
     if (!driver.isCurrent || !others.every(isLive)) return false;
-    const answers = await Promise.all(
-      others.map(({ address }) => fetcher.isMissingAt(address, record)),
-    );
+    const answers = await Promise.all(others.map(({ address }) => fetcher.isMissingAt(address, record)));
     return answers.every((isMissing) => isMissing);
   }
 

@@ -68,9 +68,7 @@ export class PageBodies {
   #isNew({ sequence, records }: Page): boolean {
     const compare = this.#compare;
     if (compare?.bodies !== true || compare.sequence !== sequence) return false;
-    return records.every(({ name }) =>
-      compare.digests.startsWith(emptyBucket, bucketOf(name) * bucketDigits)
-    );
+    return records.every(({ name }) => compare.digests.startsWith(emptyBucket, bucketOf(name) * bucketDigits));
   }
 
   #bodyOf(record: FileRecord): Uint8Array | undefined {

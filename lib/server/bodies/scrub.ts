@@ -209,10 +209,7 @@ export class Scrub {
     return { ...steps.answer(), ...optional("versions", this.lost.damage.takeVersions()) };
   }
 
-  async #step(
-    after: string,
-    options: { readonly ifTouched?: boolean } = {},
-  ): Promise<Step> {
+  async #step(after: string, options: { readonly ifTouched?: boolean } = {}): Promise<Step> {
     const { store } = this.#options;
     // Finishes the last change first, in small steps. Otherwise `versions` would do it in one long step.
     while (store.place()) await nextTurn();
@@ -220,9 +217,7 @@ export class Scrub {
     // the same ones. A pass begins with the versions.
     const limit = stepRecordsMax;
     const versionsAfter = after === "" ? "" : fileNameOf(after);
-    const versions = versionsAfter === undefined
-      ? []
-      : store.versions({ after: versionsAfter, limit });
+    const versions = versionsAfter === undefined ? [] : store.versions({ after: versionsAfter, limit });
     const records = store.scan({ after, limit, tombstones: true });
     const { damaged, damagedBodies = [], totalsRepaired, next } = await store.scrub(
       after,

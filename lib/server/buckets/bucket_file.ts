@@ -16,7 +16,11 @@ const unknownType = /^(?:application|binary)\/octet-stream$/i;
 export function recordOf(object: BucketObject, name: string): BucketFile {
   const { size, etag, modifiedMs, type, headers, meta } = object;
   return {
-    ...{ name, size, etag, stamp: stampOf(object), modified: wholeSeconds(modifiedMs) },
+    name,
+    size,
+    etag,
+    stamp: stampOf(object),
+    modified: wholeSeconds(modifiedMs),
     contentType: type === undefined || unknownType.test(type) ? contentTypeOf(name) : type,
     // The ring does not store it, so it may be longer than `moreBytesMax`.
     more: withFacts(undefined, { etag, headers, meta }),
@@ -24,9 +28,7 @@ export function recordOf(object: BucketObject, name: string): BucketFile {
 }
 
 /** The fields of an answer that describe a file. */
-export function describe(
-  { size, etag, contentType, modified, stamp }: BucketFile,
-): Partial<FileAnswer> {
+export function describe({ size, etag, contentType, modified, stamp }: BucketFile): Partial<FileAnswer> {
   return { size, etag, contentType, ...(modified !== undefined && { modified }), stamp };
 }
 
@@ -56,10 +58,7 @@ function wholeSeconds(milliseconds: number): number {
 }
 
 /** The fields that the bucket stores with a file. For S3 clients, they are in `more`. */
-export function fieldsOf(
-  name: string,
-  { contentType, more }: Pick<NewFile, "contentType" | "more">,
-): ObjectFields {
+export function fieldsOf(name: string, { contentType, more }: Pick<NewFile, "contentType" | "more">): ObjectFields {
   const { type = contentType ?? contentTypeOf(name), headers = {}, meta = {} } = factsOf({ more });
   return { type, headers, meta };
 }

@@ -34,8 +34,7 @@ export async function findHabits(bucket: Bucket): Promise<StoreHabits> {
     await isAccepted(beside);
     const listsInOrder = (await listKeys())[0] === beside;
     // A store that lists folder by folder has real folders, so the last test is not needed.
-    const hasFlatKeys = listsInOrder && await isAccepted(file) &&
-      (await listKeys()).includes(inFolder);
+    const hasFlatKeys = listsInOrder && await isAccepted(file) && (await listKeys()).includes(inFolder);
     return { checksConditions, listsInOrder, hasFlatKeys };
   } finally {
     // A key that may not delete leaves the objects behind. The habits are still valid.

@@ -7,13 +7,7 @@
 import { refuseHeaders } from "../../files/access/site_rules.ts";
 import type { NameOptions, ReceivedBody, Refusal } from "../../files/backend.ts";
 import { ByteCache } from "../../files/byte_cache.ts";
-import {
-  folderConflict,
-  isAscii,
-  lookForms,
-  type NewFile,
-  requestForms,
-} from "../../files/file_request.ts";
+import { folderConflict, isAscii, lookForms, type NewFile, requestForms } from "../../files/file_request.ts";
 import { endOf } from "../../files/folder.ts";
 import type { Backend, ListQuery, WebFolder } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
@@ -64,8 +58,7 @@ const answerMsMax = 3000;
 const log = logger("fetch");
 
 /** A folder as a server uses it. */
-export interface ServedFolder
-  extends WebFolder, Pick<Backend, "look" | "list" | "putRefusal" | "request"> {
+export interface ServedFolder extends WebFolder, Pick<Backend, "look" | "list" | "putRefusal" | "request"> {
   /** Stores a large body as it arrives, as `FileBackend.receive`. */
   receive(chunks: AsyncIterable<Uint8Array>, file: NewFile): Promise<ReceivedBody>;
   /** Searches the names on this server's disk, as `Store.search`. */
@@ -79,10 +72,7 @@ export interface ServedFolder
 }
 
 /** The parts of a server that its folders use. */
-type FolderParts = Pick<
-  ServerBackendOptions,
-  "driver" | "transfers" | "dialler" | "activity" | "secret"
->;
+type FolderParts = Pick<ServerBackendOptions, "driver" | "transfers" | "dialler" | "activity" | "secret">;
 
 /** The folders of a ring. */
 export class Folders {
@@ -140,9 +130,7 @@ export class Folders {
     if (ownFiles !== this.#version && (this.#version !== undefined || driver.isCurrent)) {
       this.#version = ownFiles;
       this.#replace(
-        driver.read((store) =>
-          store.scan({ prefix: mountFolder, limit: mountsMax, tombstones: false })
-        ),
+        driver.read((store) => store.scan({ prefix: mountFolder, limit: mountsMax, tombstones: false })),
         (record) => this.#readText(record),
       );
     }
@@ -168,10 +156,7 @@ export class Folders {
     if (records.length === 0 && this.#folders.size === 0) return;
     const before = this.#folders;
     this.#folders = new Map(
-      records.map((record) => [
-        record.stamp,
-        this.#readable(record.stamp) ?? this.#open(record, textOf(record)),
-      ]),
+      records.map((record) => [record.stamp, this.#readable(record.stamp) ?? this.#open(record, textOf(record))]),
     );
     for (const [stamp, folder] of before) if (!this.#folders.has(stamp)) folder.close();
   }
@@ -207,7 +192,8 @@ export class Folders {
       mount: decodeMount(folder, text, this.#options.secret) ?? unknown,
       openBody: (sha256) => this.#openBody(sha256),
       onStored: (record, previous) => this.#options.activity.noteStored(record, previous),
-      ...{ kept: this.#kept, slots: this.#slots },
+      kept: this.#kept,
+      slots: this.#slots,
       since: modifiedAt(record, Date.now()),
     });
   }
@@ -240,14 +226,10 @@ export class RingFiles implements ServedFolder {
     return await this.#backend.objects.update([{ ...ask, name: item }], write);
   }
 
-  async #write(
-    ask: Extract<FileRequest, { type: "PUT" | "DELETE" }>,
-    options?: NameOptions,
-  ): Promise<Answered> {
+  async #write(ask: Extract<FileRequest, { type: "PUT" | "DELETE" }>, options?: NameOptions): Promise<Answered> {
     const { type, item } = ask;
     if (type === "DELETE") return await requestForms(this.#options.driver, ask);
-    const found = this.#conflict(item, options) ??
-      refuseHeaders(this.#backend, { name: item, ...ask });
+    const found = this.#conflict(item, options) ?? refuseHeaders(this.#backend, { name: item, ...ask });
     // Most writes do not wait here, and so keep their order.
     const refusal = found instanceof Promise ? await found : found;
     if (refusal !== undefined) return { answer: { type, item, ...refusal } };
@@ -273,10 +255,7 @@ export class RingFiles implements ServedFolder {
     return error === undefined ? undefined : { status: 503, error };
   }
 
-  async receive(
-    chunks: AsyncIterable<Uint8Array>,
-    file: NewFile,
-  ): Promise<ReceivedBody> {
+  async receive(chunks: AsyncIterable<Uint8Array>, file: NewFile): Promise<ReceivedBody> {
     try {
       return await this.#options.transfers.receiveFile(chunks, file);
     } catch (error) {
@@ -334,8 +313,7 @@ export class RingFiles implements ServedFolder {
       const scanned = step === 0 ? limit : Math.min(4 ** step, scannedRecordsMax);
       // A search skips tombstones without decoding them, but takes longer if there are none.
       const page = driver.read((store) =>
-        (step === 0 ? undefined : store.search(rest)) ??
-          scanStep(store, { ...rest, limit: scanned })
+        (step === 0 ? undefined : store.search(rest)) ?? scanStep(store, { ...rest, limit: scanned })
       );
       files.push(...shownIn(page.files, query));
       after = page.next;
@@ -372,10 +350,7 @@ export class RingFiles implements ServedFolder {
 }
 
 /** Files without the ring's own, unless the prefix asks for those. */
-function shownIn(
-  files: readonly FileRecord[],
-  { prefix = "" }: Pick<ListQuery, "prefix">,
-): readonly FileRecord[] {
+function shownIn(files: readonly FileRecord[], { prefix = "" }: Pick<ListQuery, "prefix">): readonly FileRecord[] {
   return files.filter(({ name }) => isOwnFile(name) === isOwnFile(prefix));
 }
 
@@ -418,10 +393,7 @@ async function listAt(
 }
 
 /** The answer to a PUT when the disk is full. */
-const diskFull = {
-  status: 507,
-  error: "There is no room left on this server's disk",
-} as const;
+const diskFull = { status: 507, error: "There is no room left on this server's disk" } as const;
 
 /** The answer to a PUT when the server has reached its quota. */
 const quotaReached = {

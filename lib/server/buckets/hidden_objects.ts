@@ -74,8 +74,7 @@ export class HiddenObjects {
     const isDue = ownFiles !== this.#version || performance.now() - this.#lookedAt > lookMsMax;
     if (!isDue || this.#working !== undefined || !driver.isCurrent || backend.isStopping) return;
     [this.#version, this.#lookedAt] = [ownFiles, performance.now()];
-    this.#working = this.#work()
-      .catch((error) => log.debug(() => `Cannot move the objects of S3: ${String(error)}`))
+    this.#working = this.#work().catch((error) => log.debug(() => `Cannot move the objects of S3: ${String(error)}`))
       .finally(() => this.#working = undefined);
   }
 
@@ -132,7 +131,11 @@ export class HiddenObjects {
     const current = found?.deleted ? undefined : found;
     const spelling = marker === undefined ? key : key.slice(0, -1);
     const put = {
-      ...{ name: item, replaces: current?.stamp ?? "", sha256, size, contentType },
+      name: item,
+      replaces: current?.stamp ?? "",
+      sha256,
+      size,
+      contentType,
       ...(modified !== undefined && { modified }),
       more: withFacts(more, {
         key: spelling === spelling.normalize() ? undefined : spelling,

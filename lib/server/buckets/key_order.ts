@@ -62,7 +62,8 @@ async function listInOrderedStore(
   let next: string | undefined;
   do {
     const page = await read({
-      ...{ prefix, max: limit - found.length },
+      prefix,
+      max: limit - found.length,
       ...(next === undefined ? { after: after || undefined } : { next }),
       ...(delimiter !== undefined && { delimiter }),
     });
@@ -73,10 +74,7 @@ async function listInOrderedStore(
 }
 
 /** Lists the rest of the folder in which a list continues, then the rest of the folder above, and so on. It groups no keys. */
-async function listLevelByLevel(
-  read: ReadPage,
-  { prefix, after, limit }: KeyQuery,
-): Promise<readonly ListedKey[]> {
+async function listLevelByLevel(read: ReadPage, { prefix, after, limit }: KeyQuery): Promise<readonly ListedKey[]> {
   const found: ListedKey[] = [];
   while (found.length < limit) {
     const folder = after.slice(0, after.lastIndexOf("/") + 1);
@@ -97,10 +95,7 @@ async function listLevelByLevel(
 }
 
 /** Lists the keys of a store that may list folder by folder. It groups keys only by slashes. */
-async function listInAnyStore(
-  read: ReadPage,
-  { prefix, limit, ...query }: KeyQuery,
-): Promise<readonly ListedKey[]> {
+async function listInAnyStore(read: ReadPage, { prefix, limit, ...query }: KeyQuery): Promise<readonly ListedKey[]> {
   const delimiter = query.delimiter === "/" ? "/" : undefined;
   let { after } = query;
   const found: ListedKey[] = [];
@@ -157,9 +152,9 @@ function passedFolders({ prefix, after }: KeyQuery): readonly string[] {
 
 /** The folders of the key `last` whose neighbours may sort after `after`. */
 function foldersToPass(last: string | undefined, { prefix, after }: KeyQuery): readonly string[] {
-  return [...last?.matchAll(/[^/]\//g) ?? []]
-    .map(({ index, input }) => input.slice(0, index + 2))
-    .filter((folder) => folder.length > prefix.length && compareName(folder, after) > 0);
+  return [...last?.matchAll(/[^/]\//g) ?? []].map(({ index, input }) => input.slice(0, index + 2)).filter((folder) =>
+    folder.length > prefix.length && compareName(folder, after) > 0
+  );
 }
 
 /** The first keys in a folder; with a delimiter, the folder itself if it has any. */
@@ -175,15 +170,13 @@ async function listFolder(
 }
 
 /** The first keys of the neighbours that the store lists after a folder. */
-async function listNeighbours(
-  read: ReadPage,
-  folder: string,
-  query: KeyQuery,
-): Promise<readonly ListedKey[]> {
+async function listNeighbours(read: ReadPage, folder: string, query: KeyQuery): Promise<readonly ListedKey[]> {
   const name = folder.slice(0, -1);
   const [next] = await listInOrderedStore(read, {
     prefix: name.slice(0, name.lastIndexOf("/") + 1),
-    ...{ after: endOf(folder), delimiter: "/", limit: 1 },
+    after: endOf(folder),
+    delimiter: "/",
+    limit: 1,
   });
   if (!next?.key.startsWith(name)) return [];
   const found: ListedKey[] = [];

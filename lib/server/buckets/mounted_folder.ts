@@ -13,12 +13,7 @@ import { Bucket, type BucketObject, type ObjectFields } from "../../bucket/bucke
 import { BucketError } from "../../bucket/bucket_error.ts";
 import type { PartUploads } from "../../bucket/part_uploads.ts";
 import { patienceDefault } from "../../bucket/store_connection.ts";
-import {
-  type BucketFile,
-  MountError,
-  type NameOptions,
-  type ReceivedBody,
-} from "../../files/backend.ts";
+import { type BucketFile, MountError, type NameOptions, type ReceivedBody } from "../../files/backend.ts";
 import type { ByteCache } from "../../files/byte_cache.ts";
 import { readWhole } from "../../files/file_cache.ts";
 import { isAscii, type NewFile, type PutRequest, sourceOf } from "../../files/file_request.ts";
@@ -88,10 +83,7 @@ export interface MountedFolderOptions {
   /** Opens a body that is in the ring. */
   readonly openBody: (sha256: string) => BodyReader | undefined;
   /** Called after a write through this server, with the record that was replaced: the page of the ring shows it. */
-  readonly onStored: (
-    file: Omit<FileRecord, "sha256">,
-    previous: Omit<FileRecord, "sha256"> | undefined,
-  ) => void;
+  readonly onStored: (file: Omit<FileRecord, "sha256">, previous: Omit<FileRecord, "sha256"> | undefined) => void;
 }
 
 /** The files of one mounted folder. */
@@ -148,8 +140,7 @@ export class MountedFolder implements ServedFolder {
 
   /** The answer to a request about older versions. */
   get withoutVersions(): ClientAnswer {
-    const error =
-      `${this.mount.folder} is in a bucket, and the ring keeps no versions of its files`;
+    const error = `${this.mount.folder} is in a bucket, and the ring keeps no versions of its files`;
     return { type: "ERROR", status: 409, error };
   }
 
@@ -163,11 +154,7 @@ export class MountedFolder implements ServedFolder {
     const { folder } = this.mount;
     const last = after.startsWith(folder) ? after.slice(folder.length) : "";
     if (areKeys) {
-      const found = await this.#listKeys({
-        prefix: prefix.slice(folder.length),
-        after: last,
-        ...query,
-      });
+      const found = await this.#listKeys({ prefix: prefix.slice(folder.length), after: last, ...query });
       return found.map((object) => recordOf(object, folder + object.key));
     }
     const end = prefix.lastIndexOf("/") + 1;
@@ -195,10 +182,7 @@ export class MountedFolder implements ServedFolder {
   async #listKeys(query: KeyQuery): Promise<readonly BucketObject[]> {
     if (this.#isRefused(query.prefix.replace(/[^/]*$/, ""))) return [];
     const { habits } = this.mount;
-    const found = await listKeys((options) => this.#ask((bucket) => bucket.list(options)), {
-      ...query,
-      habits,
-    });
+    const found = await listKeys((options) => this.#ask((bucket) => bucket.list(options)), { ...query, habits });
     const group = { size: 0, etag: "", modifiedMs: this.#options.since, type: "" };
     return found.map((entry) => "etag" in entry ? entry : { ...entry, ...group });
   }
@@ -227,9 +211,7 @@ export class MountedFolder implements ServedFolder {
     for (const [index, segment] of segments.entries()) {
       const isLast = index === segments.length - 1;
       const forms = [...new Set([segment, segment.normalize("NFC"), segment.normalize("NFD")])];
-      const candidates = found.flatMap((start) =>
-        forms.map((form) => start + form + (isLast ? "" : "/"))
-      );
+      const candidates = found.flatMap((start) => forms.map((form) => start + form + (isLast ? "" : "/")));
       found = [];
       for (const candidate of candidates) {
         const [first] = await this.#listKeys({ prefix: candidate, after: "", limit: 1 });
@@ -358,15 +340,12 @@ export class MountedFolder implements ServedFolder {
     if (error instanceof MountError) return error;
     if (error instanceof Deno.errors.NotCapable) {
       const { hostname } = new URL(this.mount.endpoint);
-      const message =
-        `This server may not connect to ${hostname}, where ${this.mount.folder} is: start it with ` +
+      const message = `This server may not connect to ${hostname}, where ${this.mount.folder} is: start it with ` +
         `--public, or with RING_NET=${hostname}`;
       return new MountError(message, { cause: error });
     }
     if (!(error instanceof BucketError)) throw error;
-    return new MountError(`Cannot use the bucket of ${this.mount.folder}: ${error.message}`, {
-      cause: error,
-    });
+    return new MountError(`Cannot use the bucket of ${this.mount.folder}: ${error.message}`, { cause: error });
   }
 
   /** The error to send to the client. Does not throw: an invalid answer of a store must not stop the server. */
@@ -402,8 +381,7 @@ export class MountedFolder implements ServedFolder {
       return await ask(bucket);
     } catch (cause) {
       const error = this.asMountError(cause);
-      const isSilent = cause instanceof BucketError && cause.kind === "unavailable" &&
-        cause.status === undefined;
+      const isSilent = cause instanceof BucketError && cause.kind === "unavailable" && cause.status === undefined;
       if (isSilent) this.#failure = { error, at: performance.now() };
       throw error;
     }
@@ -488,9 +466,7 @@ export class MountedFolder implements ServedFolder {
     if (condition === undefined) return this.#conflict("PUT", item, before);
     if (before === undefined) await this.#assertFree(key, options);
     const fields = { ...fieldsOf(item, ask), ...condition, size };
-    const inRing = held === undefined && body === undefined && size > 0
-      ? this.#options.openBody(sha256)
-      : undefined;
+    const inRing = held === undefined && body === undefined && size > 0 ? this.#options.openBody(sha256) : undefined;
     if (held === undefined && body === undefined && size > 0 && inRing === undefined) {
       const error = "The content of this file is not on this server now; try again";
       return { type: "PUT", item, status: 503, error };
@@ -537,10 +513,7 @@ export class MountedFolder implements ServedFolder {
    * The condition that the bucket checks for a write that may replace only the object with the stamp `replaces`.
    * Returns `undefined` if another object is there.
    */
-  #conditionOf(
-    before: BucketObject | undefined,
-    replaces: Replaceable | undefined,
-  ): Condition | undefined {
+  #conditionOf(before: BucketObject | undefined, replaces: Replaceable | undefined): Condition | undefined {
     if (replaces === undefined) return {};
     if (before === undefined) return replaces === "" ? { ifNoneMatch: "*" } : undefined;
     // Compares the entity tags, not the dates: this server answers a write before it knows the date in the bucket.

@@ -9,13 +9,7 @@ import type { FileBackend } from "../../files/backend.ts";
 import { isAscii, nameForms, receiveFile, sourceOf } from "../../files/file_request.ts";
 import { logger } from "../../log.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
-import {
-  hiddenNameOf,
-  indexNameOf,
-  namesOf,
-  type ObjectName,
-  objectToIndex,
-} from "../../protocol/s3/object_key.ts";
+import { hiddenNameOf, indexNameOf, namesOf, type ObjectName, objectToIndex } from "../../protocol/s3/object_key.ts";
 import { type FileRecord, nameBytesMax } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { Turns } from "../../turn.ts";
@@ -37,10 +31,7 @@ export class ObjectIndex {
   }
 
   /** Calls `write`, which puts or deletes these files, and updates the index before and after it. */
-  async update<Answer>(
-    files: readonly Write[],
-    write: () => Promise<Answer>,
-  ): Promise<Answer> {
+  async update<Answer>(files: readonly Write[], write: () => Promise<Answer>): Promise<Answer> {
     const added = new Map<string, ObjectName>();
     const removed = new Map<string, ObjectName>();
     const turns = new Turns();
@@ -48,9 +39,7 @@ export class ObjectIndex {
       await turns.share();
       const { more, sha256 } = file;
       const [name = file.name] = nameForms(file.name);
-      const object = sha256 === undefined
-        ? undefined
-        : objectToIndex({ name, ...more && { more } });
+      const object = sha256 === undefined ? undefined : objectToIndex({ name, ...more && { more } });
       if (object !== undefined) added.set(indexNameOf(object), object);
       const previous = this.#indexedBefore(name);
       if (previous !== undefined) removed.set(indexNameOf(previous), previous);
@@ -82,8 +71,9 @@ export class ObjectIndex {
 
   /** The file, or the marker of a folder, with this key. */
   #find(object: ObjectName): FileRecord | undefined {
-    return namesOf(object).map((name) => this.#look(name))
-      .find((record) => record !== undefined && objectToIndex(record)?.key === object.key);
+    return namesOf(object).map((name) => this.#look(name)).find((record) =>
+      record !== undefined && objectToIndex(record)?.key === object.key
+    );
   }
 
   #look(name: string): FileRecord | undefined {
@@ -99,11 +89,7 @@ export class ObjectIndex {
 
   async #add(entry: string): Promise<void> {
     if (this.#look(entry) !== undefined || isLongerThan(entry, nameBytesMax)) return;
-    const put = await receiveFile(
-      this.#backend,
-      { name: entry, size: 0 },
-      sourceOf(new Uint8Array(0)),
-    );
+    const put = await receiveFile(this.#backend, { name: entry, size: 0 }, sourceOf(new Uint8Array(0)));
     const { answer: { status, error } } = await this.#backend.request(put);
     if (status >= 300) log.warn(() => `S3 may list an object by another name: ${error ?? status}`);
   }
@@ -116,10 +102,7 @@ export class ObjectIndex {
     }
   }
 
-  async #forEach<Item>(
-    items: IterableIterator<Item>,
-    act: (item: Item) => Promise<void>,
-  ): Promise<void> {
+  async #forEach<Item>(items: IterableIterator<Item>, act: (item: Item) => Promise<void>): Promise<void> {
     const actOnNext = async () => {
       for (const item of items) await act(item);
     };

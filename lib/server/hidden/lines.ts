@@ -98,8 +98,9 @@ export class Lines {
   /** Opens and closes lines as the list says. Dead members have lines, too: this server may be the one that is cut off. */
   refresh(): void {
     const { members, previous } = this.#options;
-    const listed = members().filter(({ status }) => status !== "forgotten")
-      .map(({ address }) => address).filter((address) => !isHidden(address));
+    const listed = members().filter(({ status }) => status !== "forgotten").map(({ address }) => address).filter((
+      address,
+    ) => !isHidden(address));
     const wanted = new Set(this.#isClosed ? [] : [...listed, ...previous ? [previous] : []]);
     for (const [address, { stop }] of this.#lines) {
       if (wanted.delete(address)) continue;
@@ -129,8 +130,7 @@ export class Lines {
   async #keep(address: Address, line: Line): Promise<void> {
     const { signal } = line.stop;
     while (!signal.aborted) {
-      await this.#open(address, line)
-        .catch((error) => log.debug(() => `No line to ${address}: ${String(error)}`));
+      await this.#open(address, line).catch((error) => log.debug(() => `No line to ${address}: ${String(error)}`));
       // Rejects only if the line is stopped.
       await delay(line.isOlder ? olderRetryMs : retryMs, undefined, { signal }).catch(() => {});
     }
@@ -159,10 +159,7 @@ export class Lines {
     }
   }
 
-  async #serve(
-    connection: FrameConnection,
-    { address, line }: { address: Address; line: Line },
-  ): Promise<void> {
+  async #serve(connection: FrameConnection, { address, line }: { address: Address; line: Line }): Promise<void> {
     const { address: own, boot } = this.#options;
     const repeat = () => {
       sendLineMessage(connection, { type: "LINE", address: own, boot });

@@ -29,15 +29,9 @@ export async function isOlder(address: Address, dialler: Pick<Dialler, "ask">): 
 /** The answer to a newcomer of an older version, if the ring has hidden servers; otherwise `undefined`. */
 export async function refuseOlderNewcomer(
   { from, address }: Insert,
-  { self, members, dialler }: {
-    self: MemberId;
-    members: readonly Member[];
-    dialler: Pick<Dialler, "ask">;
-  },
+  { self, members, dialler }: { self: MemberId; members: readonly Member[]; dialler: Pick<Dialler, "ask"> },
 ): Promise<Refuse | undefined> {
-  const hasHidden = members.some((member) =>
-    isHidden(member.address) && member.status !== "forgotten"
-  );
+  const hasHidden = members.some((member) => isHidden(member.address) && member.status !== "forgotten");
   const isInDoubt = hasHidden && !isHidden(address) && !members.some(({ id }) => id === from);
   if (!isInDoubt || !await isOlder(address, dialler)) return undefined;
   const error = `Cannot join, as ${olderServerText(address)}`;

@@ -28,10 +28,7 @@ export class Pipe {
   /** Waits for both streams, and connects them until both have ended. Rejects if one fails. Closes them in any case. */
   async run(near: Promise<Ticketed>, far: Promise<Deno.TcpConn>): Promise<void> {
     try {
-      const [one, other] = await Promise.all([
-        this.#own(near.then(({ conn }) => conn)),
-        this.#own(far),
-      ]);
+      const [one, other] = await Promise.all([this.#own(near.then(({ conn }) => conn)), this.#own(far)]);
       await writeAll(other, (await near).rest);
       await Promise.all([this.#copy(one, other), this.#copy(other, one)]);
     } finally {

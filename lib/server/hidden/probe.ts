@@ -54,10 +54,8 @@ export async function probe(previous: Address, options: ProbeOptions): Promise<R
     const reach = await receiveLineAnswer(connection);
     if (reach.type !== "REACH") return "unknown";
     // In the network of that server, another machine may have the same address.
-    const isReached = reach.isAccepted && await Promise.race([
-      arrived.promise.then(() => true),
-      delay(ticketMs, false, { signal: end.signal }),
-    ]);
+    const isReached = reach.isAccepted &&
+      await Promise.race([arrived.promise.then(() => true), delay(ticketMs, false, { signal: end.signal })]);
     if (isReached) return "reachable";
   } catch (error) {
     // The attempt to join will report it.

@@ -110,9 +110,9 @@ export class Routes {
     if (this.switchboard.hasLine(address)) return [this.#callWay(address, options)];
     // The relay that has worked last comes first.
     const isLast = (relay: Address) => Number(relay === this.#relays.get(address));
-    const relays = reachableAddresses(members())
-      .filter((relay) => relay !== own && relay !== address)
-      .sort((a, b) => isLast(b) - isLast(a));
+    const relays = reachableAddresses(members()).filter((relay) => relay !== own && relay !== address).sort((a, b) =>
+      isLast(b) - isLast(a)
+    );
     const relayed = relayedWays(address, { ...options, relays });
     if (this.lines === undefined) return [this.#callWay(address, options), ...relayed];
     return localAddressOf(address) === localAddressOf(own) ? relayed : [direct, ...relayed];

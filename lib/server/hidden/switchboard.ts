@@ -120,10 +120,7 @@ export class Switchboard {
    * Serves a connection that has sent a request, until it has no further use. `host` is the IP address of the other side.
    * @throws {ProtocolError} if the other side sends something invalid.
    */
-  async serve(
-    request: LineRequest,
-    { connection, host }: Pick<Line, "connection" | "host">,
-  ): Promise<void> {
+  async serve(request: LineRequest, { connection, host }: Pick<Line, "connection" | "host">): Promise<void> {
     switch (request.type) {
       case "LINE":
         return await this.#hold({ address: request.address, boot: request.boot, host, connection });
@@ -184,8 +181,9 @@ export class Switchboard {
 
   /** Begins to connect to a member, and returns the ticket for the other half of the way. */
   #relay(address: Address): LineAnswer {
-    const isMember = this.#options.members()
-      .some((member) => member.address === address && member.status !== "forgotten");
+    const isMember = this.#options.members().some((member) =>
+      member.address === address && member.status !== "forgotten"
+    );
     if (!isMember) return refused(404, `${address} is no member of this ring`);
     if (isHidden(address) && !this.hasLine(address)) {
       return refused(503, `${address} is not connected to this server`);
@@ -194,12 +192,10 @@ export class Switchboard {
     const [ticket, signal] = [makeTicket(), this.#limit()];
     const pipe = new Pipe(address);
     this.#pipes.add(pipe);
-    const far = isHidden(address)
-      ? this.call(address, signal)
-      : connectTcp({ ...targetOf(address), signal });
-    pipe.run(this.#expect(ticket, { callee: undefined, signal }), far)
-      .catch((error) => log.debug(() => `cannot relay to ${address}: ${String(error)}`))
-      .finally(() => this.#pipes.delete(pipe));
+    const far = isHidden(address) ? this.call(address, signal) : connectTcp({ ...targetOf(address), signal });
+    pipe.run(this.#expect(ticket, { callee: undefined, signal }), far).catch((error) =>
+      log.debug(() => `cannot relay to ${address}: ${String(error)}`)
+    ).finally(() => this.#pipes.delete(pipe));
     return { type: "CALL", ticket };
   }
 

@@ -52,10 +52,7 @@ export class DroppedLog {
 
   #flush(): void {
     const count = this.#store.removals.countOf("room");
-    const [versions, bytes] = [
-      count.versions - this.#logged.versions,
-      count.bytes - this.#logged.bytes,
-    ];
+    const [versions, bytes] = [count.versions - this.#logged.versions, count.bytes - this.#logged.bytes];
     if (versions === 0) return;
     [this.#logged, this.#loggedAt] = [count, performance.now()];
     log.warn(
@@ -80,9 +77,7 @@ export class DroppedNews {
   readonly #sentAt = new Map<MemberId, number>();
 
   /** The messages that are due for these servers. */
-  find(
-    servers: readonly DroppingServer[],
-  ): readonly { readonly id: MemberId; readonly state: State }[] {
+  find(servers: readonly DroppingServer[]): readonly { readonly id: MemberId; readonly state: State }[] {
     return servers.flatMap(({ id, name, dropped }) => {
       const sentAt = this.#sentAt.get(id);
       const isNew = dropped !== undefined && dropped.lastAt > (sentAt ?? this.#begunAt);

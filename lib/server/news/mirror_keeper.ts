@@ -85,16 +85,9 @@ export class MirrorKeeper {
     return this.#connected.has(session);
   }
 
-  handleReport(
-    { events, ...report }: MirrorReport,
-    { session, client, key, folder }: Reporter,
-  ): void {
+  handleReport({ events, ...report }: MirrorReport, { session, client, key, folder }: Reporter): void {
     const now = Date.now();
-    const source = {
-      machine: report.machine ?? client,
-      path: report.path,
-      ...optional("key", key),
-    };
+    const source = { machine: report.machine ?? client, path: report.path, ...optional("key", key) };
     const mirror = { ...report, ...source, folder: fitText(folder), seenAt: now };
     this.#connected.set(session, { ...mirror, server: this.#self });
     const fresh = events.map((event) => ({ ...event, ...source, at: now })).reverse();
@@ -106,9 +99,7 @@ export class MirrorKeeper {
   async handleBackup({ machine, ...report }: BackupReport, client: string): Promise<void> {
     const tried = { ...report, machine: machine ?? client, triedAt: Date.now() };
     try {
-      await this.#file.change((list) =>
-        this.#current({ ...list, backups: withReport(list.backups, tried) })
-      );
+      await this.#file.change((list) => this.#current({ ...list, backups: withReport(list.backups, tried) }));
     } catch (error) {
       log.warn(`Cannot note the backup of ${tried.machine}: ${String(error)}`);
     }
@@ -142,15 +133,13 @@ export class MirrorKeeper {
     const { isCurrent, isStopping } = this.#backend;
     if (this.#stop === undefined || !isCurrent || isStopping || this.#writesLeft === 0) return;
     this.#hasChanged = this.#working !== undefined;
-    this.#working ??= this.#write()
-      .catch((error) => {
-        log.debug(() => `Cannot store the list of mirrors: ${String(error)}`);
-        [this.#writesLeft, this.#looksToSkip] = [0, skippedLooks];
-      })
-      .finally(() => {
-        this.#working = undefined;
-        if (this.#hasChanged) this.#save();
-      });
+    this.#working ??= this.#write().catch((error) => {
+      log.debug(() => `Cannot store the list of mirrors: ${String(error)}`);
+      [this.#writesLeft, this.#looksToSkip] = [0, skippedLooks];
+    }).finally(() => {
+      this.#working = undefined;
+      if (this.#hasChanged) this.#save();
+    });
   }
 
   async #write(): Promise<void> {

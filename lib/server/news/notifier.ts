@@ -17,20 +17,9 @@ import { createHash } from "node:crypto";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
 import { alertOf, describeForWebhook } from "../../page/mirrors.js";
-import {
-  describeEnding,
-  describeNews,
-  describeTest,
-  isEnding,
-  NewsWatch,
-  type Told,
-} from "../../page/news.js";
+import { describeEnding, describeNews, describeTest, isEnding, NewsWatch, type Told } from "../../page/news.js";
 import type { State } from "../../page/state.js";
-import {
-  currentBackups,
-  type ListedBackup,
-  troubleOf,
-} from "../../protocol/own_files/backup_states.ts";
+import { currentBackups, type ListedBackup, troubleOf } from "../../protocol/own_files/backup_states.ts";
 import { noticeFolder } from "../../protocol/records/name.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
@@ -170,16 +159,11 @@ export class Notifier {
 
   #look(): void {
     const { members, backend } = this.#options;
-    this.#watch.observe(
-      members().map((member) => ({ ...member, name: nameOf(member) })),
-      this.#now(),
-    );
+    this.#watch.observe(members().map((member) => ({ ...member, name: nameOf(member) })), this.#now());
     if (this.#working !== undefined || !backend.isCurrent || backend.isStopping) return;
-    this.#working = this.#work()
-      .catch((error) => {
-        if (!this.#abort.signal.aborted) log.debug(() => `Cannot look for news: ${String(error)}`);
-      })
-      .finally(() => this.#working = undefined);
+    this.#working = this.#work().catch((error) => {
+      if (!this.#abort.signal.aborted) log.debug(() => `Cannot look for news: ${String(error)}`);
+    }).finally(() => this.#working = undefined);
   }
 
   async #work(): Promise<void> {
@@ -244,9 +228,7 @@ export class Notifier {
     const ids = this.#sentEvents = untold.map(({ id }) => id);
     await this.#mirrors.change((list) => ({
       ...list,
-      events: list.events.map((event) =>
-        ids.includes(event.id) ? { ...event, isTold: true } : event
-      ),
+      events: list.events.map((event) => ids.includes(event.id) ? { ...event, isTold: true } : event),
       backups: list.backups.map((backup) => {
         const told = troubleOf(backup, date);
         return told && ids.includes(troubleIdOf(backup, date)) ? { ...backup, told } : backup;
@@ -255,23 +237,25 @@ export class Notifier {
   }
 
   /** Reports the versions that this server has dropped. With `senders`, also those of all servers that are not among them. */
-  async #sendDropped(
-    notify: NotifyOptions,
-    senders: readonly MemberId[] | undefined,
-  ): Promise<void> {
+  async #sendDropped(notify: NotifyOptions, senders: readonly MemberId[] | undefined): Promise<void> {
     const { self, members, dialler, dropped } = this.#options;
     const askMs = droppedPauses * (notify.settleMs ?? eventMs.pause);
     if (senders !== undefined && this.#now() - (this.#asked?.at ?? this.#begunAt) >= askMs) {
-      const others = members().filter((one) =>
-        one.id !== self && isLive(one) && !senders.includes(one.id)
+      const others = members().filter((one) => one.id !== self && isLive(one) && !senders.includes(one.id));
+      const servers = await Promise.all(
+        others.map(async (member) => ({
+          id: member.id,
+          name: nameOf(member),
+          dropped: await askForDropped(member, dialler),
+        })),
       );
-      const servers = await Promise.all(others.map(async (member) => (
-        { id: member.id, name: nameOf(member), dropped: await askForDropped(member, dialler) }
-      )));
       this.#asked = { at: this.#now(), servers };
     }
-    const own = members().filter(({ id }) => id === self)
-      .map((member) => ({ id: self, name: nameOf(member), dropped: dropped() }));
+    const own = members().filter(({ id }) => id === self).map((member) => ({
+      id: self,
+      name: nameOf(member),
+      dropped: dropped(),
+    }));
     const due = this.#dropped.find([...own, ...this.#asked?.servers ?? []]);
     this.#hasDropped = due.length > 0;
     if (due.length === 0 || await this.#send(notify, due.map(({ state }) => state)) === "later") {
@@ -291,9 +275,9 @@ export class Notifier {
   /** How many live servers that have the flag come before this one on the circle. */
   #rankAmong(senders: readonly MemberId[]): number {
     const { self, members } = this.#options;
-    return members().filter((member) =>
-      member.id === self || (isLive(member) && senders.includes(member.id))
-    ).toSorted(comparePlace).findIndex(({ id }) => id === self);
+    return members().filter((member) => member.id === self || (isLive(member) && senders.includes(member.id))).toSorted(
+      comparePlace,
+    ).findIndex(({ id }) => id === self);
   }
 
   /** The certificate of this server, if it expires soon and no server has reported this yet. */
@@ -319,10 +303,7 @@ export class Notifier {
     const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" });
     const signature = `Sent by ${address} on ${date.format(Date.now())}`;
     try {
-      await postMessage(url, { states, page, signature }, {
-        authority,
-        signal: this.#abort.signal,
-      });
+      await postMessage(url, { states, page, signature }, { authority, signal: this.#abort.signal });
       log.info(`Sent to ${url.host}: ${what}`);
       this.#failures = 0;
       return "sent";

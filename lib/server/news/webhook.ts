@@ -73,16 +73,16 @@ export async function postMessage(
   const target = Object.assign(new URL(url), { username: "", password: "" });
   using client = Deno.createHttpClient(authority === undefined ? {} : { caCerts: [authority] });
   const response = await fetch(target, {
-    ...{ method: "POST", body, client },
+    method: "POST",
+    body,
+    client,
     headers: { "Content-Type": contentType, ...authorizationIn(url) },
     // Does not follow redirects: a POST could become a GET.
     redirect: "manual",
     signal: AbortSignal.any([signal, AbortSignal.timeout(answerMsMax)]),
   }).catch((cause) => {
     const reason = fetchFailureText(cause).replaceAll(target.href, url.host);
-    const advice = reason.endsWith("UnknownIssuer")
-      ? "; name the certificate of its authority with --notify-ca"
-      : "";
+    const advice = reason.endsWith("UnknownIssuer") ? "; name the certificate of its authority with --notify-ca" : "";
     throw new Error(reason + advice, { cause });
   });
   await response.body?.cancel();
@@ -100,10 +100,7 @@ function json(value: unknown): WebhookBody {
   return { contentType: "application/json", body: JSON.stringify(value) };
 }
 
-function writeMessage(
-  { states, page, signature }: Message,
-  escape: (text: string) => string,
-): string {
+function writeMessage({ states, page, signature }: Message, escape: (text: string) => string): string {
   const safe = (text: string) => escape(printable(text));
   const write = (parts: readonly Part[]) =>
     parts.map((part) => {
@@ -117,8 +114,7 @@ function writeMessage(
       return safe("strong" in part ? part.strong : part.text);
     }).join("");
   const paragraphs = states.map(({ title, why, steps = [] }) =>
-    [safe(title), write(why), ...steps.map((step, index) => `${index + 1}. ${write(step)}`)]
-      .join("\n")
+    [safe(title), write(why), ...steps.map((step, index) => `${index + 1}. ${write(step)}`)].join("\n")
   );
   const end = `\n\n${safe(signature)}`;
   const text = paragraphs.join("\n\n");
@@ -131,8 +127,10 @@ function writeMessage(
  * false` turns off the rest.
  */
 function escapeSlack(text: string): string {
-  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;")
-    .replace(/:(?=[\w+-]+:)/g, ":\u2060");
+  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replace(
+    /:(?=[\w+-]+:)/g,
+    ":\u2060",
+  );
 }
 
 /**

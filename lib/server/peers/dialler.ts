@@ -52,7 +52,8 @@ export class Dialler {
     const timer = setTimeout(() => timeout.abort(), routes ? routeTimeoutMs : dialTimeoutMs);
     try {
       const options: WayOptions = {
-        ...{ party, credentials: credentials?.() },
+        party,
+        credentials: credentials?.(),
         signal: cancel === undefined ? timeout.signal : AbortSignal.any([timeout.signal, cancel]),
         frame: (stream) => new FrameConnection(stream, stall),
       };
@@ -67,11 +68,7 @@ export class Dialler {
    * Sends one request to a server, over a connection of its own. Returns the answer, without a body.
    * @throws As {@linkcode dial}, and if the answer is invalid.
    */
-  async ask(
-    address: Address,
-    request: ClientRequest,
-    stall: StallOptions,
-  ): Promise<ClientAnswer | undefined> {
+  async ask(address: Address, request: ClientRequest, stall: StallOptions): Promise<ClientAnswer | undefined> {
     const connection = await this.dial(address, stall);
     try {
       return await askOn(connection, request);
@@ -82,10 +79,7 @@ export class Dialler {
 }
 
 /** Sends a request over an open connection. Returns the answer; `undefined` if the other side closes the connection. */
-export async function askOn(
-  connection: FrameConnection,
-  request: ClientRequest,
-): Promise<ClientAnswer | undefined> {
+export async function askOn(connection: FrameConnection, request: ClientRequest): Promise<ClientAnswer | undefined> {
   connection.expectAnswer();
   await connection.send(encodeRequest(request));
   const received = await connection.receive();

@@ -62,9 +62,7 @@ const log = logger("fetch");
 /** Dependencies and settings of {@linkcode MissedVersions}. */
 export interface MissedVersionsOptions {
   readonly store: Store;
-  readonly driver: Pick<Driver, "isCurrent" | "read"> & {
-    readonly node: Pick<Node, "circle" | "keepsMore">;
-  };
+  readonly driver: Pick<Driver, "isCurrent" | "read"> & { readonly node: Pick<Node, "circle" | "keepsMore"> };
   readonly dialler: Pick<Dialler, "dial">;
   readonly fetcher: Pick<Fetcher, "fetch">;
   /** How long versions are kept here, in milliseconds. */
@@ -340,12 +338,7 @@ export class MissedVersions {
     const isWhole = until === 0;
     const from = !isWhole && keptFrom <= until + skewMs ? this.#gap?.from ?? keptFrom : keptFrom;
     const room = this.#use((store) => store.versionBytesMax);
-    return {
-      after: this.#firstAfter({ until }),
-      from,
-      surplus: isWhole ? bytes - room : 0,
-      large: [],
-    };
+    return { after: this.#firstAfter({ until }), from, surplus: isWhole ? bytes - room : 0, large: [] };
   }
 
   /** Stores versions that may become differences, from the newest to the oldest. */
@@ -382,9 +375,7 @@ export class MissedVersions {
   async #fetchBody(record: FileRecord, address: Address): Promise<Fetched> {
     const sha256 = keptBody(record);
     const isHere = sha256 === undefined || this.#use((store) => store.hasBody(sha256));
-    return isHere
-      ? { ok: true }
-      : await this.#options.fetcher.fetch({ record, sources: [address], isVersion: true });
+    return isHere ? { ok: true } : await this.#options.fetcher.fetch({ record, sources: [address], isVersion: true });
   }
 
   /** Asks a server only since when it has every version. */
@@ -409,10 +400,7 @@ export class MissedVersions {
 }
 
 /** Leaves out the first versions for which this server has no room, and notes that. */
-function withoutSurplus(
-  versions: readonly EndedVersion[],
-  progress: Progress,
-): readonly EndedVersion[] {
+function withoutSurplus(versions: readonly EndedVersion[], progress: Progress): readonly EndedVersion[] {
   return versions.filter(({ record, ended }) => {
     if (progress.surplus <= 0) return true;
     progress.surplus -= bytesOfVersion(record);

@@ -35,8 +35,7 @@ export const peerIdleMs = 30_000;
 /** The wait for an answer before a connection is closed, in milliseconds. */
 const answerMsMax = 3000;
 
-const notPermitted = "this server reaches private networks only; start it with --public, or with " +
-  "RING_NET=HOST";
+const notPermitted = "this server reaches private networks only; start it with --public, or with " + "RING_NET=HOST";
 
 /** An estimate for the bytes of a message without its body. */
 const messageBytes = 1024;
@@ -55,20 +54,15 @@ export interface PeersOptions {
 }
 
 /** The messages that are answered at once, on the same connection. */
-const answered: ReadonlySet<MemberMessage["type"]> = new Set([
-  "INSERT",
-  "CHECK",
-  "UPDATE",
-  "FORWARD",
-  "COMPARE",
-]);
+const answered: ReadonlySet<MemberMessage["type"]> = new Set(["INSERT", "CHECK", "UPDATE", "FORWARD", "COMPARE"]);
 
 /** The messages that find out who is alive. */
 const vital: ReadonlySet<MemberMessage["type"]> = new Set(["CHECK", "ASK", "VOUCH"]);
 
-type Peer =
-  | { readonly state: "connecting"; readonly queue: MemberMessage[]; bytes: number }
-  | { readonly state: "open"; readonly connection: FrameConnection };
+type Peer = { readonly state: "connecting"; readonly queue: MemberMessage[]; bytes: number } | {
+  readonly state: "open";
+  readonly connection: FrameConnection;
+};
 
 /** The connections of one kind, by address. */
 type Lane = Map<Address, Peer>;
@@ -135,11 +129,7 @@ export class Peers {
 
   #begin(
     address: Address,
-    { lane, connection, queue }: {
-      lane: Lane;
-      connection: FrameConnection;
-      queue: readonly MemberMessage[];
-    },
+    { lane, connection, queue }: { lane: Lane; connection: FrameConnection; queue: readonly MemberMessage[] },
   ): void {
     if (this.#closed) return connection.close();
     const peer: Peer = { state: "open", connection };
@@ -163,11 +153,7 @@ export class Peers {
   }
 
   async #receive(address: Address, connection: FrameConnection): Promise<void> {
-    for (
-      let received = await connection.receive();
-      received !== undefined;
-      received = await connection.receive()
-    ) {
+    for (let received = await connection.receive(); received !== undefined; received = await connection.receive()) {
       const reply = decodeReply(received.value, received.size);
       if (reply.type === "ERROR") {
         if (reply.status === unprovenStatus) this.#options.onDistrust(address, reply.error);
@@ -235,8 +221,7 @@ export function post(connection: FrameConnection, message: MemberMessage): void 
  */
 function canWait(message: MemberMessage): boolean {
   if (message.type === "ACK") return true;
-  return message.type === "FORWARD" && message.errand.type === "WRITE" &&
-    message.circle.creator === message.to;
+  return message.type === "FORWARD" && message.errand.type === "WRITE" && message.circle.creator === message.to;
 }
 
 /** A message in a few words, for the log: for example `CHECK`, `PUT "index.html"` or `FORWARD WRITE "index.html"`. */

@@ -89,10 +89,7 @@ export class AnswerQueue {
     }
   }
 
-  async #send(
-    { answer, start = 0 }: Omit<QueuedAnswer, "body">,
-    body: BodyReader | undefined,
-  ): Promise<void> {
+  async #send({ answer, start = 0 }: Omit<QueuedAnswer, "body">, body: BodyReader | undefined): Promise<void> {
     const head = encodeAnswer(answer);
     if (body === undefined) return await this.#connection.send(head);
     const { bytes, size } = body;

@@ -10,12 +10,7 @@ import type { Activity, RingEvent } from "../../load/activity.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isOwnFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import {
-  type ClientRequest,
-  type StatusAnswer,
-  type WatchAnswer,
-  watchMsMax,
-} from "../../ring/request.ts";
+import { type ClientRequest, type StatusAnswer, type WatchAnswer, watchMsMax } from "../../ring/request.ts";
 import { randomId } from "../../storage/store.ts";
 
 /** How many names of changed files are remembered for clients that wait for changes. */
@@ -81,9 +76,9 @@ export class ChangeFeed {
     const start = place - this.#dropped;
     const names = this.#names.slice(start, start + answeredNamesMax);
     const prefixes = searchedForms(prefix);
-    const changed = [...new Set(names)]
-      .filter((name) => markers || !isOwnFile(name))
-      .filter((name) => prefixes.some((form) => placeOf(name)?.startsWith(form)));
+    const changed = [...new Set(names)].filter((name) => markers || !isOwnFile(name)).filter((name) =>
+      prefixes.some((form) => placeOf(name)?.startsWith(form))
+    );
     const found = changed.flatMap((name) => files.look(name) ?? []);
     // After `ring gc`, no tombstone can tell the client that a file was deleted.
     const isDropped = (name: string) => !this.#store.hasRecord(name);
@@ -108,7 +103,10 @@ export class ChangeFeed {
 
   #answer(files: readonly FileRecord[], place: number): WatchAnswer {
     const answer: WatchAnswer = {
-      ...{ type: "WATCH", status: 200, files, next: `${this.#id}-${place}` },
+      type: "WATCH",
+      status: 200,
+      files,
+      next: `${this.#id}-${place}`,
       ...(this.#listChanges > 0 && { listChanges: this.#listChanges }),
     };
     return place === this.#end && !this.#isInBatch ? { ...answer, ...this.#digests } : answer;

@@ -38,8 +38,7 @@ export function accessWith(key: Key, backend: Backend): ClientAccess {
     files: keyFiles(backend, key),
     key,
     refusalOf: (message) => refuseMessage(key, message),
-    refusalToWrite: (name) =>
-      key.mayWrite(name) ? undefined : { status: 403, error: refusalToWrite(key, name) },
+    refusalToWrite: (name) => key.mayWrite(name) ? undefined : { status: 403, error: refusalToWrite(key, name) },
   };
 }
 
@@ -72,8 +71,7 @@ function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
       if (isBeside(message.item)) return undefined;
       return refuseFile(key, message.item, message.stamp === undefined ? "read" : "write");
     case "PACK":
-      return message.files.map(({ item }) => refuseFile(key, item, "write"))
-        .find((refusal) => refusal !== undefined);
+      return message.files.map(({ item }) => refuseFile(key, item, "write")).find((refusal) => refusal !== undefined);
     case "PUT":
     case "DELETE":
       return refuseFile(key, changedFolder(message) ?? message.item, "write");
@@ -86,11 +84,7 @@ function refuseMessage(key: Key, message: Incoming): ClientAnswer | undefined {
     case "VERSIONS": {
       // A mirror asks for the mark of a purge, so that it does not send the file again.
       const { item } = message;
-      return refuseFile(
-        key,
-        item.startsWith(purgedFolder) ? item.slice(purgedFolder.length) : item,
-        "write",
-      );
+      return refuseFile(key, item.startsWith(purgedFolder) ? item.slice(purgedFolder.length) : item, "write");
     }
     case "LOG":
       if (key.mayWrite("")) return undefined;

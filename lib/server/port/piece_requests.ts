@@ -27,11 +27,7 @@ export const searchedRecordsMax = 4096;
 
 type Request<Type> = Extract<ClientRequest, { type: Type }>;
 
-const missing = {
-  type: "ERROR",
-  status: 404,
-  error: "This server no longer has this content of the file",
-} as const;
+const missing = { type: "ERROR", status: 404, error: "This server no longer has this content of the file" } as const;
 
 /** Dependencies of {@linkcode PieceRequests}. */
 export interface PieceRequestsOptions {
@@ -94,10 +90,7 @@ export class PieceRequests {
     }
     const size = bytesIn(ranges);
     const chunks = () => readRanges(ranges, (range) => body.chunks(range));
-    return {
-      answer: { type: "READ", status: 200, size },
-      body: { size, chunks, close: () => body.close() },
-    };
+    return { answer: { type: "READ", status: 200, size }, body: { size, chunks, close: () => body.close() } };
   }
 
   /**

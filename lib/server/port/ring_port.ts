@@ -166,8 +166,7 @@ export class RingPort {
     const limit = admission.noteShortage();
     if (limit !== undefined) {
       log.warn(
-        `Too many open files with ${size} connections to the ring's port: ` +
-          `at most ${limit} for ten minutes`,
+        `Too many open files with ${size} connections to the ring's port: ` + `at most ${limit} for ten minutes`,
       );
     }
     onShortage();
@@ -206,10 +205,7 @@ export function listen(
     }
   }
   const last = portDefault + portsTriedMax - 1;
-  throw new ServerError(
-    "address",
-    `Cannot listen on ${ip}: ports ${portDefault}–${last} are taken`,
-  );
+  throw new ServerError("address", `Cannot listen on ${ip}: ports ${portDefault}–${last} are taken`);
 }
 
 function listenAt({ ip, port }: { ip: string; port: number }): Deno.TcpListener {
@@ -224,9 +220,7 @@ function listenError({ ip, port }: { ip: string; port: number }, cause: unknown)
   // The command line explains which permission the build lacks.
   if (cause instanceof Deno.errors.NotCapable || !(cause instanceof Error)) return cause;
   const address = formatAddress({ host: ip, port });
-  return new ServerError("address", `Cannot listen on ${address}: ${listenReason(cause)}`, {
-    cause,
-  });
+  return new ServerError("address", `Cannot listen on ${address}: ${listenReason(cause)}`, { cause });
 }
 
 function listenReason(error: Error): string {
@@ -272,9 +266,7 @@ export class RefusedHostLog {
     }
     this.#hosts.delete(host);
     this.#hosts.set(host, { notedAt: now, text, isAccepted: false });
-    const others = this.#notLogged === 0
-      ? ""
-      : ` (and ${this.#notLogged} times before, not logged)`;
+    const others = this.#notLogged === 0 ? "" : ` (and ${this.#notLogged} times before, not logged)`;
     this.#notLogged = 0;
     log.warn(() => `Refused ${remote}: ${text}${others}`);
   }

@@ -34,12 +34,7 @@ import {
 } from "../../protocol/wire/handshake.ts";
 import { tellSecret } from "../../protocol/wire/invitation.ts";
 import { decodeLineRequest, type LineRequest } from "../../protocol/wire/line_messages.ts";
-import {
-  decodeIncoming,
-  encodeAnswer,
-  type Incoming,
-  withBody,
-} from "../../protocol/wire/messages.ts";
+import { decodeIncoming, encodeAnswer, type Incoming, withBody } from "../../protocol/wire/messages.ts";
 import { IncompleteError, ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { parseAddress } from "../../ring/address.ts";
@@ -51,12 +46,7 @@ import type { ClientAnswer, ClientRequest, InCommand } from "../../ring/request.
 import type { Link } from "../../ring/step.ts";
 import { sha256Of } from "../../storage/body.ts";
 import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
-import {
-  type Answered,
-  BodyDamagedError,
-  type BodyReader,
-  type Store,
-} from "../../storage/store.ts";
+import { type Answered, BodyDamagedError, type BodyReader, type Store } from "../../storage/store.ts";
 import { isBeside } from "../../storage/version_rules.ts";
 import type { Keys } from "../../web/auth/keys.ts";
 import type { ServerBackend } from "../backend.ts";
@@ -194,16 +184,14 @@ export class Session {
    * Stops the server after an unexpected error. Ignores errors of the other side, damaged bodies and errors of buckets.
    */
   #handleError(error: unknown): void {
-    const isElsewhere = [ConnectionError, BodyDamagedError, MountError]
-      .some((expected) => error instanceof expected);
+    const isElsewhere = [ConnectionError, BodyDamagedError, MountError].some((expected) => error instanceof expected);
     if (isElsewhere) return;
     this.#options.driver.fail(error);
   }
 
   /** Lets the other side prove that it belongs to the ring, was invited, or has a key. */
   async #prove(): Promise<Admitted> {
-    const { connection, remote, tlsAcceptor, secret, keys, store, backend, refusedHosts } =
-      this.#options;
+    const { connection, remote, tlsAcceptor, secret, keys, store, backend, refusedHosts } = this.#options;
     if (tlsAcceptor === undefined && secret === undefined) return "member";
     this.#provenBy = performance.now() + handshakeMs;
     await tlsAcceptor?.enter();
@@ -236,11 +224,7 @@ export class Session {
 
   async #serve(): Promise<void> {
     const { connection } = this.#options;
-    for (
-      let received = await connection.receive();
-      received !== undefined;
-      received = await connection.receive()
-    ) {
+    for (let received = await connection.receive(); received !== undefined; received = await connection.receive()) {
       if (received.value.type === "HELLO") throw unexpectedHello();
       const request = decodeLineRequest(received.value);
       if (request !== undefined) return await this.#passToSwitchboard(request, received);
@@ -288,18 +272,13 @@ export class Session {
     if (missed) {
       return await this.#answerUnread({ type: "ERROR", status: 503, error: missed.detail });
     }
-    const refusal = (backend.isStopping ? stoppingAnswer(message) : undefined) ??
-      refusalOf?.(message);
+    const refusal = (backend.isStopping ? stoppingAnswer(message) : undefined) ?? refusalOf?.(message);
     if (refusal !== undefined) return await this.#answerUnread(refusal);
     switch (message.type) {
       case "GET":
-        return await this.#answers.add(
-          message.brief ? this.#getBrief(message) : this.#get(message),
-        );
+        return await this.#answers.add(message.brief ? this.#getBrief(message) : this.#get(message));
       case "DELETE":
-        return await this.#answers.add(
-          this.#handle(message, async () => await files.request(message)),
-        );
+        return await this.#answers.add(this.#handle(message, async () => await files.request(message)));
       case "PUT":
         return await this.#put(message);
       case "OFFER":
@@ -322,9 +301,7 @@ export class Session {
         );
       case "PUBLISH":
         return await this.#answers.add(
-          answerOf(
-            this.#handle(message, () => backend.siteChanges.publish(message.list, refusalToWrite)),
-          ),
+          answerOf(this.#handle(message, () => backend.siteChanges.publish(message.list, refusalToWrite))),
         );
       case "LIST":
         return await this.#answers.add(
@@ -430,8 +407,7 @@ export class Session {
   async #getBrief(get: Extract<ClientRequest, { type: "GET" }>): Promise<Answered> {
     const answered = await this.#get(get);
     const { answer, answer: { size = 0, sha256 = "" }, body } = answered;
-    const isBrief = body !== undefined && size >= piecedBytesMin &&
-      this.#pieces.has({ item: get.item, sha256, size });
+    const isBrief = body !== undefined && size >= piecedBytesMin && this.#pieces.has({ item: get.item, sha256, size });
     if (!isBrief) return answered;
     body.close();
     return { answer: { ...answer, size: 0, length: size } };
@@ -446,14 +422,9 @@ export class Session {
     const refusal = inBucket
       ? { ...inBucket, status: 409 as const }
       // The change that uses a staged file checks its name against the folders.
-      : backend.putRefusal(item, patch?.size ?? size, {
-        areKeys: beside === true,
-      });
+      : backend.putRefusal(item, patch?.size ?? size, { areKeys: beside === true });
     if (refusal !== undefined) return await refuse(refusal);
-    const source = {
-      whole: () => connection.readBody(inlineBytesMax),
-      chunks: () => connection.body(),
-    };
+    const source = { whole: () => connection.readBody(inlineBytesMax), chunks: () => connection.body() };
     try {
       const receive = () =>
         (transfer ?? patch) === undefined
@@ -465,20 +436,15 @@ export class Session {
         ...(before === undefined ? {} : { before }),
       };
       const facts = mirrored && { more: withFacts(ask.more, { putBy: "mirror", series }) };
-      return await this.#answers.add(
-        this.#handle(put, async () => {
-          const limits = {
-            ...(copied !== undefined && { sources: [{ name: copied }] }),
-            ...(readers && { readers }),
-          };
-          if (!beside) {
-            return await this.#access.files.request({ ...ask, ...facts, ...condition }, limits);
-          }
-          const { answer } = await this.#access.files.request(besideRequest(ask));
-          backend.siteChanges.staged.noteUploads([ask], this.#access.refusalToWrite);
-          return { answer: { ...answer, item, isNew: backend.siteChanges.isNew(item) } };
-        }),
-      );
+      return await this.#answers.add(this.#handle(put, async () => {
+        const limits = { ...(copied !== undefined && { sources: [{ name: copied }] }), ...(readers && { readers }) };
+        if (!beside) {
+          return await this.#access.files.request({ ...ask, ...facts, ...condition }, limits);
+        }
+        const { answer } = await this.#access.files.request(besideRequest(ask));
+        backend.siteChanges.staged.noteUploads([ask], this.#access.refusalToWrite);
+        return { answer: { ...answer, item, isNew: backend.siteChanges.isNew(item) } };
+      }));
     } catch (error) {
       if (error instanceof PatchError) {
         const reason = `The patch cannot be applied, as ${error.message}: send the whole file`;
@@ -494,9 +460,7 @@ export class Session {
     const list = await this.#receiving(() => connection.readBody(listBytesMax));
     const { preview: isPreview = false, deploy } = change;
     const options = { isPreview, deploy, refusalToWrite: this.#access.refusalToWrite };
-    await this.#answers.add(
-      answerOf(this.#handle(change, () => backend.siteChanges.change(list, options))),
-    );
+    await this.#answers.add(answerOf(this.#handle(change, () => backend.siteChanges.change(list, options))));
   }
 
   /** Answers a request without using its body, and lets the client finish sending that. */
@@ -510,18 +474,10 @@ export class Session {
     const { connection, store, driver, transfers } = this.#options;
     const isMember = driver.node.members.some(({ id }) => id === from);
     if (to !== store.id || !isMember) {
-      throw new ConnectionError(
-        "Cannot accept a body: the sender is no member, or it is for another server",
-      );
+      throw new ConnectionError("Cannot accept a body: the sender is no member, or it is for another server");
     }
     try {
-      const arrival = {
-        name: upload,
-        size,
-        label,
-        visited: [...visited, from],
-        source: connection,
-      };
+      const arrival = { name: upload, size, label, visited: [...visited, from], source: connection };
       await this.#receiving(() => transfers.receive(connection.body(), arrival));
     } catch (error) {
       const refusal = storeRefusal(error);

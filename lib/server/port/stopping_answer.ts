@@ -3,10 +3,7 @@ import type { Incoming } from "../../protocol/wire/messages.ts";
 import type { ClientAnswer } from "../../ring/request.ts";
 
 /** The answer to new requests while the server stops. */
-export const stoppingRefusal = {
-  status: 503,
-  error: "This server is leaving the ring; ask another",
-} as const;
+export const stoppingRefusal = { status: 503, error: "This server is leaving the ring; ask another" } as const;
 
 /** The answer to a new request while the server stops; `undefined` for messages that are handled as usual. */
 export function stoppingAnswer(message: Incoming): ClientAnswer | undefined {

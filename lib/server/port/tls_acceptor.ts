@@ -1,10 +1,5 @@
 /** The TLS acceptor: the server's side of a connection that may be encrypted. */
-import {
-  ByteDuplex,
-  type ByteStream,
-  ConnectionError,
-  readChunk,
-} from "../../protocol/wire/byte_stream.ts";
+import { ByteDuplex, type ByteStream, ConnectionError, readChunk } from "../../protocol/wire/byte_stream.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { unprovenStatus } from "../../protocol/wire/handshake.ts";
 import { beginsTicket, readTicketFrom, type Ticket } from "../../protocol/wire/line_messages.ts";

@@ -8,12 +8,7 @@ import { hasChanged, ListDecoder, recordOfListed } from "../../protocol/change_l
 import { optional } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Address } from "../../ring/address.ts";
-import {
-  besideFolder,
-  changedNamesMax,
-  type FileRecord,
-  hasLargeBody,
-} from "../../ring/file_record.ts";
+import { besideFolder, changedNamesMax, type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { stampZero } from "../../ring/stamp.ts";
 import type { BodyName, ListCheck, RecordWrite, WriteOutcome } from "../../ring/step.ts";
@@ -111,9 +106,7 @@ export class ChangeLists {
     const isHere = this.#store.hasBody(list.sha256) || await this.#fetchBeside(list, sources);
     const handle = (file: ListedFile) => {
       names.add(file.name);
-      if (
-        changed.length < changedNamesMax && hasChanged(this.#look(file.name), { file, after })
-      ) {
+      if (changed.length < changedNamesMax && hasChanged(this.#look(file.name), { file, after })) {
         changed.push(file.name);
       }
     };
@@ -175,10 +168,7 @@ export class ChangeLists {
   }
 
   /** Fetches a body into the staging area (`besideFolder`). Returns whether this server has the body now. */
-  async #fetchBeside(
-    { sha256, size, ...facts }: Staged,
-    sources: readonly Address[],
-  ): Promise<boolean> {
+  async #fetchBeside({ sha256, size, ...facts }: Staged, sources: readonly Address[]): Promise<boolean> {
     const name = besideFolder + sha256;
     const more = optional("more", facts.more);
     const record = { name, sha256, size, contentType: "", stamp: stampZero, ...more };
@@ -190,10 +180,7 @@ export class ChangeLists {
   }
 
   /** Opens a list on another server, without storing it. */
-  async #openElsewhere(
-    { sha256, size }: BodyName,
-    sources: readonly Address[],
-  ): Promise<BodyReader | undefined> {
+  async #openElsewhere({ sha256, size }: BodyName, sources: readonly Address[]): Promise<BodyReader | undefined> {
     const record = { name: besideFolder + sha256, sha256, size, contentType: "", stamp: stampZero };
     return await this.#fetcher?.open?.({ record, sources });
   }
@@ -216,10 +203,7 @@ export class ChangeLists {
 }
 
 /** Calls `handle` with each file of a list, and closes the list. Returns `false` if there is none, or it is invalid. */
-async function readList(
-  list: BodyReader | undefined,
-  handle: (file: ListedFile) => void,
-): Promise<boolean> {
+async function readList(list: BodyReader | undefined, handle: (file: ListedFile) => void): Promise<boolean> {
   if (list === undefined) return false;
   const decoder = new ListDecoder();
   try {

@@ -27,10 +27,7 @@ export const foldersMax = 200;
 /** Reads the file. In each entry, `since` is the stamp of the file that the deploy has replaced. */
 const readDeploys = objectOf({
   version: oneOf([1]),
-  deploys: listOf(
-    objectOf({ folder: textUpTo(nameBytesMax), since: emptyOr(readStamp) }),
-    foldersMax,
-  ),
+  deploys: listOf(objectOf({ folder: textUpTo(nameBytesMax), since: emptyOr(readStamp) }), foldersMax),
 });
 
 /** The deploys in the text of the file, the last one first. A damaged file, or one of a later version, has none. */
@@ -49,8 +46,7 @@ export function deployAfter(
   { folder, since }: { readonly folder: string; readonly since: Replaceable | undefined },
 ): Required<Deploy> | undefined {
   return deploys.find((other) =>
-    since !== undefined && other.since >= since &&
-    (other.folder.startsWith(folder) || folder.startsWith(other.folder))
+    since !== undefined && other.since >= since && (other.folder.startsWith(folder) || folder.startsWith(other.folder))
   );
 }
 
@@ -68,10 +64,7 @@ export function addDeploy(
     const what = between.folder === "" ? "the whole site" : quoteText(between.folder);
     return { status: 412, error: `Somebody else has deployed ${what} in the meantime` };
   }
-  const deploys = [
-    { folder, since: replaces },
-    ...others.filter((other) => other.folder !== folder),
-  ];
+  const deploys = [{ folder, since: replaces }, ...others.filter((other) => other.folder !== folder)];
   // The oldest deploy counts as one of all folders from now on.
   const dropped = deploys.splice(foldersMax - 1).map(({ since }) => since).sort();
   if (dropped.length > 0) deploys.push({ folder: "", since: dropped.at(-1) ?? "" });

@@ -87,9 +87,7 @@ export interface SiteCertificateOptions extends AuthorityOptions {
   readonly folder: string | undefined;
   readonly self: MemberId;
   readonly backend: Backend;
-  readonly driver: Pick<Driver, "fail"> & {
-    readonly node: { readonly circle: readonly { readonly id: MemberId }[] };
-  };
+  readonly driver: Pick<Driver, "fail"> & { readonly node: { readonly circle: readonly { readonly id: MemberId }[] } };
   /** Called with each new certificate, to be used from now on. */
   readonly onCertificate: (credentials: Credentials) => void;
 }
@@ -138,8 +136,7 @@ export class SiteCertificate {
 
   constructor(options: SiteCertificateOptions) {
     this.#options = options;
-    const keysFor = (purpose: string) =>
-      options.secret.all.map((secret) => deriveKey(secret.derive(purpose, [])));
+    const keysFor = (purpose: string) => options.secret.all.map((secret) => deriveKey(secret.derive(purpose, [])));
     this.#accounts = keysFor("acme account key");
     const derived = keysFor("site key").map(({ key }) => pemOf(key));
     this.#siteKeys = [...derived, ...readKey(options.folder)];
@@ -164,9 +161,8 @@ export class SiteCertificate {
    * other URLs.
    */
   answerChallenge(url: string): Reply | undefined {
-    const [, token] = /^([\w-]{1,200})$/.exec(
-      url.startsWith(`/${challengeFolder}`) ? url.slice(challengeFolder.length + 1) : "",
-    ) ?? [];
+    const [, token] =
+      /^([\w-]{1,200})$/.exec(url.startsWith(`/${challengeFolder}`) ? url.slice(challengeFolder.length + 1) : "") ?? [];
     const [account] = this.#accounts;
     if (token === undefined || account === undefined) return undefined;
     const body = Account.keyAuthorization(token, account);
@@ -313,11 +309,7 @@ export class SiteCertificate {
       const { retryAfterMs = 0 } = error instanceof AcmeError ? error.more : {};
       this.#retryAt = performance.now() + Math.max(waitMs, retryAfterMs);
       const minutes = Math.round(Math.max(waitMs, retryAfterMs) / 60_000);
-      log.warn(
-        `Cannot get a certificate for ${names.join(", ")}: ${
-          messageOf(error)
-        }; next try in ${minutes} min`,
-      );
+      log.warn(`Cannot get a certificate for ${names.join(", ")}: ${messageOf(error)}; next try in ${minutes} min`);
     }
   }
 
@@ -329,7 +321,12 @@ export class SiteCertificate {
     const { directory, authority, contact, pollMs } = this.#options;
     const record = this.#options.backend.look(this.#fileName);
     const certificate = await orderCertificate({
-      ...{ directory, authority, contact, pollMs, names, signal },
+      directory,
+      authority,
+      contact,
+      pollMs,
+      names,
+      signal,
       key: account,
       siteKey: createPrivateKey(site),
       replaces: old && renewalIdOf(parse(old)),
@@ -351,10 +348,7 @@ export class SiteCertificate {
 }
 
 /** A certificate and when to renew it; `undefined` if it is for another key, or has expired. */
-function keptOf(
-  texts: { certificate: string; key: string },
-  { hasOldKey }: Pick<Kept, "hasOldKey">,
-): Kept | undefined {
+function keptOf(texts: { certificate: string; key: string }, { hasOldKey }: Pick<Kept, "hasOldKey">): Kept | undefined {
   try {
     const credentials = new Credentials(texts);
     const { validFrom, validTo } = credentials;
@@ -435,9 +429,7 @@ export class ExpiryWarning {
     const life = validTo.getTime() - validFrom.getTime();
     const leftMs = validTo.getTime() - now;
     if (leftMs > Math.min(warnedMsMax, life * warnedLife)) return;
-    this.#warn(
-      `The certificate of HTTPS ${leftMs > 0 ? "expires" : "expired"} on ${dayOf(validTo)}`,
-    );
+    this.#warn(`The certificate of HTTPS ${leftMs > 0 ? "expires" : "expired"} on ${dayOf(validTo)}`);
   }
 
   close(): void {

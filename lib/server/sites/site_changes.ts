@@ -5,11 +5,7 @@
  * the hash of the list can look at the preview, until it is published or expires.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import {
-  findUnmarked,
-  type MarkingBackend,
-  withGuestMarks,
-} from "../../files/access/guest_marks.ts";
+import { findUnmarked, type MarkingBackend, withGuestMarks } from "../../files/access/guest_marks.ts";
 import type { KeptPermissions } from "../../files/access/kept_permissions.ts";
 import { permittedFolder, withPrivate } from "../../files/access/private_folders.ts";
 import { refuseHeaders } from "../../files/access/site_rules.ts";
@@ -49,13 +45,7 @@ import { factOf } from "../../protocol/records/facts.ts";
 import { foldersOf, isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import type { Address } from "../../ring/address.ts";
-import {
-  besideFolder,
-  changeName,
-  type FileRecord,
-  packType,
-  purgedFolder,
-} from "../../ring/file_record.ts";
+import { besideFolder, changeName, type FileRecord, packType, purgedFolder } from "../../ring/file_record.ts";
 import { encodePack, type PackedFile } from "../../ring/pack.ts";
 import type {
   Deploy,
@@ -168,10 +158,7 @@ export class SiteChanges {
     const { driver } = options;
     this.#options = options;
     this.staged = new StagedFiles(driver);
-    this.#names = {
-      look: (name) => driver.look(name),
-      scan: (query) => driver.read((store) => store.scan(query)),
-    };
+    this.#names = { look: (name) => driver.look(name), scan: (query) => driver.read((store) => store.scan(query)) };
   }
 
   /**
@@ -210,7 +197,8 @@ export class SiteChanges {
     const facts = {
       ...preview,
       ...(client === undefined ? {} : { by: this.#options.machineOf(client) }),
-      ...{ key: randomId(), until: Date.now() + besideMs },
+      key: randomId(),
+      until: Date.now() + besideMs,
     };
     const { backend, permissions } = this.#options;
     const lines = await permissions.readers.addToPreview(await withGuestMarks(backend, files));
@@ -256,9 +244,7 @@ export class SiteChanges {
       const { stamp, undoes } = (refusalToWrite && factOf(file, "restores")) ?? {};
       // An undo may change who reads other folders.
       if (stamp ?? undoes) return { status: 403, error: "An undo needs the ring's secret" };
-      if (
-        refusalToWrite && isUploaded && sha256 !== undefined && findStaged(sha256) === undefined
-      ) {
+      if (refusalToWrite && isUploaded && sha256 !== undefined && findStaged(sha256) === undefined) {
         return { status: 409, error: `Upload the content of ${quoteText(name)} first` };
       }
       const error = `${quoteText(name)} belongs to the ring itself`;
@@ -334,9 +320,7 @@ export class SiteChanges {
     const turns = new Turns();
     for (const file of files) {
       if (turns.isOver) await turns.share();
-      const found = file.sha256 === undefined
-        ? undefined
-        : refuseHeaders(this.#options.backend, file);
+      const found = file.sha256 === undefined ? undefined : refuseHeaders(this.#options.backend, file);
       const refusal = found && await found;
       if (refusal === undefined) continue;
       const refused = namedRefusals(new Map([[file.name, refusal]]));
@@ -407,10 +391,7 @@ export class SiteChanges {
   }
 
   /** Keeps a body in the staging area for longer. */
-  async keep(
-    { item, sha256 }: { item: string; sha256: string },
-    refusalToWrite?: RefusalToWrite,
-  ): Promise<FileAnswer> {
+  async keep({ item, sha256 }: { item: string; sha256: string }, refusalToWrite?: RefusalToWrite): Promise<FileAnswer> {
     const record = this.staged.finderFor([{ name: item }], refusalToWrite)(sha256);
     if (record === undefined) {
       return { type: "KEEP", item, status: 404, error: "This server does not have this file" };
@@ -469,8 +450,7 @@ export class SiteChanges {
       const preview = await this.#read(start);
       const refusal = "status" in preview
         ? preview
-        : (await findRefused(preview.files, ({ name }) => refusalToWrite(name))).values().next()
-          .value;
+        : (await findRefused(preview.files, ({ name }) => refusalToWrite(name))).values().next().value;
       if (refusal !== undefined) return { answer: { type, item, ...refusal } };
     }
     const found = await this.#findHere(start);
@@ -495,14 +475,16 @@ export class SiteChanges {
     });
     const findChange = this.#changeFinder(files);
     return {
-      ...{ files: records, readers, until, isPublished: () => this.#isPublished(list) },
+      files: records,
+      readers,
+      until,
+      isPublished: () => this.#isPublished(list),
       findLaterChange: async (seen = "") => {
         // Without the stamp, an older client has made the preview.
         if (made === undefined) return undefined;
         const [{ deployed }, changed] = [this, await findChange()];
         const since = seen > made ? seen : made;
-        const isDeployed = deployed > since &&
-          deployAfter(await this.#readDeploys(), { folder, since }) !== undefined;
+        const isDeployed = deployed > since && deployAfter(await this.#readDeploys(), { folder, since }) !== undefined;
         if (!isDeployed && changed <= seen) return undefined;
         return deployed > changed ? deployed : changed;
       },
@@ -530,8 +512,8 @@ export class SiteChanges {
     let compared: { version: number; readonly last: Promise<Replaceable> } | undefined;
     return () => {
       const { filesVersion: version } = driver;
-      const isSame = compared !== undefined && (compared.version === version ||
-        !files.some(({ name }) => driver.hasChanged(name, compared?.version ?? 0)));
+      const isSame = compared !== undefined &&
+        (compared.version === version || !files.some(({ name }) => driver.hasChanged(name, compared?.version ?? 0)));
       compared = { version, last: isSame && compared ? compared.last : compare() };
       return compared.last;
     };
@@ -543,9 +525,7 @@ export class SiteChanges {
     const { driver } = this.#options;
     let after = "";
     for (let isMore = true; isMore;) {
-      const page = driver.read((store) =>
-        store.versions({ prefix: besideFolder, after, limit: lookedAtOnce })
-      );
+      const page = driver.read((store) => store.versions({ prefix: besideFolder, after, limit: lookedAtOnce }));
       for (const record of page) {
         const { name, sha256, size, contentType } = record;
         after = name;
@@ -555,7 +535,10 @@ export class SiteChanges {
           continue;
         }
         found.push({
-          ...{ id: sha256, folder, made: until - besideMs, until },
+          id: sha256,
+          folder,
+          made: until - besideMs,
+          until,
           ...(files === undefined ? {} : { files }),
           ...(by === undefined ? {} : { by }),
         });
@@ -567,11 +550,7 @@ export class SiteChanges {
   }
 
   /** Reads a preview. Gets missing files from other servers. */
-  async #read(
-    start: string,
-  ): Promise<
-    FoundPreview & { readonly files: readonly ListedFile[] } | Refused
-  > {
+  async #read(start: string): Promise<FoundPreview & { readonly files: readonly ListedFile[] } | Refused> {
     const { driver, lists } = this.#options;
     let found = await this.#findHere(start);
     if ("status" in found && found.status === 404) {
@@ -588,8 +567,7 @@ export class SiteChanges {
     const files = bytes && await readList(this.#names, bytes);
     if (files !== undefined && "status" in files) return files;
     // A purge has removed the contents of its files. The others are still there.
-    const isWhole = ok ||
-      files?.every((file) => this.#isPurged(file, found.facts.until) || this.#hasBody(file));
+    const isWhole = ok || files?.every((file) => this.#isPurged(file, found.facts.until) || this.#hasBody(file));
     if (files === undefined || !isWhole) {
       return { status: 503, error: "Some files of this preview are on no server now; try again" };
     }
@@ -597,8 +575,7 @@ export class SiteChanges {
   }
 
   #hasBody({ sha256, size = 0 }: ListedFile): boolean {
-    return sha256 === undefined || size === 0 ||
-      this.#options.driver.read((store) => store.hasBody(sha256));
+    return sha256 === undefined || size === 0 || this.#options.driver.read((store) => store.hasBody(sha256));
   }
 
   /** A folder below that of a preview in which it deletes files, and which has become private since a time. */
@@ -606,8 +583,9 @@ export class SiteChanges {
     files: readonly ListedFile[],
     { folder, since }: { readonly folder: string; readonly since: number },
   ): string | undefined {
-    const folders = files.filter(({ sha256 }) => sha256 === undefined)
-      .flatMap(({ name }) => foldersOf(name).slice(foldersOf(folder).length));
+    const folders = files.filter(({ sha256 }) => sha256 === undefined).flatMap(({ name }) =>
+      foldersOf(name).slice(foldersOf(folder).length)
+    );
     return new Set(folders).values().map((path) => `${path}/`).find((place) => {
       const marker = this.#names.look(markerNameOf(place));
       return marker !== undefined && isClosing(marker) && stampMillis(marker.stamp) > since;
@@ -616,15 +594,12 @@ export class SiteChanges {
 
   /** Whether a file was purged since a preview with it was made. `until` is when the preview ends. */
   #isPurged({ name, sha256 }: ListedFile, until = 0): boolean {
-    return sha256 !== undefined &&
-      isPurgedSince(until - besideMs, this.#names.look(purgedFolder + name));
+    return sha256 !== undefined && isPurgedSince(until - besideMs, this.#names.look(purgedFolder + name));
   }
 
   async #findHere(start: string): Promise<FoundPreview | Refused> {
     const prefix = besideFolder + start;
-    const [found, other] = this.#options.driver.read((store) =>
-      store.versions({ prefix, limit: 2 })
-    );
+    const [found, other] = this.#options.driver.read((store) => store.versions({ prefix, limit: 2 }));
     if (found === undefined) return missing(start);
     if (other !== undefined) return { status: 409, error: `Several previews begin with ${start}` };
     const { sha256, size } = found;
@@ -640,9 +615,7 @@ export class SiteChanges {
     const body = this.#options.driver.read((store) => store.openBody(record.sha256));
     if (body === undefined) return undefined;
     try {
-      for await (
-        const start of body.chunks({ start: 0, end: Math.min(body.size, factsBytesMax) })
-      ) {
+      for await (const start of body.chunks({ start: 0, end: Math.min(body.size, factsBytesMax) })) {
         return previewIn(start);
       }
       return undefined;
@@ -687,8 +660,9 @@ export class SiteChanges {
 
   /** The addresses of the other servers that can be asked. */
   get #others(): readonly Address[] {
-    return this.#options.driver.node.circle.slice(1)
-      .flatMap(({ status, address }) => status === "alive" ? [address] : []);
+    return this.#options.driver.node.circle.slice(1).flatMap(({ status, address }) =>
+      status === "alive" ? [address] : []
+    );
   }
 
   #isPublished(list: BodyName): boolean {
@@ -696,10 +670,7 @@ export class SiteChanges {
   }
 
   /** Notes for the server's log how many files a change replaces and deletes. */
-  async #count(
-    files: readonly ListedFile[],
-    change: () => Promise<FileAnswer>,
-  ): Promise<FileAnswer> {
+  async #count(files: readonly ListedFile[], change: () => Promise<FileAnswer>): Promise<FileAnswer> {
     const isThere = (name: string) => {
       const record = this.#names.look(name);
       return record !== undefined && record.deleted !== true;
@@ -732,10 +703,7 @@ function markOf({ sha256 }: BodyName): Uint8Array {
 }
 
 /** The files that an answer names as refused, with advice for the user: as many as fit in a frame. */
-function namedRefusals(
-  refused: ReadonlyMap<string, Refused>,
-  advice = "",
-): readonly RefusedFile[] {
+function namedRefusals(refused: ReadonlyMap<string, Refused>, advice = ""): readonly RefusedFile[] {
   const named: RefusedFile[] = [];
   let bytes = 0;
   for (const [item, { status, error = "" }] of refused) {

@@ -32,10 +32,7 @@ export class StagedFiles {
   }
 
   /** Notes that the client of the current request has uploaded these contents. */
-  noteUploads(
-    contents: readonly Pick<FileRecord, "sha256">[],
-    refusalToWrite: RefusalToWrite | undefined,
-  ): void {
+  noteUploads(contents: readonly Pick<FileRecord, "sha256">[], refusalToWrite: RefusalToWrite | undefined): void {
     const key = this.#keyOf(refusalToWrite);
     if (key === undefined) return;
     for (const { sha256 } of contents) {

@@ -91,8 +91,7 @@ export class Pulls {
     const pages = this.#lastPages.get(process) ?? [];
     const others = members.filter((member) => member.id !== disk.id && isLive(member));
     assertCheck(
-      pages.some(({ partial }) => !partial) ||
-        others.every(({ id }) => pages.some(({ from }) => from === id)),
+      pages.some(({ partial }) => !partial) || others.every(({ id }) => pages.some(({ from }) => from === id)),
       "pulls",
       () => `${name} is alive, but has not received everything`,
     );
@@ -109,30 +108,21 @@ export class Pulls {
   handleSave({ process, disk, name }: Server, members: readonly Member[]): void {
     const isAlive = members.some(({ id, status }) => id === disk.id && status === "alive");
     if (process === undefined || !isAlive) return;
-    const back = this.#owed.get(process)?.find((id) =>
-      members.some((member) => member.id === id && isLive(member))
-    );
+    const back = this.#owed.get(process)?.find((id) => members.some((member) => member.id === id && isLive(member)));
     assertCheck(
       back === undefined,
       "pulls",
-      () =>
-        `${name} is alive, but has sent no COMPARE to ${this.#nameOf(back ?? "")}, ` +
-        "which has returned",
+      () => `${name} is alive, but has sent no COMPARE to ${this.#nameOf(back ?? "")}, ` + "which has returned",
     );
   }
 
-  #noteOwed(
-    process: Process,
-    { members, pages }: { members: readonly Member[]; pages: readonly LastPage[] },
-  ): void {
+  #noteOwed(process: Process, { members, pages }: { members: readonly Member[]; pages: readonly LastPage[] }): void {
     // The last server to leave has everything that the others had.
     const isLast = members.every(({ id, status }) => id === process.id || status === "left");
     const hasAll = isLast || pages.some(({ partial }) => !partial);
     const gone = members.filter((member) => !isLive(member)).map(({ id }) => id);
     const before = this.#owed.get(process) ?? [];
-    const owed = gone.filter((id) =>
-      before.includes(id) || (!hasAll && !pages.some(({ from }) => from === id))
-    );
+    const owed = gone.filter((id) => before.includes(id) || (!hasAll && !pages.some(({ from }) => from === id)));
     this.#owed.set(process, owed);
   }
 
@@ -186,8 +176,7 @@ export class Returns {
     account.comparing = undefined;
     if (input.type !== "message") return;
     const { message } = input;
-    const isCatchingUp = message.type === "COMPARE" && message.after === "" &&
-      message.member.status === "joining";
+    const isCatchingUp = message.type === "COMPARE" && message.after === "" && message.member.status === "joining";
     if (isCatchingUp) {
       account.comparing = message.from;
       this.#comparedSince.set(`${process.id} ${message.from}`, true);
@@ -198,11 +187,7 @@ export class Returns {
   /** Handles a list that a server saves. */
   handleSave(
     { process, disk }: Server,
-    { before, members, incarnation }: {
-      before: readonly Member[];
-      members: readonly Member[];
-      incarnation: number;
-    },
+    { before, members, incarnation }: { before: readonly Member[]; members: readonly Member[]; incarnation: number },
   ): void {
     if (process === undefined) return;
     const account = this.#accountOf(process);
@@ -240,9 +225,7 @@ export class Returns {
     assertCheck(
       passed === undefined,
       "returns",
-      () =>
-        `${name} is alive, but has sent no COMPARE to ${this.#nameOf(passed?.id)}, ` +
-        "in whose list it was gone",
+      () => `${name} is alive, but has sent no COMPARE to ${this.#nameOf(passed?.id)}, ` + "in whose list it was gone",
     );
   }
 
@@ -254,14 +237,12 @@ export class Returns {
       return this.#comparedSince.get(`${message.from} ${process.id}`) !== true;
     }
     const told = "members" in message ? message.members : undefined;
-    const [theirs, ours] = [told, process.members]
-      .map((list) => list?.find(({ id }) => id === process.id));
+    const [theirs, ours] = [told, process.members].map((list) => list?.find(({ id }) => id === process.id));
     if (theirs === undefined) return false;
     const account = this.#accountOf(process);
     if (theirs.incarnation >= (account.begunWith ?? Infinity)) account.knownBy.add(message.from);
     if (ours === undefined || !isLive(ours)) return false;
-    return !isLive(theirs) &&
-      (compareMember(theirs, ours) > 0 || !account.knownBy.has(message.from));
+    return !isLive(theirs) && (compareMember(theirs, ours) > 0 || !account.knownBy.has(message.from));
   }
 
   /** Notes that a process was gone in a member's list; ignores servers that are not in the process's own list. */
@@ -274,14 +255,15 @@ export class Returns {
   }
 
   #accountOf(process: Process): Account {
-    const account = this.#accounts.get(process) ?? {
-      hasServed: false,
-      begunWith: undefined,
-      knownBy: new Set(),
-      comparing: undefined,
-      untold: new Set(),
-      unasked: new Map(),
-    };
+    const account = this.#accounts.get(process) ??
+      {
+        hasServed: false,
+        begunWith: undefined,
+        knownBy: new Set(),
+        comparing: undefined,
+        untold: new Set(),
+        unasked: new Map(),
+      };
     this.#accounts.set(process, account);
     return account;
   }

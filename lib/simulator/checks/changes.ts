@@ -69,18 +69,11 @@ export class Changes {
       this.#assertStored(file, { stamp, process: answering.process });
       const isDeletion = file.sha256 === undefined;
       const written = { stamp, isDeletion, mayBeGone: isDeletion, replaces: file.replaces };
-      checks.conditions.handleWritten(server, {
-        item: file.name,
-        written,
-        process: answering.process,
-      });
+      checks.conditions.handleWritten(server, { item: file.name, written, process: answering.process });
     }
   }
 
-  #assertStored(
-    { name }: ListedFile,
-    { stamp, process }: { stamp: Stamp; process: Process },
-  ): void {
+  #assertStored({ name }: ListedFile, { stamp, process }: { stamp: Stamp; process: Process }): void {
     const live = new Set(process.members.filter(isLive).map(({ id }) => id));
     for (const { name: server, disk, process } of this.#world.servers) {
       if (process?.isAlive !== true || !live.has(disk.id) || disk.wasDamaged) continue;
@@ -105,8 +98,7 @@ export class Changes {
       assertCheck(
         !this.#lists.get(change)?.some(({ name }) => name === item),
         "whole",
-        () =>
-          `${server} shows "${item}" as it was before the change ${change}, but other files of it as new`,
+        () => `${server} shows "${item}" as it was before the change ${change}, but other files of it as new`,
       );
     }
     const isStored = this.#stored.get(process)?.has(stamp);

@@ -144,16 +144,14 @@ export class Checks {
     const ids = new Set(running.map(({ disk }) => disk.id));
     return running.every(({ process }) => {
       const live = process?.members.filter(isLive) ?? [];
-      return process?.isAlive === true && live.length === ids.size &&
-        live.every(({ id }) => ids.has(id));
+      return process?.isAlive === true && live.length === ids.size && live.every(({ id }) => ids.has(id));
     });
   }
 
   /** Notes that the receiver of a message is dead in the sender's list: then it has missed writes. */
   #noteHeldDead({ disk, process }: Server, message: MemberMessage): void {
     // A server refuses messages from unknown servers, except an UPDATE.
-    const isRead = message.type === "UPDATE" ||
-      process?.members.some(({ id }) => id === message.from) === true;
+    const isRead = message.type === "UPDATE" || process?.members.some(({ id }) => id === message.from) === true;
     const told = isRead && "members" in message ? message.members ?? [] : [];
     const own = told.find(({ id }) => id === disk.id);
     const isNews = own !== undefined && own.incarnation >= (this.#incarnations.get(disk.id) ?? 0);
@@ -170,8 +168,7 @@ export class Checks {
     assertCheck(
       isNew ? incarnation > before : incarnation >= before,
       "incarnations",
-      () =>
-        `${name} saved incarnation ${incarnation} after ${before}${isNew ? ", at its start" : ""}`,
+      () => `${name} saved incarnation ${incarnation} after ${before}${isNew ? ", at its start" : ""}`,
     );
     if (server.process !== undefined) this.#savers.set(disk, server.process);
     this.#incarnations.set(disk.id, incarnation);
@@ -184,9 +181,7 @@ export class Checks {
     this.#assertNothingForgotten(server, { incarnation, members });
     const isStarting = server.process?.startedAt === this.#world.now;
     if (before > 0 && incarnation > before && !isStarting) {
-      this.#world.statistics.countSituation(
-        "a live server that is said to be dead denies it",
-      );
+      this.#world.statistics.countSituation("a live server that is said to be dead denies it");
     }
   }
 
@@ -284,8 +279,7 @@ export class Checks {
     assertCheck(
       answer.type === ask.type && answer.item === ask.item,
       "answers",
-      () =>
-        `${server.name} answered ${ask.type} "${ask.item}" with ${answer.type} "${answer.item}"`,
+      () => `${server.name} answered ${ask.type} "${ask.item}" with ${answer.type} "${answer.item}"`,
     );
     const { type, status } = answer;
     if (type === "GET" && status === 200) statistics.countSituation("a GET is answered 200");
@@ -334,9 +328,7 @@ export class Checks {
   /** Checks that a server stops only after another server knows that it leaves, if another one can be reached. */
   #assertToldOthers({ process, disk, name }: Server): void {
     const live = new Set(process?.members.filter(isLive).map(({ id }) => id));
-    const listeners = this.#world.servers.filter((other) =>
-      other.running?.isAlive && live.has(other.disk.id)
-    );
+    const listeners = this.#world.servers.filter((other) => other.running?.isAlive && live.has(other.disk.id));
     const isKnown = this.#world.servers.some(({ running }) =>
       running?.id !== disk.id && running?.isLeaving === false &&
       running.members.some(({ id, status }) => id === disk.id && status === "left")
@@ -366,8 +358,7 @@ export class Checks {
   /** Checks that a server which has just marked itself as `alive` has every acknowledged write. */
   #assertComplete(server: Server, members: readonly Member[]): void {
     const { disk } = server;
-    const isAlive = (list: readonly Member[]) =>
-      list.some(({ id, status }) => id === disk.id && status === "alive");
+    const isAlive = (list: readonly Member[]) => list.some(({ id, status }) => id === disk.id && status === "alive");
     const before = this.#lists.get(disk)?.members ?? [];
     if (isAlive(before) && !isAlive(members)) this.#pulls.handleLapsed(server);
     if (isAlive(before) || !isAlive(members)) return;
@@ -406,9 +397,7 @@ export class Checks {
       assertCheck(
         later === member || (later !== undefined && compareMember(later, member) >= 0),
         "members",
-        () =>
-          `${server.name} has lost its record of ${this.#world.trace.nameOf(member.id)}, ` +
-          "or has an older one",
+        () => `${server.name} has lost its record of ${this.#world.trace.nameOf(member.id)}, ` + "or has an older one",
       );
     }
     if (this.#lists.get(server.disk)?.members !== members) this.#listChangedAt = this.#world.now;
@@ -439,8 +428,7 @@ export class Checks {
     assertCheck(
       member === undefined || isLive(member) || list?.savedAt === this.#world.now,
       type === "FORWARD" ? "circles" : "pulls",
-      () =>
-        `${name} sends a ${type} to ${this.#world.trace.nameOf(to)}, which is ${member?.status}`,
+      () => `${name} sends a ${type} to ${this.#world.trace.nameOf(to)}, which is ${member?.status}`,
     );
   }
 
@@ -452,19 +440,16 @@ export class Checks {
     assertCheck(
       above === undefined,
       "stamps",
-      () =>
-        `${name} sends the stamp ${above?.stamp}, but has saved only the ceiling ${highestStamp}`,
+      () => `${name} sends the stamp ${above?.stamp}, but has saved only the ceiling ${highestStamp}`,
     );
   }
 
   #assertQuiet(server: Server, message: MemberMessage): void {
     if (this.#world.now < this.quietFrom) return;
     assertCheck(
-      message.type === "CHECK" || message.type === "CHECKED" || message.type === "REFUSE" ||
-        this.#world.isBodyLost,
+      message.type === "CHECK" || message.type === "CHECKED" || message.type === "REFUSE" || this.#world.isBodyLost,
       "quiet",
-      () =>
-        `${server.name} sent ${this.#world.trace.message(message)} when only CHECKs are expected`,
+      () => `${server.name} sent ${this.#world.trace.message(message)} when only CHECKs are expected`,
     );
   }
 }

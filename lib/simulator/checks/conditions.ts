@@ -176,10 +176,6 @@ export class Locks {
   find({ isThere, isPromised }: { isThere: boolean; isPromised: boolean }): void {
     this.#isJudged &&= isPromised;
     if (!this.#isJudged) return;
-    assertCheck(
-      isThere || !this.#isMade,
-      "locks",
-      () => "A file that was moved under a lock has disappeared",
-    );
+    assertCheck(isThere || !this.#isMade, "locks", () => "A file that was moved under a lock has disappeared");
   }
 }

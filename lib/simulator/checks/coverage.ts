@@ -5,13 +5,7 @@
  * acknowledge a write only if its list contains all members that were in the lists of the servers which have reported
  * the write.
  */
-import {
-  compareMember,
-  isLive,
-  listDigest,
-  type Member,
-  type MemberId,
-} from "../../ring/membership/member.ts";
+import { compareMember, isLive, listDigest, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { CircleName, Forward, Report } from "../../ring/message.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { type Disk, sha256 } from "../disk.ts";
@@ -89,9 +83,7 @@ export class Coverage {
     const isKnown = knew.stamp !== undefined || disk.look(ask.item) !== undefined;
     if (ask.type === "GET" && isKnown) return;
     const others = process.members.filter((member) => member.id !== disk.id && isLive(member));
-    const unasked = others.find(({ id }) =>
-      (this.#looks.get(`${id} ${ask.item}`) ?? -Infinity) < askedAt
-    );
+    const unasked = others.find(({ id }) => (this.#looks.get(`${id} ${ask.item}`) ?? -Infinity) < askedAt);
     assertCheck(
       unasked === undefined,
       "reads",
@@ -104,10 +96,7 @@ export class Coverage {
   /** Checks that the creator of an acknowledged write knows all members that the reporting servers knew. */
   assertAllHeard(
     { name, disk }: Server,
-    { answering: { answer, process }, believed }: {
-      answering: Answering;
-      believed: readonly Disk[];
-    },
+    { answering: { answer, process }, believed }: { answering: Answering; believed: readonly Disk[] },
   ): void {
     const own = new Map(process.members.map((member) => [member.id, member]));
     const unheard = [...this.#circles.get(answer.stamp ?? "") ?? []].map((circle) => {

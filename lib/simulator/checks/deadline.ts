@@ -41,9 +41,7 @@ export function expectGone(
     if (survivors.some(({ isUp, process }, at) => !isUp || process !== processes[at])) return;
     for (const survivor of survivors) {
       const seen = survivor.process?.members ?? [];
-      const wrong = seen.find((member) =>
-        isLive(member) ? gone.has(member.id) : staying.has(member.id)
-      );
+      const wrong = seen.find((member) => isLive(member) ? gone.has(member.id) : staying.has(member.id));
       assertCheck(
         wrong === undefined,
         "deadlines",
@@ -80,8 +78,7 @@ export function expectMerged(world: World): void {
       assertCheck(
         isSameSet(all, live),
         "deadlines",
-        () =>
-          `${name} knows ${live.length} of ${all.size} live servers ${mergeMsMax} ms after a partition`,
+        () => `${name} knows ${live.length} of ${all.size} live servers ${mergeMsMax} ms after a partition`,
       );
     }
     world.statistics.countSituation("the ring is one again in time after a partition");
@@ -144,11 +141,8 @@ function isPrompt({ network, quality, servers }: World): boolean {
 }
 
 /** Whether the network neither loses nor delays messages by chance, and has no slow links. */
-export function isGood(
-  { breakChance, lossChance, slowChance, hasLinks, ...quality }: NetworkQuality,
-): boolean {
-  return !hasLinks && breakChance + lossChance + slowChance === 0 &&
-    quality.delayMsMax <= delayMsMax;
+export function isGood({ breakChance, lossChance, slowChance, hasLinks, ...quality }: NetworkQuality): boolean {
+  return !hasLinks && breakChance + lossChance + slowChance === 0 && quality.delayMsMax <= delayMsMax;
 }
 
 function isSameSet(all: ReadonlySet<MemberId>, ids: readonly MemberId[]): boolean {
@@ -192,11 +186,9 @@ export function assertService(world: World, server: Server, answering: Answering
   const hasEnough = world.minCopies === 1;
   // All other servers that have the damaged file may have died.
   const isDamaged = server.disk.damaged.has(ask.item);
-  const isRefused = answer.status === 503 &&
-    (!process.isAlive || !hasEnough || world.isMistimed || isDamaged);
+  const isRefused = answer.status === 503 && (!process.isAlive || !hasEnough || world.isMistimed || isDamaged);
   // If a server has died or joined, it may have replaced the record before: the outcome is unknown.
-  const isContested = "replaces" in ask &&
-    (joined > 0 || world.previouslyDisturbedAt >= askedAt - joinMsMax);
+  const isContested = "replaces" in ask && (joined > 0 || world.previouslyDisturbedAt >= askedAt - joinMsMax);
   const isUnknown = answer.status === 504 && (!hasEnough || isContested);
   assertCheck(
     answer.status < 500 || isRefused || isUnknown,
@@ -234,8 +226,7 @@ function assertRefusal(world: World, server: Server, answering: Answering): void
   assertCheck(
     knew.live.size >= world.minCopies,
     "refusals",
-    () =>
-      `${server.name} accepted a write with ${knew.live.size} live servers, and needs ${world.minCopies}`,
+    () => `${server.name} accepted a write with ${knew.live.size} live servers, and needs ${world.minCopies}`,
   );
   assertCheck(
     Math.abs(knew.clockError) < clockMsMax || !isPlain(world, server),

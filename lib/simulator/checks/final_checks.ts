@@ -106,11 +106,7 @@ function isSame(a: FileRecord | undefined, b: FileRecord | undefined): boolean {
 function assertBodies(live: readonly Server[]): void {
   for (const { disk, name } of live) {
     const bare = disk.records.find((record) => !hasItsBody(disk, record));
-    assertCheck(
-      bare === undefined,
-      "files",
-      () => `At the end ${name} has "${bare?.name}" without its body`,
-    );
+    assertCheck(bare === undefined, "files", () => `At the end ${name} has "${bare?.name}" without its body`);
   }
 }
 
@@ -130,14 +126,12 @@ function assertAcknowledged({ checks: { history } }: World, live: readonly Serve
   for (const { record, holders } of history.acknowledged) {
     if (!live.some(({ disk }) => holders.includes(disk))) continue;
     const bare = live.find(({ disk }) => !history.holds(disk, record));
-    const isLost = history.wasDamaged(record) &&
-      !live.some(({ disk }) => history.holds(disk, record));
+    const isLost = history.wasDamaged(record) && !live.some(({ disk }) => history.holds(disk, record));
     if (isLost) continue;
     assertCheck(
       bare === undefined,
       "files",
-      () =>
-        `At the end ${bare?.name} lost the acknowledged write ${record.stamp}, "${record.name}"`,
+      () => `At the end ${bare?.name} lost the acknowledged write ${record.stamp}, "${record.name}"`,
     );
   }
 }

@@ -185,10 +185,7 @@ export class History {
    * Checks that no server stores a write after a client got the answer 507 (no server has room) for it. A server that
    * has joined since may still get it, and the others may get it from there.
    */
-  assertNotRefused(
-    { name: server, disk, process }: Server,
-    { name, stamp }: FileRecord,
-  ): void {
+  assertNotRefused({ name: server, disk, process }: Server, { name, stamp }: FileRecord): void {
     const refusal = this.#refused.get(stamp);
     if (refusal === undefined) return;
     const wasThere = refusal.live.has(disk) && (process?.startedAt ?? 0) < refusal.at;
@@ -268,9 +265,7 @@ export class History {
       this.#world.statistics.countSituation("a write is acknowledged with fewer copies");
     }
     const { now } = this.#world;
-    const isWhole = this.#world.servers.every(({ running, disk }) =>
-      running === undefined || believed.includes(disk)
-    );
+    const isWhole = this.#world.servers.every(({ running, disk }) => running === undefined || believed.includes(disk));
     const acknowledgement = {
       record,
       at: now,
@@ -294,8 +289,7 @@ export class History {
     if (this.#world.isCalm) this.#established.add(server.disk);
     if (!this.#world.network.wasReliable || this.#wasDamaged()) return;
     const sources = this.#world.servers.filter((other) =>
-      other !== server && other.process?.isAlive === true &&
-      members.some((member) => isCurrent(member, other))
+      other !== server && other.process?.isAlive === true && members.some((member) => isCurrent(member, other))
     );
     for (const { record } of this.acknowledged) {
       const isKnown = sources.some(({ disk }) => {
@@ -325,10 +319,7 @@ export class History {
   }
 
   /** Checks that a write is newer than all that were acknowledged before it was requested. */
-  #assertOrder(
-    server: Server,
-    { answering, record }: { answering: Answering; record: FileRecord },
-  ): void {
+  #assertOrder(server: Server, { answering, record }: { answering: Answering; record: FileRecord }): void {
     for (const acknowledgement of this.#acknowledged.get(record.name) ?? []) {
       const { record: before, at } = acknowledgement;
       if (at >= answering.askedAt) continue;
@@ -357,11 +348,7 @@ export class History {
       "answers",
       () => `${server.name} acknowledged ${ask.type} "${ask.item}" with the stamp of another write`,
     );
-    assertCheck(
-      !this.#answered.has(stamp),
-      "answers",
-      () => `Two requests were acknowledged with the stamp ${stamp}`,
-    );
+    assertCheck(!this.#answered.has(stamp), "answers", () => `Two requests were acknowledged with the stamp ${stamp}`);
     return record;
   }
 
@@ -377,9 +364,7 @@ export class History {
     for (const acknowledgement of this.#acknowledged.get(ask.item) ?? []) {
       const { record, at } = acknowledgement;
       if (at >= askedAt) continue;
-      const isInAnswer = status === 200
-        ? stamp >= record.stamp
-        : record.deleted || this.#isDeletedAfter(record);
+      const isInAnswer = status === 200 ? stamp >= record.stamp : record.deleted || this.#isDeletedAfter(record);
       assertCheck(
         isInAnswer || !this.#isOwed(server, { answering, acknowledgement }),
         "reads",
@@ -431,9 +416,7 @@ export class History {
   /** The disks of members that a process declares dead at this moment, perhaps after it has counted them. */
   #givenUpBy(server: Server, believed: readonly Disk[]): readonly Disk[] {
     const before = this.#world.checks.listBefore(server).filter(isLive);
-    return this.#disks().filter((disk) =>
-      !believed.includes(disk) && before.some(({ id }) => id === disk.id)
-    );
+    return this.#disks().filter((disk) => !believed.includes(disk) && before.some(({ id }) => id === disk.id));
   }
 
   #wasDamaged(): boolean {
@@ -463,8 +446,7 @@ export class History {
     assertCheck(
       record !== undefined && record.name === item && !record.deleted,
       "reads",
-      () =>
-        `${server.name} answered GET "${item}" with ${stamp}, which is the stamp of another file`,
+      () => `${server.name} answered GET "${item}" with ${stamp}, which is the stamp of another file`,
     );
     assertCheck(
       isPassedOn || server.disk.hasBody(record.sha256),

@@ -50,10 +50,7 @@ export class Tombstones {
   }
 
   /** Checks a saved list: a server that has taken its position must have saved the stamp, too. */
-  handleSave(
-    { disk, name }: Server,
-    { members, stampCeiling }: Pick<SavedRing, "members" | "stampCeiling">,
-  ): void {
+  handleSave({ disk, name }: Server, { members, stampCeiling }: Pick<SavedRing, "members" | "stampCeiling">): void {
     const place = this.#places.get(disk);
     this.#places.delete(disk);
     const isEntering = place?.at === this.#world.now && members.some(({ id }) => id === disk.id);
@@ -128,10 +125,7 @@ export class Tombstones {
   }
 
   /** Checks that no older write of a member can still arrive. */
-  #assertNothingOlder(
-    { name }: Server,
-    { upTo, others }: { upTo: Stamp; others: ReadonlySet<MemberId> },
-  ): void {
+  #assertNothingOlder({ name }: Server, { upTo, others }: { upTo: Stamp; others: ReadonlySet<MemberId> }): void {
     const older = [...this.#made.values()].find(({ record, process, at }) =>
       record.stamp <= upTo && others.has(process.id) &&
       !this.#world.checks.history.isAcknowledged(record) &&
@@ -143,9 +137,7 @@ export class Tombstones {
     assertCheck(
       older === undefined,
       "deleted",
-      () =>
-        `${name} dropped tombstones up to ${upTo} when a write to "${older?.record.name}" ` +
-        `was not answered`,
+      () => `${name} dropped tombstones up to ${upTo} when a write to "${older?.record.name}" ` + `was not answered`,
     );
   }
 

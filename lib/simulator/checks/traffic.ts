@@ -56,8 +56,7 @@ export class Circulation {
     assertCheck(
       count.sends <= most,
       "circles",
-      () =>
-        `Circle ${this.#world.trace.nameOf(creator)}/${sequence} took more than ${most} messages`,
+      () => `Circle ${this.#world.trace.nameOf(creator)}/${sequence} took more than ${most} messages`,
     );
   }
 
@@ -126,8 +125,7 @@ export class LinkChecks {
     const { isCalm, quality, servers, trace } = this.#world;
     if (!isCalm || !quality.hasLinks) return;
     const suspected = members.find(({ id, status }) =>
-      status === "dead" &&
-      servers.some(({ disk, running, lives }) => disk.id === id && running && lives === 1)
+      status === "dead" && servers.some(({ disk, running, lives }) => disk.id === id && running && lives === 1)
     );
     assertCheck(
       suspected === undefined,

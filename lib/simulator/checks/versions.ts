@@ -57,10 +57,7 @@ export class Versions {
   }
 
   /** Checks that the older one of two records is a version after a write. */
-  assertKept(
-    { name: server, disk }: Server,
-    { write: { record, body }, outcome, hadBody }: Written,
-  ): void {
+  assertKept({ name: server, disk }: Server, { write: { record, body }, outcome, hadBody }: Written): void {
     if (disk.versions(record.name).length >= thinnedTo) {
       this.#thinned.set(disk, (this.#thinned.get(disk) ?? new Set()).add(record.name));
     }
@@ -103,9 +100,7 @@ export class Versions {
     marks.delete(undefined);
     if (marks.size === 0) return;
     const isPurged = ({ name, stamp }: FileRecord) => stamp < (marks.get(name) ?? "");
-    const versions = this.#world.items.flatMap((item) =>
-      disk.versions(item).map(({ record }) => record)
-    );
+    const versions = this.#world.items.flatMap((item) => disk.versions(item).map(({ record }) => record));
     const needed = new Set([...disk.records, ...versions].map(keptBody));
     // Damage leaves bodies behind, and a large body may have been uploaded again and still wait for its record.
     const hasBodyLeft = (record: FileRecord) => {

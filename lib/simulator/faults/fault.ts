@@ -82,20 +82,14 @@ function restart({ world, random, until }: FaultContext, server: Server): void {
   }
   if (moves) world.statistics.countSituation("a server returns at a new address");
   else world.statistics.countSituation("a server returns at its old address");
-  server.start({
-    ...(previous !== undefined && { previous }),
-    address,
-  });
+  server.start({ ...(previous !== undefined && { previous }), address });
 }
 
 /**
  * Whether a server at this address and the others cannot find each other, as all have moved since their last
  * contact. No protocol can help then: the server has to be started with the address of another one.
  */
-function isLost(
-  world: World,
-  { server, address }: { server: Server; address: Address },
-): boolean {
+function isLost(world: World, { server, address }: { server: Server; address: Address }): boolean {
   const knows = (one: Server, other: Server, at: Address) =>
     findsAt(one.disk.load().members, { id: other.disk.id, address: at });
   return world.servers.filter(({ isUp }) => isUp).every((other) =>
@@ -107,10 +101,7 @@ function isLost(
  * Whether a server with this list finds a member that is at `address` now. It sends a CHECK to that address if any
  * member in the list, or the server itself, was there.
  */
-export function findsAt(
-  list: readonly Member[],
-  { id, address }: Pick<Member, "id" | "address">,
-): boolean {
+export function findsAt(list: readonly Member[], { id, address }: Pick<Member, "id" | "address">): boolean {
   return list.some((member) => member.id === id) &&
     list.some((member) => member.address === address && member.status !== "forgotten");
 }
@@ -118,7 +109,5 @@ export function findsAt(
 /** Draws another port, or the address of a server that is down. */
 function newAddress(world: World, { random, server }: { random: Random; server: Server }): Address {
   const taken = random.pick(world.servers.filter(({ isUp }) => !isUp));
-  return taken !== undefined && taken !== server && random.chance(0.3)
-    ? taken.address
-    : server.freeAddress();
+  return taken !== undefined && taken !== server && random.chance(0.3) ? taken.address : server.freeAddress();
 }

@@ -151,10 +151,7 @@ export function planOldDisk({ world, random, until }: FaultContext): void {
 }
 
 /** Whether this server may have the only undamaged copy of some file. */
-function isLastWhole(
-  { servers, established, checks: { history } }: World,
-  server: Server,
-): boolean {
+function isLastWhole({ servers, established, checks: { history } }: World, server: Server): boolean {
   const others = established.filter((other) => other !== server);
   const { records } = server.disk;
   return servers.some(({ disk }) => disk.wasDamaged) &&

@@ -52,10 +52,7 @@ export const linkBreak: Fault = {
 function cut(
   context: FaultContext,
   choose: (context: FaultContext, servers: readonly Server[]) => readonly Pair[],
-  { lengthMs = cutMs, onHeal = () => {} }: {
-    lengthMs?: typeof cutMs;
-    onHeal?: (context: FaultContext) => void;
-  } = {},
+  { lengthMs = cutMs, onHeal = () => {} }: { lengthMs?: typeof cutMs; onHeal?: (context: FaultContext) => void } = {},
 ): boolean {
   const { world, random } = context;
   const servers = random.shuffle(world.servers.filter(({ isUp }) => isUp));

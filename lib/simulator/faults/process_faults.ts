@@ -51,22 +51,14 @@ const collectMsMax = 20_000;
 /** Faults of processes, and actions of operators. */
 export const processFaults: readonly [Fault, ...Fault[]] = [
   { name: "kill one", weight: 4, inject: (context) => killSome(context, 1) },
-  {
-    name: "kill neighbours",
-    weight: 3,
-    inject: (context) => kill(context, pickNeighbours(context)),
-  },
+  { name: "kill neighbours", weight: 3, inject: (context) => kill(context, pickNeighbours(context)) },
   { name: "kill all but one", weight: 2, inject: (context) => killSome(context, Infinity) },
   { name: "kill in a step", weight: 3, inject: killInStep },
   { name: "kill who deletes", weight: 3, inject: killDeleting },
   { name: "power cut", weight: 2, inject: cutPower },
   { name: "pause", weight: 2, inject: (context) => pauseOne(context) },
   { name: "suspend", weight: 2, inject: (context) => pauseOne(context, { isSuspended: true }) },
-  {
-    name: "pause neighbours",
-    weight: 2,
-    inject: (context) => pause(context, pickNeighbours(context)),
-  },
+  { name: "pause neighbours", weight: 2, inject: (context) => pause(context, pickNeighbours(context)) },
   { name: "leave", weight: 2, inject: (context) => leave(context, 1) },
   { name: "leave, two at once", weight: 1, inject: (context) => leave(context, 2) },
   { name: "drop tombstones", weight: 5, inject: collect },
@@ -82,9 +74,7 @@ function pickNeighbours({ world, random }: FaultContext): readonly Server[] {
   const servers = world.established;
   const [witness] = servers;
   if (witness?.process === undefined || servers.length < 3) return [];
-  const circle = witness.process.members.flatMap(({ id }) =>
-    servers.filter(({ disk }) => disk.id === id)
-  );
+  const circle = witness.process.members.flatMap(({ id }) => servers.filter(({ disk }) => disk.id === id));
   const at = random.integer(circle.length);
   return [...circle, ...circle].slice(at, at + 2);
 }
@@ -123,9 +113,7 @@ function killDeleting(context: FaultContext): boolean {
   const victim = pickVictim(context);
   const record = random.pick(
     // Files that are moved under a lock may be deleted only by the client that holds it, and the mark of a purge never.
-    victim?.disk.records.filter(({ deleted, name }) =>
-      !deleted && !isLockItem(name) && hasVersions(name)
-    ) ?? [],
+    victim?.disk.records.filter(({ deleted, name }) => !deleted && !isLockItem(name) && hasVersions(name)) ?? [],
   );
   if (victim?.process === undefined || record === undefined) return false;
   world.disturb({ harms: true });
@@ -159,11 +147,7 @@ function pauseOne(context: FaultContext, how: { isSuspended?: boolean } = {}): b
 }
 
 /** Pauses servers (SIGSTOP), or suspends their machines, and resumes them later. */
-function pause(
-  context: FaultContext,
-  victims: readonly Server[],
-  { isSuspended = false } = {},
-): boolean {
+function pause(context: FaultContext, victims: readonly Server[], { isSuspended = false } = {}): boolean {
   const { world, random } = context;
   if (victims.length === 0) return false;
   const processes = victims.flatMap(({ process }) => process ?? []);
@@ -199,10 +183,7 @@ function collect(context: FaultContext): boolean {
   return true;
 }
 
-function collectOften(
-  context: FaultContext,
-  { times, withinMs }: { times: number; withinMs: number },
-): void {
+function collectOften(context: FaultContext, { times, withinMs }: { times: number; withinMs: number }): void {
   const { world, random } = context;
   for (let time = 0; time < times; time++) {
     const at = drawLength(context, { least: 0, most: withinMs });
@@ -250,8 +231,7 @@ export const slowFaults: readonly [Fault, ...Fault[]] = [
 
 function slowDown(context: FaultContext, most: number): boolean {
   const { world, random } = context;
-  const processes = random.shuffle(world.established).slice(0, most)
-    .flatMap(({ process }) => process ?? []);
+  const processes = random.shuffle(world.established).slice(0, most).flatMap(({ process }) => process ?? []);
   if (processes.length === 0) return false;
   const length = drawLength(context, slowMs);
   starve(context, processes, length);

@@ -213,12 +213,7 @@ export class Network {
   /** Lets a process listen at its address. */
   listen(endpoint: Endpoint): void {
     this.#listeners.set(endpoint.address, endpoint);
-    this.#sockets.set(endpoint, {
-      outgoing: new Map(),
-      links: new Map(),
-      lastLink: 0,
-      inFlight: 0,
-    });
+    this.#sockets.set(endpoint, { outgoing: new Map(), links: new Map(), lastLink: 0, inFlight: 0 });
   }
 
   /**
@@ -300,9 +295,7 @@ export class Network {
   send(from: Endpoint, address: Address, message: MemberMessage): void {
     const sockets = this.#sockets.get(from);
     if (sockets === undefined) return;
-    const key = this.links !== undefined && urgent.has(message.type)
-      ? `${address} urgent`
-      : address;
+    const key = this.links !== undefined && urgent.has(message.type) ? `${address} urgent` : address;
     const connection = sockets.outgoing.get(key) ?? this.#connect(from, { address, key }, sockets);
     connection.awaits = true;
     if (connection.far === undefined) connection.waiting.push(message);
@@ -318,11 +311,7 @@ export class Network {
     if (end !== undefined) this.#transmit(connection, end, message);
   }
 
-  #connect(
-    from: Endpoint,
-    { address, key }: { address: Address; key: string },
-    sockets: Sockets,
-  ): Connection {
+  #connect(from: Endpoint, { address, key }: { address: Address; key: string }, sockets: Sockets): Connection {
     const connection: Connection = {
       address,
       key,

@@ -46,14 +46,9 @@ export interface Surroundings {
 }
 
 /** Finds the way between two processes of which at least one is hidden; `undefined` if there is none now. */
-export function findRoute(
-  from: Station,
-  to: Station,
-  around: () => Surroundings,
-): Route | undefined {
+export function findRoute(from: Station, to: Station, around: () => Surroundings): Route | undefined {
   const { now, stations, isCut } = around();
-  const isOpen = (a: Station, b: Station) =>
-    !isCut(a.address, b.address) && !isCut(b.address, a.address);
+  const isOpen = (a: Station, b: Station) => !isCut(a.address, b.address) && !isCut(b.address, a.address);
   const connects = (a: Station, b: Station) =>
     isOpen(a, b) &&
     (b.router === undefined
@@ -71,8 +66,7 @@ export function findRoute(
 
 function hasLine({ members = [], previous, state }: Station, { address }: Station): boolean {
   const isListed = (member: Member) => member.address === address && member.status !== "forgotten";
-  return state === "running" && !isHidden(address) &&
-    (address === previous || members.some(isListed));
+  return state === "running" && !isHidden(address) && (address === previous || members.some(isListed));
 }
 
 function routeOf(stations: readonly Station[], around: () => Surroundings): Route {
@@ -86,8 +80,7 @@ function routeOf(stations: readonly Station[], around: () => Surroundings): Rout
       const { isCut } = around();
       if (routers.some((router, index) => router.restarts !== restarts[index])) return true;
       if (relay === undefined) return isCut(from.address, to.address);
-      return relay.state !== "running" || isCut(from.address, relay.address) ||
-        isCut(relay.address, to.address);
+      return relay.state !== "running" || isCut(from.address, relay.address) || isCut(relay.address, to.address);
     },
   };
 }

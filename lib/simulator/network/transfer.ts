@@ -34,11 +34,7 @@ interface Fetch {
 }
 
 /** Fetches a body; `onEnd` is called later with it. A large body is on the disk then. */
-export function fetchBody(
-  world: World,
-  fetch: Fetch,
-  onEnd: (body: Uint8Array | undefined) => void,
-): void {
+export function fetchBody(world: World, fetch: Fetch, onEnd: (body: Uint8Array | undefined) => void): void {
   const { wanted, disk, process } = fetch;
   const { record, sources } = wanted;
   const upload = world.uploads.get(wanted.upload === undefined ? "" : record.sha256);
@@ -68,11 +64,7 @@ export function fetchBody(
   }
 }
 
-function trySource(
-  world: World,
-  { wanted, process }: Fetch,
-  source: Address,
-): { delayMs: number; body?: Uint8Array } {
+function trySource(world: World, { wanted, process }: Fetch, source: Address): { delayMs: number; body?: Uint8Array } {
   const roundTripMs = world.network.delayMs() + world.network.delayMs();
   const met = world.network.reach(process.address, source);
   if (met === "refused") return { delayMs: roundTripMs };
@@ -93,10 +85,7 @@ function tryOver(
 ): void {
   const met = world.network.reach(process.address, source);
   if (met === "silence") return world.schedule(sourceTimeoutMs, () => onEnd(undefined));
-  const [there, back] = [{ from: process.address, to: source }, {
-    from: source,
-    to: process.address,
-  }];
+  const [there, back] = [{ from: process.address, to: source }, { from: source, to: process.address }];
   links.open(there).send(requestBytes, () => {
     const server = world.servers.find((server) => server.process === met);
     const body = server?.isUp ? server.disk.body(record.sha256) : undefined;
@@ -112,11 +101,7 @@ function tryOver(
 }
 
 /** Whether a process can pass on a file from another server now. */
-export function canPassOn(
-  world: World,
-  process: Process,
-  { record, sources }: Elsewhere,
-): boolean {
+export function canPassOn(world: World, process: Process, { record, sources }: Elsewhere): boolean {
   return sources.some((source) => {
     const met = world.network.reach(process.address, source);
     const server = world.servers.find((server) => server.process === met);
@@ -125,10 +110,7 @@ export function canPassOn(
 }
 
 /** Sends a large body from a process to all others, ahead of its record. */
-export function sendBodyAhead(
-  world: World,
-  { from, ...large }: LargeBody & { from: Process },
-): void {
+export function sendBodyAhead(world: World, { from, ...large }: LargeBody & { from: Process }): void {
   const { sha256, body } = large;
   const { links } = world.network;
   world.statistics.countSituation("a large body is sent ahead of its record");
@@ -152,9 +134,7 @@ function stationsFrom({ servers, network }: World, from: Process): readonly Stat
     const server = servers.find(({ disk }) => disk.id === id);
     if (server?.process === undefined) return [];
     const { process, disk, address } = server;
-    return process === from || network.reach(from.address, address) === process
-      ? [{ process, disk }]
-      : [];
+    return process === from || network.reach(from.address, address) === process ? [{ process, disk }] : [];
   });
 }
 
@@ -202,12 +182,7 @@ export class Upload {
   constructor(links: Links, large: LargeBody, stations: readonly Station[]) {
     this.#links = links;
     this.#large = large;
-    this.#arrivals = stations.map((station) => ({
-      ...station,
-      received: 0,
-      isOver: false,
-      watchers: [],
-    }));
+    this.#arrivals = stations.map((station) => ({ ...station, received: 0, isOver: false, watchers: [] }));
     for (const bytes of chunksOf(large.size)) this.#receive(0, bytes);
   }
 
@@ -266,8 +241,5 @@ function end(arrival: Arrival): void {
 /** Divides a body into pieces, and returns their sizes. */
 export function chunksOf(size: number): readonly number[] {
   const count = Math.max(1, Math.ceil(size / chunkBytes));
-  return Array.from(
-    { length: count },
-    (_, index) => Math.min(chunkBytes, size - index * chunkBytes),
-  );
+  return Array.from({ length: count }, (_, index) => Math.min(chunkBytes, size - index * chunkBytes));
 }

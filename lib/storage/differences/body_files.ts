@@ -287,10 +287,7 @@ export class BodyFiles {
     this.#whole.close();
   }
 
-  async #inspectStored(
-    sha256: string,
-    { usesChecksums }: { usesChecksums: boolean },
-  ): Promise<Verdict> {
+  async #inspectStored(sha256: string, { usesChecksums }: { usesChecksums: boolean }): Promise<Verdict> {
     const body = this.#isClosed ? undefined : this.#openUnchecked(sha256);
     if (body === undefined) return "unknown";
     if (hasSize(body, this.#options.sizeOf?.(sha256))) {
@@ -324,11 +321,7 @@ export class BodyFiles {
 
   #read(
     body: UncheckedBody,
-    { sha256, usesChecksums, onDamage }: {
-      sha256: string;
-      usesChecksums: boolean;
-      onDamage: () => void;
-    },
+    { sha256, usesChecksums, onDamage }: { sha256: string; usesChecksums: boolean; onDamage: () => void },
   ): CheckedReader {
     using held = new DisposableStack();
     held.defer(() => body.close());
@@ -353,12 +346,11 @@ export class BodyFiles {
 
   /** Opens a difference: the stored one, or a `draft` that is about to replace it. */
   #join(sha256: string, draft?: Difference): UncheckedBody {
-    const differenceOf = (link: string) =>
-      (link === sha256 ? draft : undefined) ?? this.#differences.get(link);
-    return new JoinedBody({ sha256, size: differenceOf(sha256)?.size ?? 0 }, {
-      differenceOf,
-      openWhole: (link) => this.#whole.open(link),
-    });
+    const differenceOf = (link: string) => (link === sha256 ? draft : undefined) ?? this.#differences.get(link);
+    return new JoinedBody(
+      { sha256, size: differenceOf(sha256)?.size ?? 0 },
+      { differenceOf, openWhole: (link) => this.#whole.open(link) },
+    );
   }
 
   /** Notes that a body has got a file that was just checked. */
@@ -392,10 +384,7 @@ export class BodyFiles {
     Deno.removeSync(path);
   }
 
-  #remember(
-    sha256: string,
-    { fileBytes, ...difference }: Difference & { fileBytes: number },
-  ): void {
+  #remember(sha256: string, { fileBytes, ...difference }: Difference & { fileBytes: number }): void {
     const { path, size, base } = difference;
     const stored = { ...difference, savedBytes: size - fileBytes, versions: 0 };
     this.#differences.set(sha256, { ...stored, mark: changeMark(path) });

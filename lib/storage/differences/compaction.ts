@@ -245,9 +245,7 @@ export class Compaction {
 
   /** The body of the next newer version, of any file that has had this body. */
   #findBase(sha256: string): string | undefined {
-    for (
-      const { record: { name, stamp } } of this.#options.versions.withBody(sha256).toReversed()
-    ) {
+    for (const { record: { name, stamp } } of this.#options.versions.withBody(sha256).toReversed()) {
       const base = this.#largeRecordsOf(name).findLast((newer) =>
         newer.stamp > stamp && this.#options.bodies.mayHaveBase(sha256, newer.sha256)
       );

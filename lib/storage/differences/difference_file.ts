@@ -87,14 +87,11 @@ export function segmentsOf({ size, copies }: Table): readonly Segment[] {
     from += gap.length;
     return gap;
   });
-  return [...gaps, ...copies.map((copy) => ({ ...copy, isInBase: true }))]
-    .sort((a, b) => a.at - b.at);
+  return [...gaps, ...copies.map((copy) => ({ ...copy, isInBase: true }))].sort((a, b) => a.at - b.at);
 }
 
 function damaged(cause?: unknown): BodyDamagedError {
-  return new BodyDamagedError("Cannot read a body: the file of its difference is damaged", {
-    cause,
-  });
+  return new BodyDamagedError("Cannot read a body: the file of its difference is damaged", { cause });
 }
 
 function asDamage(error: unknown): unknown {

@@ -60,9 +60,7 @@ export class JoinedBody implements UncheckedBody {
     } catch (error) {
       // Callers expect this error only when they open a body.
       if (!isTooManyOpenFiles(error)) throw error;
-      throw new BodyUnavailableError("Cannot read a body: too many files are open", {
-        cause: error,
-      });
+      throw new BodyUnavailableError("Cannot read a body: too many files are open", { cause: error });
     }
   }
 
@@ -90,9 +88,7 @@ export class JoinedBody implements UncheckedBody {
     if (this.#last?.source === source) return this.#last.file;
     this.#last?.file.close();
     this.#last = undefined;
-    const file = typeof source === "string"
-      ? this.#bodies.openWhole(source)
-      : ifFound(() => new OpenFile(source.path));
+    const file = typeof source === "string" ? this.#bodies.openWhole(source) : ifFound(() => new OpenFile(source.path));
     if (file === undefined) throw typeof source === "string" ? removed() : incomplete();
     this.#last = { source, file };
     return file;

@@ -19,10 +19,7 @@ const windowBytesMax = 8 * 1024 * 1024;
  *
  * @throws {BodyDamagedError} If one of the two is damaged.
  */
-export async function findSharedRanges(
-  body: BodyReader,
-  base: BodyReader,
-): Promise<readonly Copy[]> {
+export async function findSharedRanges(body: BodyReader, base: BodyReader): Promise<readonly Copy[]> {
   return await seemsUnrelated(body, base) ? [] : findCopies(await cut(body), await cut(base));
 }
 

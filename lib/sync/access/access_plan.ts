@@ -43,18 +43,13 @@ export async function planAccess(
 }
 
 /** Plans to open those folders of a change that are private now: by themselves, or with the whole ring. */
-async function planOpenings(
-  client: RingClient,
-  { places: named, status }: AccessChange,
-): Promise<Opening[]> {
+async function planOpenings(client: RingClient, { places: named, status }: AccessChange): Promise<Opening[]> {
   const openings: Opening[] = [];
   for (const place of named.filter((place) => place === "" || isFolderName(place))) {
     const isClosed = await findPrivateAbove(client, place) !== undefined;
     const isPublishing = !isPublished(status, place) && canPublish(client, status);
     if (!isClosed && !isPublishing) continue;
-    const inner = [...await listPrivateFolders(client, place)].filter((folder) =>
-      !named.includes(folder)
-    );
+    const inner = [...await listPrivateFolders(client, place)].filter((folder) => !named.includes(folder));
     const isOpened = (file: FileRecord) => {
       const acl = factOf(file, "acl");
       const wasHidden = !isPublished(status, file.name);
@@ -89,9 +84,7 @@ async function stepOf(client: RingClient, name: string, acl: Acl): Promise<Step>
   }
   const above = await findPrivateAbove(client, folder);
   if (acl === "public-read" && above !== undefined) {
-    throw new LocalError(
-      `${quoteText(`${folder}/`)} stays private, as it is in ${quoteText(above)}, which is private`,
-    );
+    throw new LocalError(`${quoteText(`${folder}/`)} stays private, as it is in ${quoteText(above)}, which is private`);
   }
   return stepOfLine(markerLine(`${folder}/`, acl));
 }

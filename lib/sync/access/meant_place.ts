@@ -42,6 +42,7 @@ export async function findMeant(client: RingClient, given: string): Promise<stri
 
 /** The parts of a name, without capitals, accents and spaces at their ends. */
 function partsOf(place: string): readonly string[] {
-  return place.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase().split("/")
-    .map((part) => part.trim()).filter((part) => part !== "");
+  return place.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase().split("/").map((part) => part.trim()).filter((
+    part,
+  ) => part !== "");
 }

@@ -34,23 +34,16 @@ export interface Opening {
  *
  * @throws {LocalError} If a secret cannot stay private.
  */
-export async function planOpening(
-  client: RingClient,
-  folder: string,
-  { named, isOpened }: {
-    readonly named: readonly string[];
-    /** Whether the change would let more people read a file in the folder. */
-    readonly isOpened: (file: FileRecord) => boolean;
-  },
-): Promise<Opening> {
+export async function planOpening(client: RingClient, folder: string, { named, isOpened }: {
+  readonly named: readonly string[];
+  /** Whether the change would let more people read a file in the folder. */
+  readonly isOpened: (file: FileRecord) => boolean;
+}): Promise<Opening> {
   const records = (await collectFiles(client.list(folder))).filter(isOpened);
   const secrets = new Map<string, Step>();
   const close = (record: FileRecord, place: string) => {
     if (named.includes(place) || named.includes(record.name)) return;
-    secrets.set(
-      place,
-      place.endsWith("/") ? stepOfLine(markerLine(place, "private")) : closing(client, record),
-    );
+    secrets.set(place, place.endsWith("/") ? stepOfLine(markerLine(place, "private")) : closing(client, record));
   };
   const others: FileRecord[] = [];
   for (const record of records) {
@@ -58,9 +51,7 @@ export async function planOpening(
     if (place === undefined) others.push(record);
     else close(record, place);
   }
-  const small = others.filter((record) =>
-    record.size <= textBytesMax && !factOf(record, "mounted")
-  );
+  const small = others.filter((record) => record.size <= textBytesMax && !factOf(record, "mounted"));
   for (const { file, download } of pipelined(client, small, currentVersion)) {
     const bytes = await bytesOf((await download).body);
     if (confidentialIn(bytes, file.name) !== undefined) close(file, file.name);

@@ -26,8 +26,9 @@ export function planPrivacy(client: RingClient, change: AccessChange): readonly 
         `all servers ${acl === "private" ? "with" : "without"} --private`,
     );
   }
-  return places.filter((place) => place === "" || canPublish(client, status))
-    .flatMap((place) => privacyLines(status, place, acl));
+  return places.filter((place) => place === "" || canPublish(client, status)).flatMap((place) =>
+    privacyLines(status, place, acl)
+  );
 }
 
 /** Whether a client can open a part of a private ring. */
@@ -36,10 +37,7 @@ export function canPublish(client: RingClient, { withPrivateFlag }: StatusAnswer
 }
 
 /** Sentences about the effects of a change that its user may not expect. */
-export function* describePrivacyChange(
-  client: RingClient,
-  { places, acl, status }: AccessChange,
-): Generator<string> {
+export function* describePrivacyChange(client: RingClient, { places, acl, status }: AccessChange): Generator<string> {
   const { isPrivate, published = [], withPrivateFlag = [], older = [] } = status;
   if (acl === "private") {
     if (!places.includes("")) return;

@@ -111,10 +111,7 @@ export function ruledFolders(files: readonly { readonly name: string }[]): reado
 }
 
 /** Asks the question, and prints the answer. The command has succeeded, so a failure is only reported. */
-export async function reportReaders(
-  context: Remote & Report,
-  question: ReadersQuestion = {},
-): Promise<ReadersResult> {
+export async function reportReaders(context: Remote & Report, question: ReadersQuestion = {}): Promise<ReadersResult> {
   const kept = reportPrivate(context, context);
   const { ruled = [], closing = [] } = question;
   const places = [...question.places ?? [], ...closing, ...kept.private ?? []];
@@ -131,10 +128,7 @@ export async function reportReaders(
   return kept;
 }
 
-function describe(
-  report: Report,
-  question: ReadersQuestion & { readonly after: ReaderMap },
-): ReadersResult {
+function describe(report: Report, question: ReadersQuestion & { readonly after: ReaderMap }): ReadersResult {
   const { after, formerNames, advice } = question;
   const { closed, opened, stillPublic, password, nobody } = sortFiles(question);
   if (closed.length > 0) report.remark(`Closed ${filesText(closed)}`);
@@ -166,17 +160,16 @@ function describe(
 
 /** Sorts the files of an answer by what is to say about them. A `_headers` is no content, and is left out. */
 function sortFiles(
-  { before, after, places = [], closing = [], formerNames }: ReadersQuestion & {
-    readonly after: ReaderMap;
-  },
+  { before, after, places = [], closing = [], formerNames }: ReadersQuestion & { readonly after: ReaderMap },
 ): Record<"closed" | "opened" | "stillPublic" | "password" | "nobody", readonly string[]> {
   const [isSubject, isClosing] = [testOf(places), testOf(closing)];
-  const earlier = (name: string) =>
-    before?.isKnown ? before.files.get(formerNames?.get(name) ?? name) : undefined;
-  const files = after.files.entries().filter(([name]) => !isHeadersFile(name))
-    .map(([name, now]) => ({ name, now, was: earlier(name) })).toArray();
-  const namesOf = (test: (file: typeof files[number]) => boolean) =>
-    files.filter(test).map(({ name }) => name);
+  const earlier = (name: string) => before?.isKnown ? before.files.get(formerNames?.get(name) ?? name) : undefined;
+  const files = after.files.entries().filter(([name]) => !isHeadersFile(name)).map(([name, now]) => ({
+    name,
+    now,
+    was: earlier(name),
+  })).toArray();
+  const namesOf = (test: (file: typeof files[number]) => boolean) => files.filter(test).map(({ name }) => name);
   const isOpened = ({ now, was = now }: typeof files[number]) => now === "everybody" && was !== now;
   // A new file beside them would have been closed, too.
   const openedFolders = new Set(namesOf(isOpened).map(folderAbove));
@@ -198,21 +191,14 @@ function sortFiles(
 /** Says which links and keys reach these closed files or folders, if the server has told that. */
 export function reportKeys(
   report: Report,
-  { readers: { keys, hasMoreKeys }, names }: {
-    readonly readers: ReaderMap;
-    readonly names: readonly string[];
-  },
+  { readers: { keys, hasMoreKeys }, names }: { readonly readers: ReaderMap; readonly names: readonly string[] },
 ): Pick<ReadersResult, "links" | "keys"> {
   if (keys === undefined || names.length === 0) return {};
   const reached = new Set(names.flatMap((name) => ["", ...foldersAbove(name), name]));
   const reaching = keys.filter(({ places }) => places.some((place) => reached.has(place)));
   const namesOf = (
     areLinks: boolean,
-  ) => [
-    ...new Set(
-      reaching.filter(({ isLink = false }) => isLink === areLinks).map(({ name }) => name),
-    ),
-  ];
+  ) => [...new Set(reaching.filter(({ isLink = false }) => isLink === areLinks).map(({ name }) => name))];
   const [links, others] = [namesOf(true), namesOf(false)];
   const all = [
     ...links.map((name) => `the link ${quoteText(name)}`),
@@ -220,9 +206,7 @@ export function reportKeys(
     ...hasMoreKeys ? ["perhaps more, which `ring key list` shows"] : [],
   ];
   report.remark(
-    all.length === 0
-      ? "No link or key reaches the closed files"
-      : `The closed files are open to ${all.join(", ")}`,
+    all.length === 0 ? "No link or key reaches the closed files" : `The closed files are open to ${all.join(", ")}`,
   );
   return { ...(links.length > 0 && { links }), ...(others.length > 0 && { keys: others }) };
 }
@@ -236,9 +220,7 @@ function fewPlaces(given: readonly string[]): readonly string[] {
   );
   if (outermost.length <= placesMax) return outermost;
   const common = commonName(outermost);
-  const entries = new Set(
-    outermost.map((place) => place.slice(0, place.indexOf("/", common.length) + 1 || undefined)),
-  );
+  const entries = new Set(outermost.map((place) => place.slice(0, place.indexOf("/", common.length) + 1 || undefined)));
   return entries.size <= placesMax ? [...entries] : [common];
 }
 

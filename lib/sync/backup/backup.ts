@@ -98,10 +98,7 @@ export async function makeBackup(
     tally,
   });
   const result = await backup.update({ yes });
-  return {
-    ...result,
-    folder: keep === undefined ? folder : finishBackup(folder, { keep, now: Date.now() }),
-  };
+  return { ...result, folder: keep === undefined ? folder : finishBackup(folder, { keep, now: Date.now() }) };
 }
 
 async function makeFolder(path: string): Promise<void> {
@@ -137,10 +134,7 @@ class Backup {
   readonly #tally: BackupTally;
   #bytes = 0;
 
-  constructor(
-    context: Remote & Report,
-    { folder, tally }: { readonly folder: string; readonly tally: BackupTally },
-  ) {
+  constructor(context: Remote & Report, { folder, tally }: { readonly folder: string; readonly tally: BackupTally }) {
     this.#context = context;
     this.#folder = folder;
     this.#tally = tally;
@@ -168,9 +162,7 @@ class Backup {
     this.#makeFolders(disk);
     await this.#writeList();
     for (const sentence of ring.missing) this.#context.remark(sentence);
-    const { length: fileCount } = [...this.#files.values()].filter(({ text }) =>
-      text === undefined
-    );
+    const { length: fileCount } = [...this.#files.values()].filter(({ text }) => text === undefined);
     return { fileCount, bytes: this.#bytes, deleted: old.map(({ name }) => name) };
   }
 
@@ -183,8 +175,7 @@ class Backup {
         ? "use a new folder"
         : "to go on with the backups in it, add --keep";
       throw new LocalError(
-        `Cannot back up to ${quoteText(this.#folder)}: it has other files, such as ` +
-          `${quoteText(name)}; ${hint}`,
+        `Cannot back up to ${quoteText(this.#folder)}: it has other files, such as ` + `${quoteText(name)}; ${hint}`,
       );
     }
     closeFolder(this.#folder);
@@ -197,9 +188,7 @@ class Backup {
    * of a site may give most files other names, and is no such loss.
    */
   #assertIntended(before: readonly BackedFile[], files: readonly BackedFile[]): void {
-    const [had, has] = [before, files].map((list) =>
-      list.filter(({ text }) => text === undefined).length
-    );
+    const [had, has] = [before, files].map((list) => list.filter(({ text }) => text === undefined).length);
     if (had === undefined || has === undefined) return;
     if (!isDrasticDeletion({ deleted: had - has, ringFiles: had, localFiles: has })) return;
     throw new LocalError(
@@ -210,10 +199,7 @@ class Backup {
   }
 
   /** Finds the files that the folder does not have yet. */
-  async #compare(
-    files: readonly BackedFile[],
-    before: readonly BackedFile[],
-  ): Promise<readonly BackedFile[]> {
+  async #compare(files: readonly BackedFile[], before: readonly BackedFile[]): Promise<readonly BackedFile[]> {
     const known = new Map(before.map((file) => [file.path, file]));
     const wanted: BackedFile[] = [];
     for (const file of files) {
@@ -281,9 +267,7 @@ class Backup {
     let kept: string | undefined;
     using _ = removeAtInterrupt(() => part, () => kept);
     const basesOf = ({ path, size }: BackedFile) =>
-      size < piecedBytesMin
-        ? undefined
-        : { older: join(this.#folder, path), kept: keptPathIn(this.#folder, path) };
+      size < piecedBytesMin ? undefined : { older: join(this.#folder, path), kept: keptPathIn(this.#folder, path) };
     const temporaryPath = (file: BackedFile) => {
       kept = basesOf(file)?.kept;
       return part;

@@ -67,19 +67,16 @@ export interface BackedFile {
 
 const readDateText = textThat((text) => !Number.isNaN(Date.parse(text)), "a date");
 
-const readLine = objectOf({
-  name: readName,
-  size: readCount,
-  sha256: readDigest,
-  type: readContentType,
-  modified: readDateText,
-}, {
-  // Like a name, a path cannot lead out of the folder.
-  path: readName,
-  facts: readFacts,
-  text: textThat(() => true, "text"),
-  pending: readTrue,
-});
+const readLine = objectOf(
+  { name: readName, size: readCount, sha256: readDigest, type: readContentType, modified: readDateText },
+  {
+    // Like a name, a path cannot lead out of the folder.
+    path: readName,
+    facts: readFacts,
+    text: textThat(() => true, "text"),
+    pending: readTrue,
+  },
+);
 
 function readFacts(value: unknown, at: string): string {
   if (isJsonObject(value)) return withFacts(JSON.stringify(value), {});
@@ -105,13 +102,14 @@ async function* linesOf(files: Iterable<BackedFile>): AsyncGenerator<Uint8Array>
   yield encoder.encode(`${lines.join("\n")}\n`);
 }
 
-function lineOf(
-  { name, path, size, sha256, contentType, modified, more, text, isPending }: BackedFile,
-): string {
+function lineOf({ name, path, size, sha256, contentType, modified, more, text, isPending }: BackedFile): string {
   return JSON.stringify({
     name,
     ...(path !== name && { path }),
-    ...{ size, sha256, type: contentType, modified: new Date(modified) },
+    size,
+    sha256,
+    type: contentType,
+    modified: new Date(modified),
     ...(more !== undefined && { facts: JSON.parse(more) }),
     ...(text !== undefined && !isPending && { text }),
     ...(isPending && { pending: true }),
@@ -139,7 +137,10 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
       }
       const { type: contentType, modified, facts, pending, ...file } = readLine(value, "it");
       files.push({
-        ...{ path: file.name, ...file, contentType, modified: Math.max(0, Date.parse(modified)) },
+        path: file.name,
+        ...file,
+        contentType,
+        modified: Math.max(0, Date.parse(modified)),
         ...optional("more", facts),
         ...optional("isPending", pending),
       });
@@ -152,9 +153,7 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
     }
     if (error instanceof SyntaxError || error instanceof ProtocolError) {
       const reason = error instanceof SyntaxError ? "it is not JSON" : error.message;
-      throw new LocalError(`Cannot ${what}: line ${number} is damaged (${reason})`, {
-        cause: error,
-      });
+      throw new LocalError(`Cannot ${what}: line ${number} is damaged (${reason})`, { cause: error });
     }
     throw localFailure(error, what);
   }

@@ -31,11 +31,7 @@ export async function keepProtected(context: Remote & Report, restore: Restore):
 }
 
 /** Finds the files that would become public when this `_headers` is replaced. Returns steps that make them private. */
-async function findOpened(
-  client: RingClient,
-  name: string,
-  { backed, readersOf }: Restore,
-): Promise<readonly Step[]> {
+async function findOpened(client: RingClient, name: string, { backed, readersOf }: Restore): Promise<readonly Step[]> {
   const headers = new SiteHeaders(decodeRules(await readFile(client, name)));
   if (!headers.hasPasswords) return [];
   const folder = name.slice(0, -headersName.length);

@@ -14,9 +14,7 @@ export async function planBackup(
   const kept = keep !== undefined && exists(folder) ? listBackups(folder) : [];
   const last = kept.at(-1) ?? folder;
   const isFile = ({ text }: BackedFile) => text === undefined;
-  const before = new Map(
-    (await readBackupList(last) ?? []).filter(isFile).map((file) => [file.name, file]),
-  );
+  const before = new Map((await readBackupList(last) ?? []).filter(isFile).map((file) => [file.name, file]));
   const files = (await remote.ask(listRing)).records.map(backedFile).filter(isFile);
   const wanted = files.filter(({ name, sha256 }) => {
     const known = before.get(name);

@@ -5,12 +5,7 @@
  * - A private ring keeps its own privacy: a restore publishes nothing.
  * - A file that was not published becomes private by itself wherever the ring would show it.
  */
-import {
-  isPublished,
-  isPublishedAlone,
-  linesOfPrivacy,
-  privacyOf,
-} from "../../protocol/own_files/privacy.ts";
+import { isPublished, isPublishedAlone, linesOfPrivacy, privacyOf } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
@@ -20,9 +15,13 @@ import type { BackedFile } from "./backup_list.ts";
 
 /** The records that stand for a privacy in a backup. An older server with `--private` stores no such records. */
 export function recordsOfPrivacy(privacy: Privacy): readonly FileRecord[] {
-  return linesOfPrivacy(privacy).map(({ name }) => (
-    { name, stamp: stampZero, sha256: emptySha256, size: 0, contentType: "" }
-  ));
+  return linesOfPrivacy(privacy).map(({ name }) => ({
+    name,
+    stamp: stampZero,
+    sha256: emptySha256,
+    size: 0,
+    contentType: "",
+  }));
 }
 
 /** The outermost folders, or else files, that contain the hidden ones of these files, and nothing published. Empty for all files. */
@@ -31,11 +30,11 @@ export function unpublishedPlaces(
   files: readonly Pick<FileRecord, "name" | "more">[],
 ): ReadonlySet<string> {
   const { published = [] } = privacy;
-  const isClosed = (folder: string) =>
-    !published.some((place) => place.startsWith(folder.normalize()));
+  const isClosed = (folder: string) => !published.some((place) => place.startsWith(folder.normalize()));
   return new Set(
-    files.filter((file) => isHidden(privacy, file))
-      .map(({ name }) => ["", ...foldersAbove(name)].find(isClosed) ?? name),
+    files.filter((file) => isHidden(privacy, file)).map(({ name }) =>
+      ["", ...foldersAbove(name)].find(isClosed) ?? name
+    ),
   );
 }
 
@@ -56,12 +55,9 @@ export function planRestoredPrivacy(
 ): RestoredPrivacy {
   const before = privacyOf(backed);
   const { published = [] } = before;
-  const closes = mayClose && before.isPrivate === true && !status.isPrivate &&
-    status.withPrivateFlag !== undefined;
+  const closes = mayClose && before.isPrivate === true && !status.isPrivate && status.withPrivateFlag !== undefined;
   const after = closes ? before : status;
-  const lost = published.filter((place) =>
-    !isPublished(after, place) && !isPublishedAlone(after, place)
-  );
+  const lost = published.filter((place) => !isPublished(after, place) && !isPublishedAlone(after, place));
   const except = published.length === 0 ? "" : `; public is only ${published.join(" ")}`;
   const remark = closes
     ? `The ring is private now, as it was in the backup${except}. \`ring public /\` opens it`
@@ -71,9 +67,7 @@ export function planRestoredPrivacy(
   return {
     lines: closes ? linesOfPrivacy(before) : [],
     readersOf: (file) =>
-      isHidden(before, file) && !isHidden(after, file)
-        ? { users: [], place: "", isPrivate: true }
-        : undefined,
+      isHidden(before, file) && !isHidden(after, file) ? { users: [], place: "", isPrivate: true } : undefined,
     remark,
   };
 }

@@ -19,10 +19,7 @@ import type { BackedFile } from "./backup_list.ts";
 export type ReadersOf = (file: Pick<BackedFile, "name" | "more">) => Readers | undefined;
 
 /** Reads the rules of the backup in `folder`. */
-export async function readBackupReaders(
-  folder: string,
-  files: readonly BackedFile[],
-): Promise<ReadersOf> {
+export async function readBackupReaders(folder: string, files: readonly BackedFile[]): Promise<ReadersOf> {
   const rules = new Map<string, SiteHeaders | "damaged">();
   const closed = new Set<string>();
   for (const file of files) {
@@ -41,10 +38,7 @@ export async function readBackupReaders(
   };
 }
 
-async function readHeaders(
-  folder: string,
-  { path, sha256 }: BackedFile,
-): Promise<SiteHeaders | "damaged"> {
+async function readHeaders(folder: string, { path, sha256 }: BackedFile): Promise<SiteHeaders | "damaged"> {
   try {
     const bytes = await Deno.readFile(join(folder, path));
     return sha256Of(bytes) === sha256 ? new SiteHeaders(decodeRules(bytes)) : "damaged";

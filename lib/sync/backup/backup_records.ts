@@ -100,7 +100,11 @@ export function placeFiles(records: readonly FileRecord[], disk: DiskRules): rea
 export function backedFile(record: FileRecord): BackedFile {
   const { name, size, sha256, contentType } = record;
   return {
-    ...{ name, path: name, size, sha256, contentType },
+    name,
+    path: name,
+    size,
+    sha256,
+    contentType,
     modified: modifiedAt(record, Date.now()),
     ...optional("more", factsBesideOrigin(record)),
   };

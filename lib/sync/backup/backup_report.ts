@@ -12,7 +12,8 @@ export async function reportBackup(
   { folder, failure }: { readonly folder: string; readonly failure?: string | undefined },
 ): Promise<void> {
   const backup = {
-    ...{ ...optional("machine", hostName()), path: fitText(resolve(folder)) },
+    ...optional("machine", hostName()),
+    path: fitText(resolve(folder)),
     ...optional("failure", failure && fitText(failure)),
   };
   try {

@@ -30,10 +30,9 @@ const backupNames = /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/;
 /** The kept backups in a folder, the oldest first. */
 export function listBackups(folder: string): readonly string[] {
   try {
-    return [...Deno.readDirSync(folder)]
-      .filter(({ name, isDirectory }) => isDirectory && backupNames.test(name))
-      .map(({ name }) => join(folder, name))
-      .sort();
+    return [...Deno.readDirSync(folder)].filter(({ name, isDirectory }) => isDirectory && backupNames.test(name)).map((
+      { name },
+    ) => join(folder, name)).sort();
   } catch (error) {
     throw localFailure(error, `read the folder ${quoteText(folder)}`);
   }
@@ -47,8 +46,7 @@ export function listBackups(folder: string): readonly string[] {
 export async function beginBackup(folder: string, report: Pick<Report, "note">): Promise<string> {
   if (await readBackupList(folder) !== undefined) {
     throw new LocalError(
-      `Cannot keep earlier backups in ${quoteText(folder)}: it is a backup without --keep; use ` +
-        "another folder",
+      `Cannot keep earlier backups in ${quoteText(folder)}: it is a backup without --keep; use ` + "another folder",
     );
   }
   const incomplete = join(folder, incompleteName);
@@ -114,10 +112,7 @@ export function closeFolder(path: string): void {
 }
 
 /** Gives a complete backup its name, and deletes the oldest ones. Returns its folder. */
-export function finishBackup(
-  folder: string,
-  { keep, now }: { readonly keep: number; readonly now: number },
-): string {
+export function finishBackup(folder: string, { keep, now }: { readonly keep: number; readonly now: number }): string {
   const names = new Set(listBackups(folder));
   let time = now;
   while (names.has(join(folder, nameAt(time)))) time += 1000;
@@ -139,8 +134,7 @@ function nameAt(time: number): string {
   const date = new Date(time);
   const parts = [date.getMonth() + 1, date.getDate()];
   const clock = [date.getHours(), date.getMinutes(), date.getSeconds()];
-  const text = (numbers: readonly number[]) =>
-    numbers.map((number) => `${number}`.padStart(2, "0")).join("-");
+  const text = (numbers: readonly number[]) => numbers.map((number) => `${number}`.padStart(2, "0")).join("-");
   return `${date.getFullYear()}-${text(parts)}_${text(clock)}`;
 }
 

@@ -47,11 +47,7 @@ export async function openBackup(
 /** Chooses the part of a backup with this name, and compares it with the ring. */
 export async function chooseRestored(
   client: RingClient,
-  { backed, name, folder }: {
-    readonly backed: readonly BackedFile[];
-    readonly name: string;
-    readonly folder: string;
-  },
+  { backed, name, folder }: { readonly backed: readonly BackedFile[]; readonly name: string; readonly folder: string },
 ): Promise<Chosen> {
   const wanted = backed.filter((file) => belongsTo(name, file));
   if (wanted.length === 0) {
@@ -66,15 +62,9 @@ export async function chooseRestored(
   }
   const prefix = name === "/" ? "" : name.replace(/\/$/, "");
   const lost = new Set<string>();
-  const records = new Map(
-    (await listRecords(client, prefix, { lost })).map((record) => [record.name, record]),
-  );
-  const { own = [], site = [] } = Object.groupBy(
-    wanted,
-    ({ text }) => text === undefined ? "site" : "own",
-  );
-  const differs = (file: BackedFile) =>
-    lost.has(file.sha256) || !isSame(file, records.get(file.name));
+  const records = new Map((await listRecords(client, prefix, { lost })).map((record) => [record.name, record]));
+  const { own = [], site = [] } = Object.groupBy(wanted, ({ text }) => text === undefined ? "site" : "own");
+  const differs = (file: BackedFile) => lost.has(file.sha256) || !isSame(file, records.get(file.name));
   return {
     all: site,
     files: site.filter(differs),
@@ -127,9 +117,7 @@ export async function checkRestored(
   for (const file of files) {
     const path = join(folder, file.path);
     const error = areInBucket([file], mounts)
-      ? new LocalError(
-        `Cannot restore ${quoteText(file.name)}: its folder is in a bucket now; use \`ring put\``,
-      )
+      ? new LocalError(`Cannot restore ${quoteText(file.name)}: its folder is in a bucket now; use \`ring put\``)
       : await damageOf(path, file);
     if (error !== undefined) failures.push({ path, error });
     progress.addFile();
@@ -147,8 +135,7 @@ async function damageOf(path: string, { name, sha256, isPending }: BackedFile): 
       ? "the backup was interrupted before it had arrived"
       : "it was damaged or changed since the backup";
     return new LocalError(
-      `Cannot restore ${quoteText(name)}: ${reason}; to upload it as it is: ` +
-        `ring put ${path} --as ${name}`,
+      `Cannot restore ${quoteText(name)}: ${reason}; to upload it as it is: ` + `ring put ${path} --as ${name}`,
     );
   } catch (error) {
     return localFailure(error, `read ${quoteText(path)}`);

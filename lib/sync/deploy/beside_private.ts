@@ -36,17 +36,13 @@ export async function reportBesidePrivate(
   const files = countText(open.length, ["file", "files"]);
   const undo = isDone ? `ring undo ${context.commandId}, and then ` : "";
   context.note(
-    `This ${
-      isDone ? "has put" : "would put"
-    } ${files} outside the private folder ${missed.folder}` +
+    `This ${isDone ? "has put" : "would put"} ${files} outside the private folder ${missed.folder}` +
       `${namesText(open)}. To upload into that folder: ${undo}${missed.command}`,
   );
   const readers = isDone ? await askReaders(context, open) : undefined;
   const exposed = open.filter((name) => readers?.files.get(name.normalize()) === "everybody");
   if (exposed.length > 0) {
-    context.note(
-      `Everybody can read ${countText(exposed.length, ["file", "files"])}${namesText(exposed)}`,
-    );
+    context.note(`Everybody can read ${countText(exposed.length, ["file", "files"])}${namesText(exposed)}`);
   }
   return { public: open };
 }
@@ -66,12 +62,7 @@ function findMeant(
     if (index === -1) continue;
     const to = shellWord(folder + parts.slice(index + 1).map((part) => `${part}/`).join(""));
     const from = shellWord(path);
-    return {
-      folder,
-      command: isFolder
-        ? `ring sync ${from} --to ${to} --no-delete`
-        : `ring put ${from} --as ${to}`,
-    };
+    return { folder, command: isFolder ? `ring sync ${from} --to ${to} --no-delete` : `ring put ${from} --as ${to}` };
   }
   return undefined;
 }

@@ -7,12 +7,7 @@ import type { Remote } from "../../client/remote.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { folderAbove, isWithin } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import {
-  addMounted,
-  askReaders,
-  type ReadersQuestion,
-  ruledFolders,
-} from "../access/readers_report.ts";
+import { addMounted, askReaders, type ReadersQuestion, ruledFolders } from "../access/readers_report.ts";
 import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { readPasswords } from "../folder/site_rule_files.ts";
@@ -58,8 +53,11 @@ export async function planReaders(
   const closed = spared.filter(({ name }) => canClose && opened.has(name.normalize()));
   for (const { name } of closed) opened.delete(name.normalize());
   const uploads = steps.filter(isUpload);
-  const added = uploads.filter(({ replaces }) => replaces === "")
-    .map((file) => ({ name: file.name, size: file.size, hash: () => hashOf(file) }));
+  const added = uploads.filter(({ replaces }) => replaces === "").map((file) => ({
+    name: file.name,
+    size: file.size,
+    hash: () => hashOf(file),
+  }));
   const formerNames = await findRenamed({ added, deleted, spared, before });
   const renamed = await findPublishing(remote, { formerNames, found });
   const places = [...uploads, ...closed].map(({ name }) => name);
@@ -92,10 +90,7 @@ async function findPublishing(
 /** The renamed files among these `names` whose new place is public now. Asks the server once for each folder. */
 export async function findPublicIn(
   remote: Remote,
-  { formerNames, names }: {
-    readonly formerNames: ReadonlyMap<string, string>;
-    readonly names: Iterable<string>;
-  },
+  { formerNames, names }: { readonly formerNames: ReadonlyMap<string, string>; readonly names: Iterable<string> },
 ): Promise<ReadonlyMap<string, string>> {
   const found = new Set<string>();
   for (const group of Map.groupBy(names, folderAbove).values()) {
@@ -121,10 +116,7 @@ async function hashOf({ path, size, sha256 }: LocalFile): Promise<string | undef
  * Returns a test for the files of the ring: whether everybody reads one although the private list names it. Such a file
  * is uploaded again, which closes it. One that was opened by its name stays open.
  */
-export function exposedRule(
-  before: ReaderMap,
-  places: readonly string[],
-): (record: FileRecord) => boolean {
+export function exposedRule(before: ReaderMap, places: readonly string[]): (record: FileRecord) => boolean {
   return (record) =>
     places.some((place) => isWithin(record.name.normalize(), place)) && before.isKnown &&
     !before.isClosed(record.name) && factOf(record, "acl") === undefined;
@@ -137,9 +129,7 @@ export function reportForecast(
 ): { readonly opened?: readonly string[] } {
   if (losingPassword.length > 0) {
     const files = countText(losingPassword.length, ["file", "files"]);
-    report.note(
-      `This would remove a password from _headers for ${files}${namesText(losingPassword)}`,
-    );
+    report.note(`This would remove a password from _headers for ${files}${namesText(losingPassword)}`);
   }
   if (renamed.size > 0) report.note(`This would publish ${describeRenamed(renamed)}`);
   const opened = [...new Set([...losingPassword, ...renamed.keys()])];

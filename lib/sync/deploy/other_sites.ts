@@ -36,9 +36,7 @@ export async function withoutOtherSites(
 ): Promise<readonly FileRecord[]> {
   const folders = new Set(files.values().flatMap(({ name }) => foldersOf(name.normalize())));
   // In folders that the sync would delete.
-  const missing = listed.filter(({ name }) =>
-    foldersOf(name).some((folder) => !folders.has(folder)) && !isKept(name)
-  );
+  const missing = listed.filter(({ name }) => foldersOf(name).some((folder) => !folders.has(folder)) && !isKept(name));
   const find = (sites: readonly SiteAddress[] = []) =>
     otherSites({ folders, names: missing.map(({ name }) => name), prefix, sites });
   let others = find(status.sites);
@@ -77,20 +75,14 @@ export function otherSites(
 }
 
 /** Asks the other servers for their sites. */
-async function askOthers(
-  context: Remote & Report,
-  { id, members }: StatusAnswer,
-): Promise<readonly SiteAddress[]> {
-  const others = members.filter((member) =>
-    member.id !== id && member.web !== undefined && isLive(member)
-  );
+async function askOthers(context: Remote & Report, { id, members }: StatusAnswer): Promise<readonly SiteAddress[]> {
+  const others = members.filter((member) => member.id !== id && member.web !== undefined && isLive(member));
   const options = { ...await context.connectOptions(), connectMs, settleMs: 0 };
   const answers = await Promise.allSettled(others.map((other) => compareMembers([other], options)));
   const standings = answers.flatMap((answer) => answer.status === "fulfilled" ? answer.value : []);
   const known = standings.flatMap((standing) => "status" in standing ? [standing.status] : []);
   if (known.length < others.length) {
-    const addresses = others.filter((other) => !known.some(({ id }) => id === other.id))
-      .map(({ address }) => address);
+    const addresses = others.filter((other) => !known.some(({ id }) => id === other.id)).map(({ address }) => address);
     context.remark(`Cannot ask which sites there are at ${addresses.join(", ")}`);
   }
   return known.flatMap(({ sites = [] }) => sites);

@@ -23,10 +23,7 @@ interface Pending {
 }
 
 /** The files that these changes would take a password from, and that are in no private place. */
-export async function findLosingPassword(
-  remote: Remote,
-  pending: readonly Pending[],
-): Promise<readonly string[]> {
+export async function findLosingPassword(remote: Remote, pending: readonly Pending[]): Promise<readonly string[]> {
   const changed = pending.map(({ name }) => name.normalize()).filter(isHeadersFile);
   if (changed.length === 0) return [];
   return await remote.ask(async (client) => {
@@ -62,10 +59,7 @@ function hasPassword(name: string, headers: Headers): boolean {
 }
 
 /** Downloads the files among these that the servers use as `_headers`. */
-async function readHeaders(
-  client: RingClient,
-  records: readonly FileRecord[],
-): Promise<Map<string, SiteHeaders>> {
+async function readHeaders(client: RingClient, records: readonly FileRecord[]): Promise<Map<string, SiteHeaders>> {
   const headers = new Map<string, SiteHeaders>();
   for (const record of records) {
     if (!isHeadersFile(record.name) || isFromGuest(record) || record.size > ruleBytesMax) continue;

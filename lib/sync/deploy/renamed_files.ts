@@ -29,9 +29,7 @@ export interface Renaming {
  * Finds the closed file that each new one may have been: it has the same content, or the same name apart from capitals.
  * In a new folder, the last part of the name of a deleted file is enough. Returns the old names by the new ones.
  */
-export async function findRenamed(
-  { added, deleted, spared, before }: Renaming,
-): Promise<ReadonlyMap<string, string>> {
+export async function findRenamed({ added, deleted, spared, before }: Renaming): Promise<ReadonlyMap<string, string>> {
   const isClosed = ({ name }: FileRecord) => before.isClosed(name) && !isHeadersFile(name);
   const formerNames = new Map<string, string>();
   const closed = added.length === 0 ? [] : [...deleted, ...spared].filter(isClosed);
@@ -39,9 +37,7 @@ export async function findRenamed(
   const sizes = new Set(closed.map(({ size }) => size));
   const byHash = new Map(closed.map(({ sha256, name }) => [sha256, name]));
   const byName = new Map(closed.map(({ name }) => [name.normalize().toLowerCase(), name]));
-  const byLeaf = new Map(
-    deleted.filter(isClosed).map(({ name }) => [basename(name.normalize()), name]),
-  );
+  const byLeaf = new Map(deleted.filter(isClosed).map(({ name }) => [basename(name.normalize()), name]));
   const oldFolders = new Set(before.files.keys().map(folderAbove));
   for (const { name: given, size, hash } of added) {
     const name = given.normalize();

@@ -29,10 +29,7 @@ export interface DeployedFolder {
 }
 
 /** Lists the markers of a folder, of those in it, and of those above it; also the deleted ones. */
-export async function listMarkers(
-  client: RingClient,
-  prefix: string,
-): Promise<readonly FileRecord[]> {
+export async function listMarkers(client: RingClient, prefix: string): Promise<readonly FileRecord[]> {
   const markers = await Array.fromAsync(client.list(markerFolder + prefix, { tombstones: true }));
   for (const name of foldersAbove(prefix.normalize()).map(markerNameOf)) {
     const { value: first } = await client.list(name, { tombstones: true }).next();

@@ -71,10 +71,7 @@ async function canWrite(path: string): Promise<boolean> {
 /** Gives each file a path that the disk can hold. `taken` are paths that no file may have. */
 export function separatePaths<File extends { readonly name: string; readonly path: string }>(
   files: readonly File[],
-  { disk = openRules, taken = [] }: {
-    readonly disk?: DiskRules;
-    readonly taken?: readonly string[];
-  } = {},
+  { disk = openRules, taken = [] }: { readonly disk?: DiskRules; readonly taken?: readonly string[] } = {},
 ): File[] {
   const keyOf = (path: string) => disk.foldsCase ? path.normalize().toLowerCase() : path;
   const usable = files.map((file) => ({ ...file, path: pathOn(disk, file.path) }));

@@ -58,10 +58,11 @@ export function exclusionLines(
   const warning = published.length === 0
     ? ""
     : `. The ring already has some of them; delete them there${namesText(published)}`;
-  return [
-    ...(others.length === 0 ? [] : [lineOf(others)]),
-    ...(keys.length === 0 ? [] : [keyLineOf(keys)]),
-  ].map((line, index, { length }) => index === length - 1 ? line + warning : line);
+  return [...(others.length === 0 ? [] : [lineOf(others)]), ...(keys.length === 0 ? [] : [keyLineOf(keys)])].map((
+    line,
+    index,
+    { length },
+  ) => index === length - 1 ? line + warning : line);
 }
 
 function lineOf(excluded: readonly ExcludedFile[]): string {
@@ -97,10 +98,7 @@ function sortByReason(excluded: readonly ExcludedFile[]): ExcludedFile[] {
 const requestsMax = 64;
 
 /** Finds the excluded files that the ring already has. */
-export async function findPublished(
-  client: RingClient,
-  excluded: readonly ExcludedFile[],
-): Promise<string[]> {
+export async function findPublished(client: RingClient, excluded: readonly ExcludedFile[]): Promise<string[]> {
   const published: string[][] = [];
   const queue = sortByReason(excluded);
   while (queue.length > 0) {
@@ -137,8 +135,7 @@ const keyTexts = [
  * Private keys in binary, as hexadecimal digits: a DER sequence that begins with the version number of a key (PKCS #8,
  * PKCS #1, SEC 1) or of a PKCS #12 store; and Java key stores.
  */
-const keyBytes =
-  /^(?:30(?:[0-7].|80|81..|82.{4}|83.{6})0201(?:00(?:02|30)|0104|0330)|feedfeed|cececece)/;
+const keyBytes = /^(?:30(?:[0-7].|80|81..|82.{4}|83.{6})0201(?:00(?:02|30)|0104|0330)|feedfeed|cececece)/;
 
 /** How many bytes are enough for `keyBytes`. */
 const keyStartBytes = 16;

@@ -9,7 +9,4 @@ export interface FolderEvents extends AsyncIterable<FolderEvent>, Disposable {
 }
 
 /** Begins to watch folders, as `Deno.watchFs` does. */
-export type WatchFs = (
-  paths: string | string[],
-  options?: { recursive: boolean; ignore?: string[] },
-) => FolderEvents;
+export type WatchFs = (paths: string | string[], options?: { recursive: boolean; ignore?: string[] }) => FolderEvents;

@@ -155,8 +155,7 @@ export class FolderWatcher implements Disposable {
     this.#scan = { endedAt, tookMs: endedAt - begunAt };
     const reports = [before, this.#reported];
     const isKnown = (path: string) =>
-      this.#found.has(path) ||
-      pathsUpTo(this.#root, path).some((path) => reports.some(({ paths }) => paths.has(path)));
+      this.#found.has(path) || pathsUpTo(this.#root, path).some((path) => reports.some(({ paths }) => paths.has(path)));
     const isExplained = wasRenewed || this.#tree.isStale ||
       reports.some(({ count }) => count >= burstEvents) || found.values().every(isKnown);
     this.#found = found;

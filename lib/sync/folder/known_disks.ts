@@ -25,17 +25,14 @@ export function assertDiskMounted(path: string, configuration = userFolder("conf
   if (configuration === undefined) return;
   const noteOf = (mountPoint: string) =>
     `${configuration}/ring/disks/${hash("sha256", mountPoint, "hex").slice(0, 16)}`;
-  const usedOn = (mountPoint: string) =>
-    unlessFailing(() => readPrivateFile(noteOf(mountPoint)))?.split("\n") ?? [];
+  const usedOn = (mountPoint: string) => unlessFailing(() => readPrivateFile(noteOf(mountPoint)))?.split("\n") ?? [];
   const { folder, mountPoint } = unlessFailing(() => locate(resolve(path))) ?? {};
   if (folder === undefined || mountPoint === undefined) return;
   const isEmpty = readableNames(folder).length === 0;
   for (let above = folder; isEmpty && above !== mountPoint; above = dirname(above)) {
     if (!usedOn(above).includes(folder)) continue;
     throw new LocalError(
-      `Cannot use ${quoteText(path)}: it was on a disk at ${
-        quoteText(above)
-      }, which is not mounted ` +
+      `Cannot use ${quoteText(path)}: it was on a disk at ${quoteText(above)}, which is not mounted ` +
         `now. Mount that disk; or if it is gone for good, delete ${noteOf(above)}`,
     );
   }

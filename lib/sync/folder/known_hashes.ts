@@ -39,8 +39,7 @@ export class KnownHashes {
   /** `cache` is the user's cache folder; `now` returns the time in milliseconds since 1970. */
   constructor(
     folder: string,
-    { cache = userFolder("cache") ?? "", now = Date.now }: { cache?: string; now?: () => number } =
-      {},
+    { cache = userFolder("cache") ?? "", now = Date.now }: { cache?: string; now?: () => number } = {},
   ) {
     this.#path = cache && `${cache}/ring/known-hashes/${hash("sha256", resolve(folder), "hex")}`;
     this.#now = now;
@@ -119,9 +118,10 @@ export class KnownHashes {
 
 /** Leaves the {@linkcode foldersMax} newest files in a folder of the cache. */
 function removeOldest(folder: string): void {
-  const files = [...Deno.readDirSync(folder)].map(({ name }) => `${folder}/${name}`)
-    .map((path) => ({ path, date: Number(Deno.statSync(path).mtime) }))
-    .sort((a, b) => b.date - a.date);
+  const files = [...Deno.readDirSync(folder)].map(({ name }) => `${folder}/${name}`).map((path) => ({
+    path,
+    date: Number(Deno.statSync(path).mtime),
+  })).sort((a, b) => b.date - a.date);
   for (const { path } of files.slice(foldersMax)) Deno.removeSync(path);
 }
 

@@ -2,11 +2,7 @@
 import { hash } from "node:crypto";
 import { basename, resolve, sep } from "node:path";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
-import {
-  type ExclusionReason,
-  exclusionReason,
-  isForNewFiles,
-} from "../../protocol/records/excluded_names.ts";
+import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { foldersAbove, nameError, quoteText } from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
 import { ifFound } from "../../storage/data_directory.ts";
@@ -132,10 +128,7 @@ interface Published {
  *
  * @throws {ArgumentError} if two files would get the same name, if `name` is given for a folder, or if there are too many.
  */
-export async function findLocalFiles(
-  paths: readonly string[],
-  options: FindOptions = {},
-): Promise<LocalFiles> {
+export async function findLocalFiles(paths: readonly string[], options: FindOptions = {}): Promise<LocalFiles> {
   const { name, prefix = "", keepsFolderNames = false, secrets = [], all = false } = options;
   const { known, findPublished, filesMax = commandFilesMax } = options;
   const search: Search = {
@@ -199,12 +192,7 @@ function folderNameOf(path: string): string {
 
 /** Adds a path from the command line. The name of a file begins with `top`, those of the files in a folder with `prefix`. */
 async function addPath(
-  { path, name: given, top, prefix }: {
-    path: string;
-    name: string | undefined;
-    top: string;
-    prefix: string;
-  },
+  { path, name: given, top, prefix }: { path: string; name: string | undefined; top: string; prefix: string },
   search: Search,
 ): Promise<void> {
   const info = Deno.statSync(path);
@@ -212,8 +200,7 @@ async function addPath(
   if (!search.all) assertNoPasswords(path, [...folders, basename(given ?? "")]);
   if (info.isDirectory) {
     if (given !== undefined) {
-      const text = `--as names one file, and ${quoteText(path)} is a folder: use ` +
-        "ring put FOLDER/ --to NAME/";
+      const text = `--as names one file, and ${quoteText(path)} is a folder: use ` + "ring put FOLDER/ --to NAME/";
       throw new ArgumentError(text);
     }
     const folder = path.replace(/(.)\/+$/, "$1");
@@ -294,10 +281,7 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
 }
 
 /** Adds something in a folder that is not a folder itself. */
-function addFile(
-  { path, name, entry: { isSymlink }, selection }: FoundEntry,
-  search: Search,
-): void {
+function addFile({ path, name, entry: { isSymlink }, selection }: FoundEntry, search: Search): void {
   // For thousands of files the synchronous call takes half the time.
   const info = ifFound(() => Deno.statSync(path));
   if (info?.isFile) {
@@ -305,9 +289,7 @@ function addFile(
     if (reason !== undefined) return void search.excluded.push({ name, reason });
     const invalid = nameError(name);
     if (invalid !== undefined) throw new LocalError(invalid);
-    const content = bytes && search.keptBytes < keptBytesMax
-      ? smallContentOf(bytes, info)
-      : undefined;
+    const content = bytes && search.keptBytes < keptBytesMax ? smallContentOf(bytes, info) : undefined;
     const { size } = info;
     // Literals with all fields are the smallest objects, and there may be millions.
     const file = sha256 === undefined ? { path, name, size } : { path, name, size, sha256 };
@@ -328,11 +310,7 @@ function addFile(
 function examine(
   { path, name, selection }: Pick<FoundEntry, "path" | "name" | "selection">,
   { info, search: { known } }: { info: Deno.FileInfo; search: Search },
-): {
-  readonly reason?: ExclusionReason;
-  readonly sha256?: string;
-  readonly bytes?: Uint8Array | undefined;
-} {
+): { readonly reason?: ExclusionReason; readonly sha256?: string; readonly bytes?: Uint8Array | undefined } {
   const ofFile = selection.reasonForFile(info);
   if (ofFile !== undefined) return { reason: ofFile };
   const isSmall = known !== undefined && info.size <= textBytesMax;

@@ -17,13 +17,7 @@
  * them with a password: at any other place they become private.
  */
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
-import {
-  foldersAbove,
-  foldersOf,
-  isWithin,
-  nameError,
-  quoteText,
-} from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, isWithin, nameError, quoteText } from "../../protocol/records/name.ts";
 import { LocalError } from "../local_error.ts";
 import { readTextFile } from "./read_file.ts";
 
@@ -61,13 +55,10 @@ export async function writePrivateList(
 ): Promise<void> {
   const path = join(folder, privateListName);
   const { places: before, origin: lastOrigin } = await readList(path);
-  const others = got === undefined
-    ? []
-    : before.filter((place) => !got.some((name) => isWithin(name, place)));
+  const others = got === undefined ? [] : before.filter((place) => !got.some((name) => isWithin(name, place)));
   const all = new Set([...others, ...places]);
   const shortest = [...all].sort().filter((place) =>
-    place === "" ||
-    !(all.has("") || foldersOf(place.replace(/\/$/, "")).some((folder) => all.has(`${folder}/`)))
+    place === "" || !(all.has("") || foldersOf(place.replace(/\/$/, "")).some((folder) => all.has(`${folder}/`)))
   );
   if (shortest.length === 0) {
     if (before.length > 0) await Deno.remove(path);
@@ -159,8 +150,9 @@ async function readList(path: string): Promise<PrivateList> {
   const lines = text.normalize().split(/\r\n?|\n/);
   const reader = new LineReader(dirname(path));
   return {
-    places: lines.filter((line) => line.trim() !== "" && !line.startsWith("#"))
-      .flatMap((line) => reader.placesOf(line)),
+    places: lines.filter((line) => line.trim() !== "" && !line.startsWith("#")).flatMap((line) =>
+      reader.placesOf(line)
+    ),
     origin: lines.find((line) => line.startsWith(originStart))?.slice(originStart.length),
   };
 }
@@ -219,8 +211,9 @@ class LineReader {
     const found = parts.reduce(
       (folders, part) =>
         folders.filter((path) => path === "" || path.endsWith("/")).flatMap((folder) =>
-          (this.#entriesOf(folder).get(looseName(part)) ?? [])
-            .map(({ name, isDirectory }) => `${folder}${name}${isDirectory ? "/" : ""}`)
+          (this.#entriesOf(folder).get(looseName(part)) ?? []).map(({ name, isDirectory }) =>
+            `${folder}${name}${isDirectory ? "/" : ""}`
+          )
         ),
       [""],
     );

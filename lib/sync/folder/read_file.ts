@@ -69,10 +69,7 @@ export function readSmallFile(path: string): SmallContent | undefined {
 }
 
 /** Adds its date to the bytes of a file; `undefined` if the file is too large for a pack. */
-export function smallContentOf(
-  body: Uint8Array,
-  { mtime }: Deno.FileInfo,
-): SmallContent | undefined {
+export function smallContentOf(body: Uint8Array, { mtime }: Deno.FileInfo): SmallContent | undefined {
   if (body.length > inlineBytesMax) return undefined;
   return { body, ...(mtime !== null && { modified: Math.max(0, mtime.getTime()) }) };
 }
@@ -105,10 +102,7 @@ export async function openStdin(): Promise<UploadSource> {
 }
 
 /** Writes all bytes: a single `write()` may write only some. */
-export async function writeAll(
-  file: { write(bytes: Uint8Array): Promise<number> },
-  bytes: Uint8Array,
-): Promise<void> {
+export async function writeAll(file: { write(bytes: Uint8Array): Promise<number> }, bytes: Uint8Array): Promise<void> {
   for (let written = 0; written < bytes.length;) {
     written += await file.write(bytes.subarray(written));
   }

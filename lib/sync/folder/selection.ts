@@ -61,10 +61,7 @@ export class Selection {
   readonly #namesConflictCopy: boolean;
 
   /** `lines` are those of `.ringignore`. */
-  constructor(
-    lines: readonly string[],
-    { prefix, scope, secrets, secret }: SelectionOptions,
-  ) {
+  constructor(lines: readonly string[], { prefix, scope, secrets, secret }: SelectionOptions) {
     this.#secret = secret;
     this.#prefix = prefix.normalize();
     this.#scope = scope;
@@ -188,8 +185,7 @@ export class SecretFiles {
     // The file numbers of NTFS can be too large for JavaScript: then neighbours get the same one.
     const isExact = Number.isSafeInteger(ino);
     return this.#files.some((file) =>
-      file.dev === dev && file.ino === ino &&
-      (isExact || Number(file.birthtime) === Number(birthtime))
+      file.dev === dev && file.ino === ino && (isExact || Number(file.birthtime) === Number(birthtime))
     );
   }
 }

@@ -34,9 +34,7 @@ export function findIgnoredLines(files: readonly LocalFile[]): readonly string[]
     const { problems }: { readonly problems: readonly LineProblem[] } = base === headersName
       ? new SiteHeaders(text)
       : new Redirects(text);
-    return problems.map(({ line, reason }) =>
-      `The servers will ignore line ${line} of ${path}: ${reason}`
-    );
+    return problems.map(({ line, reason }) => `The servers will ignore line ${line} of ${path}: ${reason}`);
   });
 }
 
@@ -46,15 +44,11 @@ export function findIgnoredLines(files: readonly LocalFile[]): readonly string[]
  */
 export function findMisplacedRules(
   files: readonly LocalFile[],
-  { folder, sites }: {
-    readonly folder: string;
-    readonly sites: readonly SiteAddress[] | undefined;
-  },
+  { folder, sites }: { readonly folder: string; readonly sites: readonly SiteAddress[] | undefined },
 ): readonly string[] {
   const isServed = sites?.some((site) => folder.startsWith(site.folder));
   if (!isServed || sites?.some((site) => site.folder === folder)) return [];
-  const remedy =
-    `they apply only in the top folder of a site, and /${folder} is none. Move them there, ` +
+  const remedy = `they apply only in the top folder of a site, and /${folder} is none. Move them there, ` +
     `or give the folder a host name with \`ring server --domain NAME=${folder}\``;
   return files.flatMap(({ name, path }) => {
     if (name === folder + redirectsName) {
@@ -63,11 +57,7 @@ export function findMisplacedRules(
     const bytes = name === folder + headersName ? readFile(path) : undefined;
     const hasFields = bytes && /^[ \t]+(?!(?:! *)?basic-auth\b)[^\s#]/im.test(decodeRules(bytes));
     return hasFields
-      ? [
-        `The servers will ignore the header fields in ${
-          quoteText(path)
-        }, except Basic-Auth: ${remedy}`,
-      ]
+      ? [`The servers will ignore the header fields in ${quoteText(path)}, except Basic-Auth: ${remedy}`]
       : [];
   });
 }

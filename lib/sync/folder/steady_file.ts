@@ -102,9 +102,7 @@ export class SteadyFile {
   }
 
   #changed(): LocalError {
-    return new LocalError(
-      `Cannot put ${quoteText(this.#path)}: it has changed in the meantime; try again`,
-    );
+    return new LocalError(`Cannot put ${quoteText(this.#path)}: it has changed in the meantime; try again`);
   }
 }
 

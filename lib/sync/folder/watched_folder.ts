@@ -81,9 +81,7 @@ export class WatchedFolder implements Disposable {
   /** Resolves when something has changed after `changedAt`, or after `withinMs`. */
   async changeAfter(changedAt: number, withinMs?: number): Promise<void> {
     if (this.#changedAt > changedAt) return;
-    const limits = withinMs === undefined
-      ? []
-      : [this.#options.clock.sleep(withinMs, this.#end.signal)];
+    const limits = withinMs === undefined ? [] : [this.#options.clock.sleep(withinMs, this.#end.signal)];
     await Promise.race([this.#changed.promise, ...limits]);
   }
 
@@ -109,7 +107,8 @@ export class WatchedFolder implements Disposable {
       if (isComplete) this.#noteChange();
     };
     const watcher = new FolderWatcher(root, {
-      ...{ ...this.#options, onEvent },
+      ...this.#options,
+      onEvent,
       takesPart: (path) => takesPart(current, path),
     });
     const current: Current = { root, watcher, id: idOf(root), files: new Map() };
@@ -173,10 +172,9 @@ export class WatchedFolder implements Disposable {
     await watcher.scanIfDue(() => {
       const [before, files] = [current.files, readFacts(current)];
       current.files = files;
-      const changed = [...new Set([...before.keys(), ...files.keys()])]
-        .filter((path) =>
-          before.get(path) !== files.get(path) && !watcher.activity.isWriting(path)
-        );
+      const changed = [...new Set([...before.keys(), ...files.keys()])].filter((path) =>
+        before.get(path) !== files.get(path) && !watcher.activity.isWriting(path)
+      );
       if (changed.length > 0) this.#noteChange();
       return changed;
     });

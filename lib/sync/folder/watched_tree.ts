@@ -8,13 +8,7 @@
 import { dirname } from "node:path";
 import { system } from "../../system/system.ts";
 import type { FolderEvent, WatchFs } from "./folder_events.ts";
-import {
-  infoOf,
-  isHarmless,
-  listFolders,
-  type SurveyedFolder,
-  surveyFolder,
-} from "./folder_survey.ts";
+import { infoOf, isHarmless, listFolders, type SurveyedFolder, surveyFolder } from "./folder_survey.ts";
 import { type Depth, Watches } from "./watches.ts";
 
 /** Up to this number of folders, each has a watch of its own. */
@@ -189,8 +183,7 @@ export class WatchedTree implements Disposable {
   }
 
   async #survey(path: string): Promise<SurveyedFolder | undefined> {
-    const takesPart = (path: string) =>
-      !this.#isClosed && (path === this.#root || this.#options.takesPart(path));
+    const takesPart = (path: string) => !this.#isClosed && (path === this.#root || this.#options.takesPart(path));
     const top = await surveyFolder(path, { takesPart, leftOut: this.#leftOut });
     const folders = top === undefined ? [] : [top];
     for (const { path, hasPipe, isPlain, subfolders } of folders) {

@@ -25,16 +25,13 @@ const blockedMax = 16;
 const errorLengthMax = 1000;
 
 /** A message to the worker. */
-type Call =
-  | { readonly type: "ping" }
-  | { readonly type: "close"; readonly id: number }
-  | {
-    readonly type: "open";
-    readonly id: number;
-    readonly words: Parameters<WatchFs>;
-    /** The stage (1: Deno is not blocked, 2: done), the length of the error, and the error as JSON in UTF-16. */
-    readonly answer: Int32Array<SharedArrayBuffer>;
-  };
+type Call = { readonly type: "ping" } | { readonly type: "close"; readonly id: number } | {
+  readonly type: "open";
+  readonly id: number;
+  readonly words: Parameters<WatchFs>;
+  /** The stage (1: Deno is not blocked, 2: done), the length of the error, and the error as JSON in UTF-16. */
+  readonly answer: Int32Array<SharedArrayBuffer>;
+};
 
 /** An error, as it passes between threads. */
 type Failure = Pick<Error, "name" | "message">;
@@ -58,10 +55,9 @@ export const watchInThread: WatchFs = (...words) => {
 
 /** One worker, from its first watcher to the end of its last. */
 class WatcherThread {
-  readonly #worker = new Worker(
-    `data:text/javascript,${encodeURIComponent(`(${serveCalls})(globalThis)`)}`,
-    { type: "module" },
-  );
+  readonly #worker = new Worker(`data:text/javascript,${encodeURIComponent(`(${serveCalls})(globalThis)`)}`, {
+    type: "module",
+  });
   readonly #watchers = new Map<number, RelayedEvents>();
   readonly #timer = setInterval(() => this.#ping(), pingMs);
   #silentPings = 0;
@@ -82,8 +78,7 @@ class WatcherThread {
     const answer = new Int32Array(new SharedArrayBuffer(4 * (2 + errorLengthMax)));
     this.#send({ type: "open", id, words, answer });
     const isRecursive = words[1]?.recursive !== false;
-    const isBlocked =
-      Atomics.wait(answer, 0, 0, id === 1 ? waitMs.long : waitMs.short) === "timed-out" ||
+    const isBlocked = Atomics.wait(answer, 0, 0, id === 1 ? waitMs.long : waitMs.short) === "timed-out" ||
       Atomics.wait(answer, 0, 1, isRecursive ? waitMs.long : waitMs.short) === "timed-out";
     const length = Atomics.load(answer, 1);
     if (isBlocked) this.#giveUp();
@@ -172,9 +167,7 @@ function errorOf({ name, message }: Failure): Error {
 }
 
 /** The program of the worker. It is passed as text, and so can use nothing else of this module. */
-function serveCalls(
-  scope: { onmessage: (message: { data: Call }) => void; postMessage(news: News): void },
-): void {
+function serveCalls(scope: { onmessage: (message: { data: Call }) => void; postMessage(news: News): void }): void {
   const watchers = new Map<number, { watcher: Deno.FsWatcher; relaying: Promise<void> }>();
   const failureOf = (error: unknown) =>
     error instanceof Error

@@ -128,10 +128,7 @@ export class Watches implements Disposable {
     for (;;) {
       try {
         for await (const event of listener) {
-          onEvent({
-            ...event,
-            paths: event.paths.map((path) => system.eventPath(this.#root, path)),
-          });
+          onEvent({ ...event, paths: event.paths.map((path) => system.eventPath(this.#root, path)) });
         }
         return;
       } catch (error) {

@@ -74,10 +74,7 @@ export class Bookkeeping {
   >();
   readonly #parts: MirrorParts;
   /** Files that could not be transferred: since when they wait, how long, and why. */
-  readonly #postponed = new Map<
-    string,
-    { readonly at: number; readonly ms: number; readonly reason: string }
-  >();
+  readonly #postponed = new Map<string, { readonly at: number; readonly ms: number; readonly reason: string }>();
   /** The folders of the files that the state has not saved yet. */
   readonly #unsavedFolders = new Set<string>();
 

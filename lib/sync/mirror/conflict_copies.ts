@@ -95,8 +95,13 @@ export class ConflictCopies {
       // The upload names its source, so the copy keeps the guest mark. Otherwise a guest's page could run scripts.
       Deno.utimeSync(path, new Date(), new Date(modified));
       const upload: Upload = {
-        ...{ type: "upload", name: ring.nameInRing(copy), path, size: record.size },
-        ...{ renamedFrom: record.name, replaces: "", mirrored: {} },
+        type: "upload",
+        name: ring.nameInRing(copy),
+        path,
+        size: record.size,
+        renamedFrom: record.name,
+        replaces: "",
+        mirrored: {},
       };
       await sendAll(remote, [upload], { mode: "alone", report });
       return true;

@@ -30,9 +30,9 @@ export function withDatabaseLogs({ due, gone }: Entries, waiting: readonly strin
   const incomplete = new Set(waiting.map(databaseOf));
   const isComplete = ({ name }: Entry) => !incomplete.has(databaseOf(name));
   const changed = new Set(
-    due.filter(({ local, synced, remote }) =>
-      local?.sha256 !== synced?.sha256 || remote?.stamp !== synced?.stamp
-    ).map(({ name }) => name),
+    due.filter(({ local, synced, remote }) => local?.sha256 !== synced?.sha256 || remote?.stamp !== synced?.stamp).map((
+      { name },
+    ) => name),
   );
   const { logs = [], others = [] } = Object.groupBy(
     gone.filter(isComplete),
@@ -74,8 +74,9 @@ export function findDatabaseConflicts(
   };
   const all = [...plan.ring, ...plan.folder].filter(changesRows);
   return [...Map.groupBy(all, ({ name }) => databaseOf(name))].filter(([database, steps]) => {
-    const [sent, received] = [["put", "remove"], ["get", "erase"]]
-      .map((types) => steps.some(({ type }) => types.includes(type)));
+    const [sent, received] = [["put", "remove"], ["get", "erase"]].map((types) =>
+      steps.some(({ type }) => types.includes(type))
+    );
     const hasLoser = steps.some((step) => "keep" in step || "loser" in step);
     return (hasLoser || (sent && received)) && isThere(database) &&
       [`${database}-wal`, `${database}-journal`].some(isThere);

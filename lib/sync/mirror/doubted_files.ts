@@ -42,8 +42,7 @@ export class DoubtedFiles {
   constructor(parts: MirrorParts) {
     const { tree, state } = this.#parts = parts;
     // A dry run may have no state on the disk.
-    const { ino, birthtime } = ifFound(() => Deno.statSync(MirroredFolder.statePath(tree.root))) ??
-      {};
+    const { ino, birthtime } = ifFound(() => Deno.statSync(MirroredFolder.statePath(tree.root))) ?? {};
     // FAT has other inodes after each mount.
     this.#stateFile = `${tree.traits.keepsModes ? ino : ""} ${birthtime?.getTime()}`;
     if (state.fact("trusted") === "") state.noteFact("trusted", JSON.stringify(this.#guess()));
@@ -60,8 +59,7 @@ export class DoubtedFiles {
       const [facts, synced] = [tree.findFacts(name), state.findFile(name)];
       return facts !== undefined && synced !== undefined && isSameFile(facts, synced.facts);
     };
-    const isOriginal = state.fileCount === 0 ||
-      (!state.hasCopiedDate && state.names().some(isUnchanged));
+    const isOriginal = state.fileCount === 0 || (!state.hasCopiedDate && state.names().some(isUnchanged));
     const rules = state.fact("rules");
     return { stateFile: isOriginal ? this.#stateFile : "", rules, hasIgnoreFile: rules !== "" };
   }
@@ -104,9 +102,7 @@ export class DoubtedFiles {
       const content = contents.get(name);
       const isCut = local !== undefined && this.#isShort(name, content) &&
         !present.has(synced?.sha256 ?? "") && await this.#mayBeCut(entry, content);
-      corrected.push(
-        isCut ? { ...entry, synced: undefined, local: { ...local, modified: 0 } } : entry,
-      );
+      corrected.push(isCut ? { ...entry, synced: undefined, local: { ...local, modified: 0 } } : entry);
     }
     return corrected;
   }

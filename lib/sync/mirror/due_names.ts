@@ -78,10 +78,7 @@ export class DueNames {
   /** The files of the folder that the ring has deleted, in lower case. They are collected once in a turn, if needed. */
   #deletedInRing: ReadonlySet<string> | undefined;
 
-  constructor(
-    parts: MirrorParts,
-    { books, transfers }: { books: Bookkeeping; transfers: Transfers },
-  ) {
+  constructor(parts: MirrorParts, { books, transfers }: { books: Bookkeeping; transfers: Transfers }) {
     this.#parts = parts;
     this.#transfers = transfers;
     this.#books = books;
@@ -193,15 +190,11 @@ export class DueNames {
   get isBusy(): boolean {
     const { folder, clock } = this.#parts;
     const isSlow = (name: string) =>
-      this.#books.isHeld(name) || folder.isWriting(name) ||
-      this.#books.isPostponed(name, clock.now());
+      this.#books.isHeld(name) || folder.isWriting(name) || this.#books.isPostponed(name, clock.now());
     return folder.hasEvents || this.#transfers.isRemoving || !folder.changed.keys().every(isSlow);
   }
 
-  async #examine(
-    name: string,
-    { now, budget }: { now: number; budget: HashBudget },
-  ): Promise<Examined> {
+  async #examine(name: string, { now, budget }: { now: number; budget: HashBudget }): Promise<Examined> {
     const { tree, selection, folder, ring, state, clock } = this.#parts;
     const leftOut = selection.findLeftOut(name);
     if (leftOut !== undefined) return this.#leaveOut(name, leftOut);
@@ -216,8 +209,7 @@ export class DueNames {
     }
     const found = tree.look(name);
     if (found.type === "reserved") return this.#leaveReserved(name);
-    const isChanged = synced !== undefined &&
-      (found.type !== "file" || !isSameFile(found.facts, synced.facts));
+    const isChanged = synced !== undefined && (found.type !== "file" || !isSameFile(found.facts, synced.facts));
     // The event of this change has not arrived yet, and may show a rename. The name waits until the event resets its time.
     if (isChanged && !folder.changed.has(name)) {
       folder.changed.set(name, clock.now() + eventMsMax);
@@ -243,11 +235,7 @@ export class DueNames {
       // A power failure comes before a start, so only a scan can find its damage.
       const isLost = synced !== undefined && folder.changed.get(name) === -Infinity &&
         isDamaged(facts, { before: synced.facts, wasInterrupted: state.wasInterrupted });
-      return {
-        type: "due",
-        content,
-        entry: { name, local, remote, synced: isLost ? undefined : last },
-      };
+      return { type: "due", content, entry: { name, local, remote, synced: isLost ? undefined : last } };
     }
     const entry = { name, synced: last, remote };
     // A folder has taken the place of the file, or only the case of its name has changed.
@@ -268,9 +256,7 @@ export class DueNames {
       return skipped;
     }
     // The user is told about the twin, and not about each file below it.
-    if (
-      remote === undefined || remote.deleted || (found.type === "twin" && !ring.changed.has(name))
-    ) {
+    if (remote === undefined || remote.deleted || (found.type === "twin" && !ring.changed.has(name))) {
       this.#books.settle(name);
       return { ...skipped, isLink: found.type === "link" };
     }
@@ -287,8 +273,9 @@ export class DueNames {
   #isLeaving(name: string): boolean {
     const { ring, state } = this.#parts;
     this.#deletedInRing ??= new Set(
-      ring.changed.entries().filter(([name, { deleted }]) => deleted && state.findFile(name))
-        .map(([name]) => name.toLowerCase()),
+      ring.changed.entries().filter(([name, { deleted }]) => deleted && state.findFile(name)).map(([name]) =>
+        name.toLowerCase()
+      ),
     );
     return this.#deletedInRing.has(name.toLowerCase());
   }
@@ -297,8 +284,7 @@ export class DueNames {
   #leaveOut(name: string, missed: LeftOut): Examined {
     const { ring } = this.#parts;
     const { reason } = missed;
-    const isInRing = ring.hasNew(name) ||
-      (this.#books.leftInRing.has(name) && !ring.changed.has(name));
+    const isInRing = ring.hasNew(name) || (this.#books.leftInRing.has(name) && !ring.changed.has(name));
     this.#books.settle(name);
     if (!isInRing) return skipped;
     if (reason === "ignored" || reason === "system") return { ...skipped, missed };
@@ -337,8 +323,7 @@ export class DueNames {
   ): Promise<Content | Extract<Examined, { type: "waits" }>> {
     const { folder, clock } = this.#parts;
     const { facts, isExecutable = synced?.isExecutable ?? false } = found;
-    const isHashed = (known: { facts: FileFacts }) =>
-      isSameFile(facts, known.facts) && !folder.doubted.has(name);
+    const isHashed = (known: { facts: FileFacts }) => isSameFile(facts, known.facts) && !folder.doubted.has(name);
     const hashed = this.#books.hashes.get(name);
     if (hashed === undefined && synced !== undefined && isHashed(synced)) {
       return { sha256: synced.sha256, facts, isExecutable };
@@ -407,8 +392,7 @@ export class DueNames {
     const { state } = this.#parts;
     if (entries.length < heldMin) return state.fileCount - entries.length;
     const gone = new Set(entries.map(({ name }) => name));
-    const isLeft = (name: string) =>
-      !gone.has(name) && !name.startsWith(".") && !this.#arrived.has(name);
+    const isLeft = (name: string) => !gone.has(name) && !name.startsWith(".") && !this.#arrived.has(name);
     return state.names().some(isLeft) ? state.fileCount - gone.size : 0;
   }
 }
@@ -456,9 +440,7 @@ function withoutDeletions(
   entries: readonly Entry[],
   { gone, waits }: { gone: readonly Entry[]; waits: "none" | "many" | "moves" },
 ): readonly Entry[] {
-  const added = new Set(
-    entries.flatMap(({ local, synced }) => local?.sha256 === synced?.sha256 ? [] : local?.sha256),
-  );
+  const added = new Set(entries.flatMap(({ local, synced }) => local?.sha256 === synced?.sha256 ? [] : local?.sha256));
   const { moved = [], deleted = [] } = Object.groupBy(
     gone,
     ({ synced }) => added.has(synced?.sha256 ?? "") ? "moved" : "deleted",
@@ -469,8 +451,7 @@ function withoutDeletions(
   // The ring cannot have a file and a folder of the same name.
   const files = new Set(deleted.map(({ name }) => name));
   const folders = new Set(deleted.flatMap(({ name }) => foldersOf(name)));
-  const isBlocked = ({ name }: Entry) =>
-    folders.has(name) || foldersOf(name).some((folder) => files.has(folder));
+  const isBlocked = ({ name }: Entry) => folders.has(name) || foldersOf(name).some((folder) => files.has(folder));
   if (entries.some(isBlocked)) return [];
   if (waits !== "moves") return [...entries, ...moved];
   // A new file in a renamed private folder must not be there before the others.

@@ -16,13 +16,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { markerNameOf } from "../../protocol/own_files/marker.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import {
-  foldersOf,
-  isOwnFile,
-  isWithin,
-  nameError,
-  parentOf,
-} from "../../protocol/records/name.ts";
+import { foldersOf, isOwnFile, isWithin, nameError, parentOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { Turns } from "../../turn.ts";
 import { LocalError } from "../local_error.ts";
@@ -98,11 +92,7 @@ export function removeEmptied(
 }
 
 /** Removes a folder and those above it while they are empty, have no marker, and need not stay. Returns whether it is gone. */
-function removeUpwards(
-  name: string,
-  parts: MirrorParts,
-  stays = (_folder: string) => false,
-): boolean {
+function removeUpwards(name: string, parts: MirrorParts, stays = (_folder: string) => false): boolean {
   const { state, tree, writer } = parts;
   for (let folder = name; folder !== ""; folder = parentOf(folder)) {
     if (tree.look(folder).type !== "folder") continue;
@@ -132,8 +122,8 @@ export function respellFolders(name: string, parts: MirrorParts): boolean {
   const { tree, state, writer } = parts;
   const to = foldersOf(name).find((folder) => tree.look(folder).type === "spelling");
   if (to === undefined) return false;
-  const { name: from } = tree.list(parentOf(to))
-    .find((entry) => entry.isDirectory && entry.name.toLowerCase() === to.toLowerCase()) ?? {};
+  const { name: from } =
+    tree.list(parentOf(to)).find((entry) => entry.isDirectory && entry.name.toLowerCase() === to.toLowerCase()) ?? {};
   if (from === undefined || state.findFolder(from)?.stamp || !isEmpty(from, parts)) return false;
   writer.rename(from, to);
   state.forgetFolder(from);
@@ -161,14 +151,12 @@ export function doubtFolders({ state, ring, folder }: MirrorParts): void {
  * Prepares the ring for some steps. Marks the folders that they empty, so that other mirrors keep these. Deletes the markers
  * of folders that a file replaces.
  */
-export async function prepareFolders(
-  steps: readonly RingStep[],
-  parts: MirrorParts,
-): Promise<void> {
+export async function prepareFolders(steps: readonly RingStep[], parts: MirrorParts): Promise<void> {
   const { state, folder } = parts;
   const removed = steps.filter(({ type }) => type === "remove").map(({ name }) => name);
-  const replaced = folder.changedFolders.size === 0 ? [] : steps
-    .flatMap(({ type, name }) => type === "put" ? state.folders(name) : []);
+  const replaced = folder.changedFolders.size === 0
+    ? []
+    : steps.flatMap(({ type, name }) => type === "put" ? state.folders(name) : []);
   await mark(findEmptied(removed, parts), parts);
   await unmark(replaced, parts);
 }
@@ -177,10 +165,7 @@ export async function prepareFolders(
  * Changes the markers of the folders that have changed here. Waits while files are being sent: a
  * renamed private folder becomes private only when its files move. Returns the milliseconds until more is due.
  */
-export async function sendFolders(
-  parts: MirrorParts,
-  files: { readonly isBusy: boolean },
-): Promise<number> {
+export async function sendFolders(parts: MirrorParts, files: { readonly isBusy: boolean }): Promise<number> {
   const { folder, clock, report } = parts;
   if (folder.changedFolders.size === 0 || files.isBusy) return Infinity;
   const [now, awaited, turns] = [clock.now(), awaitedFolders(parts), new Turns()];
@@ -231,8 +216,7 @@ function findNeed(name: string, parts: MirrorParts): Need | undefined {
 function findEmptied(names: readonly string[], parts: MirrorParts): readonly string[] {
   const { tree, state } = parts;
   const above = [...new Set(names.map(parentOf))].flatMap((parent) =>
-    foldersOf(`${parent}/`).findLast((name) => name !== "" && tree.look(name).type === "folder") ??
-      []
+    foldersOf(`${parent}/`).findLast((name) => name !== "" && tree.look(name).type === "folder") ?? []
   );
   return [...new Set(above)].filter((name) =>
     takesPart(name, parts) && !state.findFolder(name)?.stamp && isEmpty(name, parts)
@@ -246,11 +230,8 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
   if (place.isPrivate && !await remote.ask((client) => keepPrivate(client, place.prefix))) {
     return parts.notes.note(publicText(place.prefix));
   }
-  const { places } = place.isPrivate
-    ? { places: [] }
-    : await selection.findListed(names.map((name) => `${name}/`));
-  const isListed = (name: string) =>
-    places.some((place) => isWithin(ring.nameInRing(`${name}/`), place));
+  const { places } = place.isPrivate ? { places: [] } : await selection.findListed(names.map((name) => `${name}/`));
+  const isListed = (name: string) => places.some((place) => isWithin(ring.nameInRing(`${name}/`), place));
   await changeEach(names.filter((name) => !isListed(name)), parts, async (client, name) => {
     try {
       const empty = { size: 0, body: new Uint8Array(), replaces: "" };
@@ -260,9 +241,7 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
     } catch (error) {
       if (!isRefusal(error)) throw error;
       state.noteFolder(name, onlyHere);
-      parts.notes.note(
-        `The empty folder ${name}/ stays only here: ${refusalTexts[error.kind] ?? error.message}`,
-      );
+      parts.notes.note(`The empty folder ${name}/ stays only here: ${refusalTexts[error.kind] ?? error.message}`);
     }
   });
 }
@@ -291,9 +270,7 @@ async function unmark(names: readonly string[], parts: MirrorParts): Promise<rea
       if (!isRefusal(error)) throw error;
       // Otherwise somebody has changed the marker, which the ring reports.
       if (error.kind !== "conflict" && error.kind !== "notFound") {
-        return parts.notes.note(
-          `The folder ${name}/ stays in the ring: ${refusalTexts[error.kind] ?? error.message}`,
-        );
+        return parts.notes.note(`The folder ${name}/ stays in the ring: ${refusalTexts[error.kind] ?? error.message}`);
       }
     }
     state.forgetFolder(name);

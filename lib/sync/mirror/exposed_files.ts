@@ -39,19 +39,12 @@ export class ExposedFiles {
     const puts = steps.filter((step) => step.type === "put");
     const renamed = new Set(puts.map(({ from, oldName }) => from ?? oldName));
     const added = puts.filter(({ replaces, from, oldName }) => !replaces && !from && !oldName);
-    this.#added = [...this.#added, ...added.map(({ name }) => ({ name, at }))].slice(
-      -rememberedMax,
-    );
-    const deleted = steps.filter(({ type, name }) => type === "remove" && !renamed.has(name)).slice(
-      0,
-      rememberedMax,
-    );
+    this.#added = [...this.#added, ...added.map(({ name }) => ({ name, at }))].slice(-rememberedMax);
+    const deleted = steps.filter(({ type, name }) => type === "remove" && !renamed.has(name)).slice(0, rememberedMax);
     if (deleted.length === 0) return;
     const closed = await remote.ask((client) =>
       Promise.all(
-        deleted.map(async ({ name }) =>
-          await isProtected(client, ring.nameInRing(name)) ? [{ name, at }] : []
-        ),
+        deleted.map(async ({ name }) => await isProtected(client, ring.nameInRing(name)) ? [{ name, at }] : []),
       )
     );
     this.#deleted = [...this.#deleted, ...closed.flat()].slice(-rememberedMax);
@@ -62,8 +55,7 @@ export class ExposedFiles {
     const { remote, report, ring, state, notes } = this.#parts;
     const sourceOf = (added: Dated) =>
       this.#deleted.findLast(({ name, at }) =>
-        Math.abs(added.at - at) <=
-          suspectedMs[extname(name) === extname(added.name) ? "sameEnding" : "any"]
+        Math.abs(added.at - at) <= suspectedMs[extname(name) === extname(added.name) ? "sameEnding" : "any"]
       );
     const suspects = this.#added.filter((added) => sourceOf(added) && state.findFile(added.name));
     if (suspects.length === 0) return;
@@ -77,10 +69,7 @@ export class ExposedFiles {
     report.note(
       `The private file ${sourceOf(first)?.name} is gone, and everybody can read what is new${
         namesText(open.map(({ name }) => name))
-      }. ` +
-        `If it was renamed and changed, close it again: ring private ${
-          shellWord(ring.nameInRing(first.name))
-        }`,
+      }. ` + `If it was renamed and changed, close it again: ring private ${shellWord(ring.nameInRing(first.name))}`,
     );
     notes.noteEvent({ type: "exposure", name: first.name, count: open.length });
   }

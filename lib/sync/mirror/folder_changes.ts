@@ -36,10 +36,7 @@ export class FolderChanges {
   readonly #copies: ConflictCopies;
   readonly #transfers: Transfers;
 
-  constructor(
-    parts: MirrorParts,
-    { books, transfers }: { books: Bookkeeping; transfers: Transfers },
-  ) {
+  constructor(parts: MirrorParts, { books, transfers }: { books: Bookkeeping; transfers: Transfers }) {
     this.#parts = parts;
     this.#books = books;
     this.#transfers = transfers;
@@ -55,15 +52,10 @@ export class FolderChanges {
       // An empty file needs a request, too.
       return (isHere ? 0 : step.record.size || 1) + (step.keep ? here?.facts.size ?? 0 : 0);
     });
-    const { local = [], remote = [] } = Object.groupBy(
-      groups,
-      ({ bytes }) => bytes === 0 ? "local" : "remote",
-    );
+    const { local = [], remote = [] } = Object.groupBy(groups, ({ bytes }) => bytes === 0 ? "local" : "remote");
     await this.#carryOut(local.flatMap(({ steps }) => steps), contents);
     this.#transfers.add(
-      cutBatches(remote).map((batch) => (
-        { ...batch, to: "folder", run: () => this.#carryOut(batch.steps, contents) }
-      )),
+      cutBatches(remote).map((batch) => ({ ...batch, to: "folder", run: () => this.#carryOut(batch.steps, contents) })),
     );
   }
 
@@ -72,9 +64,7 @@ export class FolderChanges {
     try {
       const copy = await this.#copies.keepDatabase(name);
       if (copy === undefined) return;
-      this.#parts.report.note(
-        `Conflict in the database ${name}: that of the ring stays. Yours is kept: ${copy}`,
-      );
+      this.#parts.report.note(`Conflict in the database ${name}: that of the ring stays. Yours is kept: ${copy}`);
     } catch (error) {
       this.#books.postpone(name, error);
     }
@@ -95,10 +85,7 @@ export class FolderChanges {
       }
     };
     // Deleted files go first, as a new folder may need the name of one. The sources of moves go last.
-    const { first = [], last = [] } = Object.groupBy(
-      erasures,
-      ({ name }) => sources.has(name) ? "last" : "first",
-    );
+    const { first = [], last = [] } = Object.groupBy(erasures, ({ name }) => sources.has(name) ? "last" : "first");
     for (const step of first) await attempt(step, () => this.#erase(step, { contents, isAlone }));
     const renamed = await this.#renameFolders(steps, contents);
     const wanted: Get[] = [];
@@ -130,10 +117,7 @@ export class FolderChanges {
   }
 
   /** Renames the folders whose files are all moved. Returns the facts of these files by their new names. */
-  async #renameFolders(
-    steps: readonly FolderStep[],
-    contents: Contents,
-  ): Promise<ReadonlyMap<string, FileFacts>> {
+  async #renameFolders(steps: readonly FolderStep[], contents: Contents): Promise<ReadonlyMap<string, FileFacts>> {
     const { writer, state, notes } = this.#parts;
     const renamed = new Map<string, FileFacts>();
     try {
@@ -182,10 +166,7 @@ export class FolderChanges {
   }
 
   /** Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not overlap with them. */
-  async #download(
-    steps: readonly Get[],
-    use: (result: Received<Get>) => Promise<void>,
-  ): Promise<void> {
+  async #download(steps: readonly Get[], use: (result: Received<Get>) => Promise<void>): Promise<void> {
     const { remote, writer, state, tree } = this.#parts;
     const isPieced = ({ record }: Get) => record.size >= piecedBytesMin;
     const copies = state.findContents(steps.filter(isPieced).map(({ record }) => record.sha256));
@@ -195,10 +176,7 @@ export class FolderChanges {
       return { older, kept: writer.keptPathOf(step.name) };
     };
     let largeCount = 0;
-    const lanes = Map.groupBy(
-      steps,
-      ({ record }) => record.size <= inlineBytesMax ? "small" : largeCount++ % lanesMax,
-    );
+    const lanes = Map.groupBy(steps, ({ record }) => record.size <= inlineBytesMax ? "small" : largeCount++ % lanesMax);
     const results = await Promise.allSettled(
       lanes.values().map(async (files) => {
         const received = receive(remote, files, {
@@ -225,11 +203,7 @@ export class FolderChanges {
     const here = contents.get(name);
     const replaces = here && keep ? { facts: here.facts, proof: "copied" } as const : here;
     const executable = (step.isExecutable ?? isExecutable(record)) || undefined;
-    const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, {
-      name,
-      path,
-      replaces,
-    });
+    const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, { name, path, replaces });
     // Somebody has changed the file meanwhile. The ring still has the other content.
     if (facts === undefined) throw new FileChangedError(name);
     return this.#noteGot(step, facts);
@@ -253,8 +227,9 @@ export class FolderChanges {
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};
     if (step.isExecutable !== undefined) this.#books.planAgain(name);
     // The winner may mirror another folder of the ring, and uses its own names.
-    const names = ["", ...foldersOf(record.name).map((folder) => `${folder}/`)]
-      .map((folder) => record.name.slice(folder.length).normalize());
+    const names = ["", ...foldersOf(record.name).map((folder) => `${folder}/`)].map((folder) =>
+      record.name.slice(folder.length).normalize()
+    );
     if (names.some((name) => hasWonConflict(what, name))) {
       // The mirror of the winner has made the copy.
       this.#noteConflict(step, `ring versions ${record.name}`);
@@ -268,13 +243,13 @@ export class FolderChanges {
     const { name, record } = step;
     const here = contents.get(name);
     if (here === undefined || here.facts.size === 0) {
-      return notes.note(
-        `${name} is empty here, as after a power failure: it comes back from the ring`,
-      );
+      return notes.note(`${name} is empty here, as after a power failure: it comes back from the ring`);
     }
     const copy = await this.#copies.keepLocal(name, {
-      ...{ source: tree.pathOf(name), winner: record },
-      ...{ sha256: here.sha256, modified: here.facts.modified },
+      source: tree.pathOf(name),
+      winner: record,
+      sha256: here.sha256,
+      modified: here.facts.modified,
     });
     const command = remote.another(`mirror ${path}${conflictText}${name}`);
     const upload = { ...uploadOf(name, { tree, ring, content: here }), before: record.stamp };
@@ -290,14 +265,10 @@ export class FolderChanges {
     this.#parts.report.note(`Conflict in ${name}: that of ${by} is newer. Yours is kept: ${kept}`);
   }
 
-  #erase(
-    { name, record }: Erase,
-    { contents, isAlone }: { contents: Contents; isAlone: boolean },
-  ): true {
+  #erase({ name, record }: Erase, { contents, isAlone }: { contents: Contents; isAlone: boolean }): true {
     const { report, tree, writer } = this.#parts;
     const file = contents.get(name);
-    const isErased = tree.look(name).type !== "file" ||
-      (file !== undefined && writer.erase(record, { name, file }));
+    const isErased = tree.look(name).type !== "file" || (file !== undefined && writer.erase(record, { name, file }));
     if (!isErased) throw new FileChangedError(name);
     removeEmptied({ name, record, isAlone }, this.#parts);
     this.#books.noteEqual(name, record);
@@ -323,8 +294,9 @@ export class FolderChanges {
     const before = winner.stamp;
     const upload = { type: "upload", name: winner.name, path: kept.path, size, before } as const;
     const run = () =>
-      sendAll(remote.another(`mirror ${folder}`), [upload], { mode: "alone", report })
-        .catch((error) => notes.noteFailure(name, error));
+      sendAll(remote.another(`mirror ${folder}`), [upload], { mode: "alone", report }).catch((error) =>
+        notes.noteFailure(name, error)
+      );
     this.#transfers.add([{ to: "ring", steps: [], bytes: size, run }]);
   }
 

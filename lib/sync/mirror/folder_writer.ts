@@ -9,24 +9,13 @@
 import { dirname } from "node:path";
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import {
-  assertSyncUnsupported,
-  isSystemError,
-  readableNames,
-  syncPath,
-} from "../../system/files.ts";
+import { assertSyncUnsupported, isSystemError, readableNames, syncPath } from "../../system/files.ts";
 import { system } from "../../system/system.ts";
 import type { Clock } from "../clock.ts";
 import { isPartName, keptPathIn, removePartsIn } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
-import {
-  type DiskTraits,
-  factsOf,
-  type LocalTree,
-  type Obstacle,
-  ownFolder,
-} from "./local_tree.ts";
+import { type DiskTraits, factsOf, type LocalTree, type Obstacle, ownFolder } from "./local_tree.ts";
 import { isExecutable } from "./plan.ts";
 import type { Proof } from "./proofs.ts";
 import type { FileFacts } from "./state.ts";
@@ -94,10 +83,9 @@ export function prepareDisk(root: string): DiskTraits {
 /** Finds out without a write what the disk can probably do, for a dry run. */
 export function guessDisk(root: string): DiskTraits {
   const names = new Set(readableNames(root));
-  const other = names.values().map((name) =>
-    name.replace(/[a-z]/g, (letter) => letter.toUpperCase())
-  )
-    .find((name) => !names.has(name));
+  const other = names.values().map((name) => name.replace(/[a-z]/g, (letter) => letter.toUpperCase())).find((name) =>
+    !names.has(name)
+  );
   const ignoresCase = other !== undefined && exists(`${root}/${other}`);
   return { ignoresCase, keepsModes: system.hasModes };
 }
@@ -171,10 +159,7 @@ export class FolderWriter {
    */
   #giveUp(
     name: string,
-    { facts, proof, record, keepsName = false }: Leaving & {
-      record: FileRecord;
-      keepsName?: boolean;
-    },
+    { facts, proof, record, keepsName = false }: Leaving & { record: FileRecord; keepsName?: boolean },
   ): string | undefined {
     if (!this.#tree.isUnchanged(name, facts)) return undefined;
     const source = this.#tree.pathOf(name);
@@ -226,10 +211,7 @@ export class FolderWriter {
   }
 
   /** Takes a file away for another name, if it still has these facts: `record` has its content. Returns its temporary path. */
-  take(
-    record: FileRecord,
-    { name, facts }: { name: string; facts: FileFacts },
-  ): string | undefined {
+  take(record: FileRecord, { name, facts }: { name: string; facts: FileFacts }): string | undefined {
     return this.#giveUp(name, { facts, proof: "inRing", record });
   }
 
@@ -296,10 +278,7 @@ export class FolderWriter {
   }
 
   /** Gives `path` the permissions of `like`, and the executable bit of `record`. Everybody who may read an executable file may run it, as with git. */
-  #setMode(
-    path: string,
-    { record, like }: { record: Pick<FileRecord, "more">; like: string },
-  ): void {
+  #setMode(path: string, { record, like }: { record: Pick<FileRecord, "more">; like: string }): void {
     if (!this.#tree.traits.keepsModes) return;
     const before = (Deno.lstatSync(like).mode ?? 0) & 0o777;
     const isAsWanted = ((before & 0o100) !== 0) === isExecutable(record);
@@ -336,10 +315,7 @@ export class FolderWriter {
   /** As {@linkcode syncFolder}, but nothing else runs meanwhile. */
   syncFolderNow(folder: string): void {
     try {
-      using file = Deno.openSync(this.#tree.pathOf(folder), {
-        read: true,
-        write: system.syncNeedsWrite,
-      });
+      using file = Deno.openSync(this.#tree.pathOf(folder), { read: true, write: system.syncNeedsWrite });
       file.syncSync();
     } catch (error) {
       if (!isMissing(error)) assertSyncUnsupported(error);
@@ -373,8 +349,9 @@ export class FolderWriter {
 
   /** The replaced files that a program has written to so far, by their paths. The next start removes them. */
   findLateWrites(): readonly (readonly [path: string, record: FileRecord])[] {
-    return [...this.#replaced].filter(([path, { facts }]) => exists(path) && isWritten(path, facts))
-      .map(([path, { record }]) => [path, record]);
+    return [...this.#replaced].filter(([path, { facts }]) => exists(path) && isWritten(path, facts)).map((
+      [path, { record }],
+    ) => [path, record]);
   }
 }
 

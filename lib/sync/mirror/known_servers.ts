@@ -67,9 +67,7 @@ export interface RingCheck {
 export async function checkRing(client: RingClient, check: RingCheck): Promise<"same" | "new"> {
   const { path, state, status, acceptsNewRing } = check;
   const [known, found] = [serversIn(state), serversOf(client, status)];
-  const isKnown = known === undefined
-    ? state.fileCount === 0
-    : known.ids.some((id) => found.ids.includes(id));
+  const isKnown = known === undefined ? state.fileCount === 0 : known.ids.some((id) => found.ids.includes(id));
   if (isKnown || await hasSyncedVersion(client, check)) return "same";
   if (acceptsNewRing || (known?.hasSecret === false && !found.hasSecret)) return "new";
   const [address] = known?.addresses ?? [];
@@ -87,10 +85,7 @@ export async function checkRing(client: RingClient, check: RingCheck): Promise<"
 }
 
 /** Whether the ring has one of the versions in the state. No other ring has a file with the same name and stamp. */
-async function hasSyncedVersion(
-  client: RingClient,
-  { prefix, state }: RingCheck,
-): Promise<boolean> {
+async function hasSyncedVersion(client: RingClient, { prefix, state }: RingCheck): Promise<boolean> {
   const isSynced = ({ name, stamp }: FileRecord) =>
     state.find(name.normalize().slice(prefix.normalize().length))?.stamp === stamp;
   for await (const record of client.list(prefix, { tombstones: true })) {

@@ -22,16 +22,12 @@ export class LastingDeletions {
   }
 
   /** Returns the steps that may be carried out, and postpones the others. */
-  async holdBack(
-    steps: readonly RingStep[],
-    entries: readonly Entry[],
-  ): Promise<readonly RingStep[]> {
+  async holdBack(steps: readonly RingStep[], entries: readonly Entry[]): Promise<readonly RingStep[]> {
     const { remote, folder, yes } = this.#parts;
     if (yes) return steps;
     for (const name of this.#held.keys()) if (!folder.changed.has(name)) this.#held.delete(name);
     const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
-    const deleted = new Set(steps.flatMap(({ type, name }) => type === "remove" ? name : []))
-      .difference(moved);
+    const deleted = new Set(steps.flatMap(({ type, name }) => type === "remove" ? name : [])).difference(moved);
     const fresh = deleted.difference(this.#held);
     const records = entries.flatMap(({ name, remote }) => fresh.has(name) ? remote ?? [] : []);
     if (records.length > 0 && !canUndo(await remote.status(), records)) {
@@ -47,9 +43,7 @@ export class LastingDeletions {
 function heldText(records: readonly FileRecord[]): string {
   const bytes = records.reduce((sum, { size }) => sum + size, 0);
   const place = shellWord(commonName(records.map(({ name }) => name)) || "/");
-  return `Left ${countText(records.length, ["deleted file", "deleted files"])} of ${
-    sizeText(bytes)
-  } ` +
+  return `Left ${countText(records.length, ["deleted file", "deleted files"])} of ${sizeText(bytes)} ` +
     `in the ring, at ${place}: the servers have no room to take that back. ` +
     "To delete anyway, use ring delete, or start the mirror with --yes; to get a file back, use ring get";
 }

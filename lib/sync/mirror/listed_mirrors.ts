@@ -12,10 +12,7 @@ import type { StatusAnswer } from "../../ring/request.ts";
 import { readText } from "../ring_files.ts";
 
 /** The list is empty for a client with a key, and at a server that lacks files: that would wait for the others. */
-export async function readMirrorList(
-  client: RingClient,
-  { id, members }: StatusAnswer,
-): Promise<MirrorList> {
+export async function readMirrorList(client: RingClient, { id, members }: StatusAnswer): Promise<MirrorList> {
   const hasAllFiles = members.some((member) => member.id === id && member.status === "alive");
   if (!hasAllFiles || client.secret?.user !== undefined) return emptyMirrorList;
   try {

@@ -38,12 +38,9 @@ export class LocalBodies {
 
   /** `servers` are the data folders of the servers on this machine. */
   constructor(root: string, { servers }: { readonly servers: readonly string[] }) {
-    const folders = servers
-      .map((folder) => `${folder}/bodies`).filter(isReadable);
+    const folders = servers.map((folder) => `${folder}/bodies`).filter(isReadable);
     const disk = sharingDiskOf(root);
-    this.#sharing = folders.filter((folder) =>
-      disk !== undefined && sharingDiskOf(folder) === disk
-    );
+    this.#sharing = folders.filter((folder) => disk !== undefined && sharingDiskOf(folder) === disk);
     this.#folders = [...new Set([...this.#sharing, ...folders])];
   }
 

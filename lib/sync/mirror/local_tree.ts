@@ -21,10 +21,9 @@ export interface FoundFile {
 }
 
 /** The result of {@linkcode LocalTree.look}. */
-export type Found =
-  | FoundFile
-  | { readonly type: "folder"; readonly inode: string }
-  | { readonly type: "absent" | Exclude<Obstacle, "folder"> };
+export type Found = FoundFile | { readonly type: "folder"; readonly inode: string } | {
+  readonly type: "absent" | Exclude<Obstacle, "folder">;
+};
 
 /** Why a file of the ring cannot be saved in the folder. */
 export const obstacles = {
@@ -139,10 +138,10 @@ export class LocalTree {
   list(folder: string): readonly { readonly name: string; readonly isDirectory: boolean }[] {
     const prefix = folder && `${folder}/`;
     try {
-      return Array.from(
-        Deno.readDirSync(this.pathOf(folder)),
-        ({ name, isDirectory }) => ({ name: this.#nameIn(prefix, name), isDirectory }),
-      );
+      return Array.from(Deno.readDirSync(this.pathOf(folder)), ({ name, isDirectory }) => ({
+        name: this.#nameIn(prefix, name),
+        isDirectory,
+      }));
     } catch (error) {
       if (isMissing(error)) return [];
       throw localFailure(error, `read ${this.pathOf(folder)}`);
@@ -183,8 +182,10 @@ export class LocalTree {
 
   /** The name for a path in the folder; empty for the folder itself. */
   nameOf(path: string): string {
-    return path.slice(this.root.length + 1).split("/")
-      .reduce((folder, part) => this.#nameIn(folder && `${folder}/`, part), "");
+    return path.slice(this.root.length + 1).split("/").reduce(
+      (folder, part) => this.#nameIn(folder && `${folder}/`, part),
+      "",
+    );
   }
 
   #nameIn(prefix: string, part: string): string {

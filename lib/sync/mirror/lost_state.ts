@@ -157,8 +157,7 @@ export async function withOlderVersions(
     books.undeleted.delete(entry.name);
     if (typeof known !== "string") return known;
     books.undeleted.add(entry.name);
-    const text =
-      `${entry.name} is not sent, as it was ${known} in the ring: delete it, or save it again to send it`;
+    const text = `${entry.name} is not sent, as it was ${known} in the ring: delete it, or save it again to send it`;
     books.postpone(entry.name, new LocalError(text));
     return [];
   });
@@ -182,11 +181,7 @@ async function withOlderVersion(
     return isOld ? "deleted" : entry;
   }
   if (version !== undefined) {
-    return {
-      ...entry,
-      remote,
-      synced: { sha256, stamp: version.stamp, isExecutable: isExecutable(version) },
-    };
+    return { ...entry, remote, synced: { sha256, stamp: version.stamp, isExecutable: isExecutable(version) } };
   }
   const purge = isScanned ? await findPurge(client, item) : undefined;
   return purge === undefined || stampMillis(purge.stamp) < local.modified ? entry : "purged";

@@ -124,10 +124,7 @@ export class Mirror {
         // The rules may be unreadable, or the folder gone in the ring.
         this.#transfers.dropOutdated({ all: true });
         fail(error);
-        this.#reporter.noteTurn({
-          isIdle: false,
-          stuck: new Map([["", notes.explain(path, error)]]),
-        });
+        this.#reporter.noteTurn({ isIdle: false, stuck: new Map([["", notes.explain(path, error)]]) });
         nextMs = retryMs;
       }
       const { fileCount } = this.#transfers;
@@ -216,9 +213,7 @@ export class Mirror {
     const isEqual = !folder.changed.keys().some(isOpen) && !ring.changed.keys().some(isOpen) &&
       this.#transfers.fileCount + folder.changedFolders.size + ring.markers.size === 0 &&
       ring.isReady;
-    this.#stuck.refresh(
-      due.waiting.filter((name) => folder.changed.has(name) && !this.#books.isHeld(name)),
-    );
+    this.#stuck.refresh(due.waiting.filter((name) => folder.changed.has(name) && !this.#books.isHeld(name)));
     const stuck = this.#stuck.reasons;
     this.#reporter.noteTurn({ isIdle: isEqual, stuck });
     if (stuck.keys().some((name) => folder.changed.has(name) && isOpen(name))) {
@@ -260,14 +255,10 @@ export class Mirror {
     const { report, path, state } = this.#parts;
     const exceptions = stuck.length === 0
       ? ""
-      : `, except for ${countText(stuck.length, ["that is stuck", "that are stuck"])}${
-        namesText(stuck.toSorted())
-      }`;
+      : `, except for ${countText(stuck.length, ["that is stuck", "that are stuck"])}${namesText(stuck.toSorted())}`;
     if (exceptions === this.#toldExceptions) return;
     this.#toldExceptions = exceptions;
-    report.print(
-      `${path}: ${countText(state.fileCount, ["file", "files"])}, equal with the ring${exceptions}`,
-    );
+    report.print(`${path}: ${countText(state.fileCount, ["file", "files"])}, equal with the ring${exceptions}`);
   }
 
   /** Says in one line which files were replaced without a proof, when no more of them are about to follow. */
@@ -278,9 +269,7 @@ export class Mirror {
     if (names.length === 0) return;
     report.note(
       `The ring shows no version of ${countText(names.length, ["file", "files"])} that ` +
-        `it has replaced or deleted. They are kept in ${path}/${asideFolder} for ${asideDays} days${
-          namesText(names)
-        }`,
+        `it has replaced or deleted. They are kept in ${path}/${asideFolder} for ${asideDays} days${namesText(names)}`,
     );
   }
 
@@ -315,10 +304,7 @@ export class Mirror {
   }
 
   /** Notes that the plan has nothing to do for a name. If only the facts of its file are new, it is not read again. */
-  #settle(
-    name: string,
-    { content, stamp = "" }: { content: Content | undefined; stamp: string | undefined },
-  ): void {
+  #settle(name: string, { content, stamp = "" }: { content: Content | undefined; stamp: string | undefined }): void {
     const { state } = this.#parts;
     const synced = state.findFile(name);
     const isTouched = synced !== undefined && content?.sha256 === synced.sha256 &&
@@ -332,9 +318,7 @@ export class Mirror {
     const { report, path, ring, state, folder } = this.#parts;
     const files = countText(names.length, ["file", "files"]);
     const what = names.every((name) => this.#doubted.names.has(name))
-      ? `${path} lacks ${files}${
-        namesText(names)
-      }. Perhaps nobody has deleted them, so they come back`
+      ? `${path} lacks ${files}${namesText(names)}. Perhaps nobody has deleted them, so they come back`
       : `All ${files} of ${path} were gone, and come back`;
     report.note(`${what} from the ring; to delete them, use ring delete`);
     doubtFolders(this.#parts);

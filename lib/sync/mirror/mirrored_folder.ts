@@ -98,7 +98,9 @@ export class MirroredFolder implements Disposable {
     const { tree: { root }, notes, clock, watchFs } = this.#options;
     this.#seal = new Seal(root, MirroredFolder.statePath(root));
     this.#watcher = new FolderWatcher(root, {
-      ...{ clock, watchFs, pauseMs },
+      clock,
+      watchFs,
+      pauseMs,
       takesPart: (path) => this.#isWatched(path),
       onEvent: (event) => this.#handleEvent(event),
       note: (text) => notes.note(text),
@@ -332,9 +334,7 @@ export class MirroredFolder implements Disposable {
   /** Whether a file takes part; or a folder, whose name ends in a slash. */
   #takesPart(name: string, { told, leftOut, unknown }: Search): boolean {
     const { selection, notes } = this.#options;
-    const reason = name.endsWith("/")
-      ? selection.reasonForFolder(name.slice(0, -1))
-      : selection.reasonForFile(name);
+    const reason = name.endsWith("/") ? selection.reasonForFolder(name.slice(0, -1)) : selection.reasonForFile(name);
     if (reason === undefined && system.allowsName(name)) return true;
     if (reason === undefined) {
       this.passedOver.add(name);

@@ -8,12 +8,7 @@ import { foldersOf, isWithin, parentOf } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName, readConfidential } from "../folder/excluded_files.ts";
 import { ListedPlaces, privateListName } from "../folder/private_list.ts";
-import {
-  readIgnoreFile,
-  type Reason,
-  Selection,
-  type SelectionOptions,
-} from "../folder/selection.ts";
+import { readIgnoreFile, type Reason, Selection, type SelectionOptions } from "../folder/selection.ts";
 import { exists } from "../folder/write_file.ts";
 import { databaseOf, isLog } from "./database_logs.ts";
 import { factsOf, type LocalTree, ownFolder } from "./local_tree.ts";
@@ -67,8 +62,7 @@ export class MirroredNames {
   /** A text that changes when other files may take part. */
   get version(): string {
     const { scope } = this.#options;
-    return (scope === "site" ? "" : `${scope} `) + this.#version +
-      "+".repeat(this.#formerInnerCount);
+    return (scope === "site" ? "" : `${scope} `) + this.#version + "+".repeat(this.#formerInnerCount);
   }
 
   /**
@@ -98,10 +92,7 @@ export class MirroredNames {
     const version = isKept ? this.#version || "kept" : found;
     if (this.#selection !== undefined && version === this.#version) return;
     if (!isKept) this.#ignored = (await readIgnoreFile(root)).join("\n");
-    this.#selection = new Selection(
-      this.#ignored === "" ? [] : this.#ignored.split("\n"),
-      this.#options,
-    );
+    this.#selection = new Selection(this.#ignored === "" ? [] : this.#ignored.split("\n"), this.#options);
     this.#version = version;
   }
 
@@ -135,8 +126,7 @@ export class MirroredNames {
   reasonForFile(name: string): Reason | undefined {
     const reason = this.#isIgnoredLog(name) ? "ignored" : this.#reasonFor(name, "");
     const isKnown = isOnlyIfNew(reason) &&
-      (this.#state.findFile(name) !== undefined || this.#ring.hasNew(name) ||
-        this.#admitted.has(name));
+      (this.#state.findFile(name) !== undefined || this.#ring.hasNew(name) || this.#admitted.has(name));
     return isKnown ? undefined : reason;
   }
 
@@ -184,8 +174,7 @@ export class MirroredNames {
       if (this.#tree.look(`${folder}/${privateListName}`).type === "absent") continue;
       await listed.add(this.#tree.pathOf(folder), this.#ring.nameInRing(`${folder}/`));
     }
-    const isUsed = (place: string) =>
-      names.some((name) => isWithin(this.#ring.nameInRing(name), place));
+    const isUsed = (place: string) => names.some((name) => isWithin(this.#ring.nameInRing(name), place));
     return { places: [...listed.places].filter(isUsed), moved: [...listed.moved].filter(isUsed) };
   }
 

@@ -94,9 +94,7 @@ export function assertSamePlace(
 ): void {
   if (before === undefined || before.prefix.normalize() === prefix.normalize()) return;
   throw new LocalError(
-    `${quoteText(folder)} is a mirror of ${before.prefix || "/"}: use another folder for ${
-      prefix || "/"
-    }`,
+    `${quoteText(folder)} is a mirror of ${before.prefix || "/"}: use another folder for ${prefix || "/"}`,
   );
 }
 
@@ -130,9 +128,7 @@ export async function preparePlace(
   const place = choosePlace(action, { before, wantsPrivate });
   const { prefix, isPrivate } = place;
   if (areInBucket([{ name: prefix }], status.mounts)) {
-    throw new LocalError(
-      `Cannot mirror ${prefix}: its files are in a bucket, which keeps no versions`,
-    );
+    throw new LocalError(`Cannot mirror ${prefix}: its files are in a bucket, which keeps no versions`);
   }
   await context.another(`private ${prefix}`).ask(async (client) => {
     if (isPrivate) {
@@ -152,9 +148,7 @@ export async function preparePlace(
       const text = visitors === undefined ? "" : visitorTexts[visitors];
       context.remark(`${folder} is the private folder ${prefix} of the ring${text}`);
       reportKeys(context, { readers, names: [prefix.normalize()] });
-    } else if (
-      (visitors ?? "everybody") === "everybody" && (await findPublic(client, [prefix])).length > 0
-    ) {
+    } else if ((visitors ?? "everybody") === "everybody" && (await findPublic(client, [prefix])).length > 0) {
       const url = urlOf(prefix, status);
       const remedy = prefix === ""
         ? `for private files, use another folder: ring mirror FOLDER --private`
@@ -186,10 +180,9 @@ export async function keepPrivate(
     return true;
   } catch (cause) {
     if (!(cause instanceof RingError && cause.kind === "forbidden")) throw cause;
-    throw new LocalError(
-      `This key may not make ${prefix} private: name a folder that it may write with --to NAME/`,
-      { cause },
-    );
+    throw new LocalError(`This key may not make ${prefix} private: name a folder that it may write with --to NAME/`, {
+      cause,
+    });
   }
 }
 

@@ -71,10 +71,7 @@ export class MirroredRing {
   #interruption = new AbortController();
 
   /** `prefix` is the folder of the ring: empty for all files, or ends in a slash. */
-  constructor(
-    remote: Remote,
-    { path, prefix, state, alarm, clock, notes, acceptsNewRing }: MirroredRingOptions,
-  ) {
+  constructor(remote: Remote, { path, prefix, state, alarm, clock, notes, acceptsNewRing }: MirroredRingOptions) {
     this.#remote = remote;
     this.#path = path;
     this.#servers = state.fact("servers");
@@ -192,8 +189,7 @@ export class MirroredRing {
             this.#isReceiving = answer.files.length > 0 && answer.digest === undefined;
             if (hasNews && !this.#isReceiving) this.#alarm.ring();
             onAnswer();
-            const isDue = answer.listChanges !== listChanges ||
-              this.#clock.now() - this.#serversAt >= serversMs;
+            const isDue = answer.listChanges !== listChanges || this.#clock.now() - this.#serversAt >= serversMs;
             if (!this.#isReceiving && isDue) {
               ({ listChanges } = answer);
               this.#noteServers(client, await client.status());
@@ -316,13 +312,9 @@ export class MirroredRing {
 
   async #compareMarkers(client: RingClient, { isWhole }: { isWhole: boolean }): Promise<void> {
     const state = this.#state;
-    const lost = new Map(
-      state.folders().map((name) => [name, state.findFolder(name)?.stamp ?? ""]),
-    );
+    const lost = new Map(state.folders().map((name) => [name, state.findFolder(name)?.stamp ?? ""]));
     const outdated = new Map(this.markers);
-    const records = await Array.fromAsync(
-      client.list(markerFolder + this.#prefix, { tombstones: true }),
-    );
+    const records = await Array.fromAsync(client.list(markerFolder + this.#prefix, { tombstones: true }));
     for (const record of records) {
       const name = this.#folderOf(record);
       outdated.delete(name);
@@ -332,8 +324,9 @@ export class MirroredRing {
     for (const [name, marker] of outdated) {
       if (!marker.deleted && this.markers.get(name) === marker) this.markers.delete(name);
     }
-    const markers = lost.entries().filter(([, stamp]) => stamp !== "")
-      .map(([name]) => markerNameOf(this.nameInRing(`${name}/`)));
+    const markers = lost.entries().filter(([, stamp]) => stamp !== "").map(([name]) =>
+      markerNameOf(this.nameInRing(`${name}/`))
+    );
     for await (const { name, newest } of newestVersions(client, markers)) {
       const folder = this.#folderOf({ name });
       if (wasDeleted(newest, { stamp: lost.get(folder) ?? "", isWhole })) {

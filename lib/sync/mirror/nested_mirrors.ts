@@ -24,20 +24,12 @@ export async function assertNotNested(folder: string): Promise<void> {
     const name = `${system.portablePath(relative(outer, root)).normalize()}/`;
     const selection = await readSelection(outer);
     if (foldersAbove(name).some((part) => selection.isIgnored(part))) continue;
-    throw nestedError(folder, {
-      outer,
-      name,
-      relation: `is inside the mirror ${quoteText(outer)}`,
-    });
+    throw nestedError(folder, { outer, name, relation: `is inside the mirror ${quoteText(outer)}` });
   }
   if (!exists(root)) return;
   const name = findInner(root, { folder: "", selection: await readSelection(root) });
   if (name === undefined) return;
-  throw nestedError(folder, {
-    outer: root,
-    name,
-    relation: `contains the mirror ${quoteText(name)}`,
-  });
+  throw nestedError(folder, { outer: root, name, relation: `contains the mirror ${quoteText(name)}` });
 }
 
 function nestedError(
@@ -56,10 +48,7 @@ function readSelection(root: string): Promise<Selection> {
 }
 
 /** The first mirror below a folder that takes part. The names of folders end in a slash. */
-function findInner(
-  root: string,
-  { folder, selection }: { folder: string; selection: Selection },
-): string | undefined {
+function findInner(root: string, { folder, selection }: { folder: string; selection: Selection }): string | undefined {
   const entries = ifReadable(() => [...Deno.readDirSync(`${root}/${folder}`)]) ?? [];
   for (const entry of entries.filter(({ isDirectory }) => isDirectory)) {
     const name = `${folder}${entry.name}/`;
@@ -77,8 +66,7 @@ export function isMirror(folder: string): boolean {
 
 /** The path without links. Its last parts need not exist. */
 function realPathOf(path: string): string {
-  return ifReadable(() => Deno.realPathSync(path)) ??
-    resolve(realPathOf(dirname(path)), relative(dirname(path), path));
+  return ifReadable(() => Deno.realPathSync(path)) ?? resolve(realPathOf(dirname(path)), relative(dirname(path), path));
 }
 
 function ifReadable<Result>(read: () => Result): Result | undefined {

@@ -38,10 +38,7 @@ export class Notes {
   #events: NotedEvent[] = [];
   #isClosed = false;
 
-  constructor(
-    report: Report,
-    { isPrivate, clock }: { readonly isPrivate: boolean; readonly clock: Clock },
-  ) {
+  constructor(report: Report, { isPrivate, clock }: { readonly isPrivate: boolean; readonly clock: Clock }) {
     this.#clock = clock;
     this.#reason = isPrivate ? " of version control" : ", not meant for the web";
     this.#report = report;
@@ -65,8 +62,7 @@ export class Notes {
   /** Why a file or a folder could not be mirrored. */
   explain(name: string, error: unknown): string {
     // SQLite's errors have a code of their own.
-    const isFull = error instanceof Error &&
-      /database or disk is full|disk I\/O error/.test(error.message);
+    const isFull = error instanceof Error && /database or disk is full|disk I\/O error/.test(error.message);
     if (isFull) return `Cannot save the state of the mirror: its disk is full, or has failed`;
     return this.#report.explain(localFailure(error, `mirror ${name}`));
   }
@@ -82,10 +78,7 @@ export class Notes {
 
   /** Prints the names of links, pipes and devices, each of them once. */
   noteLinks(names: readonly string[]): void {
-    this.#noteOnce(
-      names,
-      (count) => `Left out ${count}, as links and special files are not mirrored`,
-    );
+    this.#noteOnce(names, (count) => `Left out ${count}, as links and special files are not mirrored`);
   }
 
   /** Prints the names of files of the ring that the folder does not get, each of them once. */
@@ -97,19 +90,11 @@ export class Notes {
         ? " of a system or an editor"
         : this.#reason;
       const names = group.map(({ name }) => name);
-      this.#noteOnce(
-        names,
-        (count) => `Left ${count} in the ring${why}`,
-        reason === "ignored" ? undefined : adviceFor,
-      );
+      this.#noteOnce(names, (count) => `Left ${count} in the ring${why}`, reason === "ignored" ? undefined : adviceFor);
     }
   }
 
-  #noteOnce(
-    names: readonly string[],
-    begin: (count: string) => string,
-    advise = (_name: string) => "",
-  ): void {
+  #noteOnce(names: readonly string[], begin: (count: string) => string, advise = (_name: string) => ""): void {
     const fresh = [...new Set(names).difference(this.#leftOut)];
     const [first] = fresh;
     if (first === undefined) return;
@@ -121,14 +106,9 @@ export class Notes {
   /** Notes an event. Those of one type become one until they are taken. */
   noteEvent(event: NotedEvent): void {
     if (event.type === "deletion" && event.count < deletedMin) return;
-    const same = this.#events.find(({ type, command }) =>
-      type === event.type && command === event.command
-    );
+    const same = this.#events.find(({ type, command }) => type === event.type && command === event.command);
     const others = this.#events.filter((other) => other !== same);
-    this.#events = [
-      ...others,
-      same === undefined ? event : { ...same, count: same.count + event.count },
-    ];
+    this.#events = [...others, same === undefined ? event : { ...same, count: same.count + event.count }];
   }
 
   /** The events since the last call. */
@@ -143,9 +123,7 @@ function adviceFor(name: string): string {
 
 /** How the user decides about a file or a folder that a rule leaves out. */
 export function choiceFor(name: string): string {
-  return `To mirror it, add !${lineFor(name)} to ${ignoreFileName}; to leave it out, add ${
-    lineFor(name)
-  }`;
+  return `To mirror it, add !${lineFor(name)} to ${ignoreFileName}; to leave it out, add ${lineFor(name)}`;
 }
 
 function lineFor(name: string): string {

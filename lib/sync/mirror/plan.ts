@@ -26,11 +26,7 @@ import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 export interface Entry {
   readonly name: string;
   /** The file in the folder. `modified` is its date, in milliseconds since 1970. */
-  readonly local?: {
-    readonly sha256: string;
-    readonly modified: number;
-    readonly isExecutable?: boolean;
-  } | undefined;
+  readonly local?: { readonly sha256: string; readonly modified: number; readonly isExecutable?: boolean } | undefined;
   /** The file when both sides were equal last; without a hash, it was deleted then. */
   readonly synced?: {
     readonly sha256?: string;
@@ -73,25 +69,18 @@ export type RingStep =
   };
 
 /** A step that changes the folder, if the folder still has the content `sha256` at `name`; or no file, if that is absent. */
-export type FolderStep =
-  | {
-    readonly type: "get";
-    readonly name: string;
-    readonly sha256?: string | undefined;
-    readonly record: FileRecord;
-    /** Present, and true, if the file of the folder loses a conflict: it has to be kept first. */
-    readonly keep?: true;
-    /** Present if only the folder has changed the executable bit: the new content gets this bit. */
-    readonly isExecutable?: boolean;
-    /** A file with the wanted content that the same plan erases: it is moved, and nothing is downloaded. */
-    readonly from?: string;
-  }
-  | {
-    readonly type: "erase";
-    readonly name: string;
-    readonly sha256: string;
-    readonly record: FileRecord;
-  };
+export type FolderStep = {
+  readonly type: "get";
+  readonly name: string;
+  readonly sha256?: string | undefined;
+  readonly record: FileRecord;
+  /** Present, and true, if the file of the folder loses a conflict: it has to be kept first. */
+  readonly keep?: true;
+  /** Present if only the folder has changed the executable bit: the new content gets this bit. */
+  readonly isExecutable?: boolean;
+  /** A file with the wanted content that the same plan erases: it is moved, and nothing is downloaded. */
+  readonly from?: string;
+} | { readonly type: "erase"; readonly name: string; readonly sha256: string; readonly record: FileRecord };
 
 /** Both sides are equal already: only the third tree changes. */
 export interface NoteStep {
@@ -134,16 +123,13 @@ export function planMirror(
 ): Plan {
   const all = [...entries];
   const steps = all.flatMap((entry) => decideStep(entry, copied) ?? []);
-  const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(
-    steps,
-    ({ type }) => type,
-  ) as { [Type in Step["type"]]?: Extract<Step, { type: Type }>[] };
+  const { put = [], remove = [], get = [], erase = [], note = [] } = Object.groupBy(steps, ({ type }) => type) as {
+    [Type in Step["type"]]?: Extract<Step, { type: Type }>[];
+  };
   // Files that are put under another name were moved, and are not gone.
   const contents = new Set(put.map(({ sha256 }) => sha256));
   const gone = remove.filter(({ sha256 }) => !contents.has(sha256));
-  const held = gone.length >= heldMin && leftCount === 0
-    ? gone
-    : gone.filter(({ name }) => doubted?.has(name));
+  const held = gone.length >= heldMin && leftCount === 0 ? gone : gone.filter(({ name }) => doubted?.has(name));
   const isHeld = new Set<Step>(held);
   return {
     ring: [
@@ -165,14 +151,7 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
   const isExecutableHere = local?.isExecutable === true;
   const wasExecutable = synced?.isExecutable === true;
   const replaces = there?.stamp ?? "";
-  const put = {
-    type: "put",
-    name,
-    sha256: here ?? "",
-    replaces,
-    series,
-    isExecutable: isExecutableHere,
-  } as const;
+  const put = { type: "put", name, sha256: here ?? "", replaces, series, isExecutable: isExecutableHere } as const;
   if (here === there?.sha256) {
     const isBehind = synced !== undefined && synced.stamp > (remote?.stamp ?? "");
     if (remote === undefined || isBehind) return undefined;
@@ -208,11 +187,8 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
   if (there === undefined || !hasChangedThere) return put;
   const hasOnlyNewBit = there.sha256 === synced?.sha256 && isExecutable(there) !== wasExecutable;
   if (hasOnlyNewBit) return { ...put, isExecutable: isExecutable(there) };
-  const isNewer = here !== emptySha256 &&
-    (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
-  return isNewer
-    ? { ...put, loser: there }
-    : { type: "get", name, sha256: here, record: there, keep: true };
+  const isNewer = here !== emptySha256 && (local?.modified ?? 0) > (there.modified ?? stampMillis(there.stamp));
+  return isNewer ? { ...put, loser: there } : { type: "get", name, sha256: here, record: there, keep: true };
 }
 
 /**

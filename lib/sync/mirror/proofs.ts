@@ -65,8 +65,7 @@ export async function withProofs(
 
 function isContested(entry: Entry): entry is Contested {
   const { local, remote } = entry;
-  return local !== undefined && remote !== undefined &&
-    (remote.deleted === true || remote.sha256 !== local.sha256);
+  return local !== undefined && remote !== undefined && (remote.deleted === true || remote.sha256 !== local.sha256);
 }
 
 /** Compares an entry with the versions of its file. */
@@ -91,8 +90,7 @@ async function checkVersions(client: RingClient, entry: Contested): Promise<Prov
     return { ...isDeleted ? ended : entry, proof: "replaced" };
   }
   // Versions end in the order of their age, unless a file has very many.
-  const hasOlder = versions.length < thinnedTo &&
-    versions.some(({ stamp }) => stamp < synced.stamp);
+  const hasOlder = versions.length < thinnedTo && versions.some(({ stamp }) => stamp < synced.stamp);
   const isUnknown = hasOlder ||
     (!remote.deleted && await isComplete(client, { name: remote.name, since: synced.stamp }));
   return isUnknown ? { ...entry, synced: undefined } : isDeleted ? ended : entry;

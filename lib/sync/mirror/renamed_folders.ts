@@ -85,9 +85,7 @@ function staysLeftOut({ from, to }: Renaming, parts: MirrorParts): boolean {
  *
  * @throws {LocalError} while it is gone, and this folder still has its files.
  */
-export function assertPlaceExists(
-  { path, place, tree, ring, state, selection }: MirrorParts,
-): void {
+export function assertPlaceExists({ path, place, tree, ring, state, selection }: MirrorParts): void {
   const { prefix, isPrivate } = place;
   if (prefix === "" || ring.changed.size === 0) return;
   const endsPlace = (record: FileRecord) => {
@@ -99,9 +97,7 @@ export function assertPlaceExists(
   let allGone: boolean | undefined;
   const areAllGone = () =>
     allGone ??= state.fileCount >= heldMin &&
-      state.names().every((name) =>
-        ring.changed.get(name)?.deleted || selection.reasonForFile(name)
-      );
+      state.names().every((name) => ring.changed.get(name)?.deleted || selection.reasonForFile(name));
   const [, end] =
     ring.changed.entries().find(([name, record]) =>
       endsPlace(record) && state.findFile(name) !== undefined &&

@@ -39,9 +39,7 @@ export class Reporter {
   }
 
   /** Notes the result of a turn. `stuck` has the reasons by the names. */
-  noteTurn(
-    { isIdle, stuck }: { readonly isIdle: boolean; readonly stuck: ReadonlyMap<string, string> },
-  ): void {
+  noteTurn({ isIdle, stuck }: { readonly isIdle: boolean; readonly stuck: ReadonlyMap<string, string> }): void {
     this.#stuck = stuck;
     this.#busySince = isIdle ? undefined : this.#busySince ?? this.#parts.clock.now();
     this.report();
@@ -54,14 +52,13 @@ export class Reporter {
     if (client === undefined) return;
     if (folder.changed.size + ring.changed.size > 0) this.#busySince ??= now;
     const sent = this.#sent?.client === client ? this.#sent : undefined;
-    const fresh = notes.takeEvents().map((event) => (
-      { ...event, id: randomUUID(), name: fitText(ring.nameInRing(event.name)) }
-    ));
+    const fresh = notes.takeEvents().map((event) => ({
+      ...event,
+      id: randomUUID(),
+      name: fitText(ring.nameInRing(event.name)),
+    }));
     this.#events = [...this.#events, ...fresh].slice(-mirrorEventsMax);
-    const state = this.#stateAt(now, {
-      before: sent?.report.state,
-      isUrgent: this.#events.length > 0,
-    });
+    const state = this.#stateAt(now, { before: sent?.report.state, isUrgent: this.#events.length > 0 });
     if (state === undefined) return;
     const isNews = state !== sent?.report.state || fresh.length > 0;
     if (!isNews && now - (sent?.at ?? 0) < pauseMs) return;
@@ -90,18 +87,18 @@ export class Reporter {
 
   #describe(state: MirrorReport["state"]): MirrorReport {
     const { tree, folder, ring } = this.#parts;
-    const changed = new Set(
-      state === "current" ? [] : [...folder.changed.keys(), ...ring.changed.keys()],
-    );
-    const stuck = this.#stuck.entries().take(stuckNamedMax)
-      .map(([name, reason]) => ({ name: fitText(name), reason: fitText(reason) }));
+    const changed = new Set(state === "current" ? [] : [...folder.changed.keys(), ...ring.changed.keys()]);
+    const stuck = this.#stuck.entries().take(stuckNamedMax).map(([name, reason]) => ({
+      name: fitText(name),
+      reason: fitText(reason),
+    }));
     return {
-      ...{ ...optional("machine", hostName()), path: fitText(tree.root), state },
-      ...{
-        waiting: changed.difference(this.#stuck).size,
-        stuck: [...stuck],
-        stuckCount: this.#stuck.size,
-      },
+      ...optional("machine", hostName()),
+      path: fitText(tree.root),
+      state,
+      waiting: changed.difference(this.#stuck).size,
+      stuck: [...stuck],
+      stuckCount: this.#stuck.size,
       events: this.#events,
     };
   }

@@ -22,8 +22,7 @@ const searchedMax = 100;
 export function findOlder(contents: Contents, state: MirrorState): [string, Content][] {
   return [...contents].filter(([name, { sha256, facts }]) => {
     const synced = state.findFile(name);
-    return synced !== undefined && synced.sha256 !== sha256 &&
-      facts.modified < synced.facts.modified;
+    return synced !== undefined && synced.sha256 !== sha256 && facts.modified < synced.facts.modified;
   });
 }
 
@@ -33,11 +32,12 @@ export async function forgetRestored(contents: Contents, parts: MirrorParts): Pr
   const suspects = findOlder(contents, state).slice(0, searchedMax);
   if (suspects.length < olderMin) return false;
   const versions = await remote.ask((client) =>
-    Array.fromAsync(askEach(
-      suspects,
-      ([name, { sha256 }]) =>
-        findVersion(client, ring.nameInRing(name), (one) => one.sha256 === sha256),
-    ))
+    Array.fromAsync(
+      askEach(
+        suspects,
+        ([name, { sha256 }]) => findVersion(client, ring.nameInRing(name), (one) => one.sha256 === sha256),
+      ),
+    )
   );
   const older = new Set(versions.flatMap(([[name], version]) => version ? [name] : []));
   if (older.size < olderMin) return false;
@@ -63,24 +63,16 @@ export async function forgetRestored(contents: Contents, parts: MirrorParts): Pr
 
 /** The files that are older, missing, or back after their deletion. Leaves out renamed ones: only the state keeps them private. */
 function findUndone({ folder, selection, state, tree }: MirrorParts): readonly string[] {
-  const files = [...folder.changed.keys()]
-    .filter((name) => selection.reasonForFile(name) === undefined)
-    .map((name) => {
-      const [now, before] = [tree.findFacts(name), state.findFile(name)?.facts];
-      const isUndone = before === undefined
-        ? now !== undefined && state.find(name) !== undefined
-        : now === undefined || now.modified < before.modified;
-      return {
-        name,
-        isUndone,
-        key: now && sizeAndDate(now),
-        oldKey: before && sizeAndDate(before),
-      };
-    })
-    .filter(({ key, oldKey }) => key !== oldKey);
-  const renamed = new Set(files.flatMap(({ key }) => key ?? []))
-    .intersection(new Set(files.map(({ oldKey }) => oldKey)));
-  return files.filter(({ isUndone, key = "", oldKey = "" }) =>
-    isUndone && !renamed.has(key) && !renamed.has(oldKey)
-  ).map(({ name }) => name);
+  const files = [...folder.changed.keys()].filter((name) => selection.reasonForFile(name) === undefined).map((name) => {
+    const [now, before] = [tree.findFacts(name), state.findFile(name)?.facts];
+    const isUndone = before === undefined
+      ? now !== undefined && state.find(name) !== undefined
+      : now === undefined || now.modified < before.modified;
+    return { name, isUndone, key: now && sizeAndDate(now), oldKey: before && sizeAndDate(before) };
+  }).filter(({ key, oldKey }) => key !== oldKey);
+  const renamed = new Set(files.flatMap(({ key }) => key ?? [])).intersection(
+    new Set(files.map(({ oldKey }) => oldKey)),
+  );
+  return files.filter(({ isUndone, key = "", oldKey = "" }) => isUndone && !renamed.has(key) && !renamed.has(oldKey))
+    .map(({ name }) => name);
 }

@@ -48,10 +48,7 @@ export class RingChanges {
   /** The file whose upload was printed last, and that line. */
   #printed = { name: "", line: "" };
 
-  constructor(
-    parts: MirrorParts,
-    { books, transfers }: { books: Bookkeeping; transfers: Transfers },
-  ) {
+  constructor(parts: MirrorParts, { books, transfers }: { books: Bookkeeping; transfers: Transfers }) {
     this.#parts = parts;
     this.#books = books;
     this.#transfers = transfers;
@@ -73,9 +70,11 @@ export class RingChanges {
       groupSteps([...steps, ...rewrites], (step) => bytesOf(step, contents)),
       (group) => isDatabase(group) ? "databases" : "others",
     );
-    const batchOf = (group: Group<RingStep>, mode: SendOptions["mode"]): Batch => (
-      { ...group, to: "ring", run: () => this.#carryOut(group.steps, { ...command, mode }) }
-    );
+    const batchOf = (group: Group<RingStep>, mode: SendOptions["mode"]): Batch => ({
+      ...group,
+      to: "ring",
+      run: () => this.#carryOut(group.steps, { ...command, mode }),
+    });
     this.#transfers.add([
       ...databases.map((group) => batchOf(group, "whole")),
       ...cutBatches(others).map((group) => batchOf(group, "together")),
@@ -96,13 +95,9 @@ export class RingChanges {
     const hasKey = (await remote.connectOptions()).secret?.user !== undefined;
     if (!hasKey || moves.length === 0) return steps;
     const answers = await remote.ask((client) =>
-      Array.fromAsync(
-        askEach(moves, ({ from = "" }) => listVersions(client, ring.nameInRing(from))),
-      )
+      Array.fromAsync(askEach(moves, ({ from = "" }) => listVersions(client, ring.nameInRing(from))))
     );
-    const refused = new Set<RingStep>(
-      answers.flatMap(([step, versions]) => versions ? [] : [step]),
-    );
+    const refused = new Set<RingStep>(answers.flatMap(([step, versions]) => versions ? [] : [step]));
     return steps.map((step) => {
       if (step.type !== "put" || !refused.has(step)) return step;
       const { from = "", ...upload } = step;
@@ -120,9 +115,7 @@ export class RingChanges {
     const keep = async ({ name, record, from, oldName = from }: Put & { record: FileRecord }) => {
       const { by = "somebody else" } = originOf(record);
       try {
-        const kept = record.size === 0
-          ? "was empty"
-          : `is kept: ${await this.#copies.keepRemote(name, record)}`;
+        const kept = record.size === 0 ? "was empty" : `is kept: ${await this.#copies.keepRemote(name, record)}`;
         notes.note(`Conflict in ${name}: yours is newer. That of ${by} ${kept}`);
       } catch (error) {
         // The old name of a renamed file waits, too, so that the next plan still finds it.
@@ -176,9 +169,7 @@ export class RingChanges {
     const areRenamed = mode === "alone";
     using _ = remote.keepConnection();
     const puts = steps.filter(({ type }) => type === "put").map(({ name }) => name);
-    if (
-      isPrivate && puts.length > 0 && !await remote.ask((client) => keepPrivate(client, prefix))
-    ) {
+    if (isPrivate && puts.length > 0 && !await remote.ask((client) => keepPrivate(client, prefix))) {
       for (const { name } of steps) this.#books.postpone(name, new LocalError(publicText(prefix)));
       return;
     }
@@ -219,17 +210,10 @@ export class RingChanges {
   #noteDeletion(steps: readonly RingStep[], command: string | undefined): void {
     const { state, notes } = this.#parts;
     const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
-    const deleted = steps.filter(({ type, name }) =>
-      type === "remove" && !moved.has(name) && !state.findFile(name)
-    );
+    const deleted = steps.filter(({ type, name }) => type === "remove" && !moved.has(name) && !state.findFile(name));
     const [first] = deleted;
     if (first !== undefined) {
-      notes.noteEvent({
-        type: "deletion",
-        name: first.name,
-        count: deleted.length,
-        ...optional("command", command),
-      });
+      notes.noteEvent({ type: "deletion", name: first.name, count: deleted.length, ...optional("command", command) });
     }
   }
 
@@ -246,10 +230,7 @@ export class RingChanges {
   }
 
   /** Notes a step that the ring has carried out, and prints it. */
-  #noteChanged(
-    step: RingStep,
-    { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents },
-  ): void {
+  #noteChanged(step: RingStep, { answer: { stamp = "" }, contents }: { answer: Changed; contents: Contents }): void {
     const { report, writer, ring } = this.#parts;
     const { name } = step;
     ring.noteOwnChange();
@@ -265,13 +246,7 @@ export class RingChanges {
     const facts = isExecutable === content.isExecutable
       ? content.facts
       : writer.changeMode({ more }, { name, facts: content.facts }) ?? content.facts;
-    this.#books.noteEqual(name, { stamp }, {
-      ...content,
-      facts,
-      isExecutable,
-      isOwn: true,
-      series,
-    });
+    this.#books.noteEqual(name, { stamp }, { ...content, facts, isExecutable, isOwn: true, series });
     this.#printPut(name, content.facts.size);
     if (step.from === undefined) this.#books.shareBlocks(name, content);
   }
@@ -286,10 +261,7 @@ export class RingChanges {
   }
 
   /** Plans files again that could not be changed. */
-  async #reconsider(
-    steps: readonly RingStep[],
-    failed: ReadonlyMap<string, unknown>,
-  ): Promise<void> {
+  async #reconsider(steps: readonly RingStep[], failed: ReadonlyMap<string, unknown>): Promise<void> {
     const { ring } = this.#parts;
     const changed: string[] = [];
     for (const [name, error] of failed) {

@@ -18,21 +18,20 @@ export type SentSteps = ReadonlyMap<Step, readonly RingStep[]>;
 /** Makes the steps for `send`. Moved files come first, and deletions last. */
 export async function stepsToSend(
   steps: readonly RingStep[],
-  { contents, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring"> & {
-    readonly contents: Contents;
-  },
+  { contents, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring"> & { readonly contents: Contents },
 ): Promise<SentSteps> {
   const { remote, tree, ring } = parts;
   const puts = steps.filter((step) => step.type === "put");
-  const removals = new Map(
-    steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []),
-  );
+  const removals = new Map(steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []));
   const sources = await findSources(puts, parts);
   // The ring accepts only contents that a client with a key has sent.
   const hasKey = (await remote.connectOptions()).secret?.user !== undefined;
-  const deletionFor = ({ name, replaces, series }: RingStep): Deletion => (
-    { type: "delete", name: ring.nameInRing(name), replaces, mirrored: { series } }
-  );
+  const deletionFor = ({ name, replaces, series }: RingStep): Deletion => ({
+    type: "delete",
+    name: ring.nameInRing(name),
+    replaces,
+    mirrored: { series },
+  });
   // Other mirrors rename a folder only if it is gone here.
   const factsOfMove = ({ name }: RingStep) => {
     const gone = foldersOf(name).find((folder) => tree.look(folder).type !== "folder");
@@ -51,20 +50,17 @@ export async function stepsToSend(
     const upload = uploadOf(put.name, { ...parts, content });
     const fields = fieldsOf(put, { source, name: upload.name });
     const base = {
-      ...{ name: upload.name, replaces, mirrored: { series } },
-      ...(removal &&
-        {
-          old: {
-            ...deletionFor(removal),
-            more: factsOfMove(removal),
-            isMoved: source !== undefined,
-          },
-        }),
+      name: upload.name,
+      replaces,
+      mirrored: { series },
+      ...(removal && { old: { ...deletionFor(removal), more: factsOfMove(removal), isMoved: source !== undefined } }),
     };
     const step: Step = source !== undefined && !hasKey
       ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }
       : {
-        ...{ ...upload, ...base, ...optional("fields", fields) },
+        ...upload,
+        ...base,
+        ...optional("fields", fields),
         ...optional("renamedFrom", oldName && ring.nameInRing(oldName)),
       };
     if (removal === undefined) others.set(step, [put]);
@@ -77,12 +73,13 @@ export async function stepsToSend(
 /** The upload of a file of the folder, if it still has this content. */
 export function uploadOf(
   name: string,
-  { tree, ring, content: { sha256, facts } }: Pick<MirrorParts, "tree" | "ring"> & {
-    readonly content: Content;
-  },
+  { tree, ring, content: { sha256, facts } }: Pick<MirrorParts, "tree" | "ring"> & { readonly content: Content },
 ): Upload {
   return {
-    ...{ type: "upload", name: ring.nameInRing(name), path: tree.pathOf(name), size: facts.size },
+    type: "upload",
+    name: ring.nameInRing(name),
+    path: tree.pathOf(name),
+    size: facts.size,
     mirrored: {},
     expected: { sha256, isUnchanged: () => tree.isUnchanged(name, facts) },
   };
@@ -108,9 +105,7 @@ function fieldsOf(
   { isExecutable }: Put,
   { source, name }: { readonly source: FileRecord | undefined; readonly name: string },
 ): FileFields | undefined {
-  const more = withFacts(source && factsBesideOrigin(source), {
-    executable: isExecutable || undefined,
-  });
+  const more = withFacts(source && factsBesideOrigin(source), { executable: isExecutable || undefined });
   if (source === undefined) return isExecutable ? { more } : undefined;
   const contentType = extname(name) === extname(source.name)
     ? source.contentType

@@ -20,18 +20,12 @@ export function findVersion(
 }
 
 /** All versions of a file, the newest first; `undefined` if the key may not write the file. */
-export function listVersions(
-  client: RingClient,
-  name: string,
-): Promise<readonly FileRecord[] | undefined> {
+export function listVersions(client: RingClient, name: string): Promise<readonly FileRecord[] | undefined> {
   return ifAllowed(() => Array.fromAsync(client.versions(name)));
 }
 
 /** The newest version of a file, or its last deletion. Servers remember that after `ring gc`, and without any version. */
-export async function findNewest(
-  client: RingClient,
-  name: string,
-): Promise<FileRecord | undefined> {
+export async function findNewest(client: RingClient, name: string): Promise<FileRecord | undefined> {
   return await ifAllowed(() => client.newestVersion(name)) ?? await findPurge(client, name);
 }
 

@@ -107,8 +107,7 @@ export class MirrorState {
   /** Opens the database at a path, or `:memory:`. Throws an error of SQLite if another process has it open. */
   constructor(path: string) {
     // SQLite removes its log when it closes the database.
-    this.wasInterrupted = path !== ":memory:" &&
-      ifFound(() => Deno.statSync(`${path}-wal`)) !== undefined;
+    this.wasInterrupted = path !== ":memory:" && ifFound(() => Deno.statSync(`${path}-wal`)) !== undefined;
     const { birthtime, mtime } = ifFound(() => Deno.statSync(path)) ?? {};
     this.hasCopiedDate = (birthtime ?? -Infinity) > (mtime ?? Infinity);
     const database = this.#database = new DatabaseSync(path);
@@ -132,9 +131,7 @@ export class MirrorState {
         PRAGMA user_version = 2;
         COMMIT;`);
     }
-    this.#get = database.prepare(
-      "SELECT * FROM files LEFT JOIN series USING (name, stamp) WHERE name = ?",
-    );
+    this.#get = database.prepare("SELECT * FROM files LEFT JOIN series USING (name, stamp) WHERE name = ?");
     this.#page = database.prepare(
       "SELECT name FROM files WHERE name > ? AND name < ? AND sha256 != '' ORDER BY name LIMIT ?",
     );
@@ -146,9 +143,7 @@ export class MirrorState {
     this.#putSeries = database.prepare("REPLACE INTO series VALUES (?, ?, ?, ?)");
     this.#deleteSeries = database.prepare("DELETE FROM series WHERE name = ?");
     this.#getFolder = database.prepare("SELECT stamp, own FROM folders WHERE name = ?");
-    this.#listFolders = database.prepare(
-      "SELECT name FROM folders WHERE name >= ? AND name < ? ORDER BY name",
-    );
+    this.#listFolders = database.prepare("SELECT name FROM folders WHERE name >= ? AND name < ? ORDER BY name");
     this.#getInode = database.prepare("SELECT inode FROM inodes WHERE name = ?");
     this.#putInode = database.prepare("REPLACE INTO inodes VALUES (?, ?)");
     this.#getFact = database.prepare("SELECT value FROM facts WHERE name = ?");
@@ -201,9 +196,7 @@ export class MirrorState {
 
   /** The stamp of this folder's last write that has a series; empty if there is none. */
   lastWrite(): Stamp {
-    return String(
-      this.#database.prepare("SELECT max(stamp) AS stamp FROM series").get()?.stamp ?? "",
-    );
+    return String(this.#database.prepare("SELECT max(stamp) AS stamp FROM series").get()?.stamp ?? "");
   }
 
   /** Whether both sides have files below a folder. */
@@ -239,8 +232,9 @@ export class MirrorState {
 
   /** The noted folders, outer ones first; with `folder`, only that one and those below it. */
   folders(folder = ""): readonly string[] {
-    return this.#listFolders.all(folder, endOf(folder)).map(({ name }) => String(name))
-      .filter((name) => folder === "" || `${name}/`.startsWith(`${folder}/`));
+    return this.#listFolders.all(folder, endOf(folder)).map(({ name }) => String(name)).filter((name) =>
+      folder === "" || `${name}/`.startsWith(`${folder}/`)
+    );
   }
 
   /** Notes a folder. Unlike a file, it is saved at once. */
@@ -334,7 +328,6 @@ function decodeRow(row: Record<string, SQLOutputValue>): SyncedFile | SyncedDele
     facts: { size: Number(row.size), modified: Number(row.modified), changed: Number(row.changed) },
     isExecutable: row.executable === 1,
     isOwn: row.own === 1,
-    ...(row.after_stamp !== null &&
-      { series: { after: String(row.after_stamp), first: String(row.first_write) } }),
+    ...(row.after_stamp !== null && { series: { after: String(row.after_stamp), first: String(row.first_write) } }),
   };
 }

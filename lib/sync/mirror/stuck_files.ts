@@ -39,10 +39,7 @@ export class StuckFiles {
     this.#waitingSince = new Map(waiting.map((name) => [name, before.get(name) ?? now]));
     for (const [name, since] of this.#waitingSince) {
       if ((folder.changed.get(name) ?? -Infinity) - since < stuckMs) continue;
-      found.set(
-        name,
-        `${name} is not sent yet, as a program keeps writing it: it goes at the next pause`,
-      );
+      found.set(name, `${name} is not sent yet, as a program keeps writing it: it goes at the next pause`);
     }
     this.hasUndecided = false;
     for (const name of folder.passedOver.union(tree.twins)) {
@@ -69,8 +66,7 @@ export class StuckFiles {
     const rule = isFolder ? selection.reasonForFolder(name) : selection.reasonForFile(name);
     if (rule === "mirror") {
       return {
-        reason:
-          `${name}/ is left out, as it is a mirror itself. To keep it so, add /${name}/ to ${ignoreFileName}; ` +
+        reason: `${name}/ is left out, as it is a mirror itself. To keep it so, add /${name}/ to ${ignoreFileName}; ` +
           `to mirror it here, end its mirror, and delete ${name}/${ownFolder}`,
       };
     }
@@ -82,9 +78,7 @@ export class StuckFiles {
       return { reason: `${name} is not sent: ${system.name} does not allow this name; rename it` };
     }
     if (rule === "unfinished" && (found.type === "file" || found.type === "folder")) {
-      const ageMs = found.type === "file"
-        ? Math.abs(clock.date() - found.facts.modified)
-        : Infinity;
+      const ageMs = found.type === "file" ? Math.abs(clock.date() - found.facts.modified) : Infinity;
       const reason = `${name} is not sent, as its name is that of an unfinished download. ${
         choiceFor(isFolder ? `${name}/` : name)
       }`;
@@ -94,10 +88,7 @@ export class StuckFiles {
     if (found.type === "folder") tree.list(name);
     if (found.type !== "file") return "free";
     if (ring.isInBucket(name)) {
-      return {
-        reason:
-          `${name} is not sent: the ring has this folder in a bucket, which keeps no versions`,
-      };
+      return { reason: `${name} is not sent: the ring has this folder in a bucket, which keeps no versions` };
     }
     const invalid = nameError(ring.nameInRing(name));
     if (invalid !== undefined) return { reason: invalid };

@@ -66,9 +66,10 @@ export function groupSteps<Kind extends Step>(
       if (other !== rootOf(step.name)) parents.set(other, rootOf(step.name));
     }
   }
-  return Map.groupBy(steps, ({ name }) => rootOf(name)).values()
-    .map((steps) => ({ steps, bytes: steps.reduce((sum, step) => sum + bytesOf(step), 0) }))
-    .toArray();
+  return Map.groupBy(steps, ({ name }) => rootOf(name)).values().map((steps) => ({
+    steps,
+    bytes: steps.reduce((sum, step) => sum + bytesOf(step), 0),
+  })).toArray();
 }
 
 /**
@@ -76,8 +77,7 @@ export function groupSteps<Kind extends Step>(
  * others, and then the new ones, the smallest first. If there are several batches, the first is a quick one.
  */
 export function cutBatches<Kind extends Step>(groups: readonly Group<Kind>[]): Group<Kind>[] {
-  const rankOf = ({ steps }: Group) =>
-    steps.some(({ type }) => type === "remove") ? 0 : steps.every(isNew) ? 2 : 1;
+  const rankOf = ({ steps }: Group) => steps.some(({ type }) => type === "remove") ? 0 : steps.every(isNew) ? 2 : 1;
   const batches: { steps: Kind[]; bytes: number }[] = [];
   const total = groups.reduce((sum, { bytes }) => sum + (bytes > batchBytesMax ? 0 : bytes), 0);
   let bytesMax = total > batchBytesMax ? quickBytesMax : batchBytesMax;
@@ -127,8 +127,10 @@ export class Transfers {
 
   /** How many files wait for their transfer, or are in one. */
   get fileCount(): number {
-    return [...this.#running, ...[...this.#waiting.values()].flat()]
-      .reduce((sum, { steps }) => sum + Math.max(1, steps.length), 0);
+    return [...this.#running, ...[...this.#waiting.values()].flat()].reduce(
+      (sum, { steps }) => sum + Math.max(1, steps.length),
+      0,
+    );
   }
 
   /** Whether files of the ring are about to be moved or deleted. */
@@ -143,11 +145,8 @@ export class Transfers {
 
   /** The contents that are being sent, and whose files have changed meanwhile. They may have been renamed. */
   findLeaving(): ReadonlySet<string> {
-    const puts = this.#running.values().flatMap(({ steps }) => steps)
-      .filter((step) => step.type === "put");
-    return new Set(
-      puts.filter(({ name }) => this.#books.isTouched(name, "folder")).map(({ sha256 }) => sha256),
-    );
+    const puts = this.#running.values().flatMap(({ steps }) => steps).filter((step) => step.type === "put");
+    return new Set(puts.filter(({ name }) => this.#books.isTouched(name, "folder")).map(({ sha256 }) => sha256));
   }
 
   /** Adds the batches of one plan. They begin in this order, and before those of earlier plans. */
@@ -212,8 +211,7 @@ export class Transfers {
       }
     }
     // Without any news, the same steps would be planned again at once.
-    const hasNews = job.names.size === 0 ||
-      job.names.values().some((name) => this.#books.isTouched(name, "anywhere"));
+    const hasNews = job.names.size === 0 || job.names.values().some((name) => this.#books.isTouched(name, "anywhere"));
     this.#running.delete(job);
     this.#release(job);
     this.#isComparisonDue ||= job.to === "ring" && ring.comparisonCount !== comparisonCount;

@@ -13,10 +13,7 @@ const comparisonsMax = 10;
  * Calls `change`, which looks at files and then changes them. If somebody else has changed them meanwhile, or deployed
  * their folder, calls it again.
  */
-export async function compareAndChange<Result>(
-  report: Report,
-  change: () => Promise<Result>,
-): Promise<Result> {
+export async function compareAndChange<Result>(report: Report, change: () => Promise<Result>): Promise<Result> {
   for (let comparisons = 1;; comparisons++) {
     try {
       return await change();

@@ -24,18 +24,13 @@ export async function listMarked(
 ): Promise<readonly MarkedFolder[]> {
   const prefix = folder === "/" ? "" : folder.normalize();
   const markers = await Array.fromAsync(client.list(markerNameOf(prefix)));
-  return markers.map((marker) => ({ name: placeOf(marker.name)?.normalize() ?? "", marker }))
-    .filter(({ name, marker }) =>
-      name.startsWith(prefix) && factOf(marker, "acl") === undefined &&
-      !areInBucket([{ name }], mounts)
-    );
+  return markers.map((marker) => ({ name: placeOf(marker.name)?.normalize() ?? "", marker })).filter((
+    { name, marker },
+  ) => name.startsWith(prefix) && factOf(marker, "acl") === undefined && !areInBucket([{ name }], mounts));
 }
 
 /** Deletes the markers of folders, unless somebody has changed them. Returns the names of those that it has deleted. */
-export async function deleteMarked(
-  client: RingClient,
-  folders: readonly MarkedFolder[],
-): Promise<readonly string[]> {
+export async function deleteMarked(client: RingClient, folders: readonly MarkedFolder[]): Promise<readonly string[]> {
   const deleted: string[] = [];
   for (const { name, marker } of folders) {
     if (await isDone(client.delete(marker.name, { replaces: marker.stamp }))) deleted.push(name);

@@ -62,10 +62,7 @@ async function copyFile({ remote, client, record, name }: SingleMove): Promise<S
   }
   const { size, contentType, modified } = record;
   const { body } = await client.get(record.name);
-  const options = {
-    ...{ size, contentType, replaces: "", source: record.name },
-    ...(modified !== undefined && { modified }),
-  };
+  const options = { size, contentType, replaces: "", source: record.name, ...(modified !== undefined && { modified }) };
   // A large file is sent over another connection while it is received.
   const { stamp } = size > inlineBytesMax
     ? await remote.ask((writer) => writer.put(name, { ...options, body })).catch((error) => {

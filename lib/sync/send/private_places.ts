@@ -24,11 +24,7 @@ export interface PrivateParts {
 }
 
 /** The plan for an upload without private parts. */
-export const noPrivateParts: PrivateParts = {
-  folders: [],
-  isPrivate: () => false,
-  protect: (line) => line,
-};
+export const noPrivateParts: PrivateParts = { folders: [], isPrivate: () => false, protect: (line) => line };
 
 /**
  * Plans how to keep `places` private: files, folders with a slash at their ends, or all files if the name is empty.
@@ -56,9 +52,7 @@ export async function planPrivate(
     const { changes, keepsPrivate } = await client.status();
     if (!changes || !keepsPrivate) {
       throw new LocalError(
-        `Nothing was uploaded, as ${
-          quoteText(places[0] || "/")
-        } is private by the list in ${privateListName}, and a ` +
+        `Nothing was uploaded, as ${quoteText(places[0] || "/")} is private by the list in ${privateListName}, and a ` +
           "server of an older version is in the ring, which would show it to everybody: update that server first",
       );
     }
@@ -75,9 +69,7 @@ export async function planPrivate(
 }
 
 /** A sentence for each line of a private list that matches none of the local files. */
-export function findUnmatched(
-  { files, places }: Pick<LocalFiles, "files" | "places">,
-): readonly string[] {
+export function findUnmatched({ files, places }: Pick<LocalFiles, "files" | "places">): readonly string[] {
   if (places.length === 0 || files.length === 0) return [];
   const names = files.map(({ name }) => name.normalize());
   const matching = new Set(names.flatMap((name) => ["", ...foldersAbove(name), name]));
@@ -94,9 +86,7 @@ export function withPasswords(
   { files, isInBucket }: { readonly files: readonly LocalFile[]; readonly isInBucket: boolean },
 ): readonly Step[] {
   // A `_headers` that the ring has already is in force, but one in a bucket is not.
-  const uploaded = new Set(
-    steps.filter((step) => isUpload(step) && isHeadersFile(step.name)).map(({ name }) => name),
-  );
+  const uploaded = new Set(steps.filter((step) => isUpload(step) && isHeadersFile(step.name)).map(({ name }) => name));
   if (uploaded.size === 0 && !isInBucket) return steps;
   const readersOf = readPasswords(files.filter(({ name }) => isInBucket || uploaded.has(name)));
   return steps.map((step) => {
@@ -125,10 +115,7 @@ export function assertKeepsPrivate({ changes, keepsPrivate }: StatusAnswer): voi
 }
 
 /** Makes the new folders of a plan private. */
-export async function closeFolders(
-  remote: Remote,
-  { folders }: PrivateParts,
-): Promise<void> {
+export async function closeFolders(remote: Remote, { folders }: PrivateParts): Promise<void> {
   if (folders.length === 0) return;
   await remote.ask((client) => client.change(folders));
   for (const { name } of folders) remote.madePrivate.add(placeOf(name) ?? name);
@@ -137,9 +124,7 @@ export async function closeFolders(
 /** The error for a private file that only a single PUT could upload. */
 export function cannotHide({ path }: Pick<LocalFile, "path">): LocalError {
   return new LocalError(
-    `Cannot put ${
-      quoteText(path)
-    }: it is private by the list in ${privateListName}, and everybody could read it in ` +
+    `Cannot put ${quoteText(path)}: it is private by the list in ${privateListName}, and everybody could read it in ` +
       "this folder of a bucket",
   );
 }

@@ -101,10 +101,7 @@ async function putSource(
 }
 
 /** Passes on chunks, and hashes them if a bucket gets them. */
-async function* hashed(
-  chunks: AsyncIterable<Uint8Array>,
-  md5: BucketHash | undefined,
-): AsyncGenerator<Uint8Array> {
+async function* hashed(chunks: AsyncIterable<Uint8Array>, md5: BucketHash | undefined): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
     md5?.update(chunk);
     yield chunk;

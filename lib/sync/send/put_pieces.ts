@@ -18,14 +18,7 @@ import {
   type ReadRange,
   readRanges,
 } from "../../protocol/pieces.ts";
-import type {
-  ByteRange,
-  Content,
-  Copy,
-  FileAnswer,
-  OfferAnswer,
-  Piece,
-} from "../../ring/request.ts";
+import type { ByteRange, Content, Copy, FileAnswer, OfferAnswer, Piece } from "../../ring/request.ts";
 import { Breaks } from "../breaks.ts";
 import { hostName } from "../host_name.ts";
 import type { Progress } from "../report.ts";
@@ -133,8 +126,7 @@ class LargeUpload {
   async #offer(client: RingClient): Promise<OfferAnswer | undefined> {
     if (!await client.knowsPieces()) return undefined;
     const offer = { length: this.#file.put.size, transfer: this.#transfer };
-    const ask = () =>
-      client.offer(this.#file.name, { ...offer, ...optional("sha256", this.#sha256) });
+    const ask = () => client.offer(this.#file.name, { ...offer, ...optional("sha256", this.#sha256) });
     const answer = await ask();
     // Hashing in advance would delay a new file. So the file is hashed only if it may be a copy.
     if (!answer.hasSameSize) return answer;

@@ -25,16 +25,7 @@ import { moveFile } from "./move_file.ts";
 import { isSmall, putPacks } from "./packs.ts";
 import { cannotHide, noPrivateParts, type PrivateParts } from "./private_places.ts";
 import { putFile } from "./put_file.ts";
-import {
-  type Copy,
-  hasOldName,
-  isDeletion,
-  isUpload,
-  linesOf,
-  type Staged,
-  type Step,
-  type Upload,
-} from "./step.ts";
+import { type Copy, hasOldName, isDeletion, isUpload, linesOf, type Staged, type Step, type Upload } from "./step.ts";
 
 /** With fewer small files than this, a PUT for each is quick enough, and the route one by one makes no packs. */
 const packedFilesMin = 2 * uploadsMax;
@@ -93,20 +84,12 @@ export class LeftOutError extends RingError {
  * @throws {ChangedError} if somebody else has deployed the folder of `deploy` meanwhile, or changed a file of a whole change.
  * @throws {RingError} if no server can be reached, or the ring refuses a list as a whole.
  */
-export function send(
-  remote: Remote,
-  steps: readonly Step[],
-  options: SendOptions,
-): AsyncGenerator<Result, void, void> {
+export function send(remote: Remote, steps: readonly Step[], options: SendOptions): AsyncGenerator<Result, void, void> {
   return new Sender(remote, options).send(steps);
 }
 
 /** Like {@linkcode send}, but throws the first error of a step. */
-export async function sendAll(
-  remote: Remote,
-  steps: readonly Step[],
-  options: SendOptions,
-): Promise<void> {
+export async function sendAll(remote: Remote, steps: readonly Step[], options: SendOptions): Promise<void> {
   for await (const result of send(remote, steps, options)) {
     if (result.type === "failed") throw result.error;
   }
@@ -125,10 +108,7 @@ export function sendPreview(
 }
 
 /** Whether the ring can change these files at one moment. */
-export function canChange(
-  { changes, mounts }: StatusAnswer,
-  files: readonly { readonly name: string }[],
-): boolean {
+export function canChange({ changes, mounts }: StatusAnswer, files: readonly { readonly name: string }[]): boolean {
   return changes === true && !areInBucket(files, mounts);
 }
 
@@ -167,16 +147,13 @@ class Sender {
       return yield* this.#oneByOne(steps);
     }
     const { changes, mounts } = this.#status ??= await this.#remote.status();
-    const isInBucket = (step: Step) =>
-      areInBucket(step.type === "move" ? [step, step.from] : [step], mounts);
+    const isInBucket = (step: Step) => areInBucket(step.type === "move" ? [step, step.from] : [step], mounts);
     const inBucket = steps.filter(isInBucket);
     if (inBucket.length > 0 && (mode === "whole" || inBucket.length === steps.length)) {
       return yield* this.#oneByOne(steps);
     }
     if (changes === undefined) {
-      report.remark(
-        "A server of an older version is in the ring, so the files are changed one after the other",
-      );
+      report.remark("A server of an older version is in the ring, so the files are changed one after the other");
       return yield* this.#oneByOne(steps);
     }
     const ready = yield* this.#stage(only(steps, (step) => !isInBucket(step)));
@@ -316,13 +293,7 @@ class Sender {
       return {
         type: "done",
         step,
-        answer: {
-          size,
-          ...optional("sha256", sha256),
-          ...changed,
-          status,
-          hasReplaced: replaced > 0,
-        },
+        answer: { size, ...optional("sha256", sha256), ...changed, status, hasReplaced: replaced > 0 },
       };
     });
   }
@@ -336,15 +307,12 @@ class Sender {
       } catch (error) {
         if (deploy && error instanceof ChangedError && error.changed.length === 0) throw error;
         reasons = reasonsIn(error, this.#linesOf(rest));
-        const isRefused = error instanceof RingError &&
-          (error.kind === "conflict" || error.kind === "forbidden");
+        const isRefused = error instanceof RingError && (error.kind === "conflict" || error.kind === "forbidden");
         if (reasons.size === 0 && !isRefused) throw error;
       }
       const left: Step[] = [];
       for (const step of rest) {
-        const { name = "" } = this.#linesOf([step]).find(({ name }) =>
-          reasons.has(name.normalize())
-        ) ?? {};
+        const { name = "" } = this.#linesOf([step]).find(({ name }) => reasons.has(name.normalize())) ?? {};
         const reason = reasons.get(name.normalize());
         if (reason === undefined) left.push(step);
         else yield { type: "failed", step, error: new LeftOutError(name, reason) };
@@ -433,11 +401,11 @@ class Sender {
           return await this.#listAlone(client, step);
         }
         const { readers } = this.#private.protect(step);
-        const answer = await putFile(client, { ...step, ...optional("readers", readers) }, {
-          remote: this.#remote,
-          progress,
-          tags: this.#options.tags,
-        });
+        const answer = await putFile(
+          client,
+          { ...step, ...optional("readers", readers) },
+          { remote: this.#remote, progress, tags: this.#options.tags },
+        );
         return { ...answer, hasReplaced: answer.status === 200 };
       }
     }
@@ -451,9 +419,7 @@ class Sender {
     }
     if (isUpload(step) && this.#private.isPrivate(step.name)) throw cannotHide(step);
     throw new LocalError(
-      `Cannot change ${
-        quoteText(step.name)
-      } while a server of an older version is in the ring: update it`,
+      `Cannot change ${quoteText(step.name)} while a server of an older version is in the ring: update it`,
     );
   }
 
@@ -498,22 +464,17 @@ function listsOf(steps: readonly Step[]): readonly (readonly Step[])[] {
 /** The reasons why the ring has refused files of a list, by their names. */
 function reasonsIn(error: unknown, lines: readonly ListedFile[]): ReadonlyMap<string, string> {
   if (error instanceof RefusedError) {
-    return new Map(error.refused.map(({ item, error }) => [
-      item.normalize(),
-      error.charAt(0).toLowerCase() + error.slice(1),
-    ]));
+    return new Map(
+      error.refused.map(({ item, error }) => [item.normalize(), error.charAt(0).toLowerCase() + error.slice(1)]),
+    );
   }
   if (!(error instanceof ChangedError)) return new Map();
-  const created = new Set(
-    lines.flatMap(({ name, replaces }) => replaces === "" ? [name.normalize()] : []),
-  );
+  const created = new Set(lines.flatMap(({ name, replaces }) => replaces === "" ? [name.normalize()] : []));
   return new Map(error.changed.map((changed) => {
     const name = changed.normalize();
     return [
       name,
-      created.has(name)
-        ? "there is another file of this name"
-        : "somebody else has changed it in the meantime",
+      created.has(name) ? "there is another file of this name" : "somebody else has changed it in the meantime",
     ];
   }));
 }

@@ -132,12 +132,7 @@ export function linesOf(step: Step, staged?: Staged): readonly ListedFile[] {
     case "upload": {
       assert(staged?.sha256 !== undefined, "an upload is listed before it is staged");
       const { size, sha256, contentType, modified } = staged;
-      const found = {
-        size,
-        sha256,
-        ...optional("contentType", contentType),
-        ...optional("modified", modified),
-      };
+      const found = { size, sha256, ...optional("contentType", contentType), ...optional("modified", modified) };
       return written({ ...found, ...step.fields, ...optional("readers", step.readers) }, step.old);
     }
     case "copy":

@@ -22,12 +22,8 @@ for (const [network, bits] of [["::1", 128], ["fc00::", 7], ["fe80::", 10]] as c
  * Whether a request comes from the internet, directly or through a proxy that names its client. A client can forge the
  * fields of proxies. This gains nothing: it can only add public addresses, and clients on the internet may do less.
  */
-export function isFromInternet(
-  { headers, socket }: Pick<WebRequest, "headers" | "socket">,
-): boolean {
-  const forwarded = forwardedFields.flatMap((name) =>
-    headers[name]?.toString().match(/[\da-f.:]+/gi) ?? []
-  );
+export function isFromInternet({ headers, socket }: Pick<WebRequest, "headers" | "socket">): boolean {
+  const forwarded = forwardedFields.flatMap((name) => headers[name]?.toString().match(/[\da-f.:]+/gi) ?? []);
   return [socket.remoteAddress ?? "", ...forwarded].some(isPublicAddress);
 }
 

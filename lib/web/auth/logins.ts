@@ -106,11 +106,11 @@ export class Logins {
   admit(request: WebRequest, side: Side): void {
     const { headers, headers: { cookie } } = request;
     if (!cookie?.includes("ring_")) return;
-    const sessions = side === "ring" && isEmbedded(request) ? [] : sessionsIn(cookie)
-      .filter((session) => this.#isFor(session, side))
-      .slice(0, sessionsMax)
-      .filter((session) => this.#isValid(session))
-      .sort((a, b) => this.#rankOf(a) - this.#rankOf(b) || b.end - a.end);
+    const sessions = side === "ring" && isEmbedded(request)
+      ? []
+      : sessionsIn(cookie).filter((session) => this.#isFor(session, side)).slice(0, sessionsMax).filter((session) =>
+        this.#isValid(session)
+      ).sort((a, b) => this.#rankOf(a) - this.#rankOf(b) || b.end - a.end);
     const chosen = this.#choose(request, sessions);
     this.#admitted.set(request, { sessions, chosen });
     headers.cookie = withOnlySession(cookie, chosen);
@@ -161,10 +161,7 @@ export class Logins {
   /** Refuses a request if its key, its session or its ticket may have ended while this server was away. */
   findMissedEnd(request: WebRequest): Promise<Problem | undefined> | undefined {
     if (this.#backend.isCurrent) return undefined;
-    const texts = [
-      new URLSearchParams(queryOf(request.url)).get("ticket"),
-      request.headers["ring-ticket"],
-    ];
+    const texts = [new URLSearchParams(queryOf(request.url)).get("ticket"), request.headers["ring-ticket"]];
     const tickets = texts.flatMap((text) => decodeToken(`${text}`) ?? []);
     const files = [...tickets, this.sessionOf(request) ?? []].flat().map((token) => {
       const id = loginIdOf(token);
@@ -180,24 +177,20 @@ export class Logins {
   }
 
   /** Stores a new login in place of those that the browser has, and returns the settings of its session. */
-  async begin(
-    request: WebRequest,
-    { user }: Secret,
-  ): Promise<Pick<SessionOptions, "nonce" | "seconds">> {
+  async begin(request: WebRequest, { user }: Secret): Promise<Pick<SessionOptions, "nonce" | "seconds">> {
     await this.#endStored(request);
     await this.#makeRoom(user);
     const [id, since] = [makeNonce().slice(0, loginIdDigits), Date.now()];
     const body = encodeLogin({
-      ...{ id, ...(user !== undefined && { user }) },
-      ...{ browser: browserOf(request), client: clientOf(request) },
-      ...{ since, until: since + sessionSeconds * 1000 },
+      id,
+      ...(user !== undefined && { user }),
+      browser: browserOf(request),
+      client: clientOf(request),
+      since,
+      until: since + sessionSeconds * 1000,
     });
     if (await this.#create(loginFolder + id, body) < 300) return { nonce: makeStoredNonce(id) };
-    log.warn(
-      `The ring cannot store the login of ${
-        clientOf(request)
-      }: it lasts an hour, and is not listed`,
-    );
+    log.warn(`The ring cannot store the login of ${clientOf(request)}: it lasts an hour, and is not listed`);
     return { nonce: makeNonce(), seconds: unstoredSeconds };
   }
 
@@ -295,9 +288,7 @@ export class Logins {
     const { prefix, keepMs } = folder;
     const files = await this.#backend.list({ prefix, after: "", limit: spentMax }) ?? [];
     const expired = files.filter(({ stamp }) => stampMillis(stamp) + keepMs < Date.now());
-    await Promise.all(
-      expired.map(({ name }) => this.#backend.request({ type: "DELETE", item: name })),
-    );
+    await Promise.all(expired.map(({ name }) => this.#backend.request({ type: "DELETE", item: name })));
     if (files.length - expired.length >= spentMax) return true;
     return await this.#create(prefix + token.nonce, new Uint8Array()) !== 412;
   }
@@ -310,8 +301,7 @@ export class Logins {
     const oldest = own.length >= loginsPerUserMax
       ? own.slice(0, own.length + 1 - loginsPerUserMax)
       // Logins with keys never displace those with the secret.
-      : current.filter((login) => login.user !== undefined)
-        .slice(0, Math.max(0, current.length + 1 - loginsMax));
+      : current.filter((login) => login.user !== undefined).slice(0, Math.max(0, current.length + 1 - loginsMax));
     const ended = [...stored.filter((login) => !current.includes(login)), ...oldest];
     await Promise.all(ended.map(({ id }) => this.end(id)));
   }
@@ -349,8 +339,12 @@ function isEmbedded(request: WebRequest): boolean {
 /** Words in `User-Agent`, and their names. The first that is found counts: most browsers also name others. */
 const browserNames = { Edg: "Edge", Firefox: "Firefox", Chrome: "Chrome", Safari: "Safari" };
 const systemNames = {
-  ...{ iPhone: "iPhone", iPad: "iPad", Android: "Android" },
-  ...{ Windows: "Windows", Macintosh: "Mac", Linux: "Linux" },
+  iPhone: "iPhone",
+  iPad: "iPad",
+  Android: "Android",
+  Windows: "Windows",
+  Macintosh: "Mac",
+  Linux: "Linux",
 };
 
 /** The browser that has sent a request, so that people recognize their device: `Firefox on Android`. */

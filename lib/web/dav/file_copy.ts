@@ -20,10 +20,7 @@ import { assertChanged, ResourceError, type Resources, triesMax } from "./resour
  */
 export async function copyFile(
   resources: Resources,
-  { file, check, ...copying }: Copying & {
-    readonly file: ClientFile;
-    readonly check: (newer: ClientFile) => void;
-  },
+  { file, check, ...copying }: Copying & { readonly file: ClientFile; readonly check: (newer: ClientFile) => void },
 ): Promise<boolean> {
   const { from, to, isMove } = copying;
   let source: ClientFile | undefined = file;
@@ -67,9 +64,11 @@ async function listChanges(
     isMove ? resources.ownFile(lockFolder + from) : undefined,
   ]);
   const condition = copy ?? replaces;
-  const files: FileChange[] = [
-    { name: to, ...contentOf(source, to), ...(condition !== undefined && { replaces: condition }) },
-  ];
+  const files: FileChange[] = [{
+    name: to,
+    ...contentOf(source, to),
+    ...(condition !== undefined && { replaces: condition }),
+  }];
   if (properties !== undefined) {
     const name = propertyFolder + to;
     const error = nameError(name);

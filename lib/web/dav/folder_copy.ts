@@ -13,13 +13,7 @@ import type { ChangeResult, FileChange } from "../../files/change.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { kindOf } from "../../protocol/own_files/own_files.ts";
 import { commandId } from "../../protocol/records/command_id.ts";
-import {
-  isHeadersFile,
-  isOwnFile,
-  markerFolder,
-  nameError,
-  quoteText,
-} from "../../protocol/records/name.ts";
+import { isHeadersFile, isOwnFile, markerFolder, nameError, quoteText } from "../../protocol/records/name.ts";
 import { factsBesideOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
@@ -166,11 +160,7 @@ export class FolderCopy {
       throw new ResourceError(412, `Somebody else has just written ${quoteText(name)}${changes}`);
     };
     const marker = await this.#resources.ownFile(markerFolder + from);
-    add(markerFolder + to, {
-      ...marker && contentOf(marker, marker.name),
-      sha256: emptySha256,
-      size: 0,
-    });
+    add(markerFolder + to, { ...marker && contentOf(marker, marker.name), sha256: emptySha256, size: 0 });
     const parts = isDeep ? this.#resources.partsOf(from) : await this.#resources.ownFiles(from);
     const moved: FileChange[] = [];
     for await (const record of parts) {
@@ -217,7 +207,9 @@ export function contentOf(record: ClientFile, copy: string): Omit<FileChange, "n
   const { sha256, size, modified } = record;
   const more = factsBesideOrigin(record);
   return {
-    ...{ size, contentType: typeOfCopy(record, copy), source: record },
+    size,
+    contentType: typeOfCopy(record, copy),
+    source: record,
     ...(sha256 !== undefined && { sha256 }),
     ...(modified !== undefined && { modified }),
     ...(more !== undefined && { more }),

@@ -32,14 +32,12 @@ export function liveProperties(
   entry: Entry,
   { locks, etag }: { readonly locks: string; readonly etag: string },
 ): Properties {
-  const values: Record<string, string> = entry.type === "folder"
-    ? { resourcetype: "<D:collection/>" }
-    : {
-      resourcetype: "",
-      getcontentlength: String(entry.size),
-      getcontenttype: escapeXml(entry.contentType),
-      getetag: etag,
-    };
+  const values: Record<string, string> = entry.type === "folder" ? { resourcetype: "<D:collection/>" } : {
+    resourcetype: "",
+    getcontentlength: String(entry.size),
+    getcontenttype: escapeXml(entry.contentType),
+    getetag: etag,
+  };
   return propertiesOf(
     Object.entries({
       ...values,
@@ -48,8 +46,7 @@ export function liveProperties(
       supportedlock: supportedLocks,
       lockdiscovery: locks,
       displayname: escapeXml(entry.name.replace(/\/$/, "")),
-    })
-      .map(([name, content]) => ({ key: { namespace: dav, name }, content })),
+    }).map(([name, content]) => ({ key: { namespace: dav, name }, content })),
   );
 }
 
@@ -88,10 +85,7 @@ function parseProperties(text: string | undefined): Properties {
   const list: unknown = JSON.parse(text);
   if (!Array.isArray(list)) return new Map();
   return propertiesOf(
-    list.map(([namespace, name, content]) => ({
-      key: { namespace, name },
-      content: String(content),
-    })),
+    list.map(([namespace, name, content]) => ({ key: { namespace, name }, content: String(content) })),
   );
 }
 
@@ -119,10 +113,7 @@ export async function noteProperties(
 }
 
 /** Describes the wanted properties: those that exist, then those that do not. */
-export function writePropstat(
-  wanted: "all" | "names" | readonly XmlName[],
-  found: Properties,
-): string {
+export function writePropstat(wanted: "all" | "names" | readonly XmlName[], found: Properties): string {
   if (wanted === "names") {
     return propstat(200, [...found.values()].map(({ key }) => writeElement(key, "")));
   }
@@ -136,15 +127,10 @@ export function writePropstat(
 }
 
 /** The property in which Windows sends the date of a file, after it has put it. */
-const windowsDate = keyOf({
-  namespace: "urn:schemas-microsoft-com:",
-  name: "Win32LastModifiedTime",
-});
+const windowsDate = keyOf({ namespace: "urn:schemas-microsoft-com:", name: "Win32LastModifiedTime" });
 
 /** The modification date that Windows has sent for a file, in milliseconds since 1970. */
-export function notedDate(
-  properties: ReadonlyMap<string, Property | undefined>,
-): number | undefined {
+export function notedDate(properties: ReadonlyMap<string, Property | undefined>): number | undefined {
   const date = properties.get(windowsDate);
   const millis = date === undefined ? undefined : parseHttpDate(date.content);
   // Windows sends a date in 1601 if it does not know the date.

@@ -45,10 +45,7 @@ export async function findDeletedAsset(
  * The last version of an asset that a deploy has deleted within the last day; `undefined` for all other names.
  * Versions are read only if the tombstone of the name says that there may be one.
  */
-function lastVersionOfAsset(
-  backend: Pick<Backend, "look" | "past">,
-  name: string,
-): FileRecord | undefined {
+function lastVersionOfAsset(backend: Pick<Backend, "look" | "past">, name: string): FileRecord | undefined {
   // Pages do not load source maps.
   if (!isHashedName(name) || name.endsWith(".map")) return undefined;
   const record = backend.look(name);

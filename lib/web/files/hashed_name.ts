@@ -100,8 +100,7 @@ function isWords(hash: string): boolean {
   const known = pieces.filter((piece, index) =>
     index === pieces.length - 1 && /^\d+$/.test(piece) ||
     // No word has four of these in a row, and people write it either in capitals or not.
-    isWord(piece) && !/[bcdfghjklmnpqrstvwxz]{4}/i.test(piece) &&
-      !(/^[A-Z]{5,}$/.test(piece) && /[a-z]/.test(hash))
+    isWord(piece) && !/[bcdfghjklmnpqrstvwxz]{4}/i.test(piece) && !(/^[A-Z]{5,}$/.test(piece) && /[a-z]/.test(hash))
   );
   return known.join("").length >= hash.length - 2;
 }

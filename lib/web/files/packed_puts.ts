@@ -49,10 +49,7 @@ export async function putPacked(request: WebRequest, put: Handler): Promise<Repl
 }
 
 /** The PUTs in the body of a request, or why the body is invalid. */
-function decodePuts(
-  { headers, socket }: WebRequest,
-  bytes: Buffer,
-): readonly WebRequest[] | Problem {
+function decodePuts({ headers, socket }: WebRequest, bytes: Buffer): readonly WebRequest[] | Problem {
   let at = bytes.indexOf("\n") + 1;
   let files: ReturnType<typeof readFiles>;
   try {
@@ -62,19 +59,20 @@ function decodePuts(
     return { status: 400, detail: `The first line must list the files as JSON: ${error.message}` };
   }
   if (files.some(({ size }) => size > inlineBytesMax)) {
-    return {
-      status: 413,
-      detail: `Send each file above ${inlineBytesMax} bytes with a PUT of its own`,
-    };
+    return { status: 413, detail: `Send each file above ${inlineBytesMax} bytes with a PUT of its own` };
   }
   if (files.reduce((end, { size }) => end + size, at) !== bytes.length) {
     return { status: 400, detail: "The contents do not have as many bytes as the list says" };
   }
   return files.map(({ name, size, type, modified }) => ({
-    ...{ method: "PUT", url: encodeName(name), socket },
+    method: "PUT",
+    url: encodeName(name),
+    socket,
     headers: {
       ...headers,
-      ...{ "content-length": `${size}`, "content-type": type, "transfer-encoding": undefined },
+      "content-length": `${size}`,
+      "content-type": type,
+      "transfer-encoding": undefined,
       "x-oc-mtime": modified === undefined ? undefined : `${modified / 1000}`,
     },
     // A copy: a cache may keep the body of one file for long.

@@ -62,8 +62,7 @@ function wholeIfEmpty(specs: readonly string[]): RangeVerdict {
 
 /** Joins ranges that overlap or touch. The result keeps the position of the first of them. */
 function joinRanges(asked: readonly BodyRange[]): readonly BodyRange[] {
-  const sorted = asked.map((range, index) => ({ ...range, index }))
-    .sort((a, b) => a.start - b.start);
+  const sorted = asked.map((range, index) => ({ ...range, index })).sort((a, b) => a.start - b.start);
   const joined: { start: number; end: number; index: number }[] = [];
   for (const range of sorted) {
     const last = joined.at(-1);

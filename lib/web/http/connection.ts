@@ -37,14 +37,7 @@ import {
   type Reply,
   sendReply,
 } from "./reply.ts";
-import {
-  clientOf,
-  headProblem,
-  type IdleLimits,
-  idleMsAfter,
-  isEncrypted,
-  type WebRequest,
-} from "./request.ts";
+import { clientOf, headProblem, type IdleLimits, idleMsAfter, isEncrypted, type WebRequest } from "./request.ts";
 
 /** How many requests may wait on one connection. A client that sends more is disconnected. */
 const waitingMax = 256;
@@ -291,8 +284,7 @@ export class Connection {
   #send(exchange: Exchange, reply: Reply): void {
     // The client has already got an error, because its body is invalid.
     if (this.#bodyStatus !== undefined) return releaseReply(reply);
-    this.#isInMemory = "body" in reply &&
-      (typeof reply.body === "string" || reply.body instanceof Uint8Array);
+    this.#isInMemory = "body" in reply && (typeof reply.body === "string" || reply.body instanceof Uint8Array);
     const { isForTls, fields, idle } = this.#context;
     const { request, response } = exchange;
     const idleMs = this.#idleMsAfter(request);
@@ -329,7 +321,9 @@ export class Connection {
       bytes: replyBytes,
     });
     logAccess(() => ({
-      ...{ method, target: url, status },
+      method,
+      target: url,
+      status,
       bytes: this.#takeUnlogged(),
       milliseconds: now - begunAt,
       remote: this.remote,
@@ -453,10 +447,7 @@ export class Connection {
 }
 
 /** Passes the requests and errors of `node:http` to the connections that they come from. */
-export function listenForRequests(
-  server: Server,
-  connections: ReadonlyMap<Duplex, Connection>,
-): void {
+export function listenForRequests(server: Server, connections: ReadonlyMap<Duplex, Connection>): void {
   const take = (request: IncomingMessage, response: ServerResponse) =>
     connections.get(request.socket)?.take({ request, response });
   server.on("request", take);

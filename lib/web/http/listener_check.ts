@@ -146,10 +146,9 @@ export class ListenerCheck {
     const { address } = this.#address;
     if ((this.#options.hasAddress ?? hasAddress)(address)) return false;
     if (!this.#isAddressGone) {
-      log.warn(
-        () =>
-          `This machine has lost the address ${address}, so nobody can reach the web server: ` +
-          "connect its network or VPN again, or restart the server with another --ip",
+      log.warn(() =>
+        `This machine has lost the address ${address}, so nobody can reach the web server: ` +
+        "connect its network or VPN again, or restart the server with another --ip"
       );
     }
     this.#isAddressGone = true;

@@ -22,10 +22,7 @@ const details: ReadonlyMap<number, string> = new Map([
 export const connectProblem = methodProblem("This server is not a proxy");
 
 /** The reply to a request whose body cannot be parsed, or is incomplete. */
-export const bodyProblem: Problem = {
-  status: 400,
-  detail: "The body of the request is invalid or incomplete",
-};
+export const bodyProblem: Problem = { status: 400, detail: "The body of the request is invalid or incomplete" };
 
 /** The reply to a request that `node:http` has refused with `error`. */
 export function parseProblem(error: Error): Problem {
@@ -107,8 +104,7 @@ export function hasRawTarget({ text }: RefusedLine): boolean {
  * not stopped at a byte beyond ASCII, if the target is not UTF-8, or if the line is incomplete.
  */
 export function encodeTarget({ bytes, text, byte }: RefusedLine): Buffer | undefined {
-  const [, method = "", target = ""] = /^([^ ]+) ([!-~\x80-\xff]+) HTTP\/1\.\d\r\n/.exec(text) ??
-    [];
+  const [, method = "", target = ""] = /^([^ ]+) ([!-~\x80-\xff]+) HTTP\/1\.\d\r\n/.exec(text) ?? [];
   const start = method.length + 1;
   const end = start + target.length;
   if (byte < 0x80 || !METHODS.includes(method) || !isUtf8(bytes.subarray(start, end))) {

@@ -84,10 +84,7 @@ export class QuickReader {
   }
 
   /** Reads a connection until `node:http` has to continue. */
-  read(
-    socket: Socket,
-    connection: Pick<Connection, "service" | "beginReply" | "endReply" | "handOver">,
-  ): void {
+  read(socket: Socket, connection: Pick<Connection, "service" | "beginReply" | "endReply" | "handOver">): void {
     // Some clients end their side after the last request. The socket reports that once, even while it is paused.
     let isWaiting = false;
     let hasEnded = false;
@@ -207,15 +204,12 @@ export class QuickReader {
   }
 
   /** The reply to the request with this head; `undefined` if `node:http` has to read the request. */
-  #answer(
-    head: string,
-    { socket, service, after }: {
-      socket: Socket;
-      service: Connection["service"];
-      /** The bytes after the head. */
-      after: Uint8Array;
-    },
-  ): EncodedReply | OtherReply | undefined {
+  #answer(head: string, { socket, service, after }: {
+    socket: Socket;
+    service: Connection["service"];
+    /** The bytes after the head. */
+    after: Uint8Array;
+  }): EncodedReply | OtherReply | undefined {
     const version = service?.version();
     if (service === undefined || version === undefined) return undefined;
     this.#forgetOutdated(version);
@@ -251,10 +245,7 @@ export class QuickReader {
   }
 
   /** `undefined` if only `node:http` can send the reply. */
-  #encode(
-    request: WebRequest,
-    reply: Reply,
-  ): EncodedReply & { readonly isRepeatable: boolean } | undefined {
+  #encode(request: WebRequest, reply: Reply): EncodedReply & { readonly isRepeatable: boolean } | undefined {
     const { status, fields, body } = prepareReply(request, reply, this.#fields);
     const isSimple = (body === undefined || body instanceof Uint8Array) &&
       !fields.includes("Connection") && !fields.some((text) => unprintable.test(text));
@@ -271,10 +262,16 @@ export class QuickReader {
     encoder.encodeInto(head, start);
     if (isJoined) start.set(body, head.length);
     const release = "release" in reply ? reply.release : undefined;
-    const isRepeatable = request.body === undefined && release === undefined &&
-      fields.includes("ETag");
+    const isRepeatable = request.body === undefined && release === undefined && fields.includes("ETag");
     return {
-      ...{ method, url, status, start, rest: isJoined ? undefined : body, release, isLast, idleMs },
+      method,
+      url,
+      status,
+      start,
+      rest: isJoined ? undefined : body,
+      release,
+      isLast,
+      idleMs,
       bodyBytes: request.body?.length ?? 0,
       replyBytes: body?.length ?? 0,
       isRepeatable,
@@ -300,10 +297,13 @@ const fieldNames: ReadonlySet<string> = new Set([
 ]);
 
 /** Further fields that clients send with a file. */
-const putFieldNames: ReadonlySet<string> = new Set([
-  ...["authorization", "content-length", "content-type", "if-match", "if-unmodified-since"],
-  ...["last-modified", "x-oc-mtime"],
-]);
+const putFieldNames: ReadonlySet<string> = new Set([...[
+  "authorization",
+  "content-length",
+  "content-type",
+  "if-match",
+  "if-unmodified-since",
+], ...["last-modified", "x-oc-mtime"]]);
 
 /**
  * Reads a request whose head, up to the empty line, is given in Latin-1. Returns `undefined` if the body is incomplete,

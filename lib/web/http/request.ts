@@ -150,8 +150,7 @@ const linkParameter = /[?&](?:X-Amz-Algorithm|AWSAccessKeyId)=/;
 /** Whether a request is signed, and so for S3. Browsers do not sign preflight requests. */
 export function isSigned({ method, headers, url = "" }: Omit<WebRequest, "socket">): boolean {
   if (method === "OPTIONS") return false;
-  return headers.authorization?.startsWith("AWS") === true ||
-    (url.includes("?") && linkParameter.test(url));
+  return headers.authorization?.startsWith("AWS") === true || (url.includes("?") && linkParameter.test(url));
 }
 
 /** A request that lists a bucket of S3: the path of the bucket, and a query parameter that only such requests have. */
@@ -159,8 +158,7 @@ const listParameter = /^\/[^/?]+\/?\?(?:.*&)?(?:list-type=2|max-keys=\d+|encodin
 
 /** Whether a request without a signature lists a bucket of S3. */
 export function isOpenList({ method, headers, url = "" }: Omit<WebRequest, "socket">): boolean {
-  return method === "GET" && headers.authorization === undefined &&
-    url.includes("?") && listParameter.test(url);
+  return method === "GET" && headers.authorization === undefined && url.includes("?") && listParameter.test(url);
 }
 
 /** Header fields that programs for S3 send with every request, signed or not. */
@@ -183,16 +181,15 @@ export function isForm({ method, headers, url = "" }: Omit<WebRequest, "socket">
 
 /** The values of the cookies with this name (RFC 6265, section 4.2.1). */
 export function cookiesNamed(name: string, cookies = ""): readonly string[] {
-  return cookies.split(";").map((cookie) => cookie.trim().split("=", 2))
-    .flatMap(([found, value = ""]) => found === name ? [value] : []);
+  return cookies.split(";").map((cookie) => cookie.trim().split("=", 2)).flatMap(([found, value = ""]) =>
+    found === name ? [value] : []
+  );
 }
 
 /** The program that sends a request, in one word: `curl`, `WebDAVFS`, `browser`. */
 export function programOf(request: Pick<WebRequest, "headers">): string {
   if (isRestic(request)) return "restic";
-  const [, product = "HTTP"] =
-    /^([\w.-]{1,40})(?:[\s/]|$)/.exec(request.headers["user-agent"] ?? "") ??
-      [];
+  const [, product = "HTTP"] = /^([\w.-]{1,40})(?:[\s/]|$)/.exec(request.headers["user-agent"] ?? "") ?? [];
   return product === "Mozilla" ? "browser" : product;
 }
 
@@ -307,11 +304,7 @@ function pathOf(target: string): string | undefined {
   // These characters are only valid in percent-encoding.
   if (/[#\s]/.test(target)) return undefined;
   const [, afterHost] = /^https?:\/\/[^/?]+(.*)$/i.exec(target) ?? [];
-  const origin = afterHost === undefined
-    ? target
-    : afterHost.startsWith("/")
-    ? afterHost
-    : `/${afterHost}`;
+  const origin = afterHost === undefined ? target : afterHost.startsWith("/") ? afterHost : `/${afterHost}`;
   return origin.startsWith("/") ? origin.split("?", 1)[0] : undefined;
 }
 

@@ -15,12 +15,7 @@ import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { every } from "../../shared_timer.ts";
 import type { AccessLog } from "./access_log.ts";
 import { openClientSocket } from "./client_socket.ts";
-import {
-  Connection,
-  type ConnectionContext,
-  listenForRequests,
-  type Service,
-} from "./connection.ts";
+import { Connection, type ConnectionContext, listenForRequests, type Service } from "./connection.ts";
 import { ListenerCheck } from "./listener_check.ts";
 import { QuickReader } from "./quick_reader.ts";
 import { headerFieldsMax, type IdleLimits } from "./request.ts";
@@ -160,11 +155,7 @@ export class WebServer {
     const { ip, port, firstPort, idleMs = idleMsDefault, headMs = headMsDefault } = options;
     const last = port ?? Math.min(firstPort + portsTriedMax, 65535);
     for (let candidate = port ?? firstPort;; candidate++) {
-      const server = createServer({
-        ...serverOptions,
-        headersTimeout: headMs,
-        keepAliveTimeout: idleMs,
-      });
+      const server = createServer({ ...serverOptions, headersTimeout: headMs, keepAliveTimeout: idleMs });
       // `node:http` drops fields beyond this limit. One more than allowed shows that there are too many.
       server.maxHeadersCount = headerFieldsMax + 1;
       // A client may close its side of the connection after the last request, and still read the replies.
@@ -203,10 +194,7 @@ export class WebServer {
   adopt(connection: BegunConnection, service: Service): void {
     const { idle, fields } = this.#context;
     // The replies that a quick reader keeps are those of one service.
-    this.#adoptedContext ??= {
-      ...{ ...this.#context, service },
-      quickReader: new QuickReader({ ...idle, fields }),
-    };
+    this.#adoptedContext ??= { ...this.#context, service, quickReader: new QuickReader({ ...idle, fields }) };
     const socket = socketOf(connection);
     if (this.#admit(socket)) this.#connect(socket, this.#adoptedContext);
   }
@@ -311,9 +299,7 @@ export class WebServer {
     this.#connectionsMost = 0;
     const limit = this.#admission.noteShortage(most);
     if (limit === undefined) return;
-    log.warn(
-      `Too many open files with ${most} HTTP connections: at most ${limit} for ten minutes`,
-    );
+    log.warn(`Too many open files with ${most} HTTP connections: at most ${limit} for ten minutes`);
     for (const connection of this.#connections.values()) {
       if (!connection.isBusy) connection.close();
     }
@@ -334,10 +320,7 @@ export class WebServer {
 }
 
 function contextOf({ certificate: cert, key }: Credentials): SecureContext {
-  return createSecureContext({
-    ...(cert === undefined ? {} : { cert }),
-    ...(key === undefined ? {} : { key }),
-  });
+  return createSecureContext({ ...(cert === undefined ? {} : { cert }), ...(key === undefined ? {} : { key }) });
 }
 
 function bind(server: Server, { ip, port }: { ip: string; port: number }): Promise<void> {

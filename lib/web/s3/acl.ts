@@ -44,8 +44,9 @@ interface Grant {
  */
 export function aclIn(headers: WebRequest["headers"]): Acl | undefined {
   const canned = headers["x-amz-acl"]?.toString();
-  const grants = Object.entries(headers).filter(([name]) => name.startsWith(grantPrefix))
-    .flatMap(([name, value = ""]) => grantsIn(name, value.toString()));
+  const grants = Object.entries(headers).filter(([name]) => name.startsWith(grantPrefix)).flatMap((
+    [name, value = ""],
+  ) => grantsIn(name, value.toString()));
   if (canned === undefined) return grants.length === 0 ? undefined : aclOfGrants(grants);
   if (grants.length > 0) {
     throw new S3Error("InvalidRequest", `Send x-amz-acl or ${grantPrefix}*, and not both`);
@@ -96,11 +97,7 @@ export function replyAcl(acl: Acl): Reply {
     ...acl === "public-read" ? [grant("Group", writeElement("URI", everybody), "READ")] : [],
     grant("CanonicalUser", owner, "FULL_CONTROL"),
   ];
-  return xmlReply(
-    "AccessControlPolicy",
-    writeParent("Owner", owner),
-    writeParent("AccessControlList", ...grants),
-  );
+  return xmlReply("AccessControlPolicy", writeParent("Owner", owner), writeParent("AccessControlList", ...grants));
 }
 
 /** The grants in a header field, such as `x-amz-grant-read: id="a", uri="b"`. */
@@ -115,9 +112,7 @@ function grantsIn(field: string, value: string): readonly Grant[] {
 
 function aclOfGrants(grants: readonly Grant[]): Acl {
   const others = grants.filter(({ grantee }) => grantee !== ownerId);
-  const wrong = others.find(({ grantee, permission }) =>
-    grantee !== everybody || permission !== "READ"
-  );
+  const wrong = others.find(({ grantee, permission }) => grantee !== everybody || permission !== "READ");
   if (wrong !== undefined) throw unsupported(`not ${wrong.permission} for ${wrong.grantee}`);
   return others.length > 0 ? "public-read" : "private";
 }

@@ -27,8 +27,7 @@ const fieldBytesMax = 64 * 1024;
 const senderFields = ["host", "origin", "sec-fetch-site", "user-agent"] as const;
 
 /** The fields of a form that its policy need not mention. */
-const freeField =
-  /^(?:policy|signature|awsaccesskeyid|x-amz-signature|x-amz-checksum-.*|x-ignore-.*)$/;
+const freeField = /^(?:policy|signature|awsaccesskeyid|x-amz-signature|x-amz-checksum-.*|x-ignore-.*)$/;
 
 /** An upload from a web page. */
 export interface Form {
@@ -56,8 +55,8 @@ interface SizeRange {
  * @throws {S3Error} If the form is malformed, or the policy does not allow it.
  */
 export async function readForm(request: WebRequest): Promise<Form> {
-  const [, quoted, plain] = /;\s*boundary=(?:"([^"]{1,70})"|([^\s;"]{1,70}))/i
-    .exec(request.headers["content-type"] ?? "") ?? [];
+  const [, quoted, plain] =
+    /;\s*boundary=(?:"([^"]{1,70})"|([^\s;"]{1,70}))/i.exec(request.headers["content-type"] ?? "") ?? [];
   const boundary = quoted ?? plain;
   if (boundary === undefined) {
     throw new S3Error("MalformedPOSTRequest", "The header of the form has no boundary");
@@ -85,7 +84,9 @@ export async function readForm(request: WebRequest): Promise<Form> {
     const url = `/${bucket}/${encodeReference(key)}`;
     return {
       request: { method: "POST", url, headers, socket: request.socket },
-      ...{ fields, close, file: () => readFile(reader, range) },
+      fields,
+      close,
+      file: () => readFile(reader, range),
     };
   } catch (error) {
     await close();
@@ -104,11 +105,7 @@ async function readFields(reader: FormReader): Promise<Fields> {
     if (name.toLowerCase() === "file") {
       const path = encodedFileNameIn(head) ?? parameterIn(head, "filename") ?? "";
       const fileName = path.replace(/^.*[/\\]/s, "");
-      return new Map(
-        fields.entries().map((
-          [name, text],
-        ) => [name, text.replaceAll("${filename}", () => fileName)]),
-      );
+      return new Map(fields.entries().map(([name, text]) => [name, text.replaceAll("${filename}", () => fileName)]));
     }
     const text = await reader.readText(reader.delimiter, left);
     left -= head.length + text.length;
@@ -130,10 +127,7 @@ function encodedFileNameIn(head: string): string | undefined {
 }
 
 /** The content of the file. Fields after it are ignored. */
-async function* readFile(
-  reader: FormReader,
-  { min, max }: SizeRange,
-): AsyncGenerator<Uint8Array> {
+async function* readFile(reader: FormReader, { min, max }: SizeRange): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for await (const piece of reader.readTo(reader.delimiter)) {
     bytes += piece.length;
@@ -153,8 +147,7 @@ function headersFrom(fields: Fields): Record<string, string> {
   const headers: Record<string, string> = {};
   for (const [field, text] of fields) {
     const name = field === "acl" || field === "tagging" ? `x-amz-${field}` : field;
-    const isSent = name.startsWith("x-amz-") || name === "content-type" ||
-      storedFieldNames.has(name);
+    const isSent = name.startsWith("x-amz-") || name === "content-type" || storedFieldNames.has(name);
     if (isSent) headers[name] = fieldFrom(name, text);
   }
   return headers;
@@ -233,9 +226,7 @@ function readCondition(condition: unknown): readonly Condition[] {
     const entries = Object.entries(condition);
     const isComplete = entries.length > 0 && entries.every(([, text]) => typeof text === "string");
     if (!isComplete) throw invalidPolicy("a condition has no text");
-    return entries.map(([name, text]) => ({
-      ...{ name: name.toLowerCase(), isStart: false, text: String(text) },
-    }));
+    return entries.map(([name, text]) => ({ name: name.toLowerCase(), isStart: false, text: String(text) }));
   }
   const [verb, first, second, ...rest] = Array.isArray(condition) ? condition : [];
   const kind = String(verb).toLowerCase();
@@ -265,8 +256,9 @@ export function replyToForm({ request, bucket, key, form }: S3Call, { headers }:
   const target = fields.get("success_action_redirect") ?? fields.get("redirect") ?? "";
   if (/^https?:/i.test(target) && URL.canParse(target)) {
     const url = new URL(target);
-    const added = Object.entries({ bucket, key, etag: etag ?? "" })
-      .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
+    const added = Object.entries({ bucket, key, etag: etag ?? "" }).map(([name, value]) =>
+      `${name}=${encodeURIComponent(value)}`
+    );
     url.search = [...(url.search === "" ? [] : [url.search.slice(1)]), ...added].join("&");
     return redirect(303, url.href, headers);
   }

@@ -12,9 +12,7 @@ import { writeElement, writeParent, xmlReply } from "./xml.ts";
 const shownMax = 1000;
 
 /** A writer for each attribute that a client can ask for. Returns an empty text if the object does not have it. */
-const writers: Readonly<
-  Record<string, (record: ClientFile, facts: Facts, ask: S3Request) => string>
-> = {
+const writers: Readonly<Record<string, (record: ClientFile, facts: Facts, ask: S3Request) => string>> = {
   ETag: (record, facts) => writeElement("ETag", etagOf(record, facts)),
   Checksum: (_, { sum }) =>
     sum === undefined ? "" : writeParent(
@@ -34,8 +32,7 @@ const writers: Readonly<
  */
 export function replyAttributes(record: ClientFile, ask: S3Request): Reply {
   const { request: { headers }, query } = ask;
-  const names = (headers["x-amz-object-attributes"]?.toString() ?? "").split(",")
-    .map((name) => name.trim());
+  const names = (headers["x-amz-object-attributes"]?.toString() ?? "").split(",").map((name) => name.trim());
   const facts = factsOf(record);
   const parts = names.map((name) => {
     const write = Object.hasOwn(writers, name) ? writers[name] : undefined;

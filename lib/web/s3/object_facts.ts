@@ -8,13 +8,7 @@
 import { type ClientFile, tagOf } from "../../files/backend.ts";
 import type { IncomingHttpHeaders } from "node:http";
 import type { ReplyFields } from "../../files/problem.ts";
-import {
-  type Facts,
-  factsBytesMax,
-  factsOf,
-  storedFieldNames,
-  withFacts,
-} from "../../protocol/records/facts.ts";
+import { type Facts, factsBytesMax, factsOf, storedFieldNames, withFacts } from "../../protocol/records/facts.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import { writtenAt } from "../../ring/file_record.ts";
 import { aclIn } from "./acl.ts";
@@ -55,8 +49,9 @@ export function factsIn(fields: IncomingHttpHeaders): Facts {
 
 /** Removes `aws-chunked`, which describes how the body is sent, not the file. */
 function withoutFraming(encoding: string): string {
-  return encoding.split(",").map((coding) => coding.trim())
-    .filter((coding) => coding !== "" && coding.toLowerCase() !== "aws-chunked").join(", ");
+  return encoding.split(",").map((coding) => coding.trim()).filter((coding) =>
+    coding !== "" && coding.toLowerCase() !== "aws-chunked"
+  ).join(", ");
 }
 
 /**
@@ -97,17 +92,12 @@ export function etagOf(
 /** The header fields with the checksum of a file. */
 export function sumFields(sum: Facts["sum"]): ReplyFields {
   if (sum === undefined) return {};
-  return {
-    [fieldOf(sum.algorithm)]: sum.value,
-    "x-amz-checksum-type": sum.isComposite ? "COMPOSITE" : "FULL_OBJECT",
-  };
+  return { [fieldOf(sum.algorithm)]: sum.value, "x-amz-checksum-type": sum.isComposite ? "COMPOSITE" : "FULL_OBJECT" };
 }
 
 /** The header fields with the metadata of a file. */
 export function metaFields(record: ClientFile, { etag, meta = {} }: Facts): ReplyFields {
-  const fields = Object.fromEntries(
-    Object.entries(meta).map(([name, value]) => [metaPrefix + name, value]),
-  );
+  const fields = Object.fromEntries(Object.entries(meta).map(([name, value]) => [metaPrefix + name, value]));
   // rclone reads dates here. A file that has come over HTTP or from `ring sync` has its date in the record, to the
   // millisecond. rclone may have stored the nanoseconds later.
   const { modified } = record;
@@ -135,10 +125,7 @@ export function modifiedIn({ meta = {} }: Facts): number | undefined {
 /** The place of a part in a file; `undefined` if there is no such part. */
 export function placeOfPart(
   number: number,
-  { size, parts = [[1, size]] }: {
-    readonly size: number;
-    readonly parts?: Facts["parts"] | undefined;
-  },
+  { size, parts = [[1, size]] }: { readonly size: number; readonly parts?: Facts["parts"] | undefined },
 ): { readonly start: number; readonly end: number; readonly count: number } | undefined {
   const count = parts.reduce((sum, [times]) => sum + times, 0);
   let [start, before] = [0, 0];

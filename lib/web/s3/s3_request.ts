@@ -41,9 +41,7 @@ export function parseRequest(request: WebRequest): S3Call {
   const { path, query } = splitTarget(request.url);
   if (!path.startsWith("/")) throw new S3Error("InvalidURI", "The address has no path");
   const slash = path.indexOf("/", 1);
-  const [bucket, key] = slash === -1
-    ? [path.slice(1), ""]
-    : [path.slice(1, slash), path.slice(slash + 1)];
+  const [bucket, key] = slash === -1 ? [path.slice(1), ""] : [path.slice(1, slash), path.slice(slash + 1)];
   const name = decodeText(bucket);
   if (name !== "") checkBucketName(name);
   // Clients write a space as a plus, or encode it.
@@ -56,11 +54,9 @@ export function parseRequest(request: WebRequest): S3Call {
  *
  * @throws {S3Error} If it is malformed.
  */
-export function copySourceIn(headers: WebRequest["headers"]): {
-  readonly bucket: string;
-  readonly key: string;
-  readonly version: string | undefined;
-} {
+export function copySourceIn(
+  headers: WebRequest["headers"],
+): { readonly bucket: string; readonly key: string; readonly version: string | undefined } {
   const source = headers["x-amz-copy-source"]?.toString() ?? "";
   // Some clients do not encode it.
   const { path, query } = splitTarget(Buffer.from(source, "latin1").toString());

@@ -78,9 +78,7 @@ export function parseQuery(query: string): [name: string, value: string][] {
   if (query === "") return [];
   return query.split("&").filter((pair) => pair !== "").map((pair) => {
     const at = pair.indexOf("=");
-    return at === -1
-      ? [decodeText(pair), ""]
-      : [decodeText(pair.slice(0, at)), decodeText(pair.slice(at + 1))];
+    return at === -1 ? [decodeText(pair), ""] : [decodeText(pair.slice(0, at)), decodeText(pair.slice(at + 1))];
   });
 }
 
@@ -127,8 +125,7 @@ export function readSignature(request: SignedRequest): Signature {
   const credential = parts.get("Credential")?.split("/") ?? [];
   const [names, signature] = [parts.get("SignedHeaders"), parts.get("Signature")];
   if (credential.length < 5 || names === undefined || signature === undefined) {
-    const message = "The field Authorization needs AWS4-HMAC-SHA256 with Credential, " +
-      "SignedHeaders and Signature";
+    const message = "The field Authorization needs AWS4-HMAC-SHA256 with Credential, " + "SignedHeaders and Signature";
     throw new S3Error("AuthorizationHeaderMalformed", message);
   }
   return {
@@ -180,9 +177,7 @@ function dateOf(headers: SignedRequest["headers"]): string {
 
 /** When a request was signed, in milliseconds since 1970; `NaN` if the date is malformed. */
 function millisOf({ date }: Signature): number {
-  return Date.parse(
-    date.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, "$1-$2-$3T$4:$5:$6Z"),
-  );
+  return Date.parse(date.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/, "$1-$2-$3T$4:$5:$6Z"));
 }
 
 /**
@@ -201,9 +196,7 @@ export function checkTime(signature: Signature, now: number): void {
     throw new S3Error("AccessDenied", `A link may be valid for ${linkSecondsMax} seconds at most`);
   }
   if (seconds !== undefined && !(now < signedAt + seconds * 1000)) throw expired();
-  const isOff = seconds === undefined
-    ? !(Math.abs(now - signedAt) <= clockSkewMs)
-    : signedAt > now + clockSkewMs;
+  const isOff = seconds === undefined ? !(Math.abs(now - signedAt) <= clockSkewMs) : signedAt > now + clockSkewMs;
   if (isOff) {
     const message = `The clocks of the client and of this server differ by more than ${
       clockSkewMs / 60_000
@@ -217,15 +210,12 @@ function expired(): S3Error {
 }
 
 /** Whether a request, or the policy of a form, is signed with this secret key; compares in constant time. */
-export function isSignedWith(
-  secretKey: string,
-  { request, signature, policy }: {
-    readonly request: SignedRequest;
-    readonly signature: Signature;
-    /** The policy of a form: it is signed instead of the request. */
-    readonly policy?: string | undefined;
-  },
-): boolean {
+export function isSignedWith(secretKey: string, { request, signature, policy }: {
+  readonly request: SignedRequest;
+  readonly signature: Signature;
+  /** The policy of a form: it is signed instead of the request. */
+  readonly policy?: string | undefined;
+}): boolean {
   const given = Buffer.from(signature.value);
   const isGiven = (right: string) => {
     const bytes = Buffer.from(right);
@@ -272,16 +262,15 @@ export function signChunk(
  * The header fields that a link of version 4 has in its query. The AWS SDK for JavaScript puts them there, where they are
  * signed: clients with the link do not send them. It also adds the checksum of an empty body, which is left out here.
  */
-export function fieldsInLink(
-  { url }: Pick<SignedRequest, "url">,
-): Readonly<Record<string, string>> {
+export function fieldsInLink({ url }: Pick<SignedRequest, "url">): Readonly<Record<string, string>> {
   const query = parseQuery(splitTarget(url).query);
   const names = new Set(query.map(([name]) => name));
   // Version 2 does not sign these parameters: anybody could add them.
   if (!names.has("X-Amz-Algorithm") || names.has("AWSAccessKeyId")) return {};
   return Object.fromEntries(
-    query.filter(([name]) => /^x-amz-(?!checksum-|sdk-|content-)[a-z]/.test(name))
-      .map(([name, value]) => [name, fieldFrom(name, value)]),
+    query.filter(([name]) => /^x-amz-(?!checksum-|sdk-|content-)[a-z]/.test(name)).map((
+      [name, value],
+    ) => [name, fieldFrom(name, value)]),
   );
 }
 
@@ -299,9 +288,7 @@ export function fieldFrom(name: string, text: string): string {
 /** The path and the query of a target. */
 export function splitTarget(url = ""): { path: string; query: string } {
   const at = url.indexOf("?");
-  return at === -1
-    ? { path: url, query: "" }
-    : { path: url.slice(0, at), query: url.slice(at + 1) };
+  return at === -1 ? { path: url, query: "" } : { path: url.slice(0, at), query: url.slice(at + 1) };
 }
 
 /** The parts of a request that version 4 signs. */
@@ -335,10 +322,10 @@ function textOfV2(
   { expires, path }: SignatureV2 & { readonly path: string },
 ): string {
   const { query } = splitTarget(url);
-  const fields = Object.keys(headers).filter((name) => name.startsWith("x-amz-")).sort()
-    .map((name) => `${name}:${fieldOf(headers, name)}\n`);
-  const parameters = parseQuery(query).filter(([name]) => signedParameter.test(name))
-    .sort(([a], [b]) => a < b ? -1 : 1)
+  const fields = Object.keys(headers).filter((name) => name.startsWith("x-amz-")).sort().map((name) =>
+    `${name}:${fieldOf(headers, name)}\n`
+  );
+  const parameters = parseQuery(query).filter(([name]) => signedParameter.test(name)).sort(([a], [b]) => a < b ? -1 : 1)
     .map(([name, value]) => value === "" ? name : `${name}=${fieldValueOf(value)}`);
   const date = headers["x-amz-date"] === undefined ? headers.date ?? "" : "";
   return [
@@ -365,13 +352,9 @@ export function checkFields(signature: Signature, headers: SignedRequest["header
     (name.startsWith("x-amz-") || (name === "content-md5" && seconds === undefined))
   );
   if (unsigned !== undefined) {
-    throw new S3Error(
-      "AccessDenied",
-      `The signature does not include the header field ${unsigned}`,
-    );
+    throw new S3Error("AccessDenied", `The signature does not include the header field ${unsigned}`);
   }
-  const hasBody = headers["transfer-encoding"] !== undefined ||
-    Number(headers["content-length"] ?? 0) > 0;
+  const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
   if (hasBody && seconds === undefined && headers["x-amz-content-sha256"] === undefined) {
     const message = "The signature does not include the body: send x-amz-content-sha256";
     throw new S3Error("InvalidRequest", message);

@@ -83,10 +83,7 @@ export function uploadReply({ bucket, key }: S3Request, uploadId: string): Reply
 
 /** The reply to a part that was received. `etag` is the ETag from the store that has the part. */
 export function partReply({ sum }: Payload, etag: string): Reply {
-  return {
-    status: 200,
-    headers: { "ETag": `"${etag}"`, ...(sum && { [fieldOf(sum.algorithm)]: sum.value }) },
-  };
+  return { status: 200, headers: { "ETag": `"${etag}"`, ...(sum && { [fieldOf(sum.algorithm)]: sum.value }) } };
 }
 
 /** Some parts of an upload, in the order of their numbers. */
@@ -107,10 +104,7 @@ export interface PartList {
 }
 
 /** The reply with the parts that were received. */
-export function partsReply(
-  { bucket, key, query }: S3Request,
-  { after, max, parts, isTruncated }: PartList,
-): Reply {
+export function partsReply({ bucket, key, query }: S3Request, { after, max, parts, isTruncated }: PartList): Reply {
   return xmlReply(
     "ListPartsResult",
     writeElement("Bucket", bucket),
@@ -139,10 +133,7 @@ export function partsReply(
 /** The XML that tells the client that its parts are one object now. */
 export function describeJoined(
   { bucket, key }: S3Request,
-  { etag, sum }: {
-    readonly etag: string | undefined;
-    readonly sum?: Facts["sum"] | undefined;
-  },
+  { etag, sum }: { readonly etag: string | undefined; readonly sum?: Facts["sum"] | undefined },
 ): string {
   return writeXml(
     "CompleteMultipartUploadResult",
@@ -163,10 +154,7 @@ export function describeJoined(
  */
 export async function replyWhenDone(work: Promise<string>, requestId: string): Promise<Reply> {
   const result = await resultSoon(work);
-  return {
-    headers: { "Content-Type": "application/xml" },
-    body: result ?? spaced(work, requestId),
-  };
+  return { headers: { "Content-Type": "application/xml" }, body: result ?? spaced(work, requestId) };
 }
 
 /** The answer to a request that takes long: spaces, so that the client does not time out, and then the XML. */
@@ -174,10 +162,7 @@ export async function* spaced(work: Promise<string>, requestId: string): AsyncGe
   const settled = work.catch((error: unknown) => {
     const known = knownError(error);
     if (known === undefined) log.error(() => `Cannot complete an upload: ${String(error)}`);
-    return describeError(
-      known ?? new S3Error("InternalError", "This server has failed"),
-      requestId,
-    );
+    return describeError(known ?? new S3Error("InternalError", "This server has failed"), requestId);
   });
   yield '<?xml version="1.0" encoding="UTF-8"?>\n';
   for (;;) {

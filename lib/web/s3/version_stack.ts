@@ -35,10 +35,7 @@ export interface Uncovering {
 }
 
 /** Plans to delete versions of a file. `records` are all that the ring has, the newest first. Unknown IDs are ignored. */
-export function planUncovering(
-  records: readonly FileRecord[],
-  ids: ReadonlySet<string>,
-): Uncovering {
+export function planUncovering(records: readonly FileRecord[], ids: ReadonlySet<string>): Uncovering {
   const stack = stackOf(records);
   const count = stack.findIndex(({ stamp }) => !ids.has(stamp));
   const rest = count === -1 ? [] : stack.slice(count);

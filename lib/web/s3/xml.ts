@@ -17,8 +17,7 @@ export function writeElement(name: string, text: string | number | boolean | und
   if (text === undefined) return "";
   // A fast path: most texts are plain, and lists have thousands of them.
   if (typeof text !== "string" || plain.test(text)) return `<${name}>${text}</${name}>`;
-  const escaped = escapeXml(text)
-    .replace(unwritable, (character) => `&#${character.charCodeAt(0)};`);
+  const escaped = escapeXml(text).replace(unwritable, (character) => `&#${character.charCodeAt(0)};`);
   return `<${name}>${escaped}</${name}>`;
 }
 
@@ -35,8 +34,5 @@ export function writeXml(root: string, content: string): string {
 
 /** A reply with a document. `children` are XML already. */
 export function xmlReply(root: string, ...children: readonly string[]): Content {
-  return {
-    headers: { "Content-Type": "application/xml" },
-    body: writeXml(root, children.join("")),
-  };
+  return { headers: { "Content-Type": "application/xml" }, body: writeXml(root, children.join("")) };
 }

@@ -43,10 +43,7 @@ export interface FolderQuery {
 }
 
 /** The reply to a request for a part of a folder. */
-export async function replyWithFolder(
-  backend: Backend,
-  { name, after, isQuick = false }: FolderQuery,
-): Promise<Reply> {
+export async function replyWithFolder(backend: Backend, { name, after, isQuick = false }: FolderQuery): Promise<Reply> {
   if (name !== "" && !name.endsWith("/")) {
     return { status: 400, detail: "The name of a folder ends with a slash" };
   }
@@ -54,10 +51,7 @@ export async function replyWithFolder(
   if (listing === undefined) return incompleteList;
   const access = accessIn(backend, name);
   if (isQuick) {
-    const entries = firstOf(listing.entries).map((entry) => ({
-      ...jsonOf(entry),
-      ...access.of(entry),
-    }));
+    const entries = firstOf(listing.entries).map((entry) => ({ ...jsonOf(entry), ...access.of(entry) }));
     return jsonReply({ folder: name, ...access.here, entries });
   }
   const entries: Record<string, unknown>[] = [];
@@ -113,11 +107,7 @@ function firstOf(entries: readonly Entry[]): readonly Entry[] {
 }
 
 /** Counts the files in a folder, up to `max`: a multiple of {@linkcode countedAtOnce}. */
-async function countFiles(
-  backend: Backend,
-  prefix: string,
-  max: number,
-): Promise<FolderContent | undefined> {
+async function countFiles(backend: Backend, prefix: string, max: number): Promise<FolderContent | undefined> {
   const now = Date.now();
   let [files, bytes, modified, after] = [0, 0, 0, ""];
   while (true) {

@@ -52,22 +52,10 @@ function ringMetrics(activity: Activity): Metric[] {
   const { sent, received, circles, repaired, damaged, refusals } = activity;
   return [
     counter("ring_messages_sent_total", "Messages sent to other servers.", byLabel("type", sent)),
-    counter(
-      "ring_messages_received_total",
-      "Messages received from other servers.",
-      byLabel("type", received),
-    ),
-    counter(
-      "ring_circles_total",
-      "Circular messages that this server has begun.",
-      byLabel("about", circles),
-    ),
+    counter("ring_messages_received_total", "Messages received from other servers.", byLabel("type", received)),
+    counter("ring_circles_total", "Circular messages that this server has begun.", byLabel("about", circles)),
     counter("ring_hops_total", "Circular messages passed on, one hop each.", hops(sent)),
-    counter(
-      "ring_repaired_records_total",
-      "Records that this server lacked and fetched from other servers.",
-      repaired,
-    ),
+    counter("ring_repaired_records_total", "Records that this server lacked and fetched from other servers.", repaired),
     counter("ring_damaged_records_total", "Records and bodies found damaged.", damaged),
     counter(
       "ring_refused_total",
@@ -78,8 +66,7 @@ function ringMetrics(activity: Activity): Metric[] {
 }
 
 function stateMetrics(backend: Backend, now: number): Metric[] {
-  const { files, bytes, pastBytes, members, readOnly, version, id, certifiedUntil } = backend
-    .status();
+  const { files, bytes, pastBytes, members, readOnly, version, id, certifiedUntil } = backend.status();
   const isReady = members.some((member) => member.id === id && member.status === "alive");
   const byStatus = memberStatuses.filter((status) => status !== "forgotten").map((status) =>
     [{ status }, members.filter((member) => member.status === status).length] as const
@@ -111,10 +98,7 @@ function hops(sent: ReadonlyMap<string, number>): number {
   return (sent.get("FORWARD") ?? 0) + (sent.get("UPDATE") ?? 0);
 }
 
-function byLabel(
-  label: string,
-  counts: ReadonlyMap<string, number>,
-): (readonly [Labels, number])[] {
+function byLabel(label: string, counts: ReadonlyMap<string, number>): (readonly [Labels, number])[] {
   return [...counts].map(([value, count]) => [{ [label]: value }, count]);
 }
 
@@ -135,10 +119,7 @@ function metricText({ name, type, help, samples }: Metric): string {
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join("")}`;
 }
 
-function histogramText(
-  name: string,
-  { help, histogram }: { help: string; histogram: Histogram },
-): string {
+function histogramText(name: string, { help, histogram }: { help: string; histogram: Histogram }): string {
   const counts = histogram.cumulative();
   const bounds = [...bucketSeconds.map(String), "+Inf"];
   const lines = counts.map((count, index) => `${name}_bucket{le="${bounds[index]}"} ${count}\n`);

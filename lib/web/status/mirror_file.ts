@@ -38,10 +38,7 @@ export class MirrorFile {
 
   /** Changes the list. Calls `change` again if another server has changed it meanwhile. */
   change(change: (list: MirrorList) => MirrorList): Promise<void> {
-    return this.#resources.change(
-      mirrorListName,
-      (text) => encodeMirrorList(change(decodeMirrorList(text))),
-    );
+    return this.#resources.change(mirrorListName, (text) => encodeMirrorList(change(decodeMirrorList(text))));
   }
 }
 
@@ -49,16 +46,10 @@ export class MirrorFile {
  * Answers a GET of {@linkcode mirrorsPath}, from a client that may write all files. In a ring without a secret that is
  * everybody, and `isHidden` tells which names need a password.
  */
-export async function listMirrors(
-  backend: Backend,
-  isHidden: (name: string) => boolean,
-): Promise<Reply> {
+export async function listMirrors(backend: Backend, isHidden: (name: string) => boolean): Promise<Reply> {
   try {
     const list = await new MirrorFile(backend).read();
-    const { mirrors, events, backups } = currentList(list, {
-      members: backend.status().members,
-      now: Date.now(),
-    });
+    const { mirrors, events, backups } = currentList(list, { members: backend.status().members, now: Date.now() });
     return jsonReply({
       mirrors: mirrors.filter(({ folder }) => !isHidden(folder)).map((mirror) => ({
         ...mirror,

@@ -21,10 +21,7 @@ export interface SharedPlace {
 }
 
 /** Finds the facts about a place; `undefined` if the server cannot list all files now. */
-export async function describePlace(
-  backend: Backend,
-  place: string,
-): Promise<SharedPlace | undefined> {
+export async function describePlace(backend: Backend, place: string): Promise<SharedPlace | undefined> {
   const privateInside = isFolder(place) ? await findPrivateInside(backend, place) : [];
   if (privateInside === undefined) return undefined;
   if (isPrivatePlace(backend, place)) return { isPrivate: true, privateInside };
@@ -43,17 +40,10 @@ function isPrivatePlace(backend: Backend, place: string): boolean {
   return new PrivateFolders(backend, (name) => backend.look(name)).findHere(place) !== undefined;
 }
 
-async function findPrivateInside(
-  backend: Backend,
-  folder: string,
-): Promise<readonly string[] | undefined> {
+async function findPrivateInside(backend: Backend, folder: string): Promise<readonly string[] | undefined> {
   const found: string[] = [];
   for (let after: string | undefined = ""; after !== undefined && found.length < namedMax;) {
-    const markers = await backend.list({
-      prefix: markerFolder + folder,
-      after,
-      limit: pageMarkers,
-    });
+    const markers = await backend.list({ prefix: markerFolder + folder, after, limit: pageMarkers });
     if (markers === undefined) return undefined;
     found.push(...markers.filter(isClosing).flatMap(({ name }) => placeOf(name) ?? []));
     after = markers.length < pageMarkers ? undefined : markers.at(-1)?.name;
@@ -67,14 +57,11 @@ function findSite(backend: Backend, place: string): SharedPlace["site"] {
     const record = backend.look(`${folder}index.html`);
     return record !== undefined && !record.deleted && !isPrivatePlace(backend, record.name);
   };
-  const served = (backend.status().sites ?? []).map(({ folder }) => folder)
-    .filter((folder) => folder !== "");
+  const served = (backend.status().sites ?? []).map(({ folder }) => folder).filter((folder) => folder !== "");
   const isWhole = isFolder(place)
     ? hasStartPage(place) || served.some((folder) => folder.startsWith(place))
     : /(?:^|\/)index\.html$/.test(place);
   if (isWhole) return "whole";
   const above = ["", ...foldersAbove(place)];
-  return above.some((folder) => served.includes(folder) || hasStartPage(folder))
-    ? "part"
-    : undefined;
+  return above.some((folder) => served.includes(folder) || hasStartPage(folder)) ? "part" : undefined;
 }

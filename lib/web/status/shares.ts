@@ -15,13 +15,7 @@ import type { Problem } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { bytesIn } from "../../files/uploads/room.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
-import {
-  type AccessKey,
-  createKey,
-  keyFileOf,
-  keyNameError,
-  passwordOf,
-} from "../../protocol/own_files/access_key.ts";
+import { type AccessKey, createKey, keyFileOf, keyNameError, passwordOf } from "../../protocol/own_files/access_key.ts";
 import { linkTimeOf } from "../../protocol/own_files/link_time.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
 import { privacyLines } from "../../protocol/own_files/privacy.ts";
@@ -49,8 +43,7 @@ const noSuchLink: Problem = { status: 404, detail: "There is no link of this nam
 
 const olderServer: Problem = {
   status: 409,
-  detail:
-    "A server of an older version is in the ring, which would show private files: update it first",
+  detail: "A server of an older version is in the ring, which would show private files: update it first",
 };
 
 /** The longest time for which a folder is shared or a link extended, in days. */
@@ -79,7 +72,12 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
   const label = labelOf(query.get("name") ?? "");
   const name = freeName(backend, label);
   const { key, body } = createKey({
-    ...{ name, read: [], write: [], isLink: true, met, ...rights },
+    name,
+    read: [],
+    write: [],
+    isLink: true,
+    met,
+    ...rights,
     ...(until < Infinity && { until }),
     ...(label !== "" && label !== name && { label }),
   });
@@ -91,7 +89,10 @@ export async function share({ backend, secret, query }: ActionContext): Promise<
   }
   const { isPrivate, privateInside = [] } = await describePlace(backend, place) ?? {};
   return jsonReply({
-    ...{ name, label: key.label, link: linkOf(key, { secret, backend }), isPrivate },
+    name,
+    label: key.label,
+    link: linkOf(key, { secret, backend }),
+    isPrivate,
     // People who only add files see none.
     ...(privateInside.length > 0 && query.get("kind") !== "add" && { privateInside }),
   });
@@ -131,8 +132,7 @@ function untilIn(query: URLSearchParams): number {
 async function close(backend: Backend, place: string): Promise<Problem | undefined> {
   if (!backend.keepsMore) return olderServer;
   if (isFolder(place)) {
-    return await backend.privacy.learn() ??
-      await change(backend, aclLines(backend, place, "private"));
+    return await backend.privacy.learn() ?? await change(backend, aclLines(backend, place, "private"));
   }
   const found = await findRecord(backend, place);
   if (found.outcome === "unknown") return { status: found.status, detail: found.error };
@@ -152,9 +152,7 @@ function rightsIn(query: URLSearchParams): Partial<Omit<AccessKey, "name" | "non
   const fields = kinds.get(kind);
   if (fields === undefined) return "The kind of a share is read, album, write or add";
   const bytes = query.has("bytes") ? Number(query.get("bytes")) : undefined;
-  if (
-    bytes !== undefined && !(kind !== "read" && Number.isSafeInteger(bytes) && bytes > 0)
-  ) {
+  if (bytes !== undefined && !(kind !== "read" && Number.isSafeInteger(bytes) && bytes > 0)) {
     return "The parameter bytes is a whole number above 0, and not for the kind read";
   }
   const places = query.has("hide-places") && { hidesPlaces: true as const };
@@ -196,9 +194,7 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
   const problem = await backend.privacy.learn();
   if (problem !== undefined) return problem;
   const { withPrivateFlag = [] } = folder === "" && acl !== "private" ? backend.status() : {};
-  const secrets = acl === "private"
-    ? new Map<string, ListedFile>()
-    : await closeSecrets(backend, folder);
+  const secrets = acl === "private" ? new Map<string, ListedFile>() : await closeSecrets(backend, folder);
   if ("detail" in secrets) return secrets;
   return await change(backend, [...secrets.values(), ...aclLines(backend, folder, acl)]) ??
     jsonReply({
@@ -209,21 +205,14 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
 }
 
 function aclLines(backend: Backend, folder: string, acl: Acl): readonly ListedFile[] {
-  return [
-    ...folder === "" ? [] : [markerLine(folder, acl)],
-    ...privacyLines(backend.privacy.now, folder, acl),
-  ];
+  return [...folder === "" ? [] : [markerLine(folder, acl)], ...privacyLines(backend.privacy.now, folder, acl)];
 }
 
 /** Changes permissions. As a list, so that the exceptions of single files end at the same moment. */
-async function change(
-  backend: Backend,
-  lines: readonly ListedFile[],
-): Promise<Problem | undefined> {
+async function change(backend: Backend, lines: readonly ListedFile[]): Promise<Problem | undefined> {
   const options = { isWhole: true, areKeys: true, isInRing: true };
   const [refusal] = (await backend.changeFiles(lines, options)).refused.values();
-  return refusal &&
-    { status: refusal.status, detail: refusal.error ?? "The ring could not do this" };
+  return refusal && { status: refusal.status, detail: refusal.error ?? "The ring could not do this" };
 }
 
 /** Ends a share. */

@@ -20,8 +20,7 @@ export const changes: Comparison = {
   rows: lines.map(([row]) => row),
   programs: ["syncthing", "unshare", "tc"],
   roundsMax: 1,
-  fairness:
-    "A file of 200 MB with random bytes, in two folders. ring: two servers and two mirrors, " +
+  fairness: "A file of 200 MB with random bytes, in two folders. ring: two servers and two mirrors, " +
     "so the file crosses three connections. Syncthing: two devices with one connection, and its " +
     "least delay for more changes, 10 ms. They run in a network namespace, whose one interface " +
     "counts all bytes, headers included. With 10 Mbit/s, all connections share that rate. Times " +
@@ -29,13 +28,16 @@ export const changes: Comparison = {
   async measure() {
     const child = fileURLToPath(new URL("changes_child.ts", import.meta.url));
     const args = ["--map-root-user", "--net", Deno.execPath(), "run", "-A", "--quiet", child];
-    const { success, stdout } = await new Deno.Command("unshare", { args, stderr: "inherit" })
-      .output();
+    const { success, stdout } = await new Deno.Command("unshare", { args, stderr: "inherit" }).output();
     if (!success) throw new Error(`${child} has failed`);
     const figures: ChangeFigures = JSON.parse(new TextDecoder().decode(stdout));
-    return new Map(lines.map(([row, figure, other]): [Row, Pair] => [row, {
-      ours: figures.ring[figure] ?? NaN,
-      ...(other && { theirs: figures[other][figure] ?? NaN }),
-    }]));
+    return new Map(
+      lines.map((
+        [row, figure, other],
+      ): [Row, Pair] => [row, {
+        ours: figures.ring[figure] ?? NaN,
+        ...(other && { theirs: figures[other][figure] ?? NaN }),
+      }]),
+    );
   },
 };

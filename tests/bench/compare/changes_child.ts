@@ -37,9 +37,7 @@ export interface ChangeCosts {
 }
 
 /** The results by program. */
-export type ChangeFigures = Readonly<
-  Record<"ring" | "release" | "syncthing", Partial<ChangeCosts>>
->;
+export type ChangeFigures = Readonly<Record<"ring" | "release" | "syncthing", Partial<ChangeCosts>>>;
 
 /** Two folders that a program keeps equal. */
 interface Folders {
@@ -94,9 +92,7 @@ async function measureChanges(folders: Folders): Promise<Omit<ChangeCosts, "newS
   const before = await sizesOf(folders.data);
   const changed = await changeByte(fileBytes / 2);
   const growthMB = await growthSince(folders.data, before) / 1e6;
-  await run(
-    "ip link set lo mtu 1500; tc qdisc add dev lo root tbf rate 10mbit burst 16k latency 200ms",
-  );
+  await run("ip link set lo mtu 1500; tc qdisc add dev lo root tbf rate 10mbit burst 16k latency 200ms");
   const slow: number[] = [];
   for (let turn = 1; turn <= turns; turn++) {
     slow.push((await changeByte(turn * 30_000_000)).seconds);
@@ -105,8 +101,11 @@ async function measureChanges(folders: Folders): Promise<Omit<ChangeCosts, "newS
   const copy = await save(folders, { name: "copy", content });
   const inserted = await save(folders, { name, content: Buffer.concat([Buffer.of(1), content]) });
   return {
-    ...{ changedMB: changed.wireMB, insertedMB: inserted.wireMB, copyMB: copy.wireMB },
-    ...{ slowSeconds: median(slow), growthMB },
+    changedMB: changed.wireMB,
+    insertedMB: inserted.wireMB,
+    copyMB: copy.wireMB,
+    slowSeconds: median(slow),
+    growthMB,
   };
 }
 
@@ -156,9 +155,7 @@ async function startRing(
 
 async function startSyncthing(stack: AsyncDisposableStack): Promise<Folders> {
   const machine = stack.use(await Machine.create());
-  const [a, b] = await SyncthingDevice.pair(machine, ["a", "b"], {
-    delaySeconds: leastDelaySeconds,
-  });
+  const [a, b] = await SyncthingDevice.pair(machine, ["a", "b"], { delaySeconds: leastDelaySeconds });
   await Deno.writeTextFile(machine.path("a", "first"), "first");
   for (const device of [a, b]) stack.use(await device.start());
   await eventually(() => b.isComplete(1, a), { withinMs });
@@ -182,9 +179,7 @@ async function wireBytesWhenQuiet(): Promise<number> {
 /** The space that directories take on the disk, in bytes. */
 function sizesOf(directories: readonly string[]): Promise<number[]> {
   // `du` fails if a file is removed while it runs.
-  return Promise.all(
-    directories.map(async (path) => parseInt(await run(`du -sB1 '${path}' || :`))),
-  );
+  return Promise.all(directories.map(async (path) => parseInt(await run(`du -sB1 '${path}' || :`))));
 }
 
 /** The largest growth of the directories in bytes, once the older version is no longer a whole file. */
@@ -199,8 +194,7 @@ async function growthSince(data: readonly string[], before: readonly number[]): 
 
 /** Runs a shell script, and returns its output. */
 async function run(script: string): Promise<string> {
-  const { success, stdout, stderr } = await new Deno.Command("sh", { args: ["-ec", script] })
-    .output();
+  const { success, stdout, stderr } = await new Deno.Command("sh", { args: ["-ec", script] }).output();
   if (!success) throw new Error(`${script} has failed: ${new TextDecoder().decode(stderr)}`);
   return new TextDecoder().decode(stdout);
 }

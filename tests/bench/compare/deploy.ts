@@ -19,8 +19,7 @@ export const deploy: Comparison = {
   rows,
   programs: ["rsync"],
   roundsMax: 3,
-  fairness:
-    "The same folder, from the start of the command to its end, to three servers on the same machine " +
+  fairness: "The same folder, from the start of the command to its end, to three servers on the same machine " +
     "and disk. ring: `ring sync`, after which all three have synced every file, and `ring undo`. rsync: " +
     "to three folders at once, each time into a new one with hard links; then a symbolic link is " +
     "replaced in each, which is all that a roll back does. It does not sync the disk.",
@@ -42,14 +41,8 @@ export const deploy: Comparison = {
     await using _ = process;
     const target = command.at(-1) ?? "";
     const releases = new Releases(machine.path("rsync"), { folder: other, target });
-    const theirs = await measureSteps(other, {
-      deploy: () => releases.deploy(),
-      rollBack: () => releases.rollBack(),
-    });
-    return new Map(rows.map((row, index) => [
-      row,
-      { ours: ours[index] ?? NaN, theirs: theirs[index] ?? NaN },
-    ]));
+    const theirs = await measureSteps(other, { deploy: () => releases.deploy(), rollBack: () => releases.rollBack() });
+    return new Map(rows.map((row, index) => [row, { ours: ours[index] ?? NaN, theirs: theirs[index] ?? NaN }]));
   },
 };
 
@@ -87,14 +80,12 @@ class Releases {
     const { folder, target } = this.#source;
     const [release, previous] = [++this.#count, this.#count - 1];
     const links = previous === 0 ? [] : [`--link-dest=../${previous}`];
-    const results = await Promise.all(
-      Array.from({ length: servers }, async (_, server) => {
-        await Deno.mkdir(`${this.#root}/${server}`, { recursive: true });
-        const args = ["-a", ...links, `${folder}/`, `${target}${server}/${release}/`];
-        const { code, stderr } = await new Deno.Command("rsync", { args }).output();
-        return { code, stderr: new TextDecoder().decode(stderr) };
-      }),
-    );
+    const results = await Promise.all(Array.from({ length: servers }, async (_, server) => {
+      await Deno.mkdir(`${this.#root}/${server}`, { recursive: true });
+      const args = ["-a", ...links, `${folder}/`, `${target}${server}/${release}/`];
+      const { code, stderr } = await new Deno.Command("rsync", { args }).output();
+      return { code, stderr: new TextDecoder().decode(stderr) };
+    }));
     await this.#switchTo(release);
     return results.find(({ code }) => code !== 0) ?? { code: 0, stderr: "" };
   }

@@ -12,11 +12,7 @@ const servers = 3;
 /** How long etcd may take to elect a leader, in milliseconds. */
 const startMsMax = 30_000;
 
-const row: Row = {
-  work: `form ${servers} servers, and the first PUT`,
-  peer: "etcd ×3",
-  unit: "ms",
-};
+const row: Row = { work: `form ${servers} servers, and the first PUT`, peer: "etcd ×3", unit: "ms" };
 
 export const form: Comparison = {
   rows: [row],

@@ -33,11 +33,7 @@ const browserHeader: Readonly<Record<string, string>> = {
 };
 
 /** The kinds of requests, and their headers; `{etag}` stands for the ETag of the file. */
-const ways: readonly {
-  row: Row;
-  isEncrypted: boolean;
-  header: Readonly<Record<string, string>>;
-}[] = [
+const ways: readonly { row: Row; isEncrypted: boolean; header: Readonly<Record<string, string>> }[] = [
   { what: "with a browser's header", isEncrypted: false, header: browserHeader },
   { what: "that has not changed (304)", isEncrypted: false, header: { "If-None-Match": "{etag}" } },
   { what: "over HTTPS", isEncrypted: true, header: {} },
@@ -89,8 +85,7 @@ export const getBrowser: Comparison = {
 
 /** Returns a `wrk` script that sends these header fields. */
 function scriptOf(header: Readonly<Record<string, string>>, etag: string): string {
-  return Object.entries(header)
-    .map(([name, value]) => `wrk.headers["${name}"] = '${value.replace("{etag}", etag)}'\n`)
+  return Object.entries(header).map(([name, value]) => `wrk.headers["${name}"] = '${value.replace("{etag}", etag)}'\n`)
     .join("");
 }
 

@@ -19,11 +19,7 @@ const nginxName = "nginx, 1 worker";
 
 /** Request rates: per second, and per CPU second of the server. */
 const measures = {
-  rate: {
-    what: "rate",
-    unit: "/s",
-    figure: ({ requests, seconds }: Load) => requests / seconds,
-  },
+  rate: { what: "rate", unit: "/s", figure: ({ requests, seconds }: Load) => requests / seconds },
   cpuRate: {
     what: "per CPU second of the server",
     unit: "/CPU s",
@@ -77,8 +73,7 @@ const getRows: readonly GetRow[] = files.flatMap(({ label, kib, comparands }) =>
 export const getHttp: Comparison = {
   rows: getRows.map(({ row }) => row),
   programs: ["wrk", "caddy", "nginx"],
-  fairness:
-    "One server of each serves the same text file at one name. `wrk` runs with one thread on " +
+  fairness: "One server of each serves the same text file at one name. `wrk` runs with one thread on " +
     `the same machine, ${turns} times for ${turnSeconds} s in each round. Nothing is ` +
     "compressed, and no access log is written. ring: one thread of JavaScript handles TCP, " +
     "HTTP and files, with a pool of threads for the disk. It keeps files of up to 2 MiB in " +
@@ -116,20 +111,14 @@ export const getHttp: Comparison = {
     for (const { kib } of files) {
       const loads = await takeTurns(places, nameOf(kib));
       for (const { row, peer, figure } of getRows.filter((each) => each.kib === kib)) {
-        pairs.set(row, {
-          ours: figure(loadOf(loads, ours)),
-          theirs: figure(loadOf(loads, peer)),
-        });
+        pairs.set(row, { ours: figure(loadOf(loads, ours)), theirs: figure(loadOf(loads, peer)) });
       }
     }
     return pairs;
   },
 };
 
-async function takeTurns(
-  places: ReadonlyMap<string, Target>,
-  name: string,
-): Promise<ReadonlyMap<string, Load>> {
+async function takeTurns(places: ReadonlyMap<string, Target>, name: string): Promise<ReadonlyMap<string, Load>> {
   const loads = new Map<string, Load>();
   for (let turn = 0; turn < turns; turn++) {
     for (const [place, { url, pids }] of places) {

@@ -44,16 +44,9 @@ export const getThree: Comparison = {
     if (first === undefined) throw new Error("There is no ring");
     await putAsOwner(first, { name, body: "x".repeat(1024) });
     await ask(ring, warmUpSeconds);
-    const { ours: three, theirs: one } = await inTurn(
-      round,
-      () => ask(ring, seconds),
-      () => ask([first], seconds),
-    );
+    const { ours: three, theirs: one } = await inTurn(round, () => ask(ring, seconds), () => ask([first], seconds));
     return new Map([
-      [cpuRate, {
-        ours: three.rate / three.serverCores,
-        theirs: one.rate / one.serverCores,
-      }],
+      [cpuRate, { ours: three.rate / three.serverCores, theirs: one.rate / one.serverCores }],
       [rate, { ours: three.rate, theirs: one.rate }],
       [serverCores, { ours: three.serverCores, theirs: one.serverCores }],
       [loadCores, { ours: three.loadCores, theirs: one.loadCores }],
@@ -72,9 +65,5 @@ async function ask(asked: readonly ServerProcess[], seconds: number): Promise<Fi
   const serverSeconds = await cpuOf(pids) - before;
   const loadSeconds = reports.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0);
   const requests = reports.reduce((sum, { requests }) => sum + requests, 0);
-  return {
-    rate: requests / took,
-    serverCores: serverSeconds / took,
-    loadCores: loadSeconds / took,
-  };
+  return { rate: requests / took, serverCores: serverSeconds / took, loadCores: loadSeconds / took };
 }

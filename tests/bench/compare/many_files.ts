@@ -18,24 +18,10 @@ const warmUpSeconds = 1;
 const seconds = 3;
 
 const peer = "1,000 files";
-const rate: Row = {
-  work: "100,000 files of 1 KiB: GET rate, names at random",
-  peer,
-  unit: "/s",
-};
-const hotRate: Row = {
-  work: "100,000 files of 1 KiB: GET rate, 1,000 of the names at random",
-  peer,
-  unit: "/s",
-};
-const start: Row = {
-  work: "100,000 files: from the start of the process to the first GET",
-  unit: "s",
-};
-const memory: Row = {
-  work: "100,000 files: peak memory (VmHWM) at the end of it",
-  unit: "MiB",
-};
+const rate: Row = { work: "100,000 files of 1 KiB: GET rate, names at random", peer, unit: "/s" };
+const hotRate: Row = { work: "100,000 files of 1 KiB: GET rate, 1,000 of the names at random", peer, unit: "/s" };
+const start: Row = { work: "100,000 files: from the start of the process to the first GET", unit: "s" };
+const memory: Row = { work: "100,000 files: peak memory (VmHWM) at the end of it", unit: "MiB" };
 
 /** Results for one server, with many or few files. */
 interface Figures {
@@ -48,16 +34,11 @@ interface Figures {
 export const manyFiles: Comparison = {
   rows: [rate, hotRate, start, memory],
   programs: ["wrk"],
-  fairness:
-    "One server alone, once with 100,000 files and once with 1,000. Its data directory is " +
+  fairness: "One server alone, once with 100,000 files and once with 1,000. Its data directory is " +
     "filled before it starts. `wrk` runs with one thread and 32 connections, and asks for a " +
     "random name each time: first of all files, then of the same 1,000 files in both cases.",
   async measure(round) {
-    const { ours, theirs } = await inTurn(
-      round,
-      () => measureServer(many),
-      () => measureServer(few),
-    );
+    const { ours, theirs } = await inTurn(round, () => measureServer(many), () => measureServer(few));
     return new Map<Row, Pair>([
       [rate, { ours: ours.rate, theirs: theirs.rate }],
       [hotRate, { ours: ours.hotRate, theirs: theirs.hotRate }],

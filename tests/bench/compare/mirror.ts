@@ -47,8 +47,7 @@ interface Run {
 
 export const mirror: Comparison = {
   rows: Object.values(rows),
-  fairness:
-    "Two folders with 10,000 files of 1 KiB. Each has a mirror and a server with a secret, or a device of " +
+  fairness: "Two folders with 10,000 files of 1 KiB. Each has a mirror and a server with a secret, or a device of " +
     "Syncthing; both encrypt. A mirror copies large files from the disk of its own server. " +
     "Saves are measured with both Syncthing's default delay for more changes, 10 s, and its least. It runs without " +
     "its monitor process, discovery and relays. The first comparison lasts from the start of the second " +

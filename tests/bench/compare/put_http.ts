@@ -13,21 +13,9 @@ const warmUpSeconds = 1;
 const seconds = 3;
 
 const peer = "etcd ×3";
-const lone: Row = {
-  work: "PUT 1 KiB over HTTP, on disk before the answer, 1 client: p50",
-  peer,
-  unit: "ms",
-};
-const rate: Row = {
-  work: `same, ${manyClients} clients: rate`,
-  peer,
-  unit: "/s",
-};
-const tail: Row = {
-  work: `same, ${manyClients} clients: p99`,
-  peer,
-  unit: "ms",
-};
+const lone: Row = { work: "PUT 1 KiB over HTTP, on disk before the answer, 1 client: p50", peer, unit: "ms" };
+const rate: Row = { work: `same, ${manyClients} clients: rate`, peer, unit: "/s" };
+const tail: Row = { work: `same, ${manyClients} clients: p99`, peer, unit: "ms" };
 
 /**
  * Like {@linkcode putScript}, for the JSON gateway of etcd, which expects base64. Digits and letters are already
@@ -56,8 +44,7 @@ interface Reports {
 export const putHttp: Comparison = {
   rows: [lone, rate, tail],
   programs: ["wrk", "etcd"],
-  fairness:
-    "Both run three processes, with their data on the same disk and the default settings, " +
+  fairness: "Both run three processes, with their data on the same disk and the default settings, " +
     "fsync included. `wrk` sends from one thread, over connections that stay open: 1,000 " +
     "names, and a new value each time. ring: `PUT` at one server, answered when **all " +
     "three** have synced it. etcd: `/v3/kv/put` of its JSON gateway (base64) at the leader, " +

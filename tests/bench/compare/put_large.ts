@@ -7,31 +7,20 @@ import { timed, writeLargeFile } from "../large_file.ts";
 const copies = 3;
 const name = "large.bin";
 
-const time: Row = {
-  work: "PUT 1 GiB to 3 servers",
-  peer: "`dd`, 3 copies one after the other",
-  unit: "s",
-};
-const memory: Row = {
-  work: "same: highest peak of the servers' memory (VmHWM)",
-  unit: "MiB",
-};
+const time: Row = { work: "PUT 1 GiB to 3 servers", peer: "`dd`, 3 copies one after the other", unit: "s" };
+const memory: Row = { work: "same: highest peak of the servers' memory (VmHWM)", unit: "MiB" };
 
 export const putLarge: Comparison = {
   rows: [time, memory],
   programs: [],
   roundsMax: 3,
-  fairness:
-    "The same file of random bytes, in the page cache, on the same disk. The disk is synced " +
+  fairness: "The same file of random bytes, in the page cache, on the same disk. The disk is synced " +
     "before each turn. ring: `ring put` from its start to its end, by the ring " +
     "protocol; all three servers have hashed and synced the file then. dd: `bs=1M " +
     "conv=fsync`, three times; it hashes nothing.",
   async measure(round) {
     const { ours, theirs } = await inTurn(round, putAtRing, copyThrice);
-    return new Map([
-      [time, { ours: ours.seconds, theirs }],
-      [memory, { ours: ours.peakMiB }],
-    ]);
+    return new Map([[time, { ours: ours.seconds, theirs }], [memory, { ours: ours.peakMiB }]]);
   },
 };
 

@@ -19,8 +19,7 @@ const row: Row = {
 export const putPipelined: Comparison = {
   rows: [row],
   programs: ["redis-server"],
-  fairness:
-    `A small client for each, on the same machine; that of ring uses TLS. It has ${load.connections} ` +
+  fairness: `A small client for each, on the same machine; that of ring uses TLS. It has ${load.connections} ` +
     `connections. Each sends ${load.batch} writes at once, and the next ${load.batch} when ` +
     "all of them are acknowledged. ring: a PUT is answered when all three servers have " +
     "synced it. redis: a master and two replicas with `appendfsync always` and no snapshots; " +

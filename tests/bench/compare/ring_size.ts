@@ -25,11 +25,9 @@ const timeoutMs = 10_000;
 const growMsMax = 30_000;
 
 const peer = "hops + 1 sync";
-const rows = new Map(sizes.map((size): [number, Row] => [size, {
-  work: `PUT 1 KiB, 1 client, ring of ${size}: p50`,
-  peer,
-  unit: "ms",
-}]));
+const rows = new Map(
+  sizes.map((size): [number, Row] => [size, { work: `PUT 1 KiB, 1 client, ring of ${size}: p50`, peer, unit: "ms" }]),
+);
 const growth: Row = {
   work: `same: growth for each server, from ${growthFrom} to ${growthTo}`,
   peer: "1 hop",
@@ -46,24 +44,16 @@ const processorTime: Row = {
   work: `same, ring of ${growthTo}: CPU time of all servers for each PUT, shared by the cores`,
   unit: "ms",
 };
-const simulatedRows = new Map(simulatedSizes.map((size): [number, Row] => [size, {
-  work: `PUT 1 KiB, ring of ${size}, simulated: p50`,
-  peer,
-  unit: "ms",
-}]));
+const simulatedRows = new Map(
+  simulatedSizes.map((
+    size,
+  ): [number, Row] => [size, { work: `PUT 1 KiB, ring of ${size}, simulated: p50`, peer, unit: "ms" }]),
+);
 
 export const ringSize: Comparison = {
-  rows: [
-    ...rows.values(),
-    growth,
-    growthInSyncs,
-    together,
-    processorTime,
-    ...simulatedRows.values(),
-  ],
+  rows: [...rows.values(), growth, growthInSyncs, together, processorTime, ...simulatedRows.values()],
   programs: [],
-  fairness:
-    "Real processes share this machine, and one client of the ring protocol waits for each " +
+  fairness: "Real processes share this machine, and one client of the ring protocol waits for each " +
     "answer. The peer is what such a PUT needs at least. A ring of n servers needs n hops, " +
     "as the last server reports to the first. The request of the client and its answer are " +
     "one hop each. So the least is (n + 2) hops and one sync; for one server, 2 hops and one " +
@@ -142,10 +132,7 @@ async function measurePuts(servers: readonly ServerProcess[]): Promise<PutTimes>
   while (times.length < warmUp + puts) {
     const body = crypto.getRandomValues(new Uint8Array(bodyBytes));
     const start = performance.now();
-    const { copies } = await client.put(`file-${times.length % namesMax}`, {
-      size: bodyBytes,
-      body,
-    });
+    const { copies } = await client.put(`file-${times.length % namesMax}`, { size: bodyBytes, body });
     times.push(performance.now() - start);
     if (copies !== servers.length) throw new Error(`A PUT has ${copies} copies`);
   }

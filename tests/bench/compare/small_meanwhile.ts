@@ -15,14 +15,8 @@ const timeoutMs = 60_000;
 const checkFlags = ["--check-interval", "200ms"];
 const checkMetric = "ring_check_duration_seconds";
 
-const puts: Row = {
-  work: "PUT 1 KiB while a PUT of 1 GiB is under way: p99",
-  unit: "ms",
-};
-const checks: Row = {
-  work: "CHECKs while a PUT of 1 GiB is under way: p99",
-  unit: "ms",
-};
+const puts: Row = { work: "PUT 1 KiB while a PUT of 1 GiB is under way: p99", unit: "ms" };
+const checks: Row = { work: "CHECKs while a PUT of 1 GiB is under way: p99", unit: "ms" };
 
 export const smallMeanwhile: Comparison = {
   rows: [puts, checks],

@@ -5,14 +5,7 @@ import { pause } from "../../chaos/pause.ts";
 import { Machine } from "../../e2e/ring_process.ts";
 import type { Comparison, Pair, Row } from "../comparison.ts";
 import { cpuOf } from "../http_load.ts";
-import {
-  askStore,
-  bucket,
-  type ObjectStore,
-  startGarage,
-  startRing,
-  startSeaweed,
-} from "../peers/object_store.ts";
+import { askStore, bucket, type ObjectStore, startGarage, startRing, startSeaweed } from "../peers/object_store.ts";
 import { measureRest } from "../rest.ts";
 import { median } from "../statistics.ts";
 
@@ -159,8 +152,7 @@ function get(objects: Objects, count: number): Work["send"] {
 async function list(store: ObjectStore): Promise<void> {
   const first = randomInt(1, 3000);
   const after = encodeURIComponent(keyOf(small, first - 1));
-  const target =
-    `/${bucket}?list-type=2&max-keys=1000&prefix=${small.folder}%2F&start-after=${after}`;
+  const target = `/${bucket}?list-type=2&max-keys=1000&prefix=${small.folder}%2F&start-after=${after}`;
   const xml = new TextDecoder().decode(await askStore(store, { target }));
   const keys = [...xml.matchAll(/<Key>([^<]*)<\/Key>/g)].map(([, key]) => key);
   const isRight = keys.length === 1000 && keys.every((key, at) => key === keyOf(small, first + at));

@@ -15,18 +15,14 @@ const rows = {
     { work: first, peer: "rsync to its daemon", unit: "s" },
     { work: again, peer: "rsync to its daemon", unit: "s" },
   ],
-  rclone: [
-    { work: first, peer: "rclone to WebDAV", unit: "s" },
-    { work: again, peer: "rclone to WebDAV", unit: "s" },
-  ],
+  rclone: [{ work: first, peer: "rclone to WebDAV", unit: "s" }, { work: again, peer: "rclone to WebDAV", unit: "s" }],
 } as const satisfies Record<string, readonly Row[]>;
 
 export const syncFolder: Comparison = {
   rows: [...rows.rsync, ...rows.rclone],
   programs: ["rsync", "rclone"],
   roundsMax: 3,
-  fairness:
-    "The same folder, from the start of the command to its end, to one server of each, on " +
+  fairness: "The same folder, from the start of the command to its end, to one server of each, on " +
     "the same machine and disk. ring: `ring sync` compares the hash of every file, which it " +
     "remembers while the file is unchanged, and each file is on disk (fsync) before it is acknowledged. rsync: `-a --delete` " +
     "compares size and date, and does not sync the disk. rclone: `rclone sync` to `rclone " +
@@ -76,9 +72,6 @@ export async function writeFiles(folder: string): Promise<void> {
   for (let index = 0; index < filesCount; index++) {
     const directory = `${folder}/${index % 50}`;
     await Deno.mkdir(directory, { recursive: true });
-    await Deno.writeFile(
-      `${directory}/${index}.bin`,
-      crypto.getRandomValues(new Uint8Array(fileBytes)),
-    );
+    await Deno.writeFile(`${directory}/${index}.bin`, crypto.getRandomValues(new Uint8Array(fileBytes)));
   }
 }

@@ -32,10 +32,7 @@ export async function startCaddy(
 }
 
 /** The configuration of Caddy. By default Caddy writes no access log. */
-function configuration(
-  ip: string,
-  { port, root }: { readonly port: number; readonly root: string },
-): string {
+function configuration(ip: string, { port, root }: { readonly port: number; readonly root: string }): string {
   return `
 {
   admin off

@@ -75,16 +75,11 @@ export class EtcdCluster implements AsyncDisposable {
 
 function memberId(status: Record<string, unknown>): unknown {
   const { header } = status;
-  return typeof header === "object" && header !== null && "member_id" in header
-    ? header.member_id
-    : undefined;
+  return typeof header === "object" && header !== null && "member_id" in header ? header.member_id : undefined;
 }
 
 /** Sends a POST request to the JSON gateway; returns `undefined` if it is refused or cannot connect. */
-async function askJson(
-  url: string,
-  question: unknown,
-): Promise<Record<string, unknown> | undefined> {
+async function askJson(url: string, question: unknown): Promise<Record<string, unknown> | undefined> {
   try {
     const response = await fetch(url, { method: "POST", body: JSON.stringify(question) });
     const answer = await response.json();

@@ -32,12 +32,8 @@ export async function startNginx(
  * can be read. Connections stay open for any number of requests: by default nginx closes them after a thousand, a
  * cost that the other servers do not have.
  */
-function configuration(
-  { address, root, tls }: { address: string; root: string; tls: NginxTls | undefined },
-): string {
-  const encryption = tls === undefined
-    ? ""
-    : `ssl_certificate ${tls.certificate}; ssl_certificate_key ${tls.key};`;
+function configuration({ address, root, tls }: { address: string; root: string; tls: NginxTls | undefined }): string {
+  const encryption = tls === undefined ? "" : `ssl_certificate ${tls.certificate}; ssl_certificate_key ${tls.key};`;
   return `
 daemon off;
 master_process off;

@@ -33,10 +33,10 @@ export type StartStore = (machine: Machine, running: AsyncDisposableStack) => Pr
  * @throws {Error} If it fails.
  */
 export async function askStore({ origin, signer }: ObjectStore, call: S3Call): Promise<Uint8Array> {
-  const { method, target, headers: { Host: _, ...headers } } = signedRequest(
-    { ...call, headers: { host: new URL(origin).host } },
-    signer,
-  );
+  const { method, target, headers: { Host: _, ...headers } } = signedRequest({
+    ...call,
+    headers: { host: new URL(origin).host },
+  }, signer);
   const response = await fetch(origin + target, {
     method,
     // As the clients of S3 do.
@@ -52,11 +52,7 @@ export async function askStore({ origin, signer }: ObjectStore, call: S3Call): P
 export const startRing: StartStore = async (machine) => {
   const ring = await machine.startRing(servers.length);
   const [origin = ""] = ring.map(webOrigin);
-  return await ready({
-    origin,
-    signer: { secretKey: secretText },
-    pids: ring.map(({ pid }) => pid),
-  });
+  return await ready({ origin, signer: { secretKey: secretText }, pids: ring.map(({ pid }) => pid) });
 };
 
 export const startGarage: StartStore = async (machine, running) => {
@@ -145,10 +141,7 @@ export const startSeaweed: StartStore = async (machine, running) => {
 
 /** A key in the form that Garage requires. */
 function newKey(): Required<Omit<Signer, "at">> {
-  return {
-    accessKey: `GK${randomBytes(12).toString("hex")}`,
-    secretKey: randomBytes(32).toString("hex"),
-  };
+  return { accessKey: `GK${randomBytes(12).toString("hex")}`, secretKey: randomBytes(32).toString("hex") };
 }
 
 /** Waits until a store has the bucket, and takes an object. */

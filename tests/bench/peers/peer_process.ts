@@ -32,10 +32,7 @@ export class PeerProcess implements AsyncDisposable {
   /** Starts `program`. Does not wait until it is ready. */
   static spawn(program: string, { args, cwd, env = {} }: PeerOptions): PeerProcess {
     const options = { cwd, env, stdin: "null", stdout: "piped", stderr: "piped" } as const;
-    return new PeerProcess(
-      new Deno.Command(program, { args: [...args], ...options }).spawn(),
-      program,
-    );
+    return new PeerProcess(new Deno.Command(program, { args: [...args], ...options }).spawn(), program);
   }
 
   /**
@@ -105,9 +102,6 @@ async function canConnect(hostname: string, port: number): Promise<boolean> {
   }
 }
 
-async function readText(
-  stream: ReadableStream<Uint8Array<ArrayBuffer>>,
-  take: (text: string) => void,
-): Promise<void> {
+async function readText(stream: ReadableStream<Uint8Array<ArrayBuffer>>, take: (text: string) => void): Promise<void> {
   for await (const text of stream.pipeThrough(new TextDecoderStream())) take(text);
 }

@@ -57,10 +57,9 @@ async function installWithApt(missing: readonly string[]): Promise<void> {
 
 /** Returns the reason why a measurement with these programs is not possible, or `undefined` if it is possible. */
 export function reasonMissing(names: readonly string[]): string | undefined {
-  const commands = names.filter((name) => !isInstalled(name))
-    .map((name) =>
-      `${isConda(name) ? "micromamba install -c conda-forge" : "apt install"} ${packageOf(name)}`
-    );
+  const commands = names.filter((name) => !isInstalled(name)).map((name) =>
+    `${isConda(name) ? "micromamba install -c conda-forge" : "apt install"} ${packageOf(name)}`
+  );
   return commands.length === 0 ? undefined : `not installed (${commands.join("; ")})`;
 }
 
@@ -90,7 +89,5 @@ async function run(installer: string, args: readonly string[]): Promise<void> {
   });
   const { code, stderr } = await command.output();
   if (code === 0) return;
-  console.error(
-    `${installer} ${args.join(" ")} has failed: ${new TextDecoder().decode(stderr).trim()}`,
-  );
+  console.error(`${installer} ${args.join(" ")} has failed: ${new TextDecoder().decode(stderr).trim()}`);
 }

@@ -27,10 +27,7 @@ export class RedisReplication implements AsyncDisposable {
       processes.push(started.use(await startRedis(machine, port, replicaOf)));
     }
     const redis = new RedisReplication(processes, replicas, machine.ip, masterPort);
-    await eventually(() => redis.#isComplete(), {
-      withinMs: startMsMax,
-      what: "replicas of redis",
-    });
+    await eventually(() => redis.#isComplete(), { withinMs: startMsMax, what: "replicas of redis" });
     started.move();
     return redis;
   }
@@ -68,10 +65,7 @@ export class RedisWriter implements BatchWriter {
   readonly #replicas: number;
   readonly #rest: string;
 
-  constructor(
-    conn: Deno.TcpConn,
-    { replicas, bodyBytes }: { readonly replicas: number; readonly bodyBytes: number },
-  ) {
+  constructor(conn: Deno.TcpConn, { replicas, bodyBytes }: { readonly replicas: number; readonly bodyBytes: number }) {
     this.#conn = conn;
     this.#replicas = replicas;
     this.#rest = "x".repeat(bodyBytes - 12);
@@ -97,11 +91,7 @@ export class RedisWriter implements BatchWriter {
   }
 }
 
-async function startRedis(
-  machine: Machine,
-  port: number,
-  more: readonly string[] = [],
-): Promise<PeerProcess> {
+async function startRedis(machine: Machine, port: number, more: readonly string[] = []): Promise<PeerProcess> {
   const directory = machine.path(`redis-${port}`);
   await Deno.mkdir(directory);
   const where = ["--bind", machine.ip, "--port", `${port}`, "--dir", directory];
@@ -112,12 +102,7 @@ async function startRedis(
   // the other.
   const quick = ["--repl-diskless-sync-delay", "0"];
   const args = [...where, ...durable, ...quick, ...more];
-  return await PeerProcess.listening("redis-server", {
-    cwd: directory,
-    args,
-    ip: machine.ip,
-    port,
-  });
+  return await PeerProcess.listening("redis-server", { cwd: directory, args, ip: machine.ip, port });
 }
 
 /** Encodes commands in RESP: arrays of strings, which are all ASCII here. */

@@ -19,19 +19,18 @@ export class SerfCluster implements AsyncDisposable {
     const [firstPort = 0] = binds;
     const agents: PeerProcess[] = [];
     for (const [index, port] of binds.entries()) {
-      const args = [
-        ...["agent", "-profile", "local", "-node", nameOf(index)],
-        ...["-bind", `${ip}:${port}`, "-rpc-addr", `${ip}:${rpcs[index]}`],
-        ...(index === 0 ? [] : ["-join", `${ip}:${firstPort}`]),
-      ];
+      const args = [...["agent", "-profile", "local", "-node", nameOf(index)], ...[
+        "-bind",
+        `${ip}:${port}`,
+        "-rpc-addr",
+        `${ip}:${rpcs[index]}`,
+      ], ...(index === 0 ? [] : ["-join", `${ip}:${firstPort}`])];
       const options = { cwd: machine.directory, args, ip, port };
       agents.push(started.use(await PeerProcess.listening("serf", options)));
     }
     const cluster = new SerfCluster(agents);
     await cluster.#waitUntilAllSay(agents, (agent) => {
-      return agents.every((_, index) =>
-        agent.output.includes(`EventMemberJoin: ${nameOf(index)} `)
-      );
+      return agents.every((_, index) => agent.output.includes(`EventMemberJoin: ${nameOf(index)} `));
     });
     started.move();
     return cluster;
@@ -52,10 +51,7 @@ export class SerfCluster implements AsyncDisposable {
     await Promise.all(this.agents.map((agent) => agent[Symbol.asyncDispose]()));
   }
 
-  async #waitUntilAllSay(
-    agents: readonly PeerProcess[],
-    probe: (agent: PeerProcess) => boolean,
-  ): Promise<void> {
+  async #waitUntilAllSay(agents: readonly PeerProcess[], probe: (agent: PeerProcess) => boolean): Promise<void> {
     await eventually(() => {
       for (const agent of agents) agent.assertRunning();
       return agents.every(probe);

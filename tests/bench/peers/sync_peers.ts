@@ -20,10 +20,10 @@ export async function startRsync(machine: Machine, site: string): Promise<SyncPe
   await Deno.writeTextFile(machine.path("rsyncd.conf"), configuration);
   const process = await PeerProcess.listening("rsync", {
     cwd: machine.directory,
-    args: [
-      ...["--daemon", "--no-detach", `--address=${machine.ip}`, `--port=${port}`],
-      ...["--config=rsyncd.conf", "--log-file=rsync.log"],
-    ],
+    args: [...["--daemon", "--no-detach", `--address=${machine.ip}`, `--port=${port}`], ...[
+      "--config=rsyncd.conf",
+      "--log-file=rsync.log",
+    ]],
     ip: machine.ip,
     port,
   });

@@ -49,7 +49,9 @@ export class SyncthingDevice {
     return PeerProcess.listening("syncthing", {
       args: ["serve", "--home", machine.path(`${folder}.home`), "--no-browser", "--no-restart"],
       env: { STMONITORED: "yes", STNOUPGRADE: "1", HOME: machine.directory },
-      ...{ cwd: machine.directory, ip: machine.ip, port: ports.api },
+      cwd: machine.directory,
+      ip: machine.ip,
+      port: ports.api,
     });
   }
 

@@ -22,8 +22,7 @@ testAsOwner("a new backup is kept after the clock was set back", async (owner) =
   owner.save({ "a.txt": "a" });
   await owner.run("put ~/a.txt");
   await owner.run("backup ~/many --keep 2");
-  const [made, ...others] = Array.from(Deno.readDirSync(owner.path("many")), ({ name }) => name)
-    .sort();
+  const [made, ...others] = Array.from(Deno.readDirSync(owner.path("many")), ({ name }) => name).sort();
   assertEquals(others, later.slice(1));
   assertEquals(Deno.readTextFileSync(owner.path(`many/${made}/a.txt`)), "a");
 });

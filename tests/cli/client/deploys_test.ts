@@ -16,10 +16,7 @@ class PausedContext extends ClientContext {
   #pause: (() => Promise<void>) | undefined;
 
   constructor(address: string, pause: () => Promise<void>) {
-    super({
-      ...{ addresses: [address], timeoutMs: 20_000 },
-      ...{ json: true, quiet: true, verbose: false },
-    });
+    super({ addresses: [address], timeoutMs: 20_000, json: true, quiet: true, verbose: false });
     this.#pause = pause;
   }
 
@@ -47,11 +44,7 @@ const commands: readonly {
   /** The files that are there afterwards. */
   readonly left: readonly string[];
 }[] = [
-  {
-    name: "delete",
-    run: (context) => deleteFiles(context, { type: "delete", names: ["docs/"], yes: true }),
-    left: [],
-  },
+  { name: "delete", run: (context) => deleteFiles(context, { type: "delete", names: ["docs/"], yes: true }), left: [] },
   {
     name: "move",
     run: (context) => moveFiles(context, { from: "docs/", to: "old/" }),
@@ -59,8 +52,7 @@ const commands: readonly {
   },
   {
     name: "restore",
-    run: (context, at) =>
-      restoreFiles(context, { type: "restore", name: "docs/", at, dryRun: false }),
+    run: (context, at) => restoreFiles(context, { type: "restore", name: "docs/", at, dryRun: false }),
     left: ["docs/first"],
   },
 ];

@@ -17,11 +17,7 @@ const [kept, last, earlier] = ["kept", "last", "earlier"].map((name) => `the-sec
 const loopback = ["127.0.1.1:4043", "127.0.0.1:4043"];
 
 const joined: readonly JoinedRing[] = [
-  {
-    addresses: ["203.0.113.1:4043", "203.0.113.2:4043"],
-    secret: new Secret(last ?? ""),
-    joinedAt: 2,
-  },
+  { addresses: ["203.0.113.1:4043", "203.0.113.2:4043"], secret: new Secret(last ?? ""), joinedAt: 2 },
   { addresses: ["10.0.0.9:4043"], secret: new Secret(earlier ?? ""), joinedAt: 1 },
 ];
 
@@ -51,19 +47,23 @@ const cases: [string, Target, KnownRings, readonly string[], readonly (string | 
   ["uses the given port", { port: 5 }, nothing, ["127.0.1.1:5", "127.0.0.1:5"], []],
   ["uses the given address", { ip: "10.0.0.1" }, nothing, ["10.0.0.1:4043"], []],
   ["uses the given address and port", { ip: "::1", port: 7 }, nothing, ["[::1]:7"], []],
-  ["uses the server whose data is in the current folder", {}, { ...served, joined: () => [] }, [
-    "10.0.0.1:4043",
-  ], [
-    kept,
-  ]],
-  ["uses the joined ring, even if the current folder has a server's data", {}, served, [
-    ...joined[0]?.addresses ?? [],
-  ], [last]],
+  [
+    "uses the server whose data is in the current folder",
+    {},
+    { ...served, joined: () => [] },
+    ["10.0.0.1:4043"],
+    [kept],
+  ],
+  [
+    "uses the joined ring, even if the current folder has a server's data",
+    {},
+    served,
+    [...joined[0]?.addresses ?? []],
+    [last],
+  ],
   [
     "uses the server whose data is in the current folder for commands about a server",
-    {
-      isForServer: true,
-    },
+    { isForServer: true },
     served,
     ["10.0.0.1:4043"],
     [kept],
@@ -72,50 +72,28 @@ const cases: [string, Target, KnownRings, readonly string[], readonly (string | 
     "uses the server whose data is in the current folder if its port is given",
     { port: 4043 },
     served,
-    [
-      "10.0.0.1:4043",
-    ],
+    ["10.0.0.1:4043"],
     [kept],
   ],
-  ["uses the server whose data is in the current folder, on loopback", { port: 4050 }, served, [
-    "127.0.1.1:4050",
-    "127.0.0.1:4050",
-  ], []],
   [
-    "in other folders uses the ring that was joined last",
-    {},
-    elsewhere,
-    joined[0]?.addresses ?? [],
-    [
-      last,
-    ],
-  ],
-  [
-    "offers all known secrets to a given address",
-    { ip: "10.0.0.9" },
-    elsewhere,
-    ["10.0.0.9:4043"],
-    [
-      last,
-      earlier,
-    ],
-  ],
-  ["offers no secrets of other rings on loopback", { ip: "127.0.0.1" }, elsewhere, [
-    "127.0.0.1:4043",
-  ], []],
-  ["uses the service of this machine, if there is no other server", {}, service, [
-    "10.0.0.5:4050",
-  ], [kept]],
-  ["prefers the joined ring to a service", {}, { ...service, joined: () => joined }, [
-    ...joined[0]?.addresses ?? [],
-  ], [last]],
-  [
-    "uses only the flags if they name a file with the secret",
-    { secretFile: "s" },
+    "uses the server whose data is in the current folder, on loopback",
+    { port: 4050 },
     served,
-    loopback,
+    ["127.0.1.1:4050", "127.0.0.1:4050"],
     [],
   ],
+  ["in other folders uses the ring that was joined last", {}, elsewhere, joined[0]?.addresses ?? [], [last]],
+  ["offers all known secrets to a given address", { ip: "10.0.0.9" }, elsewhere, ["10.0.0.9:4043"], [last, earlier]],
+  ["offers no secrets of other rings on loopback", { ip: "127.0.0.1" }, elsewhere, ["127.0.0.1:4043"], []],
+  ["uses the service of this machine, if there is no other server", {}, service, ["10.0.0.5:4050"], [kept]],
+  [
+    "prefers the joined ring to a service",
+    {},
+    { ...service, joined: () => joined },
+    [...joined[0]?.addresses ?? []],
+    [last],
+  ],
+  ["uses only the flags if they name a file with the secret", { secretFile: "s" }, served, loopback, []],
   [
     "uses only the secret in the environment, if there is one",
     { secret: new Secret("e".repeat(16)) },
@@ -152,10 +130,7 @@ Deno.test({
       for (const port of [undefined, 4051, 4043]) {
         const found = readServiceSettings(port, root);
         assert(found !== "closed");
-        assertEquals(
-          [found?.ip, found?.port],
-          port === 4043 ? [undefined, undefined] : ["10.0.0.5", 4051],
-        );
+        assertEquals([found?.ip, found?.port], port === 4043 ? [undefined, undefined] : ["10.0.0.5", 4051]);
       }
     } finally {
       await Deno.remove(root, { recursive: true });
@@ -206,9 +181,7 @@ Deno.test({
       assertEquals(answering(), [undefined]);
       rings.noteAnswering(one, "10.0.0.2:4043");
       assertEquals(answering(), ["10.0.0.2:4043"]);
-      for (
-        const text of [`${Date.now() - 600_000} 10.0.0.2:4043`, "", `${Date.now()} no address`]
-      ) {
+      for (const text of [`${Date.now() - 600_000} 10.0.0.2:4043`, "", `${Date.now()} no address`]) {
         await Deno.writeTextFile(path, text);
         assertEquals(answering(), [undefined], text);
       }

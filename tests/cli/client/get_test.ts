@@ -6,7 +6,9 @@ import { testWithNet } from "../../permission.ts";
 
 testWithNet("single files of a private folder are noted as private, too", async () => {
   const script = answering(({ prefix }) => ({
-    ...{ type: "LIST", status: 200, files: [] },
+    type: "LIST",
+    status: 200,
+    files: [],
     private: prefix === "payroll/may" ? ["payroll/"] : ["open/b.txt"],
   }));
   await withClient(script, async (client) => {

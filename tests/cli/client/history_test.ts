@@ -19,9 +19,7 @@ Deno.test("a file that is written every minute does not hide the other commands"
   };
   const { commands, folded } = await foldRepeats(client, 5);
   assertEquals(commands.map(({ id }) => id), ["0", "1", "2", "a", "b"]);
-  assertEquals([...folded].map(([{ id }, text]) => [id, text]), [
-    ["2", ", and earlier: ring versions kitchen.json"],
-  ]);
+  assertEquals([...folded].map(([{ id }, text]) => [id, text]), [["2", ", and earlier: ring versions kitchen.json"]]);
 });
 
 Deno.test("a command with more files than the server counts has at least so many", () => {

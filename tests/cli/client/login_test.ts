@@ -4,13 +4,7 @@ import { pageAddress } from "../../../lib/protocol/wire/entrances.ts";
 
 const web = "https://10.0.0.1/";
 const id = "a".repeat(32);
-const member = {
-  id,
-  incarnation: 1,
-  status: "alive",
-  address: "10.0.0.1:4043",
-  position: "0",
-} as const;
+const member = { id, incarnation: 1, status: "alive", address: "10.0.0.1:4043", position: "0" } as const;
 const members = [{ ...member, web }];
 
 Deno.test("the link of a site with a domain names the domain, which its certificate knows", () => {

@@ -62,9 +62,7 @@ Deno.test("the addresses of a site behind a proxy have its path", () => {
   const sites = [{ url: "https://a.org/", path: "files/", folder: "" }];
   const status = { sites, members: [], id: "a" };
   assertEquals(urlOf("docs/a.txt", status), "https://a.org/files/docs/a.txt");
-  assertEquals(previewUrls("5f0c", { folder: "docs/", status }), [
-    "https://a.org/files/_ring/preview/5f0c/docs/",
-  ]);
+  assertEquals(previewUrls("5f0c", { folder: "docs/", status }), ["https://a.org/files/_ring/preview/5f0c/docs/"]);
 });
 
 Deno.test("a site with a service worker is previewed at another origin, if its server has one", () => {

@@ -41,18 +41,10 @@ for (
 
 Deno.test("renderProgress() never returns more than the given number of columns", () => {
   const size = fc.integer({ min: 0, max: 2 ** 50 });
-  fc.assert(
-    fc.property(
-      size,
-      size,
-      fc.nat(1e9),
-      fc.nat(200),
-      (doneBytes, totalBytes, elapsedMs, columns) => {
-        const line = renderProgress({ label: "put", doneBytes, totalBytes, elapsedMs }, columns);
-        assert(line.length <= columns);
-      },
-    ),
-  );
+  fc.assert(fc.property(size, size, fc.nat(1e9), fc.nat(200), (doneBytes, totalBytes, elapsedMs, columns) => {
+    const line = renderProgress({ label: "put", doneBytes, totalBytes, elapsedMs }, columns);
+    assert(line.length <= columns);
+  }));
 });
 
 for (

@@ -2,34 +2,27 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { testAsOwner } from "../owner.ts";
 
-testAsOwner(
-  "a preview warns of a service worker, in its files or in the live site",
-  async (owner) => {
-    const warns = async () =>
-      /service worker/.test((await owner.run("sync ~/site/ --preview")).output);
-    owner.save({ "site/index.html": "plain" });
-    assertEquals(await warns(), false);
-    owner.save({ "site/app.js": "navigator.serviceWorker?.register('/offline.js')" });
-    assertEquals(await warns(), true);
-    owner.save({ "site/app.js": undefined });
-    await owner.send({ method: "PUT", target: "/sw.js", body: "" });
-    assertEquals(await warns(), true);
-  },
-);
+testAsOwner("a preview warns of a service worker, in its files or in the live site", async (owner) => {
+  const warns = async () => /service worker/.test((await owner.run("sync ~/site/ --preview")).output);
+  owner.save({ "site/index.html": "plain" });
+  assertEquals(await warns(), false);
+  owner.save({ "site/app.js": "navigator.serviceWorker?.register('/offline.js')" });
+  assertEquals(await warns(), true);
+  owner.save({ "site/app.js": undefined });
+  await owner.send({ method: "PUT", target: "/sw.js", body: "" });
+  assertEquals(await warns(), true);
+});
 
-testAsOwner(
-  "a deploy to a folder that is no site names the rules that will not apply",
-  async (owner) => {
-    owner.save({ "site/_redirects": "/a /b\n", "site/_headers": "/*\n  Basic-Auth: ada:secret\n" });
-    const ignored = async (flags: string) =>
-      (await owner.run(`sync ~/site/ ${flags}`)).output.match(/(?<=will ignore .*\/)_\w+/g) ?? [];
-    assertEquals(await ignored("--to docs/"), ["_redirects"]);
-    owner.save({ "site/_headers": "/*\n  Basic-Auth: ada:secret\n  X-Frame-Options: DENY\n" });
-    assertEquals((await ignored("--to docs/")).toSorted(), ["_headers", "_redirects"]);
-    assertEquals(await ignored("--to docs/ --dry-run").then(({ length }) => length), 2);
-    assertEquals(await ignored("--to / --yes"), []);
-  },
-);
+testAsOwner("a deploy to a folder that is no site names the rules that will not apply", async (owner) => {
+  owner.save({ "site/_redirects": "/a /b\n", "site/_headers": "/*\n  Basic-Auth: ada:secret\n" });
+  const ignored = async (flags: string) =>
+    (await owner.run(`sync ~/site/ ${flags}`)).output.match(/(?<=will ignore .*\/)_\w+/g) ?? [];
+  assertEquals(await ignored("--to docs/"), ["_redirects"]);
+  owner.save({ "site/_headers": "/*\n  Basic-Auth: ada:secret\n  X-Frame-Options: DENY\n" });
+  assertEquals((await ignored("--to docs/")).toSorted(), ["_headers", "_redirects"]);
+  assertEquals(await ignored("--to docs/ --dry-run").then(({ length }) => length), 2);
+  assertEquals(await ignored("--to / --yes"), []);
+});
 
 testAsOwner("a deploy names the remedy for an empty folder that is in its way", async (owner) => {
   await owner.send({ method: "MKCOL", target: "/contact/" });
@@ -51,14 +44,10 @@ testAsOwner("printed addresses have the path of --site-url", async (owner) => {
 
 for (const hasSecret of [true, false]) {
   const ring = `a ring ${hasSecret ? "with" : "without"} a secret`;
-  testAsOwner(
-    `a plain PUT with x-amz-acl: private makes no public file in ${ring}`,
-    async (owner) => {
-      const headers = { "x-amz-acl": "private" };
-      const status = await owner.send({ method: "PUT", target: "/a", body: "a", headers });
-      assertEquals(status, hasSecret ? 201 : 501);
-      await owner.assertFiles(hasSecret ? { private: ["a"] } : {});
-    },
-    { hasSecret },
-  );
+  testAsOwner(`a plain PUT with x-amz-acl: private makes no public file in ${ring}`, async (owner) => {
+    const headers = { "x-amz-acl": "private" };
+    const status = await owner.send({ method: "PUT", target: "/a", body: "a", headers });
+    assertEquals(status, hasSecret ? 201 : 501);
+    await owner.assertFiles(hasSecret ? { private: ["a"] } : {});
+  }, { hasSecret });
 }

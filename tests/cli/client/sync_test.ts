@@ -9,13 +9,7 @@ function sides(folder: string, ring: string, kept = ""): SyncSides {
   const differing = new Set(words(folder).filter((name) => name.endsWith("=")).map(bare));
   return {
     files: words(folder).map(bare).map((name) => ({ path: name, name, size: 1 })),
-    records: words(ring).map((name): FileRecord => ({
-      name,
-      stamp: "",
-      sha256: "",
-      size: 1,
-      contentType: "",
-    })),
+    records: words(ring).map((name): FileRecord => ({ name, stamp: "", sha256: "", size: 1, contentType: "" })),
     isSame: ({ name }) => !differing.has(name),
     isKept: (name) => words(kept).includes(name),
   };
@@ -37,12 +31,7 @@ async function planOf(...args: Parameters<typeof sides>): Promise<string> {
 }
 
 const cases = [
-  {
-    what: "the first sync puts all files, pages last",
-    folder: "a.html b.js",
-    ring: "",
-    plan: "+b.js +a.html =0",
-  },
+  { what: "the first sync puts all files, pages last", folder: "a.html b.js", ring: "", plan: "+b.js +a.html =0" },
   { what: "a second sync does nothing", folder: "a.html b.js", ring: "a.html b.js", plan: "=2" },
   { what: "only files that differ are put", folder: "a= b", ring: "a b", plan: "+a =1" },
   {
@@ -51,12 +40,7 @@ const cases = [
     ring: "a.html b",
     plan: "+a.html -b =0",
   },
-  {
-    what: "a renamed file is put before the old one is deleted",
-    folder: "new",
-    ring: "old",
-    plan: "+new -old =0",
-  },
+  { what: "a renamed file is put before the old one is deleted", folder: "new", ring: "old", plan: "+new -old =0" },
   {
     what: "a file whose name is now a folder is deleted first",
     folder: "a/b/c",
@@ -70,12 +54,7 @@ const cases = [
     plan: "-a/b -a/c/d +a -x =0",
   },
   { what: "excluded files are not deleted", folder: "a", ring: ".env a", kept: ".env", plan: "=1" },
-  {
-    what: "names with differently encoded accents are the same",
-    folder: "e\u0301",
-    ring: "\u00e9",
-    plan: "=1",
-  },
+  { what: "names with differently encoded accents are the same", folder: "e\u0301", ring: "\u00e9", plan: "=1" },
 ];
 
 for (const { what, folder, ring, kept, plan } of cases) {

@@ -27,10 +27,7 @@ const status: StatusAnswer = {
 for (
   const [addresses, line] of [
     [["127.0.1.1:4043"], "ring 127.0.1.1:4043 -> (127.0.1.1:4043)"],
-    [
-      ["127.0.1.1:4043", "127.0.1.1:4044"],
-      "ring 127.0.1.1:4043 -> 127.0.1.1:4044 -> (127.0.1.1:4043)",
-    ],
+    [["127.0.1.1:4043", "127.0.1.1:4044"], "ring 127.0.1.1:4043 -> 127.0.1.1:4044 -> (127.0.1.1:4043)"],
   ] as const
 ) {
   Deno.test(`ringLine() shows a ring of ${addresses.length}, and ends with the first server`, () => {

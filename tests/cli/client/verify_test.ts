@@ -4,14 +4,7 @@ import { findProblems, verdictText } from "../../../lib/cli/client/verify.ts";
 import type { Standing, Verdict } from "../../../lib/client/verification.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
 
-const sound = {
-  checked: 1204,
-  damaged: [],
-  damagedCount: 0,
-  lost: [],
-  lostCount: 0,
-  missing: false,
-};
+const sound = { checked: 1204, damaged: [], damagedCount: 0, lost: [], lostCount: 0, missing: false };
 const names = ["a", "b", "c", "d", "e", "f", "g"];
 
 const texts: [Verdict, string][] = [
@@ -49,10 +42,7 @@ for (const [verdict, text] of texts) {
 }
 
 Deno.test("findProblems() finds no problem in a ring without damage, or after a repair", () => {
-  const verdicts = [
-    verified(sound),
-    verified({ ...sound, damaged: ["a"], damagedCount: 1 }, member(2)),
-  ];
+  const verdicts = [verified(sound), verified({ ...sound, damaged: ["a"], damagedCount: 1 }, member(2))];
   const members = [member(1), member(2)];
   assertEquals(findProblems(verdicts, [standing(1, { members }), standing(2, { members })]), []);
 });
@@ -68,8 +58,7 @@ const problems: { what: string; verdicts: Verdict[]; standings: Standing[]; says
     what: "a server that is dead",
     verdicts: [verified(sound), { outcome: "gone", member: member(2, "dead") }],
     standings: [standing(1, { members: [member(1), member(2, "dead")] })],
-    says:
-      "10.0.0.2:4043 is dead: start it again, or remove it from the list with --forget 22222222",
+    says: "10.0.0.2:4043 is dead: start it again, or remove it from the list with --forget 22222222",
   },
   {
     what: "a server that was not verified",
@@ -79,9 +68,7 @@ const problems: { what: string; verdicts: Verdict[]; standings: Standing[]; says
   },
   {
     what: "a file that is lost",
-    verdicts: [
-      verified({ ...sound, damaged: ["a"], damagedCount: 1, lost: ["a"], lostCount: 1 }),
-    ],
+    verdicts: [verified({ ...sound, damaged: ["a"], damagedCount: 1, lost: ["a"], lostCount: 1 })],
     standings: [standing(1, { members: [member(1)] })],
     says: "10.0.0.1:4043 has lost 1 file, and no other server has a copy: run --verify again, " +
       'use `ring restore / --lost --from BACKUP`, or upload again: "a"',
@@ -134,10 +121,7 @@ for (const { what, verdicts, standings, says } of problems) {
   });
 }
 
-function verified(
-  found: Extract<Verdict, { outcome: "verified" }>["found"],
-  of: Member = member(1),
-): Verdict {
+function verified(found: Extract<Verdict, { outcome: "verified" }>["found"], of: Member = member(1)): Verdict {
   return { outcome: "verified", member: of, found };
 }
 
@@ -148,11 +132,7 @@ function member(number: number, status: Member["status"] = "alive"): Member {
 
 function standing(
   number: number,
-  { members, digest = "0", isFull = false }: {
-    members: readonly Member[];
-    digest?: string;
-    isFull?: boolean;
-  },
+  { members, digest = "0", isFull = false }: { members: readonly Member[]; digest?: string; isFull?: boolean },
 ): Standing {
   const { id, address } = member(number);
   return {

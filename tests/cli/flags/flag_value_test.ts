@@ -1,11 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { UsageError } from "../../../lib/cli/errors.ts";
-import {
-  FlagValue,
-  formatDuration,
-  parseByteCount,
-  parseDuration,
-} from "../../../lib/cli/flags/flag_value.ts";
+import { FlagValue, formatDuration, parseByteCount, parseDuration } from "../../../lib/cli/flags/flag_value.ts";
 import fc from "../../property.ts";
 
 const cases: [string, number | undefined][] = [
@@ -41,11 +36,7 @@ Deno.test("parseDuration() reads every text that formatDuration() returns", () =
 
 Deno.test("the error message of milliseconds() has only examples that the flag accepts", () => {
   const value = new FlagValue("--for", { texts: ["1s"], command: "ring invite" });
-  assertThrows(
-    () => value.milliseconds({ min: 60_000, max: 86_400_000 }),
-    UsageError,
-    "such as 5m or 12h, not",
-  );
+  assertThrows(() => value.milliseconds({ min: 60_000, max: 86_400_000 }), UsageError, "such as 5m or 12h, not");
 });
 
 for (

@@ -19,28 +19,21 @@ const shortTables = shortCommands.flatMap((name) => shortCommandFlags(name) ?? [
 
 for (const table of [serverFlags, clientFlags, inviteFlags, labFlags, ...shortTables]) {
   Deno.test(`the help of ${table.command} lists every flag of the parser`, () => {
-    const listed = [
-      ...helpText(table).matchAll(/^ {2}(?:-(\w), | {4})--([a-z-]+)(?: (\S+))? {2}/gm),
-    ];
+    const listed = [...helpText(table).matchAll(/^ {2}(?:-(\w), | {4})--([a-z-]+)(?: (\S+))? {2}/gm)];
     const known = flagsOf(table).map(({ short, name, value }) => [short, name, value]);
     assertEquals(listed.map(([, short, name, value]) => [short, name, value]), known);
   });
 
   Deno.test(`the help of ${table.command} mentions only flags that exist`, () => {
     // The help on invitations shows how other commands use them.
-    const names = new Set(flagsOf(table).flatMap(({ name, formerly }) => [name, formerly])).add(
-      "join",
-    );
+    const names = new Set(flagsOf(table).flatMap(({ name, formerly }) => [name, formerly])).add("join");
     const mentioned = [...helpText(table).matchAll(/--([a-z-]+)/g)].map(([, name]) => name ?? "");
     assertEquals(mentioned.filter((name) => !names.has(name)), []);
   });
 
   Deno.test(`the flags that ${table.command} combines or excludes exist`, () => {
     const names = new Set([...flagsOf(table), ...actionFlags].map(({ name }) => name));
-    const others = flagsOf(table).flatMap(({ needs = [], excludes = [] }) => [
-      ...needs,
-      ...excludes,
-    ]);
+    const others = flagsOf(table).flatMap(({ needs = [], excludes = [] }) => [...needs, ...excludes]);
     assertEquals(others.filter((name) => !names.has(name)), []);
   });
 }

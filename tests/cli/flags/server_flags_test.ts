@@ -1,10 +1,6 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { UsageError } from "../../../lib/cli/errors.ts";
-import {
-  parseServerCommand,
-  type ServeCommand,
-  serverOptions,
-} from "../../../lib/cli/flags/server_flags.ts";
+import { parseServerCommand, type ServeCommand, serverOptions } from "../../../lib/cli/flags/server_flags.ts";
 import type { Variables } from "../../../lib/cli/flags/variables.ts";
 import { formatInvitation } from "../../../lib/protocol/wire/invitation.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
@@ -23,10 +19,7 @@ const commands: [string[], Record<string, unknown>][] = [
   [["--port", "65535"], { port: 65535 }],
   [["--prev-port", "4043"], { previousPort: 4043 }],
   [["-prev-ip=10.0.0.2"], { previousIp: "10.0.0.2" }],
-  [["--ip", "0.0.0.0", "--advertise", "a.example", "--insecure"], {
-    ip: "0.0.0.0",
-    advertise: "a.example",
-  }],
+  [["--ip", "0.0.0.0", "--advertise", "a.example", "--insecure"], { ip: "0.0.0.0", advertise: "a.example" }],
   [["--ip", "::", "--advertise", "[::1]:5", "--insecure"], { ip: "::", advertise: "[::1]:5" }],
   [["--advertise", "1.2.3.4:5", "--insecure"], { advertise: "1.2.3.4:5" }],
   [["--advertise", "[fd00::1]", "--insecure"], { advertise: "fd00::1" }],
@@ -52,10 +45,7 @@ const commands: [string[], Record<string, unknown>][] = [
   [["--secret-file", "s"], { secretFile: "s" }],
   [["--ip", "10.0.0.1", "--secret-file", "s"], { ip: "10.0.0.1", secretFile: "s" }],
   [["--tls-cert", "c", "--tls-key", "k"], { tls: { certificate: "c", key: "k" } }],
-  [
-    ["--tls-cert", "c", "--tls-key", "k", "--tls-ca", "a"],
-    { tls: { certificate: "c", key: "k", authority: "a" } },
-  ],
+  [["--tls-cert", "c", "--tls-key", "k", "--tls-ca", "a"], { tls: { certificate: "c", key: "k", authority: "a" } }],
   [["--private", "--secret-file", "s"], { secretFile: "s", web: { isPrivate: true } }],
   [["--ip", "127.0.0.9"], { ip: "127.0.0.9" }],
   [["--ip", "localhost"], { ip: "localhost" }],
@@ -100,10 +90,13 @@ const environments: [Record<string, string>, string[]][] = [
   [{ RING_PORT: "" }, []],
   [{ RING_SPA: "true", RING_NO_DAV: "1", RING_LISTING: "false" }, ["--spa", "--no-dav"]],
   [{ RING_JOIN: ` ${line}\n` }, ["--join", line]],
-  [
-    { RING_DOMAIN: "a.example b.example=b/", RING_AGREE: "true", RING_INSECURE: "true" },
-    ["--domain", "a.example", "b.example=b/", "--agree", "--insecure"],
-  ],
+  [{ RING_DOMAIN: "a.example b.example=b/", RING_AGREE: "true", RING_INSECURE: "true" }, [
+    "--domain",
+    "a.example",
+    "b.example=b/",
+    "--agree",
+    "--insecure",
+  ]],
   [{ RING_TLS_CERT: "c", RING_TLS_KEY: "k" }, ["--tls-cert", "c", "--tls-key", "k"]],
   [{ RING_HELP: "true" }, []],
   // Kubernetes sets this variable for a service with the name "ring", so it is ignored.
@@ -124,10 +117,7 @@ Deno.test("a flag on the command line overrides its variable, and variables that
     RING_TLS_KEY: "k",
   });
   const args = ["--port", "5", "--memory", "--tls-cert", "c"];
-  assertEquals(
-    parseServerCommand(args, environment),
-    parseServerCommand([...args, "--tls-key", "k"]),
-  );
+  assertEquals(parseServerCommand(args, environment), parseServerCommand([...args, "--tls-key", "k"]));
 });
 
 const variableMistakes: [Record<string, string>, string][] = [
@@ -157,14 +147,12 @@ const mistakes: [string[], string][] = [
   [["—port", "5"], '"—port" begins with a long dash; write --port'],
   [["--data", "“my data”"], 'The value of --data is in curly quotes; use straight ones: "my data"'],
   [["--http", "5"], "There is no flag --http; did you mean --http-port?"],
-  ...["--host", "--bind", "--listen"].map((flag): [string[], string] => [
-    [flag, "10.0.0.1"],
-    `There is no flag ${flag}; did you mean --ip?`,
-  ]),
-  ...["--root", "--dir"].map((flag): [string[], string] => [
-    [flag, "a"],
-    `There is no flag ${flag}; did you mean --data?`,
-  ]),
+  ...["--host", "--bind", "--listen"].map((
+    flag,
+  ): [string[], string] => [[flag, "10.0.0.1"], `There is no flag ${flag}; did you mean --ip?`]),
+  ...["--root", "--dir"].map((
+    flag,
+  ): [string[], string] => [[flag, "a"], `There is no flag ${flag}; did you mean --data?`]),
   [["now"], 'Unexpected argument "now"'],
   [["--port", "abc"], '--port must be a whole number from 0 to 65535, not "abc"'],
   [["--port", "65536"], '--port must be a whole number from 0 to 65535, not "65536"'],
@@ -246,22 +234,21 @@ function parseServeCommand(args: readonly string[]): ServeCommand {
 const agreed = ["--agree", "--secret-file", "s"];
 
 Deno.test("--domain accepts host names, each with the folder of its site", () => {
-  const command = parseServerCommand([
-    ...["--domain", "Example.org.", "--domain", "b.example.org=/sites/b"],
-    ...["--email", "ada@example.org", "--acme", "https://ca.example/dir", "--acme-ca", "ca.pem"],
-    ...["--plain-port", "8080", "--hsts", "1d", ...agreed],
-  ]);
+  const command = parseServerCommand([...["--domain", "Example.org.", "--domain", "b.example.org=/sites/b"], ...[
+    "--email",
+    "ada@example.org",
+    "--acme",
+    "https://ca.example/dir",
+    "--acme-ca",
+    "ca.pem",
+  ], ...["--plain-port", "8080", "--hsts", "1d", ...agreed]]);
   assertEquals(command.type === "serve" && [command.options.web, command.authority], [
     {
       domains: [{ name: "example.org", folder: "" }, { name: "b.example.org", folder: "sites/b/" }],
       plainPort: 8080,
       hstsSeconds: 86_400,
     },
-    {
-      directory: "https://ca.example/dir",
-      authorityFile: "ca.pem",
-      contact: "mailto:ada@example.org",
-    },
+    { directory: "https://ca.example/dir", authorityFile: "ca.pem", contact: "mailto:ada@example.org" },
   ]);
 });
 
@@ -275,11 +262,7 @@ Deno.test("a server can have at most 100 host names", () => {
   const namesOf = (count: number) =>
     Array.from({ length: count }, (_, index) => ["--domain", `a${index}.example`]).flat();
   parseServerCommand([...namesOf(100), ...agreed]);
-  assertThrows(
-    () => parseServerCommand([...namesOf(101), ...agreed]),
-    UsageError,
-    "at most 100 times",
-  );
+  assertThrows(() => parseServerCommand([...namesOf(101), ...agreed]), UsageError, "at most 100 times");
 });
 
 for (const name of ["org", "10.0.0.1", "a_b.example", "-a.example", "*.example.org", "[::1]", ""]) {
@@ -292,9 +275,5 @@ for (const name of ["org", "10.0.0.1", "a_b.example", "-a.example", "*.example.o
 Deno.test("--domain and --tls-cert cannot be given together", () => {
   const given = ["--tls-cert", "c", "--tls-key", "k"];
   const args = ["--domain", "example.org", ...given, ...agreed];
-  assertThrows(
-    () => parseServerCommand(args),
-    UsageError,
-    "--domain and --tls-cert cannot be given together",
-  );
+  assertThrows(() => parseServerCommand(args), UsageError, "--domain and --tls-cert cannot be given together");
 });

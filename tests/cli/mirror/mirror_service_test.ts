@@ -10,14 +10,8 @@ Deno.test({
   ...needs("env"),
   fn: () => {
     const unit = mirrorUnit(["my files", "--from", "photos/", "--ip", "10.0.0.1"], place);
-    assertStringIncludes(
-      unit,
-      'ExecStart=/usr/bin/ring mirror "/home/ada/my files" --to photos/ --ip 10.0.0.1\n',
-    );
-    assertStringIncludes(
-      unit,
-      'ExecStartPre=/usr/bin/test -e "/home/ada/my files/.ring/mirror.db"\n',
-    );
+    assertStringIncludes(unit, 'ExecStart=/usr/bin/ring mirror "/home/ada/my files" --to photos/ --ip 10.0.0.1\n');
+    assertStringIncludes(unit, 'ExecStartPre=/usr/bin/test -e "/home/ada/my files/.ring/mirror.db"\n');
     assertStringIncludes(unit, "WorkingDirectory=-/home/ada\n");
     const ofPrivate = mirrorUnit(["Documents", "--private"], place);
     for (const start of ["#   ring", "ExecStart=/usr/bin/ring"]) {

@@ -1,10 +1,4 @@
-import {
-  assertEquals,
-  assertMatch,
-  assertNotEquals,
-  assertRejects,
-  assertThrows,
-} from "@std/assert";
+import { assertEquals, assertMatch, assertNotEquals, assertRejects, assertThrows } from "@std/assert";
 import { parseServerCommand, type ServeCommand } from "../../../lib/cli/flags/server_flags.ts";
 import { findRingSecret } from "../../../lib/cli/server/ring_secret.ts";
 import { readSettings } from "../../../lib/cli/server/server_folder.ts";
@@ -13,37 +7,30 @@ import { makeDirectory } from "../../../lib/storage/data_directory.ts";
 import { ServerError } from "../../../lib/server/options.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
-testInDirectory(
-  "a server gets a new secret only if no other server of its ring would lack it",
-  async (directory) => {
-    const command = parse(["--ip", "10.0.0.1", "--data", directory]);
-    const { secretIn } = await findRingSecret(command, { onNewSecret: () => {} });
-    const others = ["127.0.1.1:4044", "10.0.0.2:4043"];
-    const { message } = assertThrows(() => secretIn(directory, others), ServerError);
-    assertMatch(message, /10\.0\.0\.2:4043 .* do not have it: add --insecure or --secret-file/);
-    assertNotEquals(secretIn(directory, ["127.0.1.1:4044"]), undefined);
-  },
-);
+testInDirectory("a server gets a new secret only if no other server of its ring would lack it", async (directory) => {
+  const command = parse(["--ip", "10.0.0.1", "--data", directory]);
+  const { secretIn } = await findRingSecret(command, { onNewSecret: () => {} });
+  const others = ["127.0.1.1:4044", "10.0.0.2:4043"];
+  const { message } = assertThrows(() => secretIn(directory, others), ServerError);
+  assertMatch(message, /10\.0\.0\.2:4043 .* do not have it: add --insecure or --secret-file/);
+  assertNotEquals(secretIn(directory, ["127.0.1.1:4044"]), undefined);
+});
 
-testInDirectory(
-  "a server that is restarted without flags has the same addresses",
-  async (directory) => {
-    const data = ["--data", directory];
-    const find = (args: readonly string[]) =>
-      findRingSecret(parse([...args, ...data]), { onNewSecret: () => {} });
-    const first = await find(["--ip", "0.0.0.0", "--advertise", "a.example:5000"]);
-    makeDirectory(directory);
-    first.secretIn(directory, []);
-    const { ip, advertise } = await find([]);
-    assertEquals([ip, advertise], ["0.0.0.0", "a.example:5000"]);
-    assertEquals((await find(["--ip", "10.0.0.1"])).advertise, undefined);
+testInDirectory("a server that is restarted without flags has the same addresses", async (directory) => {
+  const data = ["--data", directory];
+  const find = (args: readonly string[]) => findRingSecret(parse([...args, ...data]), { onNewSecret: () => {} });
+  const first = await find(["--ip", "0.0.0.0", "--advertise", "a.example:5000"]);
+  makeDirectory(directory);
+  first.secretIn(directory, []);
+  const { ip, advertise } = await find([]);
+  assertEquals([ip, advertise], ["0.0.0.0", "a.example:5000"]);
+  assertEquals((await find(["--ip", "10.0.0.1"])).advertise, undefined);
 
-    // Older versions did not save the address of --advertise.
-    await Deno.remove(`${directory}/advertise`);
-    const { message } = await assertRejects(() => find([]), ServerError);
-    assertMatch(message, /all addresses of its machine \(0\.0\.0\.0\): add --advertise HOST/);
-  },
-);
+  // Older versions did not save the address of --advertise.
+  await Deno.remove(`${directory}/advertise`);
+  const { message } = await assertRejects(() => find([]), ServerError);
+  assertMatch(message, /all addresses of its machine \(0\.0\.0\.0\): add --advertise HOST/);
+});
 
 testInDirectory(
   "a server remembers its flags at every start, and says which one it cannot do without",
@@ -55,18 +42,14 @@ testInDirectory(
     const start = async (...args: string[]) => {
       const command = parse([...args, "--data", folder]);
       const given = command.secretFile === undefined ? undefined : new Secret(text);
-      const { ip, advertise, secretIn } = await findRingSecret(command, {
-        ...{ given, onNewSecret: () => {} },
-      });
+      const { ip, advertise, secretIn } = await findRingSecret(command, { given, onNewSecret: () => {} });
       return [ip, advertise, secretIn(folder, [])?.reveal(), readSettings(folder).isPublic];
     };
     const flags = ["--ip", "10.0.0.1", "--secret-file", file];
     assertEquals(await start(...flags), ["10.0.0.1", undefined, text, undefined]);
     const all = ["10.0.0.1", "203.0.113.7", text, true as const];
     assertEquals(await start("--advertise", "203.0.113.7", "--public"), all);
-    assertEquals([await start(), await start(...flags), await start("--ip", "10.0.0.1")], [
-      ...[all, all, all],
-    ]);
+    assertEquals([await start(), await start(...flags), await start("--ip", "10.0.0.1")], [...[all, all, all]]);
     assertEquals(await start("--hidden"), ["10.0.0.1", undefined, text, true]);
 
     await Deno.remove(file);

@@ -20,9 +20,7 @@ const attempts: Attempts = {
 };
 
 void runServer(["--ip", "127.0.0.1", "--port", "0", "--http-port", String(port), "--data", "data"]);
-await eventually(() => fetch(`${origin}/_ring/ready`).then(consume, () => false), {
-  what: "the server to be ready",
-});
+await eventually(() => fetch(`${origin}/_ring/ready`).then(consume, () => false), { what: "the server to be ready" });
 
 const outcomes = await makeAttempts(attempts);
 const large = new Uint8Array(300_000).fill(7);

@@ -41,10 +41,7 @@ testInDirectory("a server with data waits until its old port is free", async (di
   const store = openDiskStore(data);
   const { message: own } = await assertRejects(() => portsTried(words, options), ServerError);
   store.close();
-  assertMatch(
-    own,
-    /it is in use by another ring server \(process \d+\); to start another .*, add --prev-port \d+$/,
-  );
+  assertMatch(own, /it is in use by another ring server \(process \d+\); to start another .*, add --prev-port \d+$/);
 });
 
 testInDirectory("a new server does not wait for a port that is taken", async (directory) => {
@@ -54,25 +51,22 @@ testInDirectory("a new server does not wait for a port that is taken", async (di
   assertEquals(message, "The port is taken");
 });
 
-testInDirectory(
-  "a server keeps its name and its certificate, unless the command has others",
-  (directory) => {
-    const data = `${directory}/data`;
-    openDiskStore(data).close();
-    const tls = { certificate: resolve("a.pem"), key: resolve("a.key") };
-    saveFlags(data, { ip: "10.0.0.1", name: "attic", tls: { certificate: "a.pem", key: "a.key" } });
-    const start = (...words: string[]) => {
-      const { options, tls } = withSavedFlags(parse([...words, "--data", data]));
-      return [options.name, tls];
-    };
-    assertEquals([start(), start("--insecure")], [["attic", tls], ["attic", tls]]);
-    assertEquals(start("--name", "cellar", "--tls-cert", "b.pem", "--tls-key", "b.key"), [
-      "cellar",
-      { certificate: "b.pem", key: "b.key" },
-    ]);
-    assertEquals(start("--ip", "10.0.0.1"), ["attic", undefined]);
-  },
-);
+testInDirectory("a server keeps its name and its certificate, unless the command has others", (directory) => {
+  const data = `${directory}/data`;
+  openDiskStore(data).close();
+  const tls = { certificate: resolve("a.pem"), key: resolve("a.key") };
+  saveFlags(data, { ip: "10.0.0.1", name: "attic", tls: { certificate: "a.pem", key: "a.key" } });
+  const start = (...words: string[]) => {
+    const { options, tls } = withSavedFlags(parse([...words, "--data", data]));
+    return [options.name, tls];
+  };
+  assertEquals([start(), start("--insecure")], [["attic", tls], ["attic", tls]]);
+  assertEquals(start("--name", "cellar", "--tls-cert", "b.pem", "--tls-key", "b.key"), ["cellar", {
+    certificate: "b.pem",
+    key: "b.key",
+  }]);
+  assertEquals(start("--ip", "10.0.0.1"), ["attic", undefined]);
+});
 
 function parse(args: readonly string[]): ServeCommand {
   const command = parseServerCommand(args);

@@ -50,10 +50,7 @@ Deno.test({
 
 Deno.test("a service for a public site may use public addresses and privileged ports", () => {
   const unit = unitOf(["--domain", "example.org", "--agree"]);
-  assertEquals(
-    valueOf(unit, "ExecStart"),
-    "/usr/bin/env server --domain example.org --agree --public",
-  );
+  assertEquals(valueOf(unit, "ExecStart"), "/usr/bin/env server --domain example.org --agree --public");
   assertEquals(valueOf(unit, "AmbientCapabilities"), "CAP_NET_BIND_SERVICE");
 });
 
@@ -73,10 +70,7 @@ Deno.test("a service can use a port below 1024, and write to its data folder", (
   const unit = unitOf(["--http-port", "443", "--data", "/srv/ring"]);
   assertEquals(valueOf(unit, "AmbientCapabilities"), "CAP_NET_BIND_SERVICE");
   assertEquals(valueOf(unit, "ReadWritePaths"), "/srv/ring");
-  assertEquals(
-    valueOf(unit, "ExecStartPre"),
-    "+/usr/bin/install --directory --mode=700 --owner=ring /srv/ring",
-  );
+  assertEquals(valueOf(unit, "ExecStartPre"), "+/usr/bin/install --directory --mode=700 --owner=ring /srv/ring");
 });
 
 Deno.test("a service waits for the disk of its data folder, and reads variables from a file", () => {
@@ -90,13 +84,14 @@ Deno.test("on macOS the service is described by a property list for launchd", ()
     serviceUnit(args, { ...place, os: "darwin", user: "ada", variables: () => undefined });
   const text = listOf(["--cache-control", "a<b & --c", "--secret-file", "a.secret"]);
   const entries = childElements(readXml(text)).flatMap(childElements);
-  const valueOf = (key: string) =>
-    entries[entries.findIndex((element) => textIn(element) === key) + 1];
+  const valueOf = (key: string) => entries[entries.findIndex((element) => textIn(element) === key) + 1];
   const words = valueOf("ProgramArguments");
-  assertEquals(words && childElements(words).map(textIn), [
-    ...["/usr/bin/env", "server", "--cache-control", "a<b & --c"],
-    ...["--secret-file", "/home/ada/my ring/a.secret"],
-  ]);
+  assertEquals(words && childElements(words).map(textIn), [...[
+    "/usr/bin/env",
+    "server",
+    "--cache-control",
+    "a<b & --c",
+  ], ...["--secret-file", "/home/ada/my ring/a.secret"]]);
   assertStringIncludes(text, "<key>UserName</key><string>ada</string>");
   assertStringIncludes(listOf(["--http-port", "80"]), "<key>UserName</key><string>root</string>");
 });
@@ -115,17 +110,13 @@ Deno.test({
     try {
       const path = `${folder}/ring.service`;
       // The user of the service does not exist on the test machine.
-      const unit = unitOf([...["--http-port", "80", "--data", "/srv/ring"], ...[
-        "--access-log",
-        "/srv/log/a",
-      ]]).replace(
+      const unit = unitOf([...["--http-port", "80", "--data", "/srv/ring"], ...["--access-log", "/srv/log/a"]]).replace(
         "User=ring",
         "User=root",
       );
       await Deno.writeTextFile(path, unit);
-      const { success, stderr } = await new Deno.Command("systemd-analyze", {
-        args: ["verify", "--man=no", path],
-      }).output();
+      const { success, stderr } = await new Deno.Command("systemd-analyze", { args: ["verify", "--man=no", path] })
+        .output();
       const text = new TextDecoder().decode(stderr);
       assert(success && !text.includes("ring.service"), text);
     } finally {
@@ -137,26 +128,21 @@ Deno.test({
 function hasSystemd(): boolean {
   if (needs("run").ignore) return false;
   try {
-    return new Deno.Command("systemd-analyze", { args: ["--version"], stdout: "null" })
-      .outputSync().success;
+    return new Deno.Command("systemd-analyze", { args: ["--version"], stdout: "null" }).outputSync().success;
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return false;
     throw error;
   }
 }
 
-Deno.test(
-  "no unit has the URL of a webhook: the service reads it from a private file",
-  needs("env"),
-  () => {
-    const url = "https://:token@ntfy.example/it's";
-    for (const os of ["linux", "darwin"] as const) {
-      const saved: string[] = [];
-      const keepSecret = (line: string) => (saved.push(line), "/home/ada/hook.env");
-      const text = serviceUnit(["--notify", url, "--verbose"], { ...place, os, keepSecret });
-      assertEquals(saved, ["RING_NOTIFY='https://:token@ntfy.example/it%27s'"]);
-      assertEquals([/token|notify/.test(text), text.includes("--verbose")], [false, true]);
-      assertStringIncludes(text, "/home/ada/hook.env");
-    }
-  },
-);
+Deno.test("no unit has the URL of a webhook: the service reads it from a private file", needs("env"), () => {
+  const url = "https://:token@ntfy.example/it's";
+  for (const os of ["linux", "darwin"] as const) {
+    const saved: string[] = [];
+    const keepSecret = (line: string) => (saved.push(line), "/home/ada/hook.env");
+    const text = serviceUnit(["--notify", url, "--verbose"], { ...place, os, keepSecret });
+    assertEquals(saved, ["RING_NOTIFY='https://:token@ntfy.example/it%27s'"]);
+    assertEquals([/token|notify/.test(text), text.includes("--verbose")], [false, true]);
+    assertStringIncludes(text, "/home/ada/hook.env");
+  }
+});

@@ -19,8 +19,13 @@ Deno.test("an unknown variable gets a warning that names the one that was meant"
 });
 
 Deno.test("the variables of other commands, of other programs and of Kubernetes get no warning", () => {
-  const names = ["RING_PRIVATE", "RING_SECRET", "RING_SECRET_FILE", "RING_NET", "RING_TIMEOUT"]
-    .concat("RING_PROGRAM", "RINGO", "HOME", "RING_SERVICE_HOST", "RING_PORT_4043_TCP_ADDR");
+  const names = ["RING_PRIVATE", "RING_SECRET", "RING_SECRET_FILE", "RING_NET", "RING_TIMEOUT"].concat(
+    "RING_PROGRAM",
+    "RINGO",
+    "HOME",
+    "RING_SERVICE_HOST",
+    "RING_PORT_4043_TCP_ADDR",
+  );
   const environment = Object.fromEntries(names.map((name) => [name, "1"]));
   const more = { RING_PRIVAT: "", RING_WEB_PORT: "tcp://10.0.0.1:80" };
   assertEquals(warningsAbout({ ...environment, ...more }), []);

@@ -58,8 +58,5 @@ export async function startAlbum(flags: readonly string[] = []) {
   }
 
   const kept = resources.move();
-  return {
-    ...{ machine, line, ask, linkOf, open, filesIn },
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
-  };
+  return { machine, line, ask, linkOf, open, filesIn, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }

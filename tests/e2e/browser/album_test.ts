@@ -15,17 +15,12 @@ Deno.test({
     const link = await album.linkOf("share?folder=trip/&kind=album");
     await using watched = await album.open(await openBrowser(), link);
     const { page } = watched;
-    const choose = (files: ReturnType<typeof chosenFile>[]) =>
-      page.setInputFiles("#choose-files-input", files);
+    const choose = (files: ReturnType<typeof chosenFile>[]) => page.setInputFiles("#choose-files-input", files);
     assert(await page.isVisible("#choose-files"));
 
     const film = randomBytes(3_000_000);
     const images = ["one", "two", "six"].map((text) => chosenFile("image.txt", text));
-    const files = [
-      chosenFile("film.bin", film),
-      ...images,
-      chosenFile("long.bin", new Uint8Array(4_000_001)),
-    ];
+    const files = [chosenFile("film.bin", film), ...images, chosenFile("long.bin", new Uint8Array(4_000_001))];
     Object.assign(line, { sentBytes: 0, breaksAt: 2_000_000 });
     await choose(files);
     await watched.waitForText("#uploads-note", "No connection");
@@ -55,10 +50,7 @@ Deno.test({
       await other.click(`#question-${button}`);
       await other.click("#toast:has-text('1 file added') #toast-close");
     }
-    assertEquals([await ask("GET docs/a.txt"), await ask("GET docs/a%20(2).txt")], [
-      "third",
-      "second",
-    ]);
+    assertEquals([await ask("GET docs/a.txt"), await ask("GET docs/a%20(2).txt")], ["third", "second"]);
     await page.reload();
     await watched.waitForText("#files-body", "film.bin");
   },

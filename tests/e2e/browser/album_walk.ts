@@ -27,11 +27,16 @@ await using machine = await Machine.create();
 const secret = Secret.generate();
 await Deno.writeTextFile(machine.path("secret"), secret, { mode: 0o600 });
 const child = new Deno.Command(resolve(program), {
-  args: [
-    ...["server", "--ip", machine.ip, "--port", "0", "--http-port", "0"],
-    ...["--data", machine.path("data"), "--secret-file", machine.path("secret")],
-  ],
-  ...{ env: { HOME: machine.path() }, stdin: "null", stdout: "piped", stderr: "piped" },
+  args: [...["server", "--ip", machine.ip, "--port", "0", "--http-port", "0"], ...[
+    "--data",
+    machine.path("data"),
+    "--secret-file",
+    machine.path("secret"),
+  ]],
+  env: { HOME: machine.path() },
+  stdin: "null",
+  stdout: "piped",
+  stderr: "piped",
 }).spawn();
 const server = new ServerProcess(child, machine);
 await using cleanup = new AsyncDisposableStack();
@@ -42,8 +47,7 @@ const browser = cleanup.use(await launchBrowser());
 const line = cleanup.use(await openLine());
 await fillAlbum();
 
-const { link } = await (await asOwner("_ring/share?folder=Summer%20in%20Italy/&kind=read&private"))
-  .json();
+const { link } = await (await asOwner("_ring/share?folder=Summer%20in%20Italy/&kind=read&private")).json();
 const phone = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true };
 const relative = cleanup.use(await WatchedPage.open(browser, "about:blank", phone));
 const { page } = relative;
@@ -121,8 +125,7 @@ async function inspect(name: string): Promise<void> {
 
 async function measure(what: string, act: () => void | Promise<void>): Promise<void> {
   const read = (file: string) => Deno.readTextFileSync(`/proc/${server.pid}/${file}`);
-  const cpuSeconds = () =>
-    read("stat").split(" ").slice(13, 15).reduce((sum, ticks) => sum + Number(ticks) / 100, 0);
+  const cpuSeconds = () => read("stat").split(" ").slice(13, 15).reduce((sum, ticks) => sum + Number(ticks) / 100, 0);
   const before = { ...line.counts, cpu: cpuSeconds() };
   await act();
   const [now, most] = ["VmRSS", "VmHWM"].map((field) =>
@@ -150,7 +153,8 @@ async function openLine() {
   const cut = () => sockets.forEach((socket) => socket.destroy());
   const timer = setInterval(() => (counts.breaks++, cut()), breakMs);
   return {
-    ...{ counts, origin: `http://${origin.hostname}:${(relay.address() as AddressInfo).port}/` },
+    counts,
+    origin: `http://${origin.hostname}:${(relay.address() as AddressInfo).port}/`,
     [Symbol.dispose]() {
       clearInterval(timer);
       cut();

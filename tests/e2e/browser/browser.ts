@@ -11,12 +11,7 @@ const windowsLookVariable = "__IS_WSL_TEST__";
  * The parts of Chromium's window that are web pages themselves. No test sees them, and each new profile would load them,
  * which takes several times as long as the page under test.
  */
-const windowFeatures = [
-  "WebUIOmniboxPopup",
-  "WebUIOmniboxAimPopup",
-  "PreloadTopChromeWebUI",
-  "InitialWebUI",
-];
+const windowFeatures = ["WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "PreloadTopChromeWebUI", "InitialWebUI"];
 
 /** The features that Playwright 1.65 disables in Chromium on Linux. A second `--disable-features` replaces its list. */
 const playwrightFeatures = [
@@ -27,11 +22,11 @@ const playwrightFeatures = [
 ];
 
 /** Disables the browser's own background requests: the tests check which servers the page contacts. */
-const args = [
-  ...["--disable-gpu", "--disable-quic", "--no-first-run"],
-  ...["--disable-background-networking", "--disable-component-update", "--disable-sync"],
-  `--disable-features=${[...playwrightFeatures, ...windowFeatures].join()}`,
-];
+const args = [...["--disable-gpu", "--disable-quic", "--no-first-run"], ...[
+  "--disable-background-networking",
+  "--disable-component-update",
+  "--disable-sync",
+], `--disable-features=${[...playwrightFeatures, ...windowFeatures].join()}`];
 
 /** Options in the definition of a test that needs the browser. */
 interface BrowserTest {
@@ -59,9 +54,7 @@ export function needsBrowser(): BrowserTest {
     isShared = true;
     return { ignore, ...shares };
   }
-  console.info(
-    `Tests of the page are ignored: they need ${executablePath} (apt install chromium).`,
-  );
+  console.info(`Tests of the page are ignored: they need ${executablePath} (apt install chromium).`);
   return { ignore: true, ...shares };
 }
 

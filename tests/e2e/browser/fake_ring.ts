@@ -102,8 +102,18 @@ export class FakeServer {
     const files = this.#ring.files.length;
     const storedBytes = this.#ring.files.reduce((sum, { size }) => sum + size, 0);
     const numbers = {
-      ...{ requests, puts, gets: 0, bytes: 0, files, storedBytes, digest, latencyMs },
-      ...{ bytesLeft: 34_000_000_000, version: "1.2.3", uptimeSeconds: 400_000, clock: Date.now() },
+      requests,
+      puts,
+      gets: 0,
+      bytes: 0,
+      files,
+      storedBytes,
+      digest,
+      latencyMs,
+      bytesLeft: 34_000_000_000,
+      version: "1.2.3",
+      uptimeSeconds: 400_000,
+      clock: Date.now(),
     };
     this.tellAs("numbers", numbers);
   }
@@ -177,11 +187,8 @@ export class FakeServer {
     const after = url.searchParams.get("after") ?? "";
     const limit = Number(url.searchParams.get("limit") ?? 1000);
     const text = url.searchParams.get("search") ?? "";
-    const found = this.#ring.files.filter(({ name }) =>
-      name.startsWith(prefix) && name > after && name.includes(text)
-    );
-    const files = found.slice(0, limit)
-      .map((file) => ({ ...file, modified: new Date(file.modified) }));
+    const found = this.#ring.files.filter(({ name }) => name.startsWith(prefix) && name > after && name.includes(text));
+    const files = found.slice(0, limit).map((file) => ({ ...file, modified: new Date(file.modified) }));
     const next = found.length > limit ? { next: files.at(-1)?.name } : {};
     response.writeHead(200, { "Content-Type": "application/json" });
     response.end(JSON.stringify({ files, ...next }));
@@ -197,14 +204,7 @@ function entriesIn(files: readonly FakeFile[], folder: string): unknown[] {
     const rest = name.slice(folder.length);
     const inner = rest.slice(0, rest.indexOf("/") + 1);
     if (inner === "") {
-      entries.push({
-        type: "file",
-        name: rest,
-        size,
-        contentType,
-        sha256,
-        modified: new Date(modified),
-      });
+      entries.push({ type: "file", name: rest, size, contentType, sha256, modified: new Date(modified) });
       continue;
     }
     const known = folders.get(inner) ?? { files: 0, bytes: 0, modified: 0 };
@@ -300,8 +300,7 @@ export class FakeRing implements AsyncDisposable {
     const file = fakeFile(name, size, Date.now());
     const record = { ...file, stamp: `${file.stamp.slice(0, 18)}${from.id}` };
     const circle = `${from.id}-b-${this.#sequence++}`;
-    this.files = [...this.files.filter((old) => old.name !== name), record]
-      .sort((a, b) => a.name < b.name ? -1 : 1);
+    this.files = [...this.files.filter((old) => old.name !== name), record].sort((a, b) => a.name < b.name ? -1 : 1);
     live.forEach((_, step) => {
       const sender = live[(start + step) % live.length];
       const receiver = live[(start + step + 1) % live.length];

@@ -9,9 +9,7 @@ import { portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 
 /** A sound of eight samples. */
-const sound = Uint8Array.fromBase64(
-  "UklGRiwAAABXQVZFZm10IBAAAAABAAEAQB8AAEAfAAABAAgAZGF0YQgAAACAgICAgICAgA==",
-);
+const sound = Uint8Array.fromBase64("UklGRiwAAABXQVZFZm10IBAAAAABAAEAQB8AAEAfAAABAAgAZGF0YQgAAACAgICAgICAgA==");
 
 Deno.test({
   name: "a browser runs no page, script or service worker of a guest, and plays a guest's sound",
@@ -45,8 +43,6 @@ Deno.test({
     assertMatch(String(refusal), /unsupported MIME type/);
     await open("sound.mp3");
     await page.locator("video").waitFor({ state: "attached" });
-    await eventually(async () =>
-      await page.evaluate('document.querySelector("video").readyState > 0') === true
-    );
+    await eventually(async () => await page.evaluate('document.querySelector("video").readyState > 0') === true);
   },
 });

@@ -18,16 +18,16 @@ Deno.test({
     await using authority = await Authority.create();
     await using machine = await Machine.create();
     await authority.issue("a", { hosts: [`IP:${machine.ip}`] });
-    const servers = await machine.startRing(3, [
-      ...["--tls-cert", authority.path("a.pem"), "--tls-key", authority.path("a.key")],
-      ...["--tls-ca", authority.path("ca.pem")],
-    ]);
+    const servers = await machine.startRing(3, [...[
+      "--tls-cert",
+      authority.path("a.pem"),
+      "--tls-key",
+      authority.path("a.key"),
+    ], ...["--tls-ca", authority.path("ca.pem")]]);
     const origins = servers.map(webOrigin);
     const browser = await openBrowser();
     // As if the user had imported the certificate authority.
-    await using watched = await WatchedPage.open(browser, `${origins[0]}/_ring/`, {
-      ignoreHTTPSErrors: true,
-    });
+    await using watched = await WatchedPage.open(browser, `${origins[0]}/_ring/`, { ignoreHTTPSErrors: true });
     await waitForEquality(watched, 3, false);
     await Deno.writeTextFile(machine.path("a.txt"), "dropped");
     await drop(watched.page, [machine.path("a.txt")]);

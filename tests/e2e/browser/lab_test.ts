@@ -67,8 +67,7 @@ async function click({ page }: WatchedPage, { type, server, object }: Action): P
 }
 
 Deno.test({
-  name:
-    "each lesson can be solved with the controls that it shows; in a low window no text covers a server",
+  name: "each lesson can be solved with the controls that it shows; in a low window no text covers a server",
   ...needsBrowser(),
   fn: () =>
     withLab(async (open) => {
@@ -98,8 +97,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "the first lesson asks before the run, and again after a wrong answer; the keyboard is enough",
+  name: "the first lesson asks before the run, and again after a wrong answer; the keyboard is enough",
   ...needsBrowser(),
   fn: () =>
     withLab(async (open) => {
@@ -116,18 +114,13 @@ Deno.test({
       await press("Tab", "Enter");
       await watched.waitForText("#question", `You expect: ${choices[0]}`);
       await page.click("#all");
-      assertEquals([await page.textContent("#time"), await page.inputValue("#speed")], [
-        ...["0.00 s", "0.05"],
-      ]);
+      assertEquals([await page.textContent("#time"), await page.inputValue("#speed")], [...["0.00 s", "0.05"]]);
       assert((await buttonsOf(watched)).length > 20);
       await page.click("#all");
       await page.press("[data-key=put]", "Enter");
       await watched.waitForText("#journal", "A answers the write of index.html: done, 4 copies");
       // Time has stopped at the answer.
-      assertEquals([await page.textContent("#play"), await page.textContent("#done-title")], [
-        "Play",
-        "",
-      ]);
+      assertEquals([await page.textContent("#play"), await page.textContent("#done-title")], ["Play", ""]);
       await press("Shift+Tab", "Enter", "Tab", "Tab", "Enter");
       await watched.waitForText("#question", "another way than you expected");
       await watched.waitForText("#journal", "D answers the read of index.html: done");
@@ -148,8 +141,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "on a phone the lesson's button and the picture fit on one screen, even if the browser denies storage",
+  name: "on a phone the lesson's button and the picture fit on one screen, even if the browser denies storage",
   ...needsBrowser(),
   fn: () =>
     withLab(async (open) => {
@@ -161,10 +153,7 @@ Deno.test({
       await page.reload();
       assertEquals(await notOnScreen(watched, ["#choices"]), []);
       await answer(watched, "All four");
-      assertEquals(
-        await notOnScreen(watched, ["#picture", "[data-key=put]", "[data-key=get]"]),
-        [],
-      );
+      assertEquals(await notOnScreen(watched, ["#picture", "[data-key=put]", "[data-key=get]"]), []);
       await page.tap("[data-key=put]");
       await watched.waitForText("#journal", "A answers the write");
       await click(watched, { type: "get", server: "B", object: "" });
@@ -188,8 +177,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "the lab shows the same after going back and forward in time, and in another browser that opens its link",
+  name: "the lab shows the same after going back and forward in time, and in another browser that opens its link",
   ...needsBrowser(),
   fn: () =>
     withLab(async (open) => {
@@ -199,9 +187,7 @@ Deno.test({
       const look = async ({ page }: WatchedPage) => {
         // The page draws the result of a click in the next frame.
         await page.evaluate("new Promise((done) => requestAnimationFrame(() => setTimeout(done)))");
-        return await Promise.all(
-          ["#time", "#step", "#journal", "#centre-text"].map((id) => page.textContent(id)),
-        );
+        return await Promise.all(["#time", "#step", "#journal", "#centre-text"].map((id) => page.textContent(id)));
       };
       for (let step = 0; step < 2; step++) await page.click("#forward");
       await page.click(".traveller.forward .head");
@@ -266,8 +252,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a student finds a hidden bug and hands it in; the teacher's browser checks it and shows it",
+  name: "a student finds a hidden bug and hands it in; the teacher's browser checks it and shows it",
   ...needsBrowser(),
   fn: () =>
     withLab(async (open) => {
@@ -318,10 +303,7 @@ Deno.test({
       await watched.waitForText("#actions", "Put index.html at A");
       watched.assertNoComplaint();
       // The lab's own server, under another name.
-      const otherSite = new URL("own.txt", watched.page.url()).href.replace(
-        "127.0.0.1",
-        "localhost",
-      );
+      const otherSite = new URL("own.txt", watched.page.url()).href.replace("127.0.0.1", "localhost");
       for (
         const [file, problem] of [
           ["bad.txt", 'line 1: "<b>Lesson" does not begin with a field'],

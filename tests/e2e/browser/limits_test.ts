@@ -22,8 +22,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a folder with too many files for the page shows the first ones, and the search finds the others",
+  name: "a folder with too many files for the page shows the first ones, and the search finds the others",
   ...needsBrowser(),
   fn: () =>
     withScene({ servers: 1, files: 20_050 }, async (_ring, watched) => {
@@ -42,8 +41,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "at an address that is no server's, the page is connected to one server, and links to a page connected to all",
+  name: "at an address that is no server's, the page is connected to one server, and links to a page connected to all",
   ...needsBrowser(),
   fn: async () => {
     await using ring = await FakeRing.create(3);
@@ -72,10 +70,8 @@ Deno.test({
     withScene({ servers: 3 }, async (ring, watched) => {
       const { page } = watched;
       const see = (hidden: boolean) =>
-        page.evaluate(
-          `Object.defineProperty(document, "hidden", { value: ${hidden}, configurable: true });
-          document.dispatchEvent(new Event("visibilitychange"));`,
-        );
+        page.evaluate(`Object.defineProperty(document, "hidden", { value: ${hidden}, configurable: true });
+          document.dispatchEvent(new Event("visibilitychange"));`);
       await page.clock.install();
       await see(true);
       await page.clock.fastForward(hiddenMs);

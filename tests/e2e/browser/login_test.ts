@@ -28,10 +28,7 @@ Deno.test({
     await watched.assertAccessible();
     await page.getByLabel("The ring's secret").fill("a guess that is wrong");
     await page.click("#login-form .primary");
-    await watched.waitForText(
-      "#login-error",
-      "That is neither the ring's secret nor the password of a key.",
-    );
+    await watched.waitForText("#login-error", "That is neither the ring's secret nor the password of a key.");
     await page.getByLabel("The ring's secret").fill(secret.trim());
     await page.click("#login-form .primary");
     await watched.waitForText("#files-body .name", "a.html");
@@ -60,8 +57,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "the page of a private ring is connected to all servers, even if it was opened by a host name",
+  name: "the page of a private ring is connected to all servers, even if it was opened by a host name",
   ...needsBrowser(),
   fn: async () => {
     await using machine = await Machine.create();

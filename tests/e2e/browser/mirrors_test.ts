@@ -5,15 +5,13 @@ import { needsBrowser } from "./browser.ts";
 import { withRealScene } from "./real_scene.ts";
 
 Deno.test({
-  name:
-    "the page shows that a mirror at another server is up to date, that it was killed, and a failed backup",
+  name: "the page shows that a mirror at another server is up to date, that it was killed, and a failed backup",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ machine, servers: [first, server], origins: [origin], watched }) => {
       if (first === undefined || server === undefined) throw new TypeError("A server is missing");
       await using mirror = await MirroredFolder.start(machine, "docs", { server });
-      const isListed = async () =>
-        (await machine.run(["status", ...first.clientFlags])).stdout.includes("up to date");
+      const isListed = async () => (await machine.run(["status", ...first.clientFlags])).stdout.includes("up to date");
       await mirror.isEqual();
       await mirror.until(isListed, "the report");
       await watched.page.goto(`${origin}/_ring/#/servers`);

@@ -30,10 +30,8 @@ Deno.test({
       await page.keyboard.press("Space");
       await page.waitForFunction("shown.length === 1");
       await watched.assertAccessible();
-      await page.evaluate(
-        `Object.defineProperty(document, "hidden", { value: true, configurable: true });
-        document.dispatchEvent(new Event("visibilitychange"));`,
-      );
+      await page.evaluate(`Object.defineProperty(document, "hidden", { value: true, configurable: true });
+        document.dispatchEvent(new Event("visibilitychange"));`);
       await page.clock.runFor(60_000);
       ring.servers[2]!.status = "dead";
       ring.tellLists();
@@ -49,8 +47,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "the switch for notifications is hidden if the browser has none, and stays off if the browser blocks them",
+  name: "the switch for notifications is hidden if the browser has none, and stays off if the browser blocks them",
   ...needsBrowser(),
   fn: () =>
     withScene({ servers: 1 }, async (_ring, watched) => {

@@ -14,10 +14,7 @@ const withinMs = 60_000;
 const phone = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true };
 
 /** Sends files as a phone does when the user chooses the page in a share menu: as the form that the manifest describes. */
-async function shareWithPage(
-  page: Page,
-  files: Parameters<Page["setInputFiles"]>[1],
-): Promise<void> {
+async function shareWithPage(page: Page, files: Parameters<Page["setInputFiles"]>[1]): Promise<void> {
   const url = new URL("manifest.json", page.url());
   const { action, method, enctype, params } = (await (await fetch(url)).json()).share_target;
   await page.goto("about:blank");
@@ -46,24 +43,15 @@ Deno.test({
     const flags = ["--secret-file", machine.path("ring.secret")];
     const server = await machine.startServer(flags);
     const headers = { "Authorization": `Bearer ${secret.trim()}` };
-    const put = await fetch(`${webOrigin(server)}/www/a.txt`, {
-      method: "PUT",
-      body: "a",
-      headers,
-    });
+    const put = await fetch(`${webOrigin(server)}/www/a.txt`, { method: "PUT", body: "a", headers });
     await put.body?.cancel();
     const { stdout: link } = await machine.run(["login", ...server.clientFlags, ...flags]);
     await using watched = await WatchedPage.open(await openBrowser(), link.trim(), phone);
     const { page } = watched;
     await watched.waitForText("#state h1", "1 server");
     await install(page);
-    const photos = [{
-      name: "1.jpg",
-      mimeType: "image/jpeg",
-      buffer: await takePhoto(page, 1, 32),
-    }];
-    const statusOf = async (name: string) =>
-      (await fetch(`${webOrigin(server)}/${name}`, { method: "HEAD" })).status;
+    const photos = [{ name: "1.jpg", mimeType: "image/jpeg", buffer: await takePhoto(page, 1, 32) }];
+    const statusOf = async (name: string) => (await fetch(`${webOrigin(server)}/${name}`, { method: "HEAD" })).status;
 
     await shareWithPage(page, photos);
     await page.click("#question-confirm");
@@ -102,9 +90,7 @@ Deno.test({
     assertEquals(await page.evaluate(iconWidths), [192, 512]);
     await install(page);
     const buffer = await takePhoto(page, 1, 320);
-    const photos = ["1.jpg", "Oma & ich.jpg"].map((name) => ({
-      ...{ name, mimeType: "image/jpeg", buffer },
-    }));
+    const photos = ["1.jpg", "Oma & ich.jpg"].map((name) => ({ name, mimeType: "image/jpeg", buffer }));
 
     // Any site can send this form, so nothing is added without the user.
     await shareWithPage(page, photos.slice(0, 1));

@@ -55,9 +55,7 @@ Deno.test({
       assertEquals(new URL(page.url()).hash, "#/files/trip/");
 
       // The dates in photos can decide their order.
-      for (
-        const [name, date] of [["a.jpg", "2021:01:01 12:00:00"], ["b.jpg", "2020:01:01 12:00:00"]]
-      ) {
+      for (const [name, date] of [["a.jpg", "2021:01:01 12:00:00"], ["b.jpg", "2020:01:01 12:00:00"]]) {
         const body = new Uint8Array(jpeg({ date }));
         await (await fetch(`${origins[1]}/trip/${name}`, { method: "PUT", body })).body?.cancel();
       }
@@ -165,8 +163,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "photos are moved into a new folder, and taken back; an old change is undone after a question",
+  name: "photos are moved into a new folder, and taken back; an old change is undone after a question",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ origins, watched }) => {
@@ -197,9 +194,7 @@ Deno.test({
 
       // A file can also be dragged onto a folder. The rows move until the restored files are listed.
       await watched.waitForCount("#files-body tr", 4);
-      await page.evaluate(
-        "addEventListener('drop', (event) => isDropped = event.defaultPrevented)",
-      );
+      await page.evaluate("addEventListener('drop', (event) => isDropped = event.defaultPrevented)");
       // This mouse moves only once, so the drop is lost if the page replaces a row at that moment.
       await eventually(async () => {
         await page.dragAndDrop("#files-body a[title='3.txt']", "#files-body a[title='best']");

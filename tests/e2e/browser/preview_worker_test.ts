@@ -30,19 +30,14 @@ Deno.test({
     await using machine = await Machine.create();
     await authority.issue("a", { hosts: [`IP:${machine.ip}`, "DNS:site.test"] });
     const site = "https://site.test:8043/";
-    const server = await machine.startServer([
-      ...["--tls-cert", authority.path("a.pem"), "--tls-key", authority.path("a.key")],
-      ...["--site-url", site],
-    ]);
+    const server = await machine.startServer([...[
+      "--tls-cert",
+      authority.path("a.pem"),
+      "--tls-key",
+      authority.path("a.key"),
+    ], ...["--site-url", site]]);
     const sync = (...flags: string[]) =>
-      machine.run([
-        "sync",
-        "site/",
-        ...server.clientFlags,
-        "--tls-ca",
-        authority.path("ca.pem"),
-        ...flags,
-      ]);
+      machine.run(["sync", "site/", ...server.clientFlags, "--tls-ca", authority.path("ca.pem"), ...flags]);
     build(machine, "live");
     await sync();
     build(machine, "new");

@@ -14,8 +14,7 @@ function waitForHistory(watched: WatchedPage, text: string): Promise<void> {
 }
 
 Deno.test({
-  name:
-    "a file dropped on the page is stored on every server, deleted from all of them, and restored by Undo",
+  name: "a file dropped on the page is stored on every server, deleted from all of them, and restored by Undo",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ machine, origins, watched }) => {
@@ -42,8 +41,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a folder dropped on the page is uploaded under the same names as with `ring client --put folder/`",
+  name: "a folder dropped on the page is uploaded under the same names as with `ring client --put folder/`",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ machine, origins, watched }) => {
@@ -99,8 +97,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "if the server that served the page is killed, the page reports it, and shows the events of the others",
+  name: "if the server that served the page is killed, the page reports it, and shows the events of the others",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ servers, origins, watched }) => {

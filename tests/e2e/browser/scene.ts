@@ -19,29 +19,19 @@ export async function withScene(
 ): Promise<void> {
   await using ring = await FakeRing.create(servers);
   const now = Date.now();
-  ring.files = Array.from({ length: files }, (_, index) =>
-    fakeFile(
-      `photos/${`${index}`.padStart(5, "0")}.jpg`,
-      (index * 7919) % 100_003,
-      now - 1000 * index,
-    ));
-  const browser = await openBrowser();
-  await using watched = await WatchedPage.open(
-    browser,
-    `${ring.servers[0]?.origin}/_ring/`,
-    context,
+  ring.files = Array.from(
+    { length: files },
+    (_, index) => fakeFile(`photos/${`${index}`.padStart(5, "0")}.jpg`, (index * 7919) % 100_003, now - 1000 * index),
   );
+  const browser = await openBrowser();
+  await using watched = await WatchedPage.open(browser, `${ring.servers[0]?.origin}/_ring/`, context);
   await waitForEquality(watched, servers, files > 0);
   await act(ring, watched);
   watched.assertNoComplaint();
 }
 
 /** Waits until the page shows that all `servers` servers have the same files. */
-export async function waitForEquality(
-  watched: WatchedPage,
-  servers: number,
-  hasFiles = true,
-): Promise<void> {
+export async function waitForEquality(watched: WatchedPage, servers: number, hasFiles = true): Promise<void> {
   const state = `${everyServer(servers)} ${hasFiles ? "up to date" : "ready"}`;
   await watched.waitForText("#state h1", servers === 1 ? "1 server, and no second copy" : state);
 }

@@ -15,10 +15,11 @@ const exampleFiles = new URL("../../../test_files", import.meta.url);
 const ip = "127.0.1.1";
 
 /** Files that are put in addition to the examples. */
-const names = [
-  ...["about.html", "blog/the-ice-is-in.html", "blog/a-new-crane.html", "feed.xml"],
-  ...["photos/1.jpg", "photos/2.jpg", "photos/3.jpg"],
-];
+const names = [...["about.html", "blog/the-ice-is-in.html", "blog/a-new-crane.html", "feed.xml"], ...[
+  "photos/1.jpg",
+  "photos/2.jpg",
+  "photos/3.jpg",
+]];
 
 /** The pixels of the picture for each CSS pixel: pictures stay sharp on high-resolution screens. */
 const scale = 2;

@@ -55,10 +55,7 @@ async function putPhotos(page: Page): Promise<void> {
   const usual = await takePhoto(page, 1, 700);
   const withPreview = await takePhoto(page, 2, 4000);
   // Leaves out the segment of Exif.
-  const large = Buffer.concat([
-    usual.subarray(0, 2),
-    withPreview.subarray(4 + withPreview.readUInt16BE(4)),
-  ]);
+  const large = Buffer.concat([usual.subarray(0, 2), withPreview.subarray(4 + withPreview.readUInt16BE(4))]);
   const send = async (name: string, init: RequestInit) => {
     const answer = await fetch(`${origin}/${name}`, init);
     if (!answer.ok) throw new Error(await answer.text());
@@ -71,10 +68,7 @@ async function putPhotos(page: Page): Promise<void> {
   await Promise.all(Array.from({ length: 8 }, async () => {
     while (next < photos) {
       const source = next % 50 === 49 ? "large.jpg" : "usual.jpg";
-      await send(source, {
-        method: "COPY",
-        headers: { "Destination": `/photos/IMG_${next++}.jpg` },
-      });
+      await send(source, { method: "COPY", headers: { "Destination": `/photos/IMG_${next++}.jpg` } });
     }
   }));
 }
@@ -89,7 +83,5 @@ async function measure(what: string, act: () => Promise<string | void>): Promise
     name.endsWith("::RunTask") && threads.some((main) => main.pid === pid && main.tid === tid)
   ).map(({ tdur = 0 }) => tdur / 1000).sort((a, b) => b - a);
   const sum = tasks.reduce((sum, ms) => sum + ms, 0);
-  console.log(
-    `${what}: longest task ${tasks[0]?.toFixed(0)} ms, all ${sum.toFixed(0)} ms; ${note}`,
-  );
+  console.log(`${what}: longest task ${tasks[0]?.toFixed(0)} ms, all ${sum.toFixed(0)} ms; ${note}`);
 }

@@ -1,8 +1,6 @@
 /** A plain web server for files in memory. */
 
-const types: Readonly<Record<string, string>> = {
-  ...{ html: "text/html", js: "text/javascript", css: "text/css" },
-};
+const types: Readonly<Record<string, string>> = { html: "text/html", js: "text/javascript", css: "text/css" };
 
 /** A web server that runs until it is disposed of. */
 export interface Served extends AsyncDisposable {
@@ -19,8 +17,5 @@ export function serveFiles(files: Readonly<Record<string, string>>): Served {
       ? new Response(null, { status: 404 })
       : new Response(text, { headers: { "Content-Type": type } });
   });
-  return {
-    origin: `http://127.0.0.1:${server.addr.port}`,
-    [Symbol.asyncDispose]: () => server.shutdown(),
-  };
+  return { origin: `http://127.0.0.1:${server.addr.port}`, [Symbol.asyncDispose]: () => server.shutdown() };
 }

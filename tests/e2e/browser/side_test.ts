@@ -30,8 +30,7 @@ Promise.all([...tries.map(answer), ...[["script", "tax/a.js"], ["img", "tax/a.sv
 </script>`;
 
 Deno.test({
-  name:
-    "the page of a new ring works at its own origin, and scripts of the site cannot use its login",
+  name: "the page of a new ring works at its own origin, and scripts of the site cannot use its login",
   ...needsBrowser(),
   fn: async () => {
     await using machine = await Machine.create();
@@ -43,14 +42,11 @@ Deno.test({
       return await (await fetch(webUrl(server, path), { method, body, headers })).text();
     };
     // Over plain HTTP to a host name, browsers do not say which page sends a request.
-    const [page, site] = [pageOrigin(server), webOrigin(server)]
-      .map((origin) => origin.replace(machine.ip, "ring.test"));
-    await send("PUT", "tax/a.js", "");
-    await send(
-      "PUT",
-      "tax/a.svg",
-      '<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"/>',
+    const [page, site] = [pageOrigin(server), webOrigin(server)].map((origin) =>
+      origin.replace(machine.ip, "ring.test")
     );
+    await send("PUT", "tax/a.js", "");
+    await send("PUT", "tax/a.svg", '<svg xmlns="http://www.w3.org/2000/svg" width="1" height="1"/>');
     await send("PUT", "tax/a.html", '<title>data</title><script>document.title = "runs"</script>');
     await send("POST", "_ring/access?folder=tax/&acl=private");
     await Deno.writeTextFile(machine.path("evil.html"), attack(`${page}`));
@@ -97,8 +93,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "in a ring without a secret, a script in a stored file can do everything that its visitor may do",
+  name: "in a ring without a secret, a script in a stored file can do everything that its visitor may do",
   ...needsBrowser(),
   fn: async () => {
     await using machine = await Machine.create();

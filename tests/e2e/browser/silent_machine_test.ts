@@ -60,8 +60,7 @@ testOnMachine(
 async function browserWithin(network: OwnNetwork, machine: Machine): Promise<string> {
   const [hosts, path] = [machine.path("hosts"), machine.path("chromium")];
   await Deno.writeTextFile(hosts, `${one} site.test\n${two} site.test\n`);
-  const mount =
-    `mount --bind ${hosts} /etc/hosts && exec /usr/bin/chromium "$@" --disable-features=AsyncDns`;
+  const mount = `mount --bind ${hosts} /etc/hosts && exec /usr/bin/chromium "$@" --disable-features=AsyncDns`;
   const command = network.within(["unshare", "--mount", "sh", "-c", `'${mount}'`, "sh"]);
   await Deno.writeTextFile(path, `#!/bin/sh\nexec ${command.join(" ")} "$@"\n`, { mode: 0o755 });
   return path;

@@ -51,9 +51,7 @@ Deno.test({
       ring.tick();
       // Not with waitForFunction(): it repeats its check with `eval`, which the page's Content-Security-Policy
       // forbids.
-      await eventually(async () => await watched.page.evaluate("window.travellers.all >= 3"), {
-        what: "three hops",
-      });
+      await eventually(async () => await watched.page.evaluate("window.travellers.all >= 3"), { what: "three hops" });
       await watched.waitForCount(".traveller", 0);
       assertEquals(await watched.page.evaluate("window.travellers"), { all: 3, most: 3 });
     }),
@@ -66,9 +64,7 @@ Deno.test({
     withScene({ servers: 4 }, async (ring, watched) => {
       await watched.page.evaluate(countTravellers);
       ring.put(ring.servers[2]!, "a.html");
-      await eventually(async () => await watched.page.evaluate("window.travellers.all === 4"), {
-        what: "four hops",
-      });
+      await eventually(async () => await watched.page.evaluate("window.travellers.all === 4"), { what: "four hops" });
       await watched.waitForCount(".traveller", 0);
       assertEquals(await watched.page.evaluate("window.travellers"), { all: 4, most: 1 });
       await watched.waitForText("#files-summary", "1 file");
@@ -76,8 +72,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "twenty servers have separate places on the circle, and a dead one moves inwards from its place",
+  name: "twenty servers have separate places on the circle, and a dead one moves inwards from its place",
   ...needsBrowser(),
   fn: () =>
     withScene({ servers: 20 }, async (ring, watched) => {
@@ -153,16 +148,13 @@ Deno.test({
         marks.map((mark) => mark.getAttribute("aria-label")?.slice(0, 4) ?? "")
       );
       const angles = places.map(angleOf);
-      const inOrder = labels.toSorted((a, b) =>
-        (angles[labels.indexOf(a)] ?? 0) - (angles[labels.indexOf(b)] ?? 0)
-      );
+      const inOrder = labels.toSorted((a, b) => (angles[labels.indexOf(a)] ?? 0) - (angles[labels.indexOf(b)] ?? 0));
       assertEquals(inOrder, ["4043", "4046", "4044", "4045"]);
     }),
 });
 
 Deno.test({
-  name:
-    "the page reports that its server does not answer until it is back, even if it is the only one",
+  name: "the page reports that its server does not answer until it is back, even if it is the only one",
   ...needsBrowser(),
   fn: () =>
     withScene({ servers: 1 }, async (ring, watched) => {
@@ -216,9 +208,7 @@ Deno.test({
       await page.evaluate(setHidden(true));
       await page.clock.fastForward("08:00:00");
       for (const server of ring.servers) await server.waitForListeners(0);
-      await eventually(async () => await page.title() === "ring", {
-        what: "a title without state",
-      });
+      await eventually(async () => await page.title() === "ring", { what: "a title without state" });
       for (const server of ring.servers) server.isOff = true;
       await page.evaluate(setHidden(false));
       await watched.waitForText("#state h1", "No server answers");
@@ -228,8 +218,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "a folder with thousands of files has rows only for the visible ones, and the search finds every file",
+  name: "a folder with thousands of files has rows only for the visible ones, and the search finds every file",
   ...needsBrowser(),
   fn: () =>
     withScene({ servers: 1, files: 4321 }, async (_ring, watched) => {
@@ -324,8 +313,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "the page has the theme of the system until the user chooses another one, which it remembers",
+  name: "the page has the theme of the system until the user chooses another one, which it remembers",
   ...needsBrowser(),
   fn: () =>
     withScene({ servers: 1 }, async (_ring, { page }) => {
@@ -359,8 +347,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "the servers can be reached with the keyboard, and the middle of the picture describes the selected one",
+  name: "the servers can be reached with the keyboard, and the middle of the picture describes the selected one",
   ...needsBrowser(),
   fn: () =>
     withScene({ servers: 3 }, async (_ring, watched) => {
@@ -383,9 +370,7 @@ Deno.test({
       const { page } = watched;
       await page.evaluate("location.hash = '#/servers/add'");
       await page.waitForSelector("#invitation code");
-      const top = await page.evaluate<number>(
-        "document.querySelector('#invitation').getBoundingClientRect().top",
-      );
+      const top = await page.evaluate<number>("document.querySelector('#invitation').getBoundingClientRect().top");
       assert(top > 0 && top < 844, `The command is at ${top} pixels`);
     });
   },
@@ -415,9 +400,7 @@ Deno.test({
       await page.route("**/photos/*", (route) => route.fulfill({ body: "a picture" }));
       await page.getByLabel("Select photos/").check();
       const small: string[] = [];
-      for (
-        const route of ["files", "files/photos/", "files/photos/00001.jpg", "history", "servers"]
-      ) {
+      for (const route of ["files", "files/photos/", "files/photos/00001.jpg", "history", "servers"]) {
         await page.evaluate(`location.hash = "#/${route}"`);
         if (route.endsWith("jpg")) await watched.waitForText("#panel h2", "00001.jpg");
         small.push(...await page.evaluate<string[]>(findSmall));

@@ -33,17 +33,12 @@ async function walk(): Promise<boolean> {
   for (let count = 1; count <= numberOf("photos"); count++) {
     sizes.set(`IMG_${count}.jpg`, numberOf("photo-mb") * 1e6);
   }
-  const wanted = [...sizes].map(([name, size]) =>
-    `trip/${name} ${writeRandom(machine.path(name), size)}`
-  );
+  const wanted = [...sizes].map(([name, size]) => `trip/${name} ${writeRandom(machine.path(name), size)}`);
   await using browser = await launchBrowser();
   const { page } = await album.open(browser, await album.linkOf("share?folder=trip/&kind=add"));
   const startedAt = Date.now();
   Object.assign(line, { sentBytes: 0, bytesPerSecond: numberOf("mb-per-second") * 1e6 });
-  await page.setInputFiles(
-    "#choose-files-input",
-    [...sizes.keys()].map((name) => machine.path(name)),
-  );
+  await page.setInputFiles("#choose-files-input", [...sizes.keys()].map((name) => machine.path(name)));
   const done = page.waitForSelector("#toast:not([hidden])", { timeout: 0 });
   let breaks = 0;
   while (!await Promise.race([done, sleep(numberOf("seconds") * 1000 - breakMs)])) {

@@ -5,8 +5,7 @@ import { needsBrowser } from "./browser.ts";
 import { waitForFile, withRealScene } from "./real_scene.ts";
 
 Deno.test({
-  name:
-    "300 small files reach every server in three requests; a large one and a refused one are sent alone",
+  name: "300 small files reach every server in three requests; a large one and a refused one are sent alone",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ origins, watched }) => {
@@ -16,17 +15,11 @@ Deno.test({
       page.on("request", (request) => {
         if (request.method() !== "GET") sent.push(new URL(request.url()).pathname);
       });
-      const files = new Map(
-        Array.from({ length: 300 }, (_, index) => [`${index}.txt`, `ü ${index}`]),
-      );
+      const files = new Map(Array.from({ length: 300 }, (_, index) => [`${index}.txt`, `ü ${index}`]));
       files.set("taken", "a folder has this name").set("large.txt", "x".repeat(70_000));
       await page.setInputFiles(
         "#choose-files-input",
-        [...files].map(([name, text]) => ({
-          name,
-          mimeType: "text/plain",
-          buffer: Buffer.from(text),
-        })),
+        [...files].map(([name, text]) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) })),
       );
       await watched.waitForText("#uploads-summary", "301 files added, 1 failed.");
       assertEquals(await page.getAttribute("#uploads-list .failed", "title"), "taken");

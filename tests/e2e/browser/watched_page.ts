@@ -46,11 +46,7 @@ export class WatchedPage implements AsyncDisposable {
   }
 
   /** Opens a page at a server. */
-  static async open(
-    browser: Browser,
-    url: string,
-    options: BrowserContextOptions = {},
-  ): Promise<WatchedPage> {
+  static async open(browser: Browser, url: string, options: BrowserContextOptions = {}): Promise<WatchedPage> {
     const context = await browser.newContext(options);
     const watched = new WatchedPage(await context.newPage());
     await watched.page.goto(url);
@@ -76,10 +72,7 @@ export class WatchedPage implements AsyncDisposable {
 
   /** Waits until there are `count` elements. */
   async waitForCount(selector: string, count: number): Promise<void> {
-    await this.#waitFor(
-      `${count} of ${selector}`,
-      async () => await this.page.locator(selector).count() === count,
-    );
+    await this.#waitFor(`${count} of ${selector}`, async () => await this.page.locator(selector).count() === count);
   }
 
   /** Marks a server as killed: {@linkcode assertNoComplaint} then ignores failed requests to it. */

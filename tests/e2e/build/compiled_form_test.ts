@@ -30,27 +30,17 @@ testOnMachine("the compiled form is the same program as the others", async (mach
 
   await using network = await OwnNetwork.open([privateIp, publicIp, metadataIp]);
   await Deno.writeTextFile(machine.path("hosts"), hostsFile);
-  const withNames = [
-    "unshare",
-    "--mount",
-    "sh",
-    "-c",
-    'mount --bind hosts /etc/hosts && exec "$@"',
-  ];
+  const withNames = ["unshare", "--mount", "sh", "-c", 'mount --bind hosts /etc/hosts && exec "$@"'];
   const env = { XDG_CONFIG_HOME: machine.path("config") };
   const program = network.within([...withNames, "sh", ...compiled]);
-  const ring = (line: string, options: RunOptions = {}) =>
-    machine.run(line.split(" "), { program, env, ...options });
-  const startServer = (ip: string, line: string) =>
-    machine.startServer(line.split(" "), { ip, program, env });
+  const ring = (line: string, options: RunOptions = {}) => machine.run(line.split(" "), { program, env, ...options });
+  const startServer = (ip: string, line: string) => machine.startServer(line.split(" "), { ip, program, env });
 
   const first = await startServer("nas.local", "--data a --notify http://hook.example:9000/");
   const [invitation = ""] = (await first.waitForLine(/^join /)).split(" ").slice(-1);
 
   await t.step("--ip and --notify allow their host names", async () => {
-    const put = await ring("put - --as a.txt --ip nas.local --secret-file a/secret", {
-      stdin: "abc",
-    });
+    const put = await ring("put - --as a.txt --ip nas.local --secret-file a/secret", { stdin: "abc" });
     assertEquals([put.code, put.stderr], [0, ""]);
   });
 
@@ -82,10 +72,12 @@ testOnMachine("the compiled form is the same program as the others", async (mach
       program: network.within([Deno.execPath(), "eval", "--no-config", listener]),
       until: /connected/,
     });
-    const site = machine.spawnServer([
-      ...["--data", "c", "--port", "5000", "--domain", "a.example", "--agree"],
-      ...["--acme", "https://hook.example:9000/", "--http-ip", privateIp],
-    ], { ip: privateIp, program, env });
+    const site = machine.spawnServer([...["--data", "c", "--port", "5000", "--domain", "a.example", "--agree"], ...[
+      "--acme",
+      "https://hook.example:9000/",
+      "--http-ip",
+      privateIp,
+    ]], { ip: privateIp, program, env });
     assertStringIncludes((await authority).stdout, "connected");
     await eventually(() => site.isListening);
     await site.stop("SIGKILL");
@@ -94,15 +86,12 @@ testOnMachine("the compiled form is the same program as the others", async (mach
   await t.step("ring grade and ring upgrade run programs", async () => {
     const graded = await ring("grade -- touch graded");
     assertEquals([graded.code, Deno.statSync(machine.path("graded")).isFile], [1, true]);
-    const newer =
-      '#!/bin/sh\n[ "$1" = --version ] && echo ring 9 || printf "format 1\\nfiles 1\\n"';
+    const newer = '#!/bin/sh\n[ "$1" = --version ] && echo ring 9 || printf "format 1\\nfiles 1\\n"';
     await Deno.writeTextFile(machine.path("new"), newer);
     await Deno.writeTextFile(machine.path("installed"), "");
     // Without `systemctl`, which would find the services of this machine.
     const place = [`RING_PROGRAM=${machine.path("installed")}`, `PATH=${machine.directory}`];
-    const upgraded = await ring("upgrade new --data c", {
-      program: network.within(["env", ...place, ...compiled]),
-    });
+    const upgraded = await ring("upgrade new --data c", { program: network.within(["env", ...place, ...compiled]) });
     assertStringIncludes(upgraded.stdout, "ring 9 opens the data", upgraded.stderr);
   });
 }, await needsOwnNetwork());

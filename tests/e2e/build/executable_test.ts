@@ -7,11 +7,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildSelfExtracting } from "../../../lib/build/executable.ts";
 import { compiledFlags, isolationFlags, runtimeFlags } from "../../../lib/build/permissions.ts";
-import {
-  bundleStart,
-  type ProgramFiles,
-  writeProgramFiles,
-} from "../../../lib/build/program_files.ts";
+import { bundleStart, type ProgramFiles, writeProgramFiles } from "../../../lib/build/program_files.ts";
 import { bundleProgram } from "../../../lib/build/run_deno.ts";
 import { needs } from "../../permission.ts";
 import { TempDirectory } from "../../temp_directory.ts";
@@ -73,12 +69,7 @@ function spawn(output: string, args: readonly string[], program = output): Deno.
   return new Deno.Command(program, {
     args: [...args],
     clearEnv: true,
-    env: {
-      PATH: "/usr/bin:/bin",
-      XDG_CACHE_HOME: join(dirname(output), "cache"),
-      HOME: "/",
-      USER: "ann",
-    },
+    env: { PATH: "/usr/bin:/bin", XDG_CACHE_HOME: join(dirname(output), "cache"), HOME: "/", USER: "ann" },
     stdin: "piped",
     stdout: "piped",
     stderr: "piped",
@@ -103,19 +94,7 @@ async function run(output: string, args: readonly string[], stdin = ""): Promise
 /** Checks the behaviour that both forms share. */
 async function checkExecutable(output: string, t: Deno.TestContext): Promise<void> {
   await t.step("passes every argument exactly", async () => {
-    const args = [
-      "a b",
-      "",
-      "--",
-      "--allow-all",
-      "-",
-      "it's",
-      '"',
-      "line\nbreak",
-      "$(id)",
-      "*",
-      "",
-    ];
+    const args = ["a b", "", "--", "--allow-all", "-", "it's", '"', "line\nbreak", "$(id)", "*", ""];
     const { code, stdout, stderr } = await run(output, ["args", ...args]);
     assertEquals([code, stderr], [0, ""]);
     assertEquals(JSON.parse(stdout), args);
@@ -158,19 +137,16 @@ async function checkExecutable(output: string, t: Deno.TestContext): Promise<voi
       assertStringIncludes(await answerAtTerminal(output, answers), '["Jörg",true]');
     },
   });
-  await t.step(
-    "reads and writes nothing outside a directory to which it confines itself",
-    async () => {
-      const directory = join(dirname(output), "data");
-      await Deno.mkdir(directory, { recursive: true });
-      await Deno.writeTextFile(join(directory, "inside"), "");
-      await Deno.writeTextFile(join(directory, "../outside"), "");
-      const { stdout, stderr } = await run(output, ["confined", directory], "y\ny\ny\n");
-      assertEquals([JSON.parse(stdout), stderr], [confinedOutcomes, ""]);
-      await Deno.remove(directory, { recursive: true });
-      await Deno.remove(join(directory, "../outside"));
-    },
-  );
+  await t.step("reads and writes nothing outside a directory to which it confines itself", async () => {
+    const directory = join(dirname(output), "data");
+    await Deno.mkdir(directory, { recursive: true });
+    await Deno.writeTextFile(join(directory, "inside"), "");
+    await Deno.writeTextFile(join(directory, "../outside"), "");
+    const { stdout, stderr } = await run(output, ["confined", directory], "y\ny\ny\n");
+    assertEquals([JSON.parse(stdout), stderr], [confinedOutcomes, ""]);
+    await Deno.remove(directory, { recursive: true });
+    await Deno.remove(join(directory, "../outside"));
+  });
 }
 
 /** Runs `ask` at a terminal, and types each answer when its question appears. Returns all output. */
@@ -224,21 +200,17 @@ Deno.test("deno run with these permissions refuses to import modules from URLs",
   });
   const tryImport = async (flags: readonly string[]) => {
     const { stdout } = await new Deno.Command(Deno.execPath(), {
-      args: [
-        ...["run", "--quiet", "--no-lock", ...flags, "--allow-import=127.0.0.1", probe],
-        ...["import", `http://127.0.0.1:${server.addr.port}/`],
-      ],
+      args: [...["run", "--quiet", "--no-lock", ...flags, "--allow-import=127.0.0.1", probe], ...[
+        "import",
+        `http://127.0.0.1:${server.addr.port}/`,
+      ]],
     }).output();
     return JSON.parse(new TextDecoder().decode(stdout));
   };
   assertEquals(await tryImport(permissions), { import: "TypeError" });
   assertEquals(requests, 0);
   const others = permissions.filter((flag) => flag !== "--no-remote");
-  assertEquals(
-    await tryImport(others),
-    { import: "done" },
-    "otherwise the refusal above proves nothing",
-  );
+  assertEquals(await tryImport(others), { import: "done" }, "otherwise the refusal above proves nothing");
 });
 
 Deno.test("the self-extracting executable", needed, async (t) => {
@@ -259,17 +231,14 @@ Deno.test("the self-extracting executable", needed, async (t) => {
   });
 });
 
-Deno.test(
-  "a file of deno compile has the program and its flags, and is kept only if it works",
-  needed,
-  async () => {
-    using temporary = new TempDirectory({ prefix: "ring build " });
-    const directory = temporary.path;
-    const output = join(directory, "ring");
-    await Deno.writeTextFile(output, "the earlier program");
-    await writeProgramFiles(await probeFiles(directory), join(directory, "files"));
-    const lib = new URL("../../../lib/build/", import.meta.url);
-    const build = `
+Deno.test("a file of deno compile has the program and its flags, and is kept only if it works", needed, async () => {
+  using temporary = new TempDirectory({ prefix: "ring build " });
+  const directory = temporary.path;
+  const output = join(directory, "ring");
+  await Deno.writeTextFile(output, "the earlier program");
+  await writeProgramFiles(await probeFiles(directory), join(directory, "files"));
+  const lib = new URL("../../../lib/build/", import.meta.url);
+  const build = `
     import { buildCompiled } from "${lib}executable.ts";
     import { tryRing } from "${lib}trial.ts";
     const files = new Map(["start.js", "client.js"].map((name) => [name, Deno.readFileSync("files/" + name)]));
@@ -279,22 +248,21 @@ Deno.test(
       flags: ${JSON.stringify(compiledFlags(built))},
       tryRing: ([path]) => Deno.copyFile(path, "tried").then(() => tryRing([path])),
     }));`;
-    const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["eval", "--no-config", build],
-      cwd: directory,
-      // Any executable serves as the runtime for making the file, which then does not work.
-      env: { DENORT_BIN: "/bin/sh", NO_COLOR: "1" },
-    }).output();
-    const decoder = new TextDecoder("latin1");
-    const reason = /^The file of deno compile does not work, as its server does not start: .+\n$/;
-    assertMatch(decoder.decode(stdout), reason, decoder.decode(stderr));
-    assertEquals(await Deno.readTextFile(output), "the earlier program");
-    assertEquals(namesIn(directory), ["files", "ring", "tried"]);
-    const archive = decoder.decode(await Deno.readFile(join(directory, "tried")));
-    const texts = ["connect to a public address", '"deny_net":["169.254.0.0/16"', "worker-options"];
-    for (const text of texts) assert(archive.includes(text), text);
-  },
-);
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["eval", "--no-config", build],
+    cwd: directory,
+    // Any executable serves as the runtime for making the file, which then does not work.
+    env: { DENORT_BIN: "/bin/sh", NO_COLOR: "1" },
+  }).output();
+  const decoder = new TextDecoder("latin1");
+  const reason = /^The file of deno compile does not work, as its server does not start: .+\n$/;
+  assertMatch(decoder.decode(stdout), reason, decoder.decode(stderr));
+  assertEquals(await Deno.readTextFile(output), "the earlier program");
+  assertEquals(namesIn(directory), ["files", "ring", "tried"]);
+  const archive = decoder.decode(await Deno.readFile(join(directory, "tried")));
+  const texts = ["connect to a public address", '"deny_net":["169.254.0.0/16"', "worker-options"];
+  for (const text of texts) assert(archive.includes(text), text);
+});
 
 Deno.test("a plain deno compile of main.ts says what to type", needed, async () => {
   const standalone = "Deno.build={...Deno.build,standalone:true}";
@@ -323,20 +291,16 @@ function namesIn(directory: string): readonly string[] {
   return [...Deno.readDirSync(directory)].map((entry) => entry.name).sort();
 }
 
-Deno.test(
-  "the program for clients imports only the commands of the server at run time",
-  needed,
-  async () => {
-    const program = await Deno.readTextFile(ringBundle("client"));
-    const imported = [...program.matchAll(/\bimport\("([^"]+)"\)/g)].map(([, path]) => path);
-    assertEquals(imported.sort(), [
-      "./grade/grade_command.ts",
-      "./server/lab_command.ts",
-      "./server/server_command.ts",
-      "./server/upgrade_command.ts",
-    ]);
-  },
-);
+Deno.test("the program for clients imports only the commands of the server at run time", needed, async () => {
+  const program = await Deno.readTextFile(ringBundle("client"));
+  const imported = [...program.matchAll(/\bimport\("([^"]+)"\)/g)].map(([, path]) => path);
+  assertEquals(imported.sort(), [
+    "./grade/grade_command.ts",
+    "./server/lab_command.ts",
+    "./server/server_command.ts",
+    "./server/upgrade_command.ts",
+  ]);
+});
 
 Deno.test("the same sources give the same program in every folder", needed, async () => {
   const program = await Deno.readTextFile(ringBundle("ring"));

@@ -20,13 +20,10 @@ testOnMachine("install.sh installs the executable for this machine", async (mach
 
 testOnMachine("install.sh downloads the executable from a URL", async (machine) => {
   await makeRelease(machine);
-  await using server = Deno.serve(
-    { hostname: machine.ip, port: 0, onListen() {} },
-    async ({ url }) => {
-      const { pathname } = new URL(url);
-      return new Response(await Deno.readFile(machine.path(pathname.replace("/files/", ""))));
-    },
-  );
+  await using server = Deno.serve({ hostname: machine.ip, port: 0, onListen() {} }, async ({ url }) => {
+    const { pathname } = new URL(url);
+    return new Response(await Deno.readFile(machine.path(pathname.replace("/files/", ""))));
+  });
   const files = `http://${machine.ip}:${server.addr.port}/files/`;
   const { code, stdout, stderr } = await install(machine, [files]);
   assertEquals([code, stderr], [0, ""]);
@@ -70,11 +67,7 @@ async function makeRelease(machine: Machine): Promise<void> {
   await Deno.writeTextFile(machine.path("SHA256SUMS"), `${sum}  ${name}\n`);
 }
 
-function install(
-  machine: Machine,
-  args: readonly string[],
-  variables: Readonly<Record<string, string>> = {},
-) {
+function install(machine: Machine, args: readonly string[], variables: Readonly<Record<string, string>> = {}) {
   const env = { RING_BIN: machine.path("bin"), ...variables };
   return machine.run(args, { program: ["sh", machine.path("install.sh")], env });
 }

@@ -13,8 +13,7 @@ const attempts: Attempts = {
   "connect to a public address": () => assertGranted({ name: "net", host: "192.0.2.1:443" }),
   "connect to a public name": () => assertGranted({ name: "net", host: "example.com:443" }),
   "connect to a metadata service": () => assertGranted({ name: "net", host: "169.254.169.254" }),
-  "ask for a public name": () =>
-    assertDenied(Deno.permissions.requestSync({ name: "net", host: "example.com" })),
+  "ask for a public name": () => assertDenied(Deno.permissions.requestSync({ name: "net", host: "example.com" })),
   "listen on every interface": () => assertGranted({ name: "net", host: "0.0.0.0" }),
   "listen on loopback": () => Deno.listen({ hostname: "127.0.0.1", port: 0 }).close(),
   "listen on localhost": () => Deno.listen({ hostname: "localhost", port: 0 }).close(),
@@ -50,8 +49,7 @@ function fileAttempts(directory: string): Attempts {
     "make a link to what is outside": () => Deno.symlinkSync(outside, `${directory}/link`),
     "open a database": () => new DatabaseSync(`${directory}/ring.db`).close(),
     "open a database outside": () => new DatabaseSync(`${directory}-ring.db`).close(),
-    "ask for more": () =>
-      assertDenied(Deno.permissions.requestSync({ name: "read", path: "/etc" })),
+    "ask for more": () => assertDenied(Deno.permissions.requestSync({ name: "read", path: "/etc" })),
   };
 }
 

@@ -30,9 +30,7 @@ exec env
 const texts = { "start.js": "// the start\n", "ring.js": "// the program\n", "client.js": "//\n" };
 
 function filesWith(texts: Readonly<Record<string, string>>): ProgramFiles {
-  return new Map(
-    Object.entries(texts).map(([name, text]) => [name, new TextEncoder().encode(text)]),
-  );
+  return new Map(Object.entries(texts).map(([name, text]) => [name, new TextEncoder().encode(text)]));
 }
 
 interface Setting {
@@ -72,10 +70,7 @@ interface StartOptions {
   readonly uid?: number;
 }
 
-async function start(
-  command: string,
-  { args = [], env = {}, cwd, uid }: StartOptions,
-): Promise<Report> {
+async function start(command: string, { args = [], env = {}, cwd, uid }: StartOptions): Promise<Report> {
   const child = await spawn(command, {
     args: [...args],
     clearEnv: true,
@@ -144,97 +139,68 @@ function assertUnpacked(directory: string): void {
 Deno.test("the self-extracting head passes every argument exactly", needed, async () => {
   using setting = await buildHead();
   const { ring, cache } = setting;
-  const args = [
-    "a b",
-    "",
-    "--",
-    "--foo",
-    "-",
-    "it's",
-    '"',
-    "line\nbreak",
-    "$(id)",
-    "`id`",
-    "*",
-    "",
-  ];
+  const args = ["a b", "", "--", "--foo", "-", "it's", '"', "line\nbreak", "$(id)", "`id`", "*", ""];
   const report = await start(ring, { args, env: { XDG_CACHE_HOME: cache } });
   assertEquals(report.stderr, "");
   assertEquals(programArgs(report), args);
 });
 
-Deno.test(
-  "the self-extracting head runs Deno with the permissions that the program names",
-  needed,
-  async () => {
-    using setting = await buildHead();
-    const { directory, ring, cache } = setting;
-    // As a pattern, the first flag would match this file.
-    await Deno.writeTextFile(join(directory, "--allow-net=2"), "");
-    const flags = ["--allow-net=[2001:db8::1]", "--allow-run"];
-    const env = { XDG_CACHE_HOME: cache, RING_ANSWER: flags.join(" ") };
-    const { args } = await start(ring, { env, cwd: directory });
-    assertEquals(args.slice(0, commonFlags.length + 3), ["run", ...flags, ...commonFlags]);
-  },
-);
+Deno.test("the self-extracting head runs Deno with the permissions that the program names", needed, async () => {
+  using setting = await buildHead();
+  const { directory, ring, cache } = setting;
+  // As a pattern, the first flag would match this file.
+  await Deno.writeTextFile(join(directory, "--allow-net=2"), "");
+  const flags = ["--allow-net=[2001:db8::1]", "--allow-run"];
+  const env = { XDG_CACHE_HOME: cache, RING_ANSWER: flags.join(" ") };
+  const { args } = await start(ring, { env, cwd: directory });
+  assertEquals(args.slice(0, commonFlags.length + 3), ["run", ...flags, ...commonFlags]);
+});
 
-Deno.test(
-  "the self-extracting head runs no command if the program cannot name its permissions",
-  needed,
-  async () => {
-    using setting = await buildHead();
-    const { ring, cache } = setting;
-    const { code, args } = await start(ring, { env: { XDG_CACHE_HOME: cache, RING_CODE: "2" } });
-    assertEquals([code, args], [2, []]);
-  },
-);
+Deno.test("the self-extracting head runs no command if the program cannot name its permissions", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
+  const { code, args } = await start(ring, { env: { XDG_CACHE_HOME: cache, RING_CODE: "2" } });
+  assertEquals([code, args], [2, []]);
+});
 
-Deno.test(
-  "the self-extracting head removes unpacked versions that were not started for a month",
-  needed,
-  async () => {
-    using setting = await buildHead();
-    const { ring, cache } = setting;
-    const longAgo = new Date(Date.now() - 40 * 24 * 3600 * 1000);
-    for (const [name, isUsed] of [["0a", false], ["0b", true], ["notes", false]] as const) {
-      const old = join(cache, "ring", name);
-      await Deno.mkdir(old, { recursive: true });
-      await Deno.writeTextFile(join(old, "used"), "");
-      if (!isUsed) await Deno.utime(join(old, "used"), longAgo, longAgo);
-      await Deno.utime(old, longAgo, longAgo);
-    }
-    assertEquals((await start(ring, { env: { XDG_CACHE_HOME: cache } })).code, 0);
-    const kept = [...Deno.readDirSync(join(cache, "ring"))].map(({ name }) => name);
-    assertEquals(kept.filter((name) => name.length < 10).sort(), ["0b", "notes"]);
-  },
-);
+Deno.test("the self-extracting head removes unpacked versions that were not started for a month", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
+  const longAgo = new Date(Date.now() - 40 * 24 * 3600 * 1000);
+  for (const [name, isUsed] of [["0a", false], ["0b", true], ["notes", false]] as const) {
+    const old = join(cache, "ring", name);
+    await Deno.mkdir(old, { recursive: true });
+    await Deno.writeTextFile(join(old, "used"), "");
+    if (!isUsed) await Deno.utime(join(old, "used"), longAgo, longAgo);
+    await Deno.utime(old, longAgo, longAgo);
+  }
+  assertEquals((await start(ring, { env: { XDG_CACHE_HOME: cache } })).code, 0);
+  const kept = [...Deno.readDirSync(join(cache, "ring"))].map(({ name }) => name);
+  assertEquals(kept.filter((name) => name.length < 10).sort(), ["0b", "notes"]);
+});
 
-Deno.test(
-  "the self-extracting head passes only the variables that the program may read",
-  needed,
-  async () => {
-    using setting = await buildHead();
-    const { ring, cache } = setting;
-    const { environment } = await start(ring, {
-      env: {
-        XDG_CACHE_HOME: cache,
-        NO_COLOR: "a value with 'quotes'",
-        TZ: "Asia/Tokyo",
-        DENO_DIR: "/nowhere",
-        DENO_V8_FLAGS: "--help",
-        DENO_SERVE_ADDRESS: "tcp:0.0.0.0:1",
-        NODE_OPTIONS: "--help",
-        SECRET: "1",
-      },
-    });
-    assertEquals(environment.get("NO_COLOR"), "a value with 'quotes'");
-    assertEquals(environment.get("TZ"), "Asia/Tokyo");
-    assertEquals(environment.get("DENO_DIR"), `${unpackedDirectory(`${cache}/ring`)}/deno_dir`);
-    for (const name of ["DENO_V8_FLAGS", "DENO_SERVE_ADDRESS", "NODE_OPTIONS", "SECRET", "LANG"]) {
-      assertEquals(environment.has(name), false, name);
-    }
-  },
-);
+Deno.test("the self-extracting head passes only the variables that the program may read", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
+  const { environment } = await start(ring, {
+    env: {
+      XDG_CACHE_HOME: cache,
+      NO_COLOR: "a value with 'quotes'",
+      TZ: "Asia/Tokyo",
+      DENO_DIR: "/nowhere",
+      DENO_V8_FLAGS: "--help",
+      DENO_SERVE_ADDRESS: "tcp:0.0.0.0:1",
+      NODE_OPTIONS: "--help",
+      SECRET: "1",
+    },
+  });
+  assertEquals(environment.get("NO_COLOR"), "a value with 'quotes'");
+  assertEquals(environment.get("TZ"), "Asia/Tokyo");
+  assertEquals(environment.get("DENO_DIR"), `${unpackedDirectory(`${cache}/ring`)}/deno_dir`);
+  for (const name of ["DENO_V8_FLAGS", "DENO_SERVE_ADDRESS", "NODE_OPTIONS", "SECRET", "LANG"]) {
+    assertEquals(environment.has(name), false, name);
+  }
+});
 
 Deno.test(
   "the self-extracting head passes on the flags in variables, and hides their values from other users",
@@ -243,10 +209,7 @@ Deno.test(
     using setting = await buildHead();
     const { ring, cache } = setting;
     const secret = Secret.generate();
-    const variables = {
-      RING_SECRET: secret,
-      RING_NOTIFY: `https://a.example/${secret}?a b "c" $d`,
-    };
+    const variables = { RING_SECRET: secret, RING_NOTIFY: `https://a.example/${secret}?a b "c" $d` };
     const env = { XDG_CACHE_HOME: cache, ...variables };
     const { environment, args } = await start(ring, { env });
     for (const [name, value] of Object.entries(variables)) {
@@ -257,34 +220,26 @@ Deno.test(
   },
 );
 
-Deno.test(
-  "the self-extracting head keeps the directory and the umask of the user",
-  needed,
-  async () => {
-    using setting = await buildHead();
-    const { directory, ring, cache } = setting;
-    const args = ["-c", 'umask 027; exec "$0"', ring];
-    const first = await start("/bin/sh", { args, cwd: directory, env: { XDG_CACHE_HOME: cache } });
-    assertEquals([first.directory, first.umask], [directory, "0027"]);
-  },
-);
+Deno.test("the self-extracting head keeps the directory and the umask of the user", needed, async () => {
+  using setting = await buildHead();
+  const { directory, ring, cache } = setting;
+  const args = ["-c", 'umask 027; exec "$0"', ring];
+  const first = await start("/bin/sh", { args, cwd: directory, env: { XDG_CACHE_HOME: cache } });
+  assertEquals([first.directory, first.umask], [directory, "0027"]);
+});
 
-Deno.test(
-  "the self-extracting head unpacks once, into a directory that only the user can enter",
-  needed,
-  async () => {
-    using setting = await buildHead();
-    const { ring, cache } = setting;
-    const env = { XDG_CACHE_HOME: cache };
-    await start(ring, { env });
-    const unpacked = unpackedDirectory(`${cache}/ring`);
-    assertUnpacked(unpacked);
-    const before = await Deno.stat(`${unpacked}/deno`);
-    assertEquals(await modeOf(unpacked), 0o700);
-    await start(ring, { env });
-    assertEquals((await Deno.stat(`${unpacked}/deno`)).ino, before.ino);
-  },
-);
+Deno.test("the self-extracting head unpacks once, into a directory that only the user can enter", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
+  const env = { XDG_CACHE_HOME: cache };
+  await start(ring, { env });
+  const unpacked = unpackedDirectory(`${cache}/ring`);
+  assertUnpacked(unpacked);
+  const before = await Deno.stat(`${unpacked}/deno`);
+  assertEquals(await modeOf(unpacked), 0o700);
+  await start(ring, { env });
+  assertEquals((await Deno.stat(`${unpacked}/deno`)).ino, before.ino);
+});
 
 Deno.test(
   "the self-extracting head works if it is started through a symbolic link, the PATH or sh",
@@ -361,52 +316,37 @@ for (const [damage, inflict] of Object.entries(damages)) {
   });
 }
 
-Deno.test(
-  "the self-extracting head works if its first start happens eight times at once",
-  needed,
-  async () => {
-    using setting = await buildHead();
-    const { ring, cache } = setting;
-    const args = ["x"];
-    const starts = Array.from(
-      { length: 8 },
-      () => start(ring, { args, env: { XDG_CACHE_HOME: cache } }),
-    );
-    for (const report of await Promise.all(starts)) {
-      assertEquals([report.code, report.stderr, programArgs(report)], [0, "", ["x"]]);
-    }
-    assertUnpacked(unpackedDirectory(`${cache}/ring`));
-  },
-);
+Deno.test("the self-extracting head works if its first start happens eight times at once", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
+  const args = ["x"];
+  const starts = Array.from({ length: 8 }, () => start(ring, { args, env: { XDG_CACHE_HOME: cache } }));
+  for (const report of await Promise.all(starts)) {
+    assertEquals([report.code, report.stderr, programArgs(report)], [0, "", ["x"]]);
+  }
+  assertUnpacked(unpackedDirectory(`${cache}/ring`));
+});
 
-Deno.test(
-  "the self-extracting head unpacks under HOME if XDG_CACHE_HOME is no absolute path",
-  needed,
-  async () => {
-    using setting = await buildHead();
-    const { ring, cache } = setting;
-    await start(ring, { env: { XDG_CACHE_HOME: "relative", HOME: cache } });
-    assertUnpacked(unpackedDirectory(`${cache}/.cache/ring`));
-  },
-);
+Deno.test("the self-extracting head unpacks under HOME if XDG_CACHE_HOME is no absolute path", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
+  await start(ring, { env: { XDG_CACHE_HOME: "relative", HOME: cache } });
+  assertUnpacked(unpackedDirectory(`${cache}/.cache/ring`));
+});
 
-Deno.test(
-  "the self-extracting head unpacks under TMPDIR if HOME is unset or not writable",
-  needed,
-  async () => {
-    using setting = await buildHead();
-    const { ring, cache } = setting;
-    await Deno.mkdir(cache);
-    const unwritable = join(cache, "unwritable");
-    await Deno.mkdir(unwritable, { mode: 0o500 });
-    // Root can write to every directory, so a path below a file is tested as well.
-    for (const home of [{}, { HOME: "/dev/null" }, { HOME: unwritable }]) {
-      const report = await start(ring, { env: { ...home, TMPDIR: cache }, args: ["x"] });
-      assertEquals([report.code, report.stderr, programArgs(report)], [0, "", ["x"]]);
-    }
-    assertUnpacked(unpackedDirectory(`${cache}/ring-${Deno.uid()}`));
-  },
-);
+Deno.test("the self-extracting head unpacks under TMPDIR if HOME is unset or not writable", needed, async () => {
+  using setting = await buildHead();
+  const { ring, cache } = setting;
+  await Deno.mkdir(cache);
+  const unwritable = join(cache, "unwritable");
+  await Deno.mkdir(unwritable, { mode: 0o500 });
+  // Root can write to every directory, so a path below a file is tested as well.
+  for (const home of [{}, { HOME: "/dev/null" }, { HOME: unwritable }]) {
+    const report = await start(ring, { env: { ...home, TMPDIR: cache }, args: ["x"] });
+    assertEquals([report.code, report.stderr, programArgs(report)], [0, "", ["x"]]);
+  }
+  assertUnpacked(unpackedDirectory(`${cache}/ring-${Deno.uid()}`));
+});
 
 Deno.test("the self-extracting head makes its cache private", needed, async () => {
   using setting = await buildHead();
@@ -431,8 +371,7 @@ Deno.test("the self-extracting head unpacks only where nobody else can write", n
   await Deno.mkdir(join(another, "ring"), { recursive: true });
   await Deno.chown(join(another, "ring"), 1, 1);
   await Deno.chmod(join(another, "ring"), 0o777);
-  const startAs = (uid: number, options: StartOptions) =>
-    start(ring, { ...options, uid, cwd: directory });
+  const startAs = (uid: number, options: StartOptions) => start(ring, { ...options, uid, cwd: directory });
   const env = { XDG_CACHE_HOME: another, HOME: directory, TMPDIR: cache };
   const report = await startAs(2, { args: ["x"], env });
   assertEquals([report.code, report.stderr, programArgs(report)], [0, "", ["x"]]);

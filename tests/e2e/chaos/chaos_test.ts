@@ -13,12 +13,7 @@ Deno.test({
   ...needs("run", "net", "read", "write", "env"),
   async fn() {
     const lines: string[] = [];
-    const result = await runChaos({
-      seed: "test",
-      lastsMs,
-      isLoopback: true,
-      print: (line) => lines.push(line),
-    });
+    const result = await runChaos({ seed: "test", lastsMs, isLoopback: true, print: (line) => lines.push(line) });
     const log = [`logs and data are in ${result.directory}`, ...lines].join("\n");
     assertEquals(result.violations, [], log);
     assertEquals(result.faults > 0 && result.operations > 0, true, log);

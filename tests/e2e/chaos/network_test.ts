@@ -50,10 +50,13 @@ async function reaches(
   { from, to }: { readonly from: number; readonly to: number },
 ): Promise<boolean> {
   const connect = `exec 3<>/dev/tcp/${network.ip(to)}/1`;
-  const [command = "", ...args] = [
-    ...network.prefix(from),
-    ...["timeout", String(connectSecondsMax), "bash", "-c", connect],
-  ];
+  const [command = "", ...args] = [...network.prefix(from), ...[
+    "timeout",
+    String(connectSecondsMax),
+    "bash",
+    "-c",
+    connect,
+  ]];
   const { stderr } = await new Deno.Command(command, { args }).output();
   return new TextDecoder().decode(stderr).includes("refused");
 }

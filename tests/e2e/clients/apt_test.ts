@@ -10,8 +10,7 @@ testOnMachine("apt takes a package from a private ring", async (machine) => {
   const { directory: cwd } = machine;
   await makeFiles(cwd, {
     "secret": secret,
-    "hello/DEBIAN/control":
-      "Package: hello-ring\nVersion: 1\nArchitecture: all\nMaintainer: a <a@ring.test>\n" +
+    "hello/DEBIAN/control": "Package: hello-ring\nVersion: 1\nArchitecture: all\nMaintainer: a <a@ring.test>\n" +
       "Description: says nothing\n",
   });
   await Deno.chmod(`${cwd}/secret`, 0o600);
@@ -32,16 +31,15 @@ testOnMachine("apt takes a package from a private ring", async (machine) => {
     "status": "",
   });
   const folders = { "": cwd, "::Etc": "etc", "::State": "state", "::Cache": "cache" };
-  const apt = [
-    "apt-get",
-    ...Object.entries(folders).flatMap(([name, path]) => ["-o", `Dir${name}=${path}`]),
-    ...["-o", `Dir::State::status=${cwd}/status`, "-o", "APT::Sandbox::User=root"],
-  ];
+  const apt = ["apt-get", ...Object.entries(folders).flatMap(([name, path]) => ["-o", `Dir${name}=${path}`]), ...[
+    "-o",
+    `Dir::State::status=${cwd}/status`,
+    "-o",
+    "APT::Sandbox::User=root",
+  ]];
   await runProgram([...apt, "update"], { cwd });
   await runProgram([...apt, "download", "hello-ring"], { cwd });
-  const taken = [...Deno.readDirSync(cwd)].map(({ name }) => name).filter((name) =>
-    name.startsWith("hello-ring_")
-  );
+  const taken = [...Deno.readDirSync(cwd)].map(({ name }) => name).filter((name) => name.startsWith("hello-ring_"));
   assertEquals(taken, ["hello-ring_1_all.deb"]);
 }, needsProgram("apt-get"));
 

@@ -13,10 +13,10 @@ testOnMachine("cadaver can lock, upload, move and download files", async (machin
   const [first = "", second = ""] = servers.map(webOrigin);
   const { hostname } = new URL(first);
   await makeFiles(cwd, { ".netrc": `machine ${hostname} login ring password ${secret}\n` });
-  const commands = [
-    ...["mkcol docs", "cd docs", "put a.txt", "lock a.txt", "put a.txt", "unlock a.txt"],
-    ...["move a.txt b.txt", "quit"],
-  ];
+  const commands = [...["mkcol docs", "cd docs", "put a.txt", "lock a.txt", "put a.txt", "unlock a.txt"], ...[
+    "move a.txt b.txt",
+    "quit",
+  ]];
   const run = (origin: string, lines: readonly string[]) =>
     runProgram(["cadaver", `${origin}/`], { cwd, stdin: `${lines.join("\n")}\n` });
   const text = await run(first, commands);

@@ -6,8 +6,7 @@ import { needsProgram, webOrigin } from "../web_front.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { makeFiles, runProgram } from "./program.ts";
 
-const canMount = Deno.build.os === "linux" && !needs("run", "sys").ignore && Deno.uid() === 0 &&
-  hasFuse();
+const canMount = Deno.build.os === "linux" && !needs("run", "sys").ignore && Deno.uid() === 0 && hasFuse();
 
 testOnMachine("davfs2 can write, rename and delete files in a folder", async (machine) => {
   const { directory: cwd } = machine;

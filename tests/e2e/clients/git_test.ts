@@ -31,10 +31,7 @@ async function putFolder(folder: string, url: string): Promise<void> {
   await ask(url, { method: "MKCOL" });
   for (const { name, isDirectory } of Deno.readDirSync(folder)) {
     if (isDirectory) await putFolder(`${folder}/${name}`, `${url}/${name}`);
-    else {await ask(`${url}/${name}`, {
-        method: "PUT",
-        body: Deno.readFileSync(`${folder}/${name}`),
-      });}
+    else await ask(`${url}/${name}`, { method: "PUT", body: Deno.readFileSync(`${folder}/${name}`) });
   }
 }
 

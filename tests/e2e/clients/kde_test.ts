@@ -15,8 +15,7 @@ testOnMachine("KDE can fill a folder, rename files in it, and delete it", async 
     // Without this, KDE would start a daemon that outlives the test.
     DBUS_SESSION_BUS_ADDRESS: "disabled:",
   };
-  const kde = (...args: string[]) =>
-    runProgram(["kioclient5", "--noninteractive", ...args], { cwd, env });
+  const kde = (...args: string[]) => runProgram(["kioclient5", "--noninteractive", ...args], { cwd, env });
   await makeFiles(`${cwd}/docs`, { "a.txt": "old", "ä/b c.txt": "text" });
   await kde("copy", `file://${cwd}/docs`, `${first}/docs`);
   await makeFiles(`${cwd}/docs`, { "a.txt": "new" });

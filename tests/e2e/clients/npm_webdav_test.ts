@@ -34,9 +34,5 @@ testOnMachine("npm's webdav can put, list, lock, move, get and delete files", as
     // Deno finds its cache by these variables.
     { cwd, env: Deno.env.toObject() },
   );
-  assertEquals(text.trim().split("\n"), [
-    "/moved/2.txt new 64 true",
-    "/moved/é & 1.txt new 64 true",
-    "0",
-  ]);
+  assertEquals(text.trim().split("\n"), ["/moved/2.txt new 64 true", "/moved/é & 1.txt new 64 true", "0"]);
 });

@@ -17,9 +17,7 @@ opener.open(r.Request(url, open("large", "rb").read(), method="PUT"))
 /** The commands that upload the file `large`. */
 const commands: Record<string, (url: string, password: string) => readonly string[]> = {
   python3: (url, password) => ["-c", putInPython, url, password],
-  wget: (url, password) => [
-    ...["--method=PUT", "--body-file=large", "--user=ring", `--password=${password}`, url],
-  ],
+  wget: (url, password) => [...["--method=PUT", "--body-file=large", "--user=ring", `--password=${password}`, url]],
 };
 
 for (const [program, argumentsFor] of Object.entries(commands)) {
@@ -46,9 +44,7 @@ testOnMachine("rclone accepts the secret of a ring as a password", async (machin
 }, needsProgram("rclone"));
 
 /** Starts a ring with a new secret from `ring secret`. */
-async function startWithSecret(
-  machine: Machine,
-): Promise<{ server: ServerProcess; password: string }> {
+async function startWithSecret(machine: Machine): Promise<{ server: ServerProcess; password: string }> {
   const { stdout } = await machine.run(["secret"]);
   const path = machine.path("ring.secret");
   await Deno.writeTextFile(path, stdout, { mode: 0o600 });

@@ -21,12 +21,7 @@ export const denoWithPackages: readonly string[] = [
  */
 export async function runProgram(
   [program = "", ...args]: readonly string[],
-  { cwd, env = {}, code = 0, stdin }: {
-    cwd: string;
-    env?: Record<string, string>;
-    code?: number;
-    stdin?: string;
-  },
+  { cwd, env = {}, code = 0, stdin }: { cwd: string; env?: Record<string, string>; code?: number; stdin?: string },
 ): Promise<string> {
   const { PATH = "" } = Deno.env.toObject();
   const child = new Deno.Command(program, {
@@ -40,8 +35,7 @@ export async function runProgram(
   }).spawn();
   if (stdin !== undefined) await new Blob([stdin]).stream().pipeTo(child.stdin);
   const output = await child.output();
-  const text = [output.stdout, output.stderr].map((bytes) => new TextDecoder().decode(bytes))
-    .join("\n");
+  const text = [output.stdout, output.stderr].map((bytes) => new TextDecoder().decode(bytes)).join("\n");
   assertEquals(output.code, code, `${program} ${args.join(" ")}\n${text}`);
   return text;
 }

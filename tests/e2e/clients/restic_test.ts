@@ -4,41 +4,35 @@ import { needsProgram, webOrigin } from "../web_front.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { makeFiles, runProgram } from "./program.ts";
 
-testOnMachine(
-  "restic can back up, check, forget and restore, at any server",
-  async (machine) => {
-    const servers = await machine.startRing(2);
-    const { directory: cwd } = machine;
-    const files = { "a.txt": "a", "docs/b.txt": "b".repeat(100_000) };
-    await makeFiles(`${cwd}/home`, files);
-    const restic = (turn: number, ...args: string[]) => {
-      const server = servers[turn % servers.length];
-      if (server === undefined) throw new Error("There is no server");
-      const repository = `rest:${webOrigin(server)}/backups/`;
-      const env = { RESTIC_PASSWORD: "secret" };
-      return runProgram(["restic", "-r", repository, ...args], { cwd, env });
-    };
-    await restic(0, "init");
-    await restic(1, "backup", "home");
-    await Deno.remove(`${cwd}/home/a.txt`);
-    await restic(0, "backup", "home");
-    await restic(1, "check", "--read-data");
-    await restic(0, "restore", "latest", "--target", "out");
-    assertEquals(await Deno.readTextFile(`${cwd}/out/home/docs/b.txt`), files["docs/b.txt"]);
-    await restic(1, "forget", "--keep-last", "1", "--prune");
-    assertEquals((await restic(0, "list", "snapshots")).trim().split("\n").length, 1);
-  },
-  needsProgram("restic"),
-);
+testOnMachine("restic can back up, check, forget and restore, at any server", async (machine) => {
+  const servers = await machine.startRing(2);
+  const { directory: cwd } = machine;
+  const files = { "a.txt": "a", "docs/b.txt": "b".repeat(100_000) };
+  await makeFiles(`${cwd}/home`, files);
+  const restic = (turn: number, ...args: string[]) => {
+    const server = servers[turn % servers.length];
+    if (server === undefined) throw new Error("There is no server");
+    const repository = `rest:${webOrigin(server)}/backups/`;
+    const env = { RESTIC_PASSWORD: "secret" };
+    return runProgram(["restic", "-r", repository, ...args], { cwd, env });
+  };
+  await restic(0, "init");
+  await restic(1, "backup", "home");
+  await Deno.remove(`${cwd}/home/a.txt`);
+  await restic(0, "backup", "home");
+  await restic(1, "check", "--read-data");
+  await restic(0, "restore", "latest", "--target", "out");
+  assertEquals(await Deno.readTextFile(`${cwd}/out/home/docs/b.txt`), files["docs/b.txt"]);
+  await restic(1, "forget", "--keep-last", "1", "--prune");
+  assertEquals((await restic(0, "list", "snapshots")).trim().split("\n").length, 1);
+}, needsProgram("restic"));
 
 testOnMachine("only one of two restic can create the same repository at once", async (machine) => {
   const servers = await machine.startRing(2);
   const { directory: cwd } = machine;
   const env = { RESTIC_PASSWORD: "secret" };
   const inits = await Promise.allSettled(
-    servers.map((server) =>
-      runProgram(["restic", "-r", `rest:${webOrigin(server)}/backups/`, "init"], { cwd, env })
-    ),
+    servers.map((server) => runProgram(["restic", "-r", `rest:${webOrigin(server)}/backups/`, "init"], { cwd, env })),
   );
   assertEquals(inits.map(({ status }) => status).sort(), ["fulfilled", "rejected"]);
   for (const server of servers) {

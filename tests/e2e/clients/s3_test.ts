@@ -25,17 +25,19 @@ async function startRing(machine: Machine): Promise<readonly [ServerProcess, Ser
 }
 
 /** aws may be installed only for this user, in the home folder. */
-const { HOME = "" } = Deno.permissions.querySync({ name: "env" }).state === "granted"
-  ? Deno.env.toObject()
-  : {};
+const { HOME = "" } = Deno.permissions.querySync({ name: "env" }).state === "granted" ? Deno.env.toObject() : {};
 const keys = { AWS_ACCESS_KEY_ID: "ring", AWS_SECRET_ACCESS_KEY: secretKey };
 
 testOnMachine("aws syncs a folder to a bucket, and back from another server", async (machine) => {
   const [first, second] = await startRing(machine);
   const { directory: cwd } = machine;
   const env = {
-    ...{ ...keys, HOME, AWS_DEFAULT_REGION: "us-east-1", AWS_EC2_METADATA_DISABLED: "true" },
-    ...{ AWS_CONFIG_FILE: "none", AWS_SHARED_CREDENTIALS_FILE: "none" },
+    ...keys,
+    HOME,
+    AWS_DEFAULT_REGION: "us-east-1",
+    AWS_EC2_METADATA_DISABLED: "true",
+    AWS_CONFIG_FILE: "none",
+    AWS_SHARED_CREDENTIALS_FILE: "none",
   };
   const aws = (server: ServerProcess, ...args: string[]) =>
     runProgram(["aws", "--endpoint-url", webOrigin(server), "s3", ...args], { cwd, env });
@@ -55,8 +57,7 @@ testOnMachine("rclone can sync and check files over S3, and keeps their dates", 
   const { directory: cwd } = machine;
   const rclone = (...args: string[]) => runProgram(["rclone", ...args], { cwd });
   const remote = (server: ServerProcess) =>
-    `:s3,provider=Other,endpoint="${webOrigin(server)}",access_key_id=ring,` +
-    `secret_access_key=${secretKey}:site`;
+    `:s3,provider=Other,endpoint="${webOrigin(server)}",access_key_id=ring,` + `secret_access_key=${secretKey}:site`;
   const flags = ["--s3-upload-cutoff", "5Mi"];
   const date = new Date("2020-01-02T03:04:05Z");
   await Deno.utime(`${cwd}/site/index.html`, date, date);

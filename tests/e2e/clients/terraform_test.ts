@@ -14,9 +14,7 @@ testOnMachine(
     const terraform = (cwd: string, args: readonly string[], code = 0) =>
       runProgram(["terraform", ...args, "-no-color"], { cwd: `${directory}/${cwd}`, env, code });
     for (const [folder, url] of [["a", first], ["b", second]] as const) {
-      const settings = ["address", "lock_address", "unlock_address"].map((name) =>
-        `${name} = "${url}"`
-      );
+      const settings = ["address", "lock_address", "unlock_address"].map((name) => `${name} = "${url}"`);
       const text = `terraform {\n  backend "http" {\n${settings.join("\n")}\n  }\n}\n` +
         'resource "terraform_data" "a" {\n  input = "one"\n}\n';
       await makeFiles(directory, { [`${folder}/main.tf`]: text });
@@ -30,10 +28,7 @@ testOnMachine(
         headers: { "Content-Type": "application/json" },
       }).then((response) => response.text());
     await lock("LOCK", first);
-    assertStringIncludes(
-      await terraform("b", ["apply", "-auto-approve"], 1),
-      "already locked: ID=1",
-    );
+    assertStringIncludes(await terraform("b", ["apply", "-auto-approve"], 1), "already locked: ID=1");
     await lock("UNLOCK", second);
     assertStringIncludes(await terraform("b", ["plan"]), "No changes");
   },

@@ -96,10 +96,7 @@ export class CrashDisk {
     this.#writeDirectory(this.#root, { target, loss });
   }
 
-  #writeDirectory(
-    directory: Directory,
-    { target, loss }: { target: string; loss: Loss },
-  ): void {
+  #writeDirectory(directory: Directory, { target, loss }: { target: string; loss: Loss }): void {
     const { durable, changes } = directory;
     const entries = new Map(durable);
     for (const change of changes.slice(0, keptChanges(changes.length, loss))) {
@@ -130,10 +127,7 @@ export class CrashDisk {
       case "some": {
         const { random } = loss;
         const kept = changes.filter(() => random(2) === 0);
-        return apply(
-          durable,
-          kept.map((change) => random(4) === 0 ? torn(change, random) : change),
-        );
+        return apply(durable, kept.map((change) => random(4) === 0 ? torn(change, random) : change));
       }
     }
   }
@@ -181,10 +175,7 @@ function keptChanges(count: number, loss: Loss): number {
   }
 }
 
-function setEntry(
-  entries: Map<string, Entry>,
-  { name, entry }: { name: string; entry: Entry | undefined },
-): void {
+function setEntry(entries: Map<string, Entry>, { name, entry }: { name: string; entry: Entry | undefined }): void {
   if (entry === undefined) entries.delete(name);
   else entries.set(name, entry);
 }
@@ -198,8 +189,7 @@ function torn(change: Change, random: (below: number) => number): Change {
 
 function apply(contents: Uint8Array, changes: readonly Change[]): Uint8Array<ArrayBuffer> {
   const largest = changes.reduce(
-    (size, change) =>
-      Math.max(size, "size" in change ? change.size : change.offset + change.bytes.length),
+    (size, change) => Math.max(size, "size" in change ? change.size : change.offset + change.bytes.length),
     contents.length,
   );
   const bytes = new Uint8Array(largest);

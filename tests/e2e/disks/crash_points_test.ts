@@ -12,21 +12,9 @@ import { type DiskStore, openDiskStore } from "../../../lib/storage/disk_store.t
 import { type FileRecord, inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { needs } from "../../permission.ts";
 import { CrashDisk, type Loss } from "./crash_disk.ts";
-import {
-  type Contents,
-  contentsAfter,
-  nothing,
-  operationsOf,
-  randomOf,
-  versions,
-} from "./crash_trace.ts";
+import { type Contents, contentsAfter, nothing, operationsOf, randomOf, versions } from "./crash_trace.ts";
 import { inline } from "../../storage/sample.ts";
-import {
-  canTrace,
-  readCalls,
-  straceArguments,
-  type SystemCall,
-} from "../../storage/system_calls.ts";
+import { canTrace, readCalls, straceArguments, type SystemCall } from "../../storage/system_calls.ts";
 
 /** The number of points in the sample. */
 const pointsSampled = 60;
@@ -54,9 +42,7 @@ Deno.test({
       checkRecord(calls, directory);
       const points = new Set(isSampled ? sampleOf(calls.length) : calls.keys());
       await test.step(
-        `${
-          3 * points.size
-        } power cuts at ${points.size} of ${calls.length} system calls, with seed ${seed}`,
+        `${3 * points.size} power cuts at ${points.size} of ${calls.length} system calls, with seed ${seed}`,
         () => cutAll(calls, { directory, points }),
       );
     } finally {
@@ -70,11 +56,14 @@ async function record(directory: string): Promise<SystemCall[]> {
   const trace = `${directory}.strace`;
   try {
     const { success, stderr } = await new Deno.Command("strace", {
-      args: [
-        ...straceArguments(trace),
-        ...[Deno.execPath(), "run", "--quiet", "--no-prompt", "--allow-read", "--allow-write"],
-        ...[import.meta.resolve("./crash_points_child.ts"), `${directory}/data`, `${seed}`],
-      ],
+      args: [...straceArguments(trace), ...[
+        Deno.execPath(),
+        "run",
+        "--quiet",
+        "--no-prompt",
+        "--allow-read",
+        "--allow-write",
+      ], ...[import.meta.resolve("./crash_points_child.ts"), `${directory}/data`, `${seed}`]],
     }).output();
     assert(success, new TextDecoder().decode(stderr));
     return readCalls(await Deno.readTextFile(trace), directory);
@@ -117,9 +106,7 @@ async function cutAll(
   for (const [point, call] of calls.entries()) {
     if (points.has(point)) {
       const random = randomOf(seed + point);
-      for (
-        const loss of [{ type: "all" }, { type: "tear", random }, { type: "some", random }] as const
-      ) {
+      for (const loss of [{ type: "all" }, { type: "tear", random }, { type: "some", random }] as const) {
         await cut(disk, { loss, point, expected: { id, contents: [before, after] } });
       }
     }
@@ -150,9 +137,7 @@ async function cut(
       store.close();
     }
   } catch (cause) {
-    throw new Error(`The power was cut before call ${point}, losing ${loss.type}: ${cause}`, {
-      cause,
-    });
+    throw new Error(`The power was cut before call ${point}, losing ${loss.type}: ${cause}`, { cause });
   } finally {
     Deno.removeSync(target, { recursive: true });
   }
@@ -180,10 +165,9 @@ function orderedContents({ records, versions, ring }: Contents) {
 /** Checks that the folder has a file for every large body, and no other files. */
 function checkBodies(store: DiskStore, directory: string): void {
   const records = store.scan({ limit: 1000, tombstones: false });
-  const bodies = [...records, ...store.versions({ limit: 1000 })]
-    .filter(({ size }) => size > inlineBytesMax)
-    .map((record) => keptBody(record) ?? "")
-    .map((sha256) => `/${sha256.slice(0, 2)}/${sha256}`);
+  const bodies = [...records, ...store.versions({ limit: 1000 })].filter(({ size }) => size > inlineBytesMax).map((
+    record,
+  ) => keptBody(record) ?? "").map((sha256) => `/${sha256.slice(0, 2)}/${sha256}`);
   assertEquals(filesIn(`${directory}/bodies`), [...new Set(bodies)].sort());
 }
 
@@ -191,10 +175,7 @@ function checkBodies(store: DiskStore, directory: string): void {
 function sampleOf(count: number): number[] {
   const random = randomOf(seed);
   const distance = Math.max(1, Math.floor(count / pointsSampled));
-  return Array.from(
-    { length: Math.min(count, pointsSampled) },
-    (_, i) => i * distance + random(distance),
-  );
+  return Array.from({ length: Math.min(count, pointsSampled) }, (_, i) => i * distance + random(distance));
 }
 
 /** The sorted paths of all files in a directory, relative to it. */

@@ -105,14 +105,10 @@ function written(contents: Contents, batch: readonly RecordWrite[]): Contents {
 }
 
 /** The contents after a collection of tombstones. Each tombstone has a different stamp, so their order is certain. */
-function collected(
-  { records, versions, ring }: Contents,
-  { upTo, limit }: { upTo: Stamp; limit: number },
-): Contents {
-  const dropped = [...records.values()]
-    .filter(({ deleted, stamp }) => deleted && stamp <= upTo)
-    .sort((a, b) => a.stamp < b.stamp ? -1 : 1)
-    .slice(0, limit);
+function collected({ records, versions, ring }: Contents, { upTo, limit }: { upTo: Stamp; limit: number }): Contents {
+  const dropped = [...records.values()].filter(({ deleted, stamp }) => deleted && stamp <= upTo).sort((a, b) =>
+    a.stamp < b.stamp ? -1 : 1
+  ).slice(0, limit);
   const kept = [...records].filter(([, record]) => !dropped.includes(record));
   return { records: new Map(kept), versions: [...versions, ...dropped], ring };
 }
@@ -152,9 +148,5 @@ function saveAt(index: number, random: (below: number) => number): Operation {
 }
 
 function collectAt(index: number, random: (below: number) => number): Operation {
-  return {
-    type: "collect",
-    upTo: stampAt(Math.max(0, 4 * index - random(80))),
-    limit: 1 + random(4),
-  };
+  return { type: "collect", upTo: stampAt(Math.max(0, 4 * index - random(80))), limit: 1 + random(4) };
 }

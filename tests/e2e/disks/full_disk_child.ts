@@ -8,16 +8,7 @@ import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { openDiskStore } from "../../../lib/storage/disk_store.ts";
 import { checkIntervalMs, reserveBytes } from "../../../lib/storage/disk_space.ts";
 import { StoreFullError } from "../../../lib/storage/store.ts";
-import {
-  bytesOf,
-  inline,
-  readAll,
-  recordOf,
-  sha256Of,
-  stampAt,
-  tombstone,
-  upload,
-} from "../../storage/sample.ts";
+import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "../../storage/sample.ts";
 
 const chunkBytes = 1 << 20;
 const filesMax = 1000;
@@ -149,11 +140,7 @@ function checkFull(when: string): void {
     tombstone(`deleted/${marker}`, 1),
     inline("small/0", { body: bytesOf(inlineBytesMax, 0) }),
   ];
-  assertEquals(
-    store.write(batch).map(({ outcome }) => outcome),
-    ["full", "stored", "superseded"],
-    when,
-  );
+  assertEquals(store.write(batch).map(({ outcome }) => outcome), ["full", "stored", "superseded"], when);
   assert(store.look(`deleted/${marker}`)?.deleted);
   assertEquals(store.collect(collection), tombstonesDropped, when);
   store.save({ incarnation: marker + 1, members: [], stampCeiling: stampAt(marker) });

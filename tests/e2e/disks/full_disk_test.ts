@@ -12,11 +12,7 @@ interface SmallDisk {
 }
 
 const disks: readonly SmallDisk[] = [
-  {
-    what: "a full disk",
-    unshare: ["-rm"],
-    script: 'mkdir "$1/disk" && mount -t tmpfs -o size=24m tmpfs "$1/disk"',
-  },
+  { what: "a full disk", unshare: ["-rm"], script: 'mkdir "$1/disk" && mount -t tmpfs -o size=24m tmpfs "$1/disk"' },
   {
     // If a quota is used up, files can be neither created nor truncated, only removed.
     what: "a disk whose quota is used up",
@@ -43,19 +39,15 @@ const tests = [
 
 const cases = disks.flatMap((disk) => tests.map((test) => ({ disk, ...test })));
 for (const { disk, what, child: module, flags = [] } of cases) {
-  testInDirectory(
-    `DiskStore ${what} ${disk.what}, and loses nothing`,
-    async (directory) => {
-      const child = [
-        ...[Deno.execPath(), "run", "--quiet", "--no-prompt", "--allow-read", "--allow-write"],
-        ...flags,
-        ...[import.meta.resolve(module), `${directory}/disk`],
-      ];
-      const { success, errors } = await runOn(disk, directory, child);
-      assert(success, errors);
-    },
-    { ignore: needs("run").ignore || !await canMake(disk) },
-  );
+  testInDirectory(`DiskStore ${what} ${disk.what}, and loses nothing`, async (directory) => {
+    const child = [
+      ...[Deno.execPath(), "run", "--quiet", "--no-prompt", "--allow-read", "--allow-write"],
+      ...flags,
+      ...[import.meta.resolve(module), `${directory}/disk`],
+    ];
+    const { success, errors } = await runOn(disk, directory, child);
+    assert(success, errors);
+  }, { ignore: needs("run").ignore || !await canMake(disk) });
 }
 
 /** Runs a command while the file system is mounted. */

@@ -16,49 +16,39 @@ const disks = {
   exfat: "mkdir a; truncate -s 16M image; mkfs.exfat image; mount -t exfat-fuse -o loop image a",
 };
 
-testOnRing(
-  "on a full disk small files go on, and a disk that is taken away deletes nothing",
-  async (ring) => {
-    const { machine, first } = ring;
-    await using mounts = await OwnMounts.open(machine, disks.small);
-    await putText(first, "large.txt", "large".repeat(1_000_000));
-    await using a = await MirroredFolder.start(machine, "a", {
-      server: first,
-      wrapper: mounts.wrapper,
-    });
-    await a.says(/large\.txt: no space left on device/);
-    await putText(first, "small.txt", "small");
-    await a.says(/got small\.txt/);
-    await a.run("echo here > here.txt");
-    await a.says(/put here\.txt/);
-    await a.run("mount -o remount,size=20m ../disk");
-    await a.says(/got large\.txt/);
-    await a.run("cd ..; umount --lazy a");
-    await putText(first, "meanwhile.txt", "new");
-    await a.says(/a is gone, perhaps with its disk/);
-    assertEquals(await a.run("ls -A"), "");
-    await a.run("cd ..; mount --bind disk a");
-    await a.says(/got meanwhile\.txt/);
-    // Another disk inside the folder takes no part.
-    await a.stop();
-    await a.run("mount -t tmpfs none inner; echo other > inner/other.txt");
-    await a.start(first);
-    await a.says(/Left out inner\/: it is on another disk/);
-    await a.isEqual();
-    assertEquals(await listNames(first), ["here.txt", "large.txt", "meanwhile.txt", "small.txt"]);
-  },
-  await needsMounts(disks.small),
-);
+testOnRing("on a full disk small files go on, and a disk that is taken away deletes nothing", async (ring) => {
+  const { machine, first } = ring;
+  await using mounts = await OwnMounts.open(machine, disks.small);
+  await putText(first, "large.txt", "large".repeat(1_000_000));
+  await using a = await MirroredFolder.start(machine, "a", { server: first, wrapper: mounts.wrapper });
+  await a.says(/large\.txt: no space left on device/);
+  await putText(first, "small.txt", "small");
+  await a.says(/got small\.txt/);
+  await a.run("echo here > here.txt");
+  await a.says(/put here\.txt/);
+  await a.run("mount -o remount,size=20m ../disk");
+  await a.says(/got large\.txt/);
+  await a.run("cd ..; umount --lazy a");
+  await putText(first, "meanwhile.txt", "new");
+  await a.says(/a is gone, perhaps with its disk/);
+  assertEquals(await a.run("ls -A"), "");
+  await a.run("cd ..; mount --bind disk a");
+  await a.says(/got meanwhile\.txt/);
+  // Another disk inside the folder takes no part.
+  await a.stop();
+  await a.run("mount -t tmpfs none inner; echo other > inner/other.txt");
+  await a.start(first);
+  await a.says(/Left out inner\/: it is on another disk/);
+  await a.isEqual();
+  assertEquals(await listNames(first), ["here.txt", "large.txt", "meanwhile.txt", "small.txt"]);
+}, await needsMounts(disks.small));
 
 testOnRing("after a power failure, damaged files come back from the ring", async (ring) => {
   const { machine, first } = ring;
   await using mounts = await OwnMounts.open(machine, disks.xfs);
   await putText(first, "old.txt", "old");
   await putText(first, "saving.txt", "saved");
-  await using a = await MirroredFolder.start(machine, "a", {
-    server: first,
-    wrapper: mounts.wrapper,
-  });
+  await using a = await MirroredFolder.start(machine, "a", { server: first, wrapper: mounts.wrapper });
   await a.isEqual();
   await a.run("sync -f .; printf mine > mine.txt");
   await a.says(/put mine\.txt/);
@@ -67,9 +57,7 @@ testOnRing("after a power failure, damaged files come back from the ring", async
   await a.says(/got new\.txt/);
   await a.stop("SIGKILL");
   // A program has emptied a file to save it. Then the disk stops: it keeps its journal, and loses the new contents.
-  await a.run(
-    ": > saving.txt; xfs_io -x -c 'shutdown -f' .; cd ..; umount a; mount -o loop image a",
-  );
+  await a.run(": > saving.txt; xfs_io -x -c 'shutdown -f' .; cd ..; umount a; mount -o loop image a");
   assertEquals(await a.run("cat saving.txt"), "");
   await a.start(first);
   await a.isEqual();
@@ -84,14 +72,8 @@ testOnRing("on exFAT, names that differ only by case do not replace each other",
   await using mounts = await OwnMounts.open(machine, disks.exfat);
   await using b = await MirroredFolder.start(machine, "b", { server: first });
   await b.run("mkdir Docs; echo 1 > README; echo 2 > Docs/a.txt; echo 3 > run.sh; chmod +x run.sh");
-  await using a = await MirroredFolder.start(machine, "a", {
-    server: first,
-    wrapper: mounts.wrapper,
-  });
-  await b.until(
-    async () => await a.run("cat README Docs/a.txt run.sh || :") === "1\n2\n3\n",
-    "the files",
-  );
+  await using a = await MirroredFolder.start(machine, "a", { server: first, wrapper: mounts.wrapper });
+  await b.until(async () => await a.run("cat README Docs/a.txt run.sh || :") === "1\n2\n3\n", "the files");
   b.save({ "readme": "other", "docs/b.txt": "other" });
   await a.says(/readme stays only in the ring: the disk takes its name for that of another file/);
   await a.says(/docs\/b\.txt stays only in the ring/);
@@ -105,28 +87,21 @@ testOnRing("on exFAT, names that differ only by case do not replace each other",
   await b.gets({ "Docs/A.txt": "2\n", "Docs/a.txt": undefined, "docs/b.txt": "other" });
 }, await needsMounts(disks.exfat));
 
-testOnRing(
-  "on exFAT, a folder gets another case, and a name with a colon is explained",
-  async (ring) => {
-    const { machine, first } = ring;
-    await using mounts = await OwnMounts.open(machine, disks.exfat);
-    await using b = await MirroredFolder.start(machine, "b", { server: first });
-    b.save({ "Photos/1.jpg": "1", "Old/1.jpg": "2", "12:30.txt": "3" });
-    await using a = await MirroredFolder.start(machine, "a", {
-      server: first,
-      wrapper: mounts.wrapper,
-    });
-    await a.says(/12:30\.txt stays only in the ring: this disk allows no : in a name/);
-    await a.says(/2 got/);
-    await a.run("touch Photos/.DS_Store Old/.DS_Store");
-    await b.run("mv Photos photos; rm -r Old");
-    await a.says(/deleted Old\/1\.jpg/);
-    b.save({ "old/2.jpg": "4" });
-    const listed = "old/.DS_Store\nold/2.jpg\nphotos/.DS_Store\nphotos/1.jpg\n";
-    await a.until(async () => await a.run("find * -type f | LC_ALL=C sort") === listed, listed);
-  },
-  await needsMounts(disks.exfat),
-);
+testOnRing("on exFAT, a folder gets another case, and a name with a colon is explained", async (ring) => {
+  const { machine, first } = ring;
+  await using mounts = await OwnMounts.open(machine, disks.exfat);
+  await using b = await MirroredFolder.start(machine, "b", { server: first });
+  b.save({ "Photos/1.jpg": "1", "Old/1.jpg": "2", "12:30.txt": "3" });
+  await using a = await MirroredFolder.start(machine, "a", { server: first, wrapper: mounts.wrapper });
+  await a.says(/12:30\.txt stays only in the ring: this disk allows no : in a name/);
+  await a.says(/2 got/);
+  await a.run("touch Photos/.DS_Store Old/.DS_Store");
+  await b.run("mv Photos photos; rm -r Old");
+  await a.says(/deleted Old\/1\.jpg/);
+  b.save({ "old/2.jpg": "4" });
+  const listed = "old/.DS_Store\nold/2.jpg\nphotos/.DS_Store\nphotos/1.jpg\n";
+  await a.until(async () => await a.run("find * -type f | LC_ALL=C sort") === listed, listed);
+}, await needsMounts(disks.exfat));
 
 testOnRing("files keep their group, and get that of a folder with the setgid bit", async (ring) => {
   const { machine, first } = ring;
@@ -141,10 +116,7 @@ testOnRing("files keep their group, and get that of a folder with the setgid bit
 testOnRing("a mirror whose state has no room says so", async (ring) => {
   const { machine, first } = ring;
   await using mounts = await OwnMounts.open(machine, disks.small);
-  await using a = await MirroredFolder.start(machine, "a", {
-    server: first,
-    wrapper: mounts.wrapper,
-  });
+  await using a = await MirroredFolder.start(machine, "a", { server: first, wrapper: mounts.wrapper });
   await a.isEqual();
   await a.run("echo 1 > ../disk/.one; cat /dev/zero > .full || :; mv .one one.txt");
   await a.says(/its disk is full/);
@@ -159,16 +131,11 @@ for (const system of ["btrfs", "xfs"] as const) {
     const { wrapper } = mounts;
     const data = ["--data", "a/data"];
     const server = await machine.startServer(data, { program: [...wrapper, ...ringCommand()] });
-    await using a = await MirroredFolder.start(machine, "a/folder", {
-      server,
-      wrapper,
-      flags: data,
-    });
+    await using a = await MirroredFolder.start(machine, "a/folder", { server, wrapper, flags: data });
     await a.says(/Large files share their blocks/);
     const sharesBlocks = async (name: string) => {
       const [hash = ""] = (await a.run(`sha256sum ${name}`)).split(" ");
-      const extents = (path: string) =>
-        a.run(`filefrag -sv ${path} | grep '^ *[0-9]*:' | cut -d: -f3`);
+      const extents = (path: string) => a.run(`filefrag -sv ${path} | grep '^ *[0-9]*:' | cut -d: -f3`);
       const here = await extents(name);
       return here !== "" && here === await extents(`../data/bodies/${hash.slice(0, 2)}/${hash}`);
     };

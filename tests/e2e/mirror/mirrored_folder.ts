@@ -3,13 +3,7 @@ import { assert } from "@std/assert";
 import { dirname, relative } from "node:path";
 import { RingClient } from "../../../lib/client/client.ts";
 import { eventually } from "../../eventually.ts";
-import {
-  type Machine,
-  ringCommand,
-  sendSignal,
-  type ServerProcess,
-  withCodeCache,
-} from "../ring_process.ts";
+import { type Machine, ringCommand, sendSignal, type ServerProcess, withCodeCache } from "../ring_process.ts";
 
 /** The content of each file; `undefined` deletes it. */
 export type Texts = Readonly<Record<string, string | undefined>>;
@@ -31,11 +25,7 @@ export class MirroredFolder implements AsyncDisposable {
   #output = "";
   #read: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    readonly machine: Machine,
-    readonly name: string,
-    readonly options: MirrorOptions = {},
-  ) {}
+  constructor(readonly machine: Machine, readonly name: string, readonly options: MirrorOptions = {}) {}
 
   /** Makes a mirror in the folder `name`, and starts it. */
   static async start(
@@ -60,7 +50,10 @@ export class MirroredFolder implements AsyncDisposable {
     this.#output = "";
     this.#child = new Deno.Command(program, {
       args: [...words, "mirror", relative(cwd, this.path("")), ...server.clientFlags, ...flags],
-      ...{ cwd, stdin: "null", stdout: "piped", stderr: "piped" },
+      cwd,
+      stdin: "null",
+      stdout: "piped",
+      stderr: "piped",
     }).spawn();
     const { stdout, stderr } = this.#child;
     const read = async (stream: ReadableStream<Uint8Array<ArrayBuffer>>) => {
@@ -128,10 +121,12 @@ export class MirroredFolder implements AsyncDisposable {
 
   /** Runs a shell script in the folder, as the process sees it. Returns its output. */
   async run(script: string): Promise<string> {
-    const [program = "", ...args] = [
-      ...this.options.wrapper ?? [],
-      ...["sh", "-ec", `cd "$0"; ${script}`, this.path("")],
-    ];
+    const [program = "", ...args] = [...this.options.wrapper ?? [], ...[
+      "sh",
+      "-ec",
+      `cd "$0"; ${script}`,
+      this.path(""),
+    ]];
     const { success, stdout, stderr } = await new Deno.Command(program, { args }).output();
     assert(success, `${script}: ${new TextDecoder().decode(stderr)}`);
     return new TextDecoder().decode(stdout);
@@ -173,9 +168,7 @@ export class MirroredFolder implements AsyncDisposable {
 
 /** Some files in a folder, each with another text. */
 export function manyTexts(folder: string, count: number, mark = ""): Record<string, string> {
-  return Object.fromEntries(
-    Array.from({ length: count }, (_, index) => [`${folder}/${index}.txt`, `${mark}${index}`]),
-  );
+  return Object.fromEntries(Array.from({ length: count }, (_, index) => [`${folder}/${index}.txt`, `${mark}${index}`]));
 }
 
 /** The number of commands of mirrors in the log of the ring. */

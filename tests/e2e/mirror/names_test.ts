@@ -29,10 +29,13 @@ testOnRing("secrets, links and files of version control stay where they are", as
   await a.says(/private key/);
   await a.says(/Left out .*"\.env"/);
   await a.says(/Cannot read \S+x{300}: file name too long/);
-  assertEquals(
-    await listNames(first),
-    [".ring/mirror.db", "last.txt", "linked/file.txt", "photos/a.txt", "x".repeat(300)],
-  );
+  assertEquals(await listNames(first), [
+    ".ring/mirror.db",
+    "last.txt",
+    "linked/file.txt",
+    "photos/a.txt",
+    "x".repeat(300),
+  ]);
   assertEquals(await versionsOf(first, "linked/file.txt"), ["in the ring"]);
   assertEquals(a.read("linked/file.txt"), "outside");
   await a.run(`echo 1 > "$(printf 'caf\\351')"; echo 2 > "$(printf 'a\\tb')"`);
@@ -53,10 +56,7 @@ testOnRing("secrets, links and files of version control stay where they are", as
   // Accents may be encoded in another way in a folder.
   a.save({ "u\u0308ber.txt": "1" });
   await eventually(async () => await getText(first, "\u00fcber.txt") === "1");
-  await using photos = await MirroredFolder.start(machine, "p", {
-    server: first,
-    flags: ["--from", "photos/"],
-  });
+  await using photos = await MirroredFolder.start(machine, "p", { server: first, flags: ["--from", "photos/"] });
   await photos.gets({ "a.txt": "a photo" });
   photos.save({ "b.txt": "another" });
   await a.gets({ "photos/b.txt": "another", "u\u0308ber.txt": "1" });
@@ -89,74 +89,68 @@ async function readPublic(server: ServerProcess, name: string): Promise<string |
   return response.ok ? text : undefined;
 }
 
-testOnMachine(
-  "a private file stays private when it is saved, moved or made executable",
-  async (machine) => {
-    const { server, flags } = await startWithSecret(machine);
-    await using a = new MirroredFolder(machine, "a", { flags });
-    a.save({ "closed/a.txt": "a", "closed/large.txt": "large".repeat(1_000_000) });
-    a.save({ "single.txt": "single", "open.txt": "open" });
-    await a.start(server);
-    await a.isEqual();
-    for (const name of ["closed/", "single.txt"]) {
-      assertEquals((await machine.run(["private", name, ...server.clientFlags, ...flags])).code, 0);
-    }
-    await a.run("echo more >> single.txt; chmod +x single.txt; mv closed renamed");
-    await a.says(/put single\.txt 11 B/);
-    await a.says(/deleted closed\/large\.txt/);
-    await a.says(/deleted closed\/a\.txt/);
-    const names = ["open.txt", "renamed/a.txt", "renamed/large.txt", "single.txt"];
-    const { stdout } = await machine.run(["list", ...server.clientFlags, ...flags]);
-    assertEquals(stdout.trim().split("\n"), names);
-    const texts = await Promise.all(names.map((name) => readPublic(server, name)));
-    assertEquals(texts.map((text) => text?.length), [4, undefined, undefined, undefined]);
-  },
-);
+testOnMachine("a private file stays private when it is saved, moved or made executable", async (machine) => {
+  const { server, flags } = await startWithSecret(machine);
+  await using a = new MirroredFolder(machine, "a", { flags });
+  a.save({ "closed/a.txt": "a", "closed/large.txt": "large".repeat(1_000_000) });
+  a.save({ "single.txt": "single", "open.txt": "open" });
+  await a.start(server);
+  await a.isEqual();
+  for (const name of ["closed/", "single.txt"]) {
+    assertEquals((await machine.run(["private", name, ...server.clientFlags, ...flags])).code, 0);
+  }
+  await a.run("echo more >> single.txt; chmod +x single.txt; mv closed renamed");
+  await a.says(/put single\.txt 11 B/);
+  await a.says(/deleted closed\/large\.txt/);
+  await a.says(/deleted closed\/a\.txt/);
+  const names = ["open.txt", "renamed/a.txt", "renamed/large.txt", "single.txt"];
+  const { stdout } = await machine.run(["list", ...server.clientFlags, ...flags]);
+  assertEquals(stdout.trim().split("\n"), names);
+  const texts = await Promise.all(names.map((name) => readPublic(server, name)));
+  assertEquals(texts.map((text) => text?.length), [4, undefined, undefined, undefined]);
+});
 
-testOnMachine(
-  "a renamed file stays private, even if its old name has changed too",
-  async (machine) => {
-    const { server, flags } = await startWithSecret(machine);
-    const ring = async (...words: readonly string[]) => {
-      const args = [...words, ...server.clientFlags, ...flags];
-      const { code, stderr } = await machine.run(args, { stdin: "theirs" });
-      assertEquals(code, 0, stderr);
-    };
-    await using a = new MirroredFolder(machine, "a", { flags });
-    const names = ["closed", "changed", "deleted", "rotated", "gone/file", "open"];
-    a.save(Object.fromEntries(names.map((name) => [name, name])));
-    a.save({ "pay/same": "same", "pay/edited": "edited" });
-    await a.run("chmod +x changed");
-    await a.start(server);
-    await a.isEqual();
-    await a.stop();
-    for (const name of [...names.slice(0, 4), "gone/", "pay/"]) await ring("private", name);
-    for (const name of ["changed", "open", "pay/edited"]) await ring("put", "-", "--as", name);
-    await ring("delete", "deleted", "gone/", "--yes");
-    for (const name of names) await Deno.rename(a.path(name), a.path(newName(name)));
-    await a.run("mv pay paid");
-    a.save({ "rotated": "the next one" });
-    await a.start(server);
-    await a.isEqual();
-    await ring("put", "-", "--as", "paid/later");
-    for (const name of ["same", "edited", "later"]) {
-      assertEquals(await readPublic(server, `paid/${name}`), undefined, name);
-    }
+testOnMachine("a renamed file stays private, even if its old name has changed too", async (machine) => {
+  const { server, flags } = await startWithSecret(machine);
+  const ring = async (...words: readonly string[]) => {
+    const args = [...words, ...server.clientFlags, ...flags];
+    const { code, stderr } = await machine.run(args, { stdin: "theirs" });
+    assertEquals(code, 0, stderr);
+  };
+  await using a = new MirroredFolder(machine, "a", { flags });
+  const names = ["closed", "changed", "deleted", "rotated", "gone/file", "open"];
+  a.save(Object.fromEntries(names.map((name) => [name, name])));
+  a.save({ "pay/same": "same", "pay/edited": "edited" });
+  await a.run("chmod +x changed");
+  await a.start(server);
+  await a.isEqual();
+  await a.stop();
+  for (const name of [...names.slice(0, 4), "gone/", "pay/"]) await ring("private", name);
+  for (const name of ["changed", "open", "pay/edited"]) await ring("put", "-", "--as", name);
+  await ring("delete", "deleted", "gone/", "--yes");
+  for (const name of names) await Deno.rename(a.path(name), a.path(newName(name)));
+  await a.run("mv pay paid");
+  a.save({ "rotated": "the next one" });
+  await a.start(server);
+  await a.isEqual();
+  await ring("put", "-", "--as", "paid/later");
+  for (const name of ["same", "edited", "later"]) {
+    assertEquals(await readPublic(server, `paid/${name}`), undefined, name);
+  }
 
-    const texts = await Promise.all(names.map((name) => readPublic(server, newName(name))));
-    assertEquals(texts.filter((text) => text !== undefined), ["open"]);
-    await using b = await MirroredFolder.start(machine, "b", { server, flags });
-    await b.gets(Object.fromEntries(names.map((name) => [newName(name), name])));
-    for (const folder of [a, b]) {
-      await folder.gets({ "changed": "theirs", "rotated": "the next one", "deleted": undefined });
-      await folder.until(() => (folder.modeOf("changed.old") & 0o100) !== 0, "the executable bit");
-    }
+  const texts = await Promise.all(names.map((name) => readPublic(server, newName(name))));
+  assertEquals(texts.filter((text) => text !== undefined), ["open"]);
+  await using b = await MirroredFolder.start(machine, "b", { server, flags });
+  await b.gets(Object.fromEntries(names.map((name) => [newName(name), name])));
+  for (const folder of [a, b]) {
+    await folder.gets({ "changed": "theirs", "rotated": "the next one", "deleted": undefined });
+    await folder.until(() => (folder.modeOf("changed.old") & 0o100) !== 0, "the executable bit");
+  }
 
-    function newName(name: string): string {
-      return `${name.replace("/", "-")}.old`;
-    }
-  },
-);
+  function newName(name: string): string {
+    return `${name.replace("/", "-")}.old`;
+  }
+});
 
 testOnMachine("a private log stays private when it is rotated", async (machine) => {
   const { server, flags } = await startWithSecret(machine);
@@ -180,27 +174,24 @@ testOnMachine("a private log stays private when it is rotated", async (machine) 
   }
 });
 
-testOnMachine(
-  "a file stays private if it is closed and rotated while the mirror sleeps",
-  async (machine) => {
-    const { server, flags } = await startWithSecret(machine);
-    await using a = new MirroredFolder(machine, "a", { flags });
-    const names = ["a", "b", "c", "d", "e", "f", "g", "h"];
-    for (const name of names) a.save({ [name]: name });
-    await a.start(server);
-    await a.isEqual();
-    for (const name of names) {
-      a.signal("SIGSTOP");
-      assertEquals((await machine.run(["private", name, ...server.clientFlags, ...flags])).code, 0);
-      // Many other events come first, so the mirror often gets the record of the ring before the event of the rename.
-      for (let count = 0; count < 900; count++) a.save({ "other~": "" });
-      await a.run(`mv ${name} ${name}.1; echo next > ${name}; touch -d '1 second ago' ${name}`);
-      a.signal("SIGCONT");
-      await a.says(new RegExp(`put ${name}\\.1`));
-      assertEquals(await readPublic(server, `${name}.1`), undefined, name);
-    }
-  },
-);
+testOnMachine("a file stays private if it is closed and rotated while the mirror sleeps", async (machine) => {
+  const { server, flags } = await startWithSecret(machine);
+  await using a = new MirroredFolder(machine, "a", { flags });
+  const names = ["a", "b", "c", "d", "e", "f", "g", "h"];
+  for (const name of names) a.save({ [name]: name });
+  await a.start(server);
+  await a.isEqual();
+  for (const name of names) {
+    a.signal("SIGSTOP");
+    assertEquals((await machine.run(["private", name, ...server.clientFlags, ...flags])).code, 0);
+    // Many other events come first, so the mirror often gets the record of the ring before the event of the rename.
+    for (let count = 0; count < 900; count++) a.save({ "other~": "" });
+    await a.run(`mv ${name} ${name}.1; echo next > ${name}; touch -d '1 second ago' ${name}`);
+    a.signal("SIGCONT");
+    await a.says(new RegExp(`put ${name}\\.1`));
+    assertEquals(await readPublic(server, `${name}.1`), undefined, name);
+  }
+});
 
 testOnMachine("a mirror with a key has only the folders of the key", async (machine) => {
   const { server, flags: secretFlags } = await startWithSecret(machine);
@@ -208,24 +199,12 @@ testOnMachine("a mirror with a key has only the folders of the key", async (mach
   const site = new MirroredFolder(machine, "site");
   site.save({ "photos/a.txt": "a", "docs/b.txt": "b", "other/c.txt": "c" });
   assertEquals((await machine.run(["sync", "site", ...flags])).code, 0);
-  const added = await machine.run([
-    "key",
-    "add",
-    "ada",
-    "--write",
-    "photos",
-    "--read",
-    "docs",
-    ...flags,
-  ]);
+  const added = await machine.run(["key", "add", "ada", "--write", "photos", "--read", "docs", ...flags]);
   const key = machine.path("ada.key");
   const [, password = ""] = /password (\S+)/.exec(added.stdout) ?? [];
   await Deno.writeTextFile(key, password, { mode: 0o600 });
   assertEquals((await machine.run(["private", "photos/a.txt", ...flags])).code, 0);
-  await using a = await MirroredFolder.start(machine, "a", {
-    server,
-    flags: ["--secret-file", key],
-  });
+  await using a = await MirroredFolder.start(machine, "a", { server, flags: ["--secret-file", key] });
   await a.gets({ "photos/a.txt": "a", "docs/b.txt": "b", "other/c.txt": undefined });
   a.save({ "docs/no.txt": "no" });
   await a.says(/the key ada may not write "\/docs\/no\.txt"/);

@@ -25,7 +25,10 @@ export class OwnMounts implements AsyncDisposable {
         ...["--mount", "--pid", "--fork", "--kill-child", "sh", "-ec"],
         `{ ${script}; } >/dev/null </dev/null; echo ready; cat`,
       ],
-      ...{ cwd: directory, stdin: "piped", stdout: "piped", stderr: "piped" },
+      cwd: directory,
+      stdin: "piped",
+      stdout: "piped",
+      stderr: "piped",
     }).spawn();
     const errors = new Response(child.stderr).text();
     const reader = child.stdout.getReader();
@@ -49,10 +52,7 @@ export class OwnMounts implements AsyncDisposable {
 }
 
 /** The options for a test that runs this script of mounts, and needs these programs. If it cannot, prints why. */
-export async function needsMounts(
-  script: string,
-  ...programs: readonly string[]
-): Promise<{ ignore: boolean }> {
+export async function needsMounts(script: string, ...programs: readonly string[]): Promise<{ ignore: boolean }> {
   const isAllowed = Deno.build.os === "linux" && !needs("run", "read", "write").ignore;
   if (!isAllowed || needsProgram("unshare", "nsenter", ...programs).ignore) return { ignore: true };
   await using machine = await Machine.create();

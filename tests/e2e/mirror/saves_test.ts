@@ -12,10 +12,7 @@ testOnRing("what is saved in a folder comes to the others, and to the ring", asy
   await Deno.mkdir(machine.path("a"));
   await Deno.writeTextFile(machine.path("a/mine.txt"), "from here");
   const plan = await machine.run(["mirror", "a", "--dry-run", ...first.clientFlags]);
-  assertMatch(
-    plan.stdout,
-    /would put mine\.txt 9 B\nwould get old\.txt 13 B\na: 1 to put .* 1 to get/,
-  );
+  assertMatch(plan.stdout, /would put mine\.txt 9 B\nwould get old\.txt 13 B\na: 1 to put .* 1 to get/);
   assertEquals([...Deno.readDirSync(machine.path("a"))].length, 1);
   const planOfNew = await machine.run(["mirror", "b", "--dry-run", ...first.clientFlags]);
   assertEquals(planOfNew.stdout.split("\n")[0], "would get old.txt 13 B");
@@ -37,53 +34,48 @@ testOnRing("what is saved in a folder comes to the others, and to the ring", asy
   assertMatch(other.stderr, /"a" is a mirror of \/: use another folder for deep\//);
 });
 
-testOnRing(
-  "of two changes at the same time the newer one wins, and both people are told",
-  async (ring) => {
-    const { machine, first, second } = ring;
-    await using a = await MirroredFolder.start(machine, "a", { server: first });
-    await using b = await MirroredFolder.start(machine, "b", { server: second });
-    a.save({ "plan.txt": "first" });
-    await b.gets({ "plan.txt": "first" });
-    await Promise.all([a.stop(), b.stop()]);
-    a.save({ "plan.txt": "of a" });
-    b.save({ "plan.txt": "of b" });
-    await Deno.utime(b.path("plan.txt"), new Date(), Date.now() / 1000 + 1);
-    await b.start(second);
-    await b.says(/put plan\.txt/);
-    await a.start(first);
-    await a.gets({ "plan.txt": "of b" });
-    await a.says(
-      /Conflict in plan\.txt: that of \S+ is newer\. Yours is kept: plan \(conflict .*\)\.txt/,
-    );
-    assertEquals(await versionsOf(first, "plan.txt"), ["of b", "of a", "first"]);
-    await Promise.all([a.stop(), b.stop()]);
-    b.save({ "plan.txt": "older" });
-    a.save({ "plan.txt": "newest" });
-    await Deno.utime(a.path("plan.txt"), new Date(), Date.now() / 1000 + 2);
-    await b.start(second);
-    await b.says(/put plan\.txt 5 B/);
-    // The loser is told even if its mirror was not running.
-    await b.stop();
-    await a.start(first);
-    await a.isEqual();
-    await b.start(second);
-    await b.gets({ "plan.txt": "newest" });
-    await a.says(/Conflict in plan\.txt: yours is newer\. That of \S+ is kept/);
-    await b.says(/Conflict in plan\.txt: that of \S+ is newer\. Yours is kept/);
-    assertEquals((await versionsOf(first, "plan.txt")).slice(0, 2), ["newest", "older"]);
-    for (let round = 0; round < 6; round++) {
-      const texts = [`a ${round}`, `b ${round}`];
-      a.save({ "plan.txt": texts[0] });
-      b.save({ "plan.txt": texts[1] });
-      await a.until(async () => {
-        const [newest, before] = await versionsOf(first, "plan.txt");
-        return [newest, before].sort().join() === texts.join() &&
-          a.read("plan.txt") === newest && b.read("plan.txt") === newest;
-      }, `both saves of round ${round}`);
-    }
-  },
-);
+testOnRing("of two changes at the same time the newer one wins, and both people are told", async (ring) => {
+  const { machine, first, second } = ring;
+  await using a = await MirroredFolder.start(machine, "a", { server: first });
+  await using b = await MirroredFolder.start(machine, "b", { server: second });
+  a.save({ "plan.txt": "first" });
+  await b.gets({ "plan.txt": "first" });
+  await Promise.all([a.stop(), b.stop()]);
+  a.save({ "plan.txt": "of a" });
+  b.save({ "plan.txt": "of b" });
+  await Deno.utime(b.path("plan.txt"), new Date(), Date.now() / 1000 + 1);
+  await b.start(second);
+  await b.says(/put plan\.txt/);
+  await a.start(first);
+  await a.gets({ "plan.txt": "of b" });
+  await a.says(/Conflict in plan\.txt: that of \S+ is newer\. Yours is kept: plan \(conflict .*\)\.txt/);
+  assertEquals(await versionsOf(first, "plan.txt"), ["of b", "of a", "first"]);
+  await Promise.all([a.stop(), b.stop()]);
+  b.save({ "plan.txt": "older" });
+  a.save({ "plan.txt": "newest" });
+  await Deno.utime(a.path("plan.txt"), new Date(), Date.now() / 1000 + 2);
+  await b.start(second);
+  await b.says(/put plan\.txt 5 B/);
+  // The loser is told even if its mirror was not running.
+  await b.stop();
+  await a.start(first);
+  await a.isEqual();
+  await b.start(second);
+  await b.gets({ "plan.txt": "newest" });
+  await a.says(/Conflict in plan\.txt: yours is newer\. That of \S+ is kept/);
+  await b.says(/Conflict in plan\.txt: that of \S+ is newer\. Yours is kept/);
+  assertEquals((await versionsOf(first, "plan.txt")).slice(0, 2), ["newest", "older"]);
+  for (let round = 0; round < 6; round++) {
+    const texts = [`a ${round}`, `b ${round}`];
+    a.save({ "plan.txt": texts[0] });
+    b.save({ "plan.txt": texts[1] });
+    await a.until(async () => {
+      const [newest, before] = await versionsOf(first, "plan.txt");
+      return [newest, before].sort().join() === texts.join() &&
+        a.read("plan.txt") === newest && b.read("plan.txt") === newest;
+    }, `both saves of round ${round}`);
+  }
+});
 
 testOnRing("programs save in their own ways, and each save is one version", async (ring) => {
   const { machine, first, second } = ring;
@@ -122,42 +114,43 @@ testOnRing("programs save in their own ways, and each save is one version", asyn
   await b.gets({ "slow.txt": "123" });
   assertEquals(await versionsOf(first, "slow.txt"), ["123"]);
   assertEquals(await versionsOf(first, "text.txt"), ["three", "two", "one"]);
-  assertEquals(
-    (await listNames(first)).toSorted(),
-    ["after1.txt", "after2.txt", "after3.txt", "code.js", "slow.txt", "text.txt"],
-  );
+  assertEquals((await listNames(first)).toSorted(), [
+    "after1.txt",
+    "after2.txt",
+    "after3.txt",
+    "code.js",
+    "slow.txt",
+    "text.txt",
+  ]);
 });
 
-testOnRing(
-  "the executable bit comes to the other folders, and private permissions stay",
-  async (ring) => {
-    const { machine, first, second } = ring;
-    await using a = await MirroredFolder.start(machine, "a", { server: first });
-    await using b = await MirroredFolder.start(machine, "b", { server: second });
-    const hasMode = (folder: MirroredFolder, name: string, mode: number) =>
-      folder.until(() => folder.modeOf(name) === mode, `mode ${mode.toString(8)} of ${name}`);
-    await a.run("echo one > run.sh; chmod 755 run.sh");
-    await b.gets({ "run.sh": "one\n" });
-    assertEquals(b.modeOf("run.sh") & 0o100, 0o100);
-    await b.run("chmod 600 run.sh");
-    await hasMode(a, "run.sh", 0o644);
-    await a.run("chmod +x run.sh");
-    await hasMode(b, "run.sh", 0o700);
-    a.save({ "run.sh": "two" });
-    await b.gets({ "run.sh": "two" });
-    assertEquals(b.modeOf("run.sh"), 0o700);
-    await a.run("mv run.sh moved.sh");
-    await b.gets({ "moved.sh": "two", "run.sh": undefined });
-    assertEquals(b.modeOf("moved.sh"), 0o700);
-    // Several files at once, and one that came to the ring without its bit.
-    await a.stop();
-    await putText(first, "old.sh", "old");
-    await b.gets({ "old.sh": "old" });
-    await a.run("printf old > old.sh; echo 1 > 1.sh; echo 2 > 2.txt; chmod 755 *.sh");
-    await a.start(first);
-    await b.gets({ "1.sh": "1\n", "2.txt": "2\n" });
-    await b.until(() => (b.modeOf("old.sh") & 0o100) !== 0, "the bit of old.sh");
-    assertEquals([b.modeOf("1.sh") & 0o100, b.modeOf("2.txt") & 0o111], [0o100, 0]);
-    assert(!/Conflict/.test(a.output + b.output), a.output + b.output);
-  },
-);
+testOnRing("the executable bit comes to the other folders, and private permissions stay", async (ring) => {
+  const { machine, first, second } = ring;
+  await using a = await MirroredFolder.start(machine, "a", { server: first });
+  await using b = await MirroredFolder.start(machine, "b", { server: second });
+  const hasMode = (folder: MirroredFolder, name: string, mode: number) =>
+    folder.until(() => folder.modeOf(name) === mode, `mode ${mode.toString(8)} of ${name}`);
+  await a.run("echo one > run.sh; chmod 755 run.sh");
+  await b.gets({ "run.sh": "one\n" });
+  assertEquals(b.modeOf("run.sh") & 0o100, 0o100);
+  await b.run("chmod 600 run.sh");
+  await hasMode(a, "run.sh", 0o644);
+  await a.run("chmod +x run.sh");
+  await hasMode(b, "run.sh", 0o700);
+  a.save({ "run.sh": "two" });
+  await b.gets({ "run.sh": "two" });
+  assertEquals(b.modeOf("run.sh"), 0o700);
+  await a.run("mv run.sh moved.sh");
+  await b.gets({ "moved.sh": "two", "run.sh": undefined });
+  assertEquals(b.modeOf("moved.sh"), 0o700);
+  // Several files at once, and one that came to the ring without its bit.
+  await a.stop();
+  await putText(first, "old.sh", "old");
+  await b.gets({ "old.sh": "old" });
+  await a.run("printf old > old.sh; echo 1 > 1.sh; echo 2 > 2.txt; chmod 755 *.sh");
+  await a.start(first);
+  await b.gets({ "1.sh": "1\n", "2.txt": "2\n" });
+  await b.until(() => (b.modeOf("old.sh") & 0o100) !== 0, "the bit of old.sh");
+  assertEquals([b.modeOf("1.sh") & 0o100, b.modeOf("2.txt") & 0o111], [0o100, 0]);
+  assert(!/Conflict/.test(a.output + b.output), a.output + b.output);
+});

@@ -35,10 +35,7 @@ for (const [order, isNew] of [["first", [true, false]], ["second", [false, true]
       const [forFirst, forSecond] = isNew.map((isNew) => isNew ? {} : { program });
       const first = await machine.startServer([], forFirst);
       // The servers have other addresses than in their data, so one has to be given the address of the other.
-      const second = await machine.startServer(
-        ["--port", "4044", "--prev-port", "4043"],
-        forSecond,
-      );
+      const second = await machine.startServer(["--port", "4044", "--prev-port", "4043"], forSecond);
       await waitForRing([first, second]);
       await waitForSameFiles([first, second]);
       for (const server of [first, second]) {

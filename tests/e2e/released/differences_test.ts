@@ -15,9 +15,7 @@ testReleases(
     const server = await machine.startServer([]);
     for (const body of [first, second]) await putOverWeb(server, "a", new Uint8Array(body));
     await eventually(() => hasDifferences(data) && !bodyFilesIn(data).includes(whole(first)));
-    const joined = await machine.startServer(["--port", "4044", "--prev-port", "4043"], {
-      program,
-    });
+    const joined = await machine.startServer(["--port", "4044", "--prev-port", "4043"], { program });
     await eventually(() => bodyFilesIn(machine.path("ring-data/4044")).includes(whole(first)));
     assertStringIncludes((await expand()).stderr, "Stop the server");
     await Promise.all([server.stop("SIGKILL"), joined.stop("SIGKILL")]);

@@ -87,11 +87,7 @@ const pastNames = ["docs/salary.txt", "old/diary.txt", "members/gone.txt", "phot
 
 /** A running server with the household's secret, as its owner and its visitors use it. */
 export class Household {
-  private constructor(
-    readonly machine: Machine,
-    readonly server: ServerProcess,
-    readonly program: readonly string[],
-  ) {}
+  private constructor(readonly machine: Machine, readonly server: ServerProcess, readonly program: readonly string[]) {}
 
   /** Starts a server of `program` on a data folder. The commands of the owner use the same program. */
   static async start(
@@ -218,8 +214,7 @@ export async function makeHousehold(machine: Machine, program: readonly string[]
   const facts = await fill(made);
   await made.server.stop("SIGTERM");
 
-  await new Deno.Command("cp", { args: ["-a", "household/data", "copy"], cwd: machine.directory })
-    .output();
+  await new Deno.Command("cp", { args: ["-a", "household/data", "copy"], cwd: machine.directory }).output();
   const copy = await Household.start(machine, { data: "copy", program });
   const opened = await copy.answers(facts);
   await copy.goOn(facts);
@@ -259,8 +254,7 @@ async function fill(home: Household): Promise<Facts> {
   await home.transfer("COPY", ["members/list.txt", "board/list.txt"]);
   await home.run("move", "members/minutes/", "minutes/");
   await home.run("delete", "members/gone.txt", "gone/secret.txt");
-  const [, deletionId = ""] = /ring undo (\w+)/.exec(await home.run("delete", "old/", "--yes")) ??
-    [];
+  const [, deletionId = ""] = /ring undo (\w+)/.exec(await home.run("delete", "old/", "--yes")) ?? [];
 
   const previewed = [...site, "app.7c4e9d02.js", "new.html", "staff/new.html", "inner/new.html"];
   const { id, preview } = JSON.parse(await deploy(home, previewed, "--preview", "--json"));
@@ -285,8 +279,7 @@ async function fill(home: Household): Promise<Facts> {
 /** Makes a private bucket with two public objects, and a public bucket with private ones. */
 async function fillBuckets(home: Household): Promise<void> {
   const open = { "x-amz-acl": "public-read" };
-  const put = (name: string, headers = {}) =>
-    home.putOverS3({ target: `/${name}`, body: name, headers });
+  const put = (name: string, headers = {}) => home.putOverS3({ target: `/${name}`, body: name, headers });
   await home.putOverS3({ target: "/bucket" });
   await put("bucket/object.txt");
   await put("bucket/open.txt", open);
@@ -301,11 +294,7 @@ async function fillBuckets(home: Household): Promise<void> {
 }
 
 /** Runs `ring sync` of these files to the folder `www/`. */
-async function deploy(
-  home: Household,
-  names: readonly string[],
-  ...flags: readonly string[]
-): Promise<string> {
+async function deploy(home: Household, names: readonly string[], ...flags: readonly string[]): Promise<string> {
   const site = await Deno.makeTempDir({ dir: home.machine.directory, prefix: "site" });
   for (const name of names) {
     await Deno.mkdir(dirname(`${site}/${name}`), { recursive: true });

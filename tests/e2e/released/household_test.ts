@@ -46,36 +46,24 @@ testReleases("a backup of a release is continued, and restored", async (machine,
   assertAnswers(await empty.answers(notes), notes.restored);
 }, withHousehold);
 
-testReleases(
-  "an incomplete copy of a release's mirror goes on from its state",
-  async (machine, { release }) => {
-    const { home, notes } = await startHousehold(machine, { release });
-    const flags = ["--from", "shared/", "--secret-file", "household/secret"];
-    await using mirror = new MirroredFolder(home.machine, "household/mirror", { flags });
-    // Without its state, the mirror would bring b.txt back. The unpacked folder is a copy, so a.txt was not deleted.
-    mirror.save({ "a.txt": undefined, "own/d.txt": "new" });
-    await home.send({ method: "DELETE", target: "/shared/b.txt" });
-    await mirror.start(home.server);
-    await mirror.gets({
-      "a.txt": "shared/a.txt",
-      "b.txt": undefined,
-      "own/c.txt": "shared/own/c.txt",
-    });
-    await mirror.until(
-      async () =>
-        await home.run("list", "shared/") === "shared/a.txt\nshared/own/c.txt\nshared/own/d.txt\n",
-      "the changes of the folder",
-    );
-    assertEquals(mirror.output.match(/^put \S+/gm), ["put own/d.txt"]);
-    const answers = await home.answers({
-      ...notes,
-      names: ["shared/own/c.txt", "shared/own/d.txt"],
-    });
-    assertEquals(answers["GET /shared/own/c.txt"], notes.opened["GET /shared/own/c.txt"]);
-    assertEquals(answers["GET /shared/own/d.txt"]?.stranger, 401);
-  },
-  withHousehold,
-);
+testReleases("an incomplete copy of a release's mirror goes on from its state", async (machine, { release }) => {
+  const { home, notes } = await startHousehold(machine, { release });
+  const flags = ["--from", "shared/", "--secret-file", "household/secret"];
+  await using mirror = new MirroredFolder(home.machine, "household/mirror", { flags });
+  // Without its state, the mirror would bring b.txt back. The unpacked folder is a copy, so a.txt was not deleted.
+  mirror.save({ "a.txt": undefined, "own/d.txt": "new" });
+  await home.send({ method: "DELETE", target: "/shared/b.txt" });
+  await mirror.start(home.server);
+  await mirror.gets({ "a.txt": "shared/a.txt", "b.txt": undefined, "own/c.txt": "shared/own/c.txt" });
+  await mirror.until(
+    async () => await home.run("list", "shared/") === "shared/a.txt\nshared/own/c.txt\nshared/own/d.txt\n",
+    "the changes of the folder",
+  );
+  assertEquals(mirror.output.match(/^put \S+/gm), ["put own/d.txt"]);
+  const answers = await home.answers({ ...notes, names: ["shared/own/c.txt", "shared/own/d.txt"] });
+  assertEquals(answers["GET /shared/own/c.txt"], notes.opened["GET /shared/own/c.txt"]);
+  assertEquals(answers["GET /shared/own/d.txt"]?.stranger, 401);
+}, withHousehold);
 
 /** Starts today's server on the data of the household, or on another data folder. */
 async function startHousehold(
@@ -94,11 +82,7 @@ async function startHousehold(
  */
 function withReturnedFileClosed(answers: Answers): Answers {
   const forPassword = (question: string, answer: string | number) => ({
-    [question]: {
-      ...answers[question],
-      "password of members/": answer,
-      "preview with the password": answer,
-    },
+    [question]: { ...answers[question], "password of members/": answer, "preview with the password": answer },
   });
   return {
     ...answers,
@@ -110,11 +94,9 @@ function withReturnedFileClosed(answers: Answers): Answers {
 /** Fails with one line for each answer that differs from the recorded one. */
 function assertAnswers(now: Answers, then: Answers): void {
   const differences = Object.entries(then).flatMap(([question, answers]) =>
-    Object.entries(answers)
-      .filter(([visitor, answer]) => now[question]?.[visitor] !== answer)
-      .map(([visitor, answer]) =>
-        `${question}, ${visitor}: ${now[question]?.[visitor]} instead of ${answer}`
-      )
+    Object.entries(answers).filter(([visitor, answer]) => now[question]?.[visitor] !== answer).map((
+      [visitor, answer],
+    ) => `${question}, ${visitor}: ${now[question]?.[visitor]} instead of ${answer}`)
   );
   assertEquals(differences, []);
 }

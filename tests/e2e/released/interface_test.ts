@@ -46,27 +46,25 @@ testReleases(
   },
 );
 
-testReleases(
-  "every HTTP route, JSON field and metric of a release still exists",
-  async (machine, released) => {
-    const servers = await startPair(machine, released.program);
-    const source = await Deno.readTextFile(released.source);
-    // Ignores the scripts and styles of the page, which are not a public interface.
-    const routes = new Set(
-      [...source.matchAll(/"\/?(_ring\/[a-z.]*)"/g)].map(([, route = ""]) => route)
-        .filter((route) => !/\.(js|css)$/.test(route)),
-    );
-    assert(routes.size >= 7, `${[...routes]}`);
-    for (const route of routes) {
-      const [then, now] = await Promise.all(servers.map((server) => fetchRoute(server, route)));
-      assert(then && now);
-      assertEquals([now.status, now.type], [then.status, then.type], route);
-      // While an older server is in the ring, large deletions cannot be undone, so this field is missing.
-      const expected = [...then.content].filter((field) => field !== ".undoBytes number");
-      assertHolds(now.content, new Set(expected));
-    }
-  },
-);
+testReleases("every HTTP route, JSON field and metric of a release still exists", async (machine, released) => {
+  const servers = await startPair(machine, released.program);
+  const source = await Deno.readTextFile(released.source);
+  // Ignores the scripts and styles of the page, which are not a public interface.
+  const routes = new Set(
+    [...source.matchAll(/"\/?(_ring\/[a-z.]*)"/g)].map(([, route = ""]) => route).filter((route) =>
+      !/\.(js|css)$/.test(route)
+    ),
+  );
+  assert(routes.size >= 7, `${[...routes]}`);
+  for (const route of routes) {
+    const [then, now] = await Promise.all(servers.map((server) => fetchRoute(server, route)));
+    assert(then && now);
+    assertEquals([now.status, now.type], [then.status, then.type], route);
+    // While an older server is in the ring, large deletions cannot be undone, so this field is missing.
+    const expected = [...then.content].filter((field) => field !== ".undoBytes number");
+    assertHolds(now.content, new Set(expected));
+  }
+});
 
 /** Starts a ring of a released server and today's server. Each has answered a PUT, so all metrics exist. */
 async function startPair(
@@ -99,21 +97,16 @@ async function fetchRoute(server: ServerProcess, route: string) {
 /** The flags in a help text: each with its other names, whether it takes a value, and its default. */
 function flagsIn(help: string): ReadonlySet<string> {
   const rows = help.matchAll(/^ {2}(?:-(\w), | {4})--([a-z-]+)(?: (\S+))? {2,}(.*)$/gm);
-  return new Set(
-    [...rows].flatMap(([, short, name, value, text = ""]) => {
-      // The words around a default may change, but not its number, address or name.
-      const byDefault = /\((?:[^()]*?([\d.,]*\d\w*)[^()]*|(?!--)(\S+))\)(?=;|$)/.exec(text)?.slice(
-        1,
-      )
-        .join("");
-      const names = [name, ...text.match(/(?<=formerly --)[a-z-]+/) ?? []];
-      return [
-        ...names.map((name) => `--${name} ${value === undefined ? "" : "VALUE"}`),
-        ...(short === undefined ? [] : [`--${name} is -${short}`]),
-        ...(byDefault === undefined ? [] : [`--${name} ${byDefault}`]),
-      ];
-    }),
-  );
+  return new Set([...rows].flatMap(([, short, name, value, text = ""]) => {
+    // The words around a default may change, but not its number, address or name.
+    const byDefault = /\((?:[^()]*?([\d.,]*\d\w*)[^()]*|(?!--)(\S+))\)(?=;|$)/.exec(text)?.slice(1).join("");
+    const names = [name, ...text.match(/(?<=formerly --)[a-z-]+/) ?? []];
+    return [
+      ...names.map((name) => `--${name} ${value === undefined ? "" : "VALUE"}`),
+      ...(short === undefined ? [] : [`--${name} is -${short}`]),
+      ...(byDefault === undefined ? [] : [`--${name} ${byDefault}`]),
+    ];
+  }));
 }
 
 /** The exit codes in a help text: the numbers in its last part. */

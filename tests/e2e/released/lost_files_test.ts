@@ -36,10 +36,7 @@ testReleases(
     await Deno.writeTextFile(machine.path("site/by-sync"), "by-sync");
     assertMatch((await ring("sync", "site", "--to", "site/", "--keep")).stdout, /1 put/);
     const tried = await ring("restore", "/", "--lost", "--from", "backup", "--dry-run");
-    assertEquals(
-      tried.stdout,
-      "would restore site/by-lost 7 B\nbackup: 1 to restore, 1 still lost\n",
-    );
+    assertEquals(tried.stdout, "would restore site/by-lost 7 B\nbackup: 1 to restore, 1 still lost\n");
     assertEquals(await read(now, names), [503, "by-name", "by-put", "by-sync", 503]);
 
     const restored = await ring("restore", "/", "--lost", "--from", "backup");

@@ -83,12 +83,8 @@ async function writeData(machine: Machine): Promise<void> {
 }
 
 async function run(command: string, args: readonly string[], cwd: string): Promise<void> {
-  const { success } = await new Deno.Command(command, {
-    args: [...args],
-    cwd,
-    stdout: "inherit",
-    stderr: "inherit",
-  }).output();
+  const { success } = await new Deno.Command(command, { args: [...args], cwd, stdout: "inherit", stderr: "inherit" })
+    .output();
   if (!success) throw new Error(`${command} ${args.join(" ")} failed`);
 }
 
@@ -99,11 +95,7 @@ async function make(commit: string): Promise<void> {
   await Deno.mkdir(source);
   await run("git", ["archive", "--output", machine.path("source.tar"), commit], root);
   await run("tar", ["-xf", machine.path("source.tar")], source);
-  await run(
-    Deno.execPath(),
-    ["bundle", "--platform=deno", "--output", machine.path("ring.js"), "main.ts"],
-    source,
-  );
+  await run(Deno.execPath(), ["bundle", "--platform=deno", "--output", machine.path("ring.js"), "main.ts"], source);
   await writeData(machine);
   await makeHousehold(machine, programIn(machine));
   await makeOlderVersions(machine, programIn(machine));

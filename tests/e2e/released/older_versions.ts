@@ -19,9 +19,7 @@ import { putOverWeb, webUrl } from "../web_front.ts";
  */
 function blocksOf(label: string): Buffer {
   const block = createHash("shake128", { outputLength: 25_000 }).update("b").digest();
-  return Buffer.concat(
-    Array.from({ length: 200 }, (_, n) => [Buffer.from(label + n), block]).flat(),
-  );
+  return Buffer.concat(Array.from({ length: 200 }, (_, n) => [Buffer.from(label + n), block]).flat());
 }
 
 /** A body with a text in place of `length` bytes from `at` on. */
@@ -72,10 +70,7 @@ export function countDifferences(data: string): number {
 }
 
 /** Makes the folder `older/` on a machine, with a released server. */
-export async function makeOlderVersions(
-  machine: Machine,
-  program: readonly string[],
-): Promise<void> {
+export async function makeOlderVersions(machine: Machine, program: readonly string[]): Promise<void> {
   const data = machine.path("older/data");
   const server = await machine.startServer(["--data", "older/data"], { program });
   for (const [name, bodies] of olderVersions()) {
@@ -83,10 +78,9 @@ export async function makeOlderVersions(
   }
   await (await fetch(webUrl(server, deletedName), { method: "DELETE" })).body?.cancel();
   const bodyCount = 9;
-  await eventually(
-    () => countDifferences(data) === differenceCount && bodyFilesIn(data).length === bodyCount,
-    { what: "the differences" },
-  );
+  await eventually(() => countDifferences(data) === differenceCount && bodyFilesIn(data).length === bodyCount, {
+    what: "the differences",
+  });
   await server.stop("SIGKILL");
   await Deno.writeTextFile(machine.path("older/made"), String(Date.now()));
   // Opening the database would empty its log.

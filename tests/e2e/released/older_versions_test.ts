@@ -49,8 +49,7 @@ async function unpackOlder(machine: Machine) {
   assertEquals(countDifferences(machine.path("older/data")), differenceCount);
   const made = Number(await Deno.readTextFile(machine.path("older/made")));
   const program = await programAt(machine, made + 60_000);
-  return (data: string, ...flags: readonly string[]) =>
-    machine.startServer(["--data", data, ...flags], { program });
+  return (data: string, ...flags: readonly string[]) => machine.startServer(["--data", data, ...flags], { program });
 }
 
 /** Reads each version of each file: at the ring's port, and over HTTP. */

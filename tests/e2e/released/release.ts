@@ -55,18 +55,12 @@ export function testReleases(
 }
 
 /** Unpacks the program of a release, which {@linkcode programIn} runs. */
-export async function unpackProgram(
-  { directory }: { readonly directory: string },
-  release: Release,
-): Promise<void> {
+export async function unpackProgram({ directory }: { readonly directory: string }, release: Release): Promise<void> {
   await unpack("ring.js", { directory, release });
 }
 
 /** Unpacks `ring-data/` into a directory, as the two servers of a release left it. */
-export async function unpackData(
-  { directory }: { readonly directory: string },
-  release: Release,
-): Promise<void> {
+export async function unpackData({ directory }: { readonly directory: string }, release: Release): Promise<void> {
   await unpack("ring-data", { directory, release });
 }
 
@@ -78,10 +72,7 @@ export function programIn(machine: Machine): readonly string[] {
 /** Today's program with a clock that is set to `time` now: previews, deleted assets, versions and links expire. */
 export async function programAt(machine: Machine, time: number): Promise<readonly string[]> {
   const clock = machine.path("clock.js");
-  await Deno.writeTextFile(
-    clock,
-    `const { now } = Date; Date.now = () => now() + ${time - Date.now()};`,
-  );
+  await Deno.writeTextFile(clock, `const { now } = Date; Date.now = () => now() + ${time - Date.now()};`);
   const flags = ["--quiet", "--no-config", ...runtimeFlags(), "--preload", clock];
   return [Deno.execPath(), "run", ...flags, ringBundle("ring")];
 }
@@ -110,8 +101,7 @@ export async function unpack(
   { directory, release }: { directory: string; release: string },
 ): Promise<void> {
   const archive = fileURLToPath(new URL(`./${release}.tar.gz`, import.meta.url));
-  const { success, stderr } = await new Deno.Command("tar", {
-    args: ["-xzf", archive, "-C", directory, name],
-  }).output();
+  const { success, stderr } = await new Deno.Command("tar", { args: ["-xzf", archive, "-C", directory, name] })
+    .output();
   if (!success) throw new Error(`Cannot unpack ${archive}: ${new TextDecoder().decode(stderr)}`);
 }

@@ -68,79 +68,66 @@ for (
   });
 }
 
-testReleases(
-  "a released server and today's server form a ring with TLS and a secret",
-  async (machine, then) => {
-    await using authority = await Authority.create();
-    await authority.issue("a", { hosts: [`IP:${machine.ip}`] });
-    const flags = [
-      ...await makeSecret(machine, then),
-      ...["--tls-cert", authority.path("a.pem"), "--tls-key", authority.path("a.key")],
-      ...["--tls-ca", authority.path("ca.pem")],
-    ];
-    const first = await machine.startServer(flags, then);
-    const second = await machine.startServer(["--prev-port", "4043", ...flags]);
-    await waitForRing([first, second]);
-    for (const [server, other, client] of [[first, second, {}], [second, first, then]] as const) {
-      const name = `${server.port}`;
-      const put = await server.runClient(["--put", "-", "--as", name, ...flags], {
-        ...client,
-        stdin: name,
-      });
-      assertEquals([put.code, put.stderr], [0, ""]);
-      assertMatch(put.stdout, /2 copies/);
-      const got = await other.runClient(["--get", name, ...flags], client);
-      assertEquals([got.stdout, got.stderr], [name, ""]);
-    }
-    const undo = await second.runClient(["--undo", ...flags]);
-    if (!releasesWithoutUndo.includes(then.release)) return assertEquals(undo.code, 0, undo.stderr);
-    // A server of release 1cb40d3 records its own commands.
-    assertMatch(undo.stderr, /^ring: .*a server of an older version is in the ring/i);
-  },
-  needsOpenssl,
-);
+testReleases("a released server and today's server form a ring with TLS and a secret", async (machine, then) => {
+  await using authority = await Authority.create();
+  await authority.issue("a", { hosts: [`IP:${machine.ip}`] });
+  const flags = [...await makeSecret(machine, then), ...[
+    "--tls-cert",
+    authority.path("a.pem"),
+    "--tls-key",
+    authority.path("a.key"),
+  ], ...["--tls-ca", authority.path("ca.pem")]];
+  const first = await machine.startServer(flags, then);
+  const second = await machine.startServer(["--prev-port", "4043", ...flags]);
+  await waitForRing([first, second]);
+  for (const [server, other, client] of [[first, second, {}], [second, first, then]] as const) {
+    const name = `${server.port}`;
+    const put = await server.runClient(["--put", "-", "--as", name, ...flags], { ...client, stdin: name });
+    assertEquals([put.code, put.stderr], [0, ""]);
+    assertMatch(put.stdout, /2 copies/);
+    const got = await other.runClient(["--get", name, ...flags], client);
+    assertEquals([got.stdout, got.stderr], [name, ""]);
+  }
+  const undo = await second.runClient(["--undo", ...flags]);
+  if (!releasesWithoutUndo.includes(then.release)) return assertEquals(undo.code, 0, undo.stderr);
+  // A server of release 1cb40d3 records its own commands.
+  assertMatch(undo.stderr, /^ring: .*a server of an older version is in the ring/i);
+}, needsOpenssl);
 
-testReleases(
-  "while a released server is in the ring, ring undo needs the ID of a command",
-  async (machine, then) => {
-    const now = await machine.startServer();
-    const put = (name: string) => now.runClient(["--put", "-", "--as", name], { stdin: name });
-    await put("before");
-    const joined = await machine.startServer(["--prev-port", "4043"], then);
-    await waitForRing([now, joined]);
-    await put("after");
-    const last = await now.runClient(["--undo"]);
-    assertEquals(last.code, 3);
-    assertMatch(last.stderr, /`ring undo ID` for an older command/);
-    const log = (await now.runClient(["--log"])).stdout;
-    const [, id = ""] = /^(\w+) .*before/m.exec(log) ?? [];
-    assertEquals((await now.runClient(["--undo", id, "--yes"])).code, 0);
-    assertEquals((await now.runClient(["--list"])).stdout, "after\n");
-  },
-  { only: releasesWithoutUndo },
-);
+testReleases("while a released server is in the ring, ring undo needs the ID of a command", async (machine, then) => {
+  const now = await machine.startServer();
+  const put = (name: string) => now.runClient(["--put", "-", "--as", name], { stdin: name });
+  await put("before");
+  const joined = await machine.startServer(["--prev-port", "4043"], then);
+  await waitForRing([now, joined]);
+  await put("after");
+  const last = await now.runClient(["--undo"]);
+  assertEquals(last.code, 3);
+  assertMatch(last.stderr, /`ring undo ID` for an older command/);
+  const log = (await now.runClient(["--log"])).stdout;
+  const [, id = ""] = /^(\w+) .*before/m.exec(log) ?? [];
+  assertEquals((await now.runClient(["--undo", id, "--yes"])).code, 0);
+  assertEquals((await now.runClient(["--list"])).stdout, "after\n");
+}, { only: releasesWithoutUndo });
 
-testReleases(
-  "small files are deployed and put right after a released server has joined",
-  async (machine, then) => {
-    await Deno.mkdir(machine.path("site"));
-    const names = Array.from({ length: 20 }, (_, index) => `${index}.txt`);
-    for (const name of names) await Deno.writeTextFile(machine.path("site", name), name);
-    const now = await machine.startServer();
-    const older = await machine.startServer(["--prev-port", "4043"], then);
-    await waitForRing([now, older]);
-    const synced = await now.runClient(["--sync", "site"]);
-    assertEquals(synced.code, 0, synced.stderr);
-    assertEquals(synced.stdout.match(/, 2 copies$/gm)?.length, names.length, synced.stdout);
-    const { stdout } = await older.runClient(["--list"], then);
-    assertEquals(stdout.trimEnd().split("\n"), names.toSorted());
-    const named = Array.from({ length: 70 }, (_, index) => `${index}.css`);
-    for (const name of named) await Deno.writeTextFile(machine.path(name), name);
-    const put = await now.runClient(["--put", ...named]);
-    assertEquals(put.stdout.match(/, 2 copies$/gm)?.length, named.length, put.stderr);
-    await waitForSameFiles([now, older]);
-  },
-);
+testReleases("small files are deployed and put right after a released server has joined", async (machine, then) => {
+  await Deno.mkdir(machine.path("site"));
+  const names = Array.from({ length: 20 }, (_, index) => `${index}.txt`);
+  for (const name of names) await Deno.writeTextFile(machine.path("site", name), name);
+  const now = await machine.startServer();
+  const older = await machine.startServer(["--prev-port", "4043"], then);
+  await waitForRing([now, older]);
+  const synced = await now.runClient(["--sync", "site"]);
+  assertEquals(synced.code, 0, synced.stderr);
+  assertEquals(synced.stdout.match(/, 2 copies$/gm)?.length, names.length, synced.stdout);
+  const { stdout } = await older.runClient(["--list"], then);
+  assertEquals(stdout.trimEnd().split("\n"), names.toSorted());
+  const named = Array.from({ length: 70 }, (_, index) => `${index}.css`);
+  for (const name of named) await Deno.writeTextFile(machine.path(name), name);
+  const put = await now.runClient(["--put", ...named]);
+  assertEquals(put.stdout.match(/, 2 copies$/gm)?.length, named.length, put.stderr);
+  await waitForSameFiles([now, older]);
+});
 
 testReleases("a ring is upgraded one server after the other", async (machine, { program }) => {
   const servers = [await machine.startServer([], { program })];
@@ -195,9 +182,7 @@ testReleases(
     assertEquals(folder?.code, 0, folder?.stderr);
     for (const server of servers) {
       for (const other of servers) {
-        const deleted = await fetch(webUrl(server, `${other.port}-${server.port}`), {
-          method: "DELETE",
-        });
+        const deleted = await fetch(webUrl(server, `${other.port}-${server.port}`), { method: "DELETE" });
         await deleted.body?.cancel();
         assertEquals(deleted.status, 204);
       }
@@ -218,16 +203,15 @@ testReleases(
 async function countMessages(server: ServerProcess): Promise<{ checks: number; compares: number }> {
   const metrics = await (await fetch(webUrl(server, "_ring/metrics"))).text();
   const count = (type: string) =>
-    [...metrics.matchAll(new RegExp(`^ring_messages_\\w+{type="${type}"} (\\d+)$`, "gm"))]
-      .reduce((sum, [, digits]) => sum + Number(digits), 0);
+    [...metrics.matchAll(new RegExp(`^ring_messages_\\w+{type="${type}"} (\\d+)$`, "gm"))].reduce(
+      (sum, [, digits]) => sum + Number(digits),
+      0,
+    );
   return { checks: count("CHECK"), compares: count("COMPARE") };
 }
 
 /** Makes a secret with the released program, and returns the flags that select it. */
-async function makeSecret(
-  machine: Machine,
-  options: { program: readonly string[] },
-): Promise<readonly string[]> {
+async function makeSecret(machine: Machine, options: { program: readonly string[] }): Promise<readonly string[]> {
   const { stdout } = await machine.run(["secret"], options);
   await Deno.writeTextFile(machine.path("ring.secret"), stdout, { mode: 0o600 });
   return ["--secret-file", machine.path("ring.secret")];

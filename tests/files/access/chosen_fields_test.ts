@@ -25,10 +25,7 @@ testAsOwner("a move shows no private folder to a key or a visitor", async (owner
   }
   const password = await owner.addKey({ name: "ada", read: [], write: ["work/"] });
   const headers = { Authorization: `Bearer ${password}` };
-  const streams = [
-    await fetch(urlOf(owner, "events")),
-    await fetch(urlOf(owner, "events"), { headers }),
-  ];
+  const streams = [await fetch(urlOf(owner, "events")), await fetch(urlOf(owner, "events"), { headers })];
   const context = owner.context();
   owner.logIn(password);
   const asKey = owner.context();

@@ -24,24 +24,21 @@ Deno.test("lists, names and files are those after the change", async () => {
     for (const name of put) after.put(name, "new");
     const files = previewedFiles(backend, [
       ...put.map((name) => ({ name, stamp, sha256, size, contentType: "text/plain" })),
-      ...gone.filter((name) => !put.includes(name))
-        .map((name) => ({
-          name,
-          stamp,
-          sha256: "",
-          size: 0,
-          contentType: "",
-          deleted: true as const,
-        })),
+      ...gone.filter((name) => !put.includes(name)).map((name) => ({
+        name,
+        stamp,
+        sha256: "",
+        size: 0,
+        contentType: "",
+        deleted: true as const,
+      })),
     ]);
     const listed = await files.list(query);
     const expected = await after.list(query);
     const keysOf = (found: typeof listed) => found?.map(({ name, sha256 }) => [name, sha256]);
     assertEquals(keysOf(listed), keysOf(expected));
     for (const item of names) {
-      const [one, other] = await Promise.all(
-        [files, after].map((files) => files.request({ type: "GET", item })),
-      );
+      const [one, other] = await Promise.all([files, after].map((files) => files.request({ type: "GET", item })));
       assertEquals(one?.answer.sha256, other?.answer.sha256);
       for (const answered of [one, other]) answered?.body?.close();
     }

@@ -24,10 +24,7 @@ Deno.test("a change leaves out a file that needs a password, or changes nothing"
   if (open === undefined || hidden === undefined) throw new Error("Nothing was put");
   const change = async (isWhole: boolean) => {
     const { refused } = await visible.changeFiles([open, hidden], { isWhole });
-    assertEquals([refused.size, refused.get("secret/b")?.error], [
-      1,
-      '"secret/b" needs a password',
-    ]);
+    assertEquals([refused.size, refused.get("secret/b")?.error], [1, '"secret/b" needs a password']);
   };
   await change(true);
   assertEquals(backend.look("a")?.deleted, undefined);
@@ -43,13 +40,12 @@ function odd(bucket: string): string[] {
 Deno.test("the ring's own files are visible to clients that may read what they are about", async () => {
   const backend = new FakeBackend();
   const visible = visibleFiles(backend, (name) => !name.startsWith("secret/"));
-  const shown = [
-    ...[markerFolder, lockFolder, propertyFolder].flatMap((own) => [`${own}open`, `${own}open/a`]),
-    ...[...odd("open"), `${uploadFolder}open/1`],
-  ];
+  const shown = [...[markerFolder, lockFolder, propertyFolder].flatMap((own) => [`${own}open`, `${own}open/a`]), ...[
+    ...odd("open"),
+    `${uploadFolder}open/1`,
+  ]];
   const hidden = [
-    ...[markerFolder, lockFolder, propertyFolder]
-      .flatMap((own) => [`${own}secret`, `${own}secret/a`]),
+    ...[markerFolder, lockFolder, propertyFolder].flatMap((own) => [`${own}secret`, `${own}secret/a`]),
     ...[...odd("secret"), hiddenNameOf({ bucket: "secret", key: "a/" }), `${uploadFolder}secret/1`],
     ...[`${accessFolder}ann`, `${certificateFolder}site`, `${noticeFolder}1`, `${purgedFolder}a`],
     "_ring/of-a-later-version/open",

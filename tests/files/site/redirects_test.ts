@@ -73,14 +73,12 @@ Deno.test("no rule redirects a path to itself", () => {
 /e        /e/?x=1#y   301!
 /e/       /f          301
 `);
-  const cases = [
-    ...[["/a", "/a/"], ["/a/", undefined], ["/b/", "/b"], ["/b", undefined]],
-    ...[["/c/x", "/c/x/"], ["/c/x/", undefined], ["/d\u00e9", "/d%c3%a9/"], [
-      "/de\u0301/",
-      undefined,
-    ]],
-    ...[["/e", "/e/?x=1#y"], ["/e/", "/f"]],
-  ] as const;
+  const cases = [...[["/a", "/a/"], ["/a/", undefined], ["/b/", "/b"], ["/b", undefined]], ...[
+    ["/c/x", "/c/x/"],
+    ["/c/x/", undefined],
+    ["/d\u00e9", "/d%c3%a9/"],
+    ["/de\u0301/", undefined],
+  ], ...[["/e", "/e/?x=1#y"], ["/e/", "/f"]]] as const;
   for (const [path, location] of cases) {
     assertEquals(redirects.find(path)?.location, location, path);
   }
@@ -130,15 +128,21 @@ Deno.test("_redirects has at most 2,000 rules for one path and 100 others", () =
 });
 
 testWithNet("a site redirects as its _redirects says, for GET and HEAD", async () => {
-  await using site = await openSite({ domains: [{ name: "a.example", folder: "a/" }] }, {
-    "a/_redirects": [
-      ...["/old /new 301", "/page /other 301", "/forced /new 302!", "/ /en/ 302"],
-      ...["/lost /gone.html 404", "/secret /_ring/status.json 200", "/up /../b 200"],
-      ...["/* /app 200"],
-    ].join("\n"),
-    ...{ "a/page.html": "page", "a/forced": "forced", "a/gone.html": "gone", "a/app.html": "app" },
-    "b": "b",
-  });
+  await using site = await openSite(
+    { domains: [{ name: "a.example", folder: "a/" }] },
+    {
+      "a/_redirects": [...["/old /new 301", "/page /other 301", "/forced /new 302!", "/ /en/ 302"], ...[
+        "/lost /gone.html 404",
+        "/secret /_ring/status.json 200",
+        "/up /../b 200",
+      ], ...["/* /app 200"]].join("\n"),
+      "a/page.html": "page",
+      "a/forced": "forced",
+      "a/gone.html": "gone",
+      "a/app.html": "app",
+      "b": "b",
+    },
+  );
   const cases = [
     ["/old", 301, "/new"],
     ["/old?x=1", 301, "/new?x=1"],
@@ -169,14 +173,21 @@ testWithNet("a site redirects as its _redirects says, for GET and HEAD", async (
 });
 
 testWithNet("no rule about the slash at the end lets a browser go round for ever", async () => {
-  await using site = await openSite({ listing: true }, {
-    "_redirects": "/about /about/ 301!\n/docs/ /docs 301!\n/blog/ /blog 301\n/none /none/ 301",
-    ...{ "about.html": "about", "docs/index.html": "docs", "blog/a.txt": "blog" },
-  });
-  const cases = [
-    ...[["/about", 200], ["/about/", 308, "../about"], ["/docs", 308, "docs/"], ["/docs/", 200]],
-    ...[["/blog", 308, "blog/"], ["/blog/", 200], ["/none", 301, "/none/"], ["/none/", 404]],
-  ] as const;
+  await using site = await openSite(
+    { listing: true },
+    {
+      "_redirects": "/about /about/ 301!\n/docs/ /docs 301!\n/blog/ /blog 301\n/none /none/ 301",
+      "about.html": "about",
+      "docs/index.html": "docs",
+      "blog/a.txt": "blog",
+    },
+  );
+  const cases = [...[["/about", 200], ["/about/", 308, "../about"], ["/docs", 308, "docs/"], ["/docs/", 200]], ...[
+    ["/blog", 308, "blog/"],
+    ["/blog/", 200],
+    ["/none", 301, "/none/"],
+    ["/none/", 404],
+  ]] as const;
   for (const [path, status, location] of cases) {
     const answer = await site.ask(path);
     assertEquals([answer.status, answer.header("location")], [status, location], path);
@@ -185,12 +196,9 @@ testWithNet("no rule about the slash at the end lets a browser go round for ever
 
 testWithNet("a site can have 2,000 redirects of usual length", async () => {
   const title = "a-post-with-a-title-of-usual-length";
-  const rules = Array.from(
-    { length: 2000 },
-    (_, index) => `/2019/05/${title}-${index}/ /blog/${title}-${index}/ 301`,
-  ).join("\n");
-  const headers = Array.from({ length: 2000 }, (_, index) => `/${title}-${index}\n  X-A: 1`)
+  const rules = Array.from({ length: 2000 }, (_, index) => `/2019/05/${title}-${index}/ /blog/${title}-${index}/ 301`)
     .join("\n");
+  const headers = Array.from({ length: 2000 }, (_, index) => `/${title}-${index}\n  X-A: 1`).join("\n");
   await using site = await openSite({}, { "_redirects": rules, "_headers": headers, "a": "a" });
   for (const index of [0, 1999]) {
     const answer = await site.ask(`/2019/05/${title}-${index}`);

@@ -162,10 +162,12 @@ Deno.test("the longest path in _headers decides who can read a file, at all its 
 
 testWithNet("a site sends the fields in its _headers, in every form", async () => {
   const files = {
-    "_headers":
-      "/*\n X-A: 1\n/assets/*\n Cache-Control: public, max-age=60\n/data\n Content-Type: a/b\n" +
+    "_headers": "/*\n X-A: 1\n/assets/*\n Cache-Control: public, max-age=60\n/data\n Content-Type: a/b\n" +
       "/\n Link: </a.css>; rel=preload; as=style\n Link: </b.js>; rel=preload; as=script",
-    ...{ "index.html": "home", "assets/a.js": "abc", "404.html": "none", "data": "abc" },
+    "index.html": "home",
+    "assets/a.js": "abc",
+    "404.html": "none",
+    "data": "abc",
   };
   const cases: readonly [WebOptions, string, string][] = [
     [{}, "public, max-age=60", "no-cache"],
@@ -195,83 +197,79 @@ testWithNet("a site sends the fields in its _headers, in every form", async () =
   }
 });
 
-testWithNet(
-  "browsers get a file again if its header fields have changed, and only then",
-  async () => {
-    const text = "<h1>Page</h1>".repeat(100);
-    await using site = await openSite({}, { "page.html": text });
-    const policy = "/*\n  Content-Security-Policy: script-src https://a.example\n";
-    const versions = [
-      { rules: "", fields: "none" },
-      { rules: policy, fields: "policy" },
-      { rules: `/other\n  X-A: 1\n${policy}`, fields: "policy" },
-      { rules: `${policy}  X-Frame-Options: DENY`, fields: "policy, frames" },
-      { rules: "/page.html\n  Content-Type: text/plain", fields: "type" },
-      { rules: undefined, fields: "none" },
-    ];
-    const seen: { readonly fields: string; readonly coding: string; readonly etag: string }[] = [];
-    for (const { rules, fields } of versions) {
-      if (rules === undefined) site.backend.delete("_headers");
-      else site.backend.put("_headers", rules);
-      for (const coding of ["identity", "gzip"]) {
-        const { header } = await site.ask({
-          target: "/page.html",
-          headers: { "Accept-Encoding": coding },
-        });
-        seen.push({ fields, coding, etag: header("etag") ?? "" });
-      }
-      for (const { fields: known, coding, etag } of seen) {
-        const isSame = known === fields;
-        const ask = (headers: Record<string, string>) =>
-          site.ask({ target: "/page.html", headers: { "Accept-Encoding": coding, ...headers } });
-        const answer = await ask({ "If-None-Match": `"other", W/${etag}` });
-        assertEquals(answer.status, isSame ? 304 : 200, `${known} → ${fields}`);
-        if (isSame) assertEquals(answer.header("etag"), etag);
-        // Apache marks the tags of files that it has compressed.
-        const marked = await ask({ "If-None-Match": etag.replace(/"$/, '-gzip"') });
-        if (!isSame) assertEquals(marked.status, 200);
-        const part = await ask({ "Range": "bytes=0-1", "If-Range": etag });
-        assertEquals(part.status, isSame && coding === "identity" ? 206 : 200);
-        // Programs that write compare only the content.
-        assertEquals((await ask({ "If-Match": etag })).status, 200);
-      }
+testWithNet("browsers get a file again if its header fields have changed, and only then", async () => {
+  const text = "<h1>Page</h1>".repeat(100);
+  await using site = await openSite({}, { "page.html": text });
+  const policy = "/*\n  Content-Security-Policy: script-src https://a.example\n";
+  const versions = [
+    { rules: "", fields: "none" },
+    { rules: policy, fields: "policy" },
+    { rules: `/other\n  X-A: 1\n${policy}`, fields: "policy" },
+    { rules: `${policy}  X-Frame-Options: DENY`, fields: "policy, frames" },
+    { rules: "/page.html\n  Content-Type: text/plain", fields: "type" },
+    { rules: undefined, fields: "none" },
+  ];
+  const seen: { readonly fields: string; readonly coding: string; readonly etag: string }[] = [];
+  for (const { rules, fields } of versions) {
+    if (rules === undefined) site.backend.delete("_headers");
+    else site.backend.put("_headers", rules);
+    for (const coding of ["identity", "gzip"]) {
+      const { header } = await site.ask({ target: "/page.html", headers: { "Accept-Encoding": coding } });
+      seen.push({ fields, coding, etag: header("etag") ?? "" });
     }
-  },
-);
+    for (const { fields: known, coding, etag } of seen) {
+      const isSame = known === fields;
+      const ask = (headers: Record<string, string>) =>
+        site.ask({ target: "/page.html", headers: { "Accept-Encoding": coding, ...headers } });
+      const answer = await ask({ "If-None-Match": `"other", W/${etag}` });
+      assertEquals(answer.status, isSame ? 304 : 200, `${known} → ${fields}`);
+      if (isSame) assertEquals(answer.header("etag"), etag);
+      // Apache marks the tags of files that it has compressed.
+      const marked = await ask({ "If-None-Match": etag.replace(/"$/, '-gzip"') });
+      if (!isSame) assertEquals(marked.status, 200);
+      const part = await ask({ "Range": "bytes=0-1", "If-Range": etag });
+      assertEquals(part.status, isSame && coding === "identity" ? 206 : 200);
+      // Programs that write compare only the content.
+      assertEquals((await ask({ "If-Match": etag })).status, 200);
+    }
+  }
+});
 
-testWithNet(
-  "a redirect, a page without its ending and a part of a file have the fields in _headers",
-  async () => {
-    await using site = await openSite({}, {
+testWithNet("a redirect, a page without its ending and a part of a file have the fields in _headers", async () => {
+  await using site = await openSite(
+    {},
+    {
       "_headers": "/*\n  X-A: 1\n  Cache-Control: max-age=60\n/film\n  Content-Type: video/mp4",
       "_redirects": "/old /new 301\n/forced /new 302!",
-      ...{ "contact.html": "contact", "docs/index.html": "docs", "film": "film" },
-    });
-    const part = (range: string) => ({ target: "/film", headers: { "Range": range } });
-    const cases = [
-      ["/old", 301, "no-store", undefined],
-      ["/forced", 302, "no-store", undefined],
-      ["/docs", 308, "no-store", undefined],
-      ["/contact", 200, "max-age=60", "text/html; charset=utf-8"],
-      [part("bytes=0-1"), 206, "max-age=60", "video/mp4"],
-      [part("bytes=0-0,2-2"), 206, "max-age=60", undefined],
-    ] as const;
-    for (const [request, status, cacheControl, type] of cases) {
-      const answer = await site.ask(request);
-      const found = [answer.status, answer.header("x-a"), answer.header("cache-control")];
-      assertEquals(found, [status, "1", cacheControl]);
-      if (type !== undefined) assertEquals(answer.header("content-type"), type);
-    }
-    const parts = await site.ask(part("bytes=0-0,2-2"));
-    assertStringIncludes(parts.header("content-type") ?? "", "multipart/byteranges");
-  },
-);
+      "contact.html": "contact",
+      "docs/index.html": "docs",
+      "film": "film",
+    },
+  );
+  const part = (range: string) => ({ target: "/film", headers: { "Range": range } });
+  const cases = [
+    ["/old", 301, "no-store", undefined],
+    ["/forced", 302, "no-store", undefined],
+    ["/docs", 308, "no-store", undefined],
+    ["/contact", 200, "max-age=60", "text/html; charset=utf-8"],
+    [part("bytes=0-1"), 206, "max-age=60", "video/mp4"],
+    [part("bytes=0-0,2-2"), 206, "max-age=60", undefined],
+  ] as const;
+  for (const [request, status, cacheControl, type] of cases) {
+    const answer = await site.ask(request);
+    const found = [answer.status, answer.header("x-a"), answer.header("cache-control")];
+    assertEquals(found, [status, "1", cacheControl]);
+    if (type !== undefined) assertEquals(answer.header("content-type"), type);
+  }
+  const parts = await site.ask(part("bytes=0-0,2-2"));
+  assertStringIncludes(parts.header("content-type") ?? "", "multipart/byteranges");
+});
 
 testWithNet("a file that a rule sends in place of another has its own tag", async () => {
-  await using site = await openSite({}, {
-    ...{ "_headers": "/*\n  X-A: 1", "_redirects": "/a /c 200!\n/b /c 200" },
-    ...{ "a": "a", "c.html": "c", "d/index.html": "d" },
-  });
+  await using site = await openSite(
+    {},
+    { "_headers": "/*\n  X-A: 1", "_redirects": "/a /c 200!\n/b /c 200", "a": "a", "c.html": "c", "d/index.html": "d" },
+  );
   for (const target of ["/a", "/b", "/c", "/d/"]) {
     const etag = (await site.ask(target)).header("etag") ?? "";
     const again = await site.ask({ target, headers: { "If-None-Match": etag } });

@@ -74,8 +74,7 @@ class Server {
 
   merge({ members, files }) {
     for (const [name, file] of Object.entries(files)) this.store(name, file);
-    const newer = Object.keys(members)
-      .filter((name) => members[name].version > (this.members[name]?.version ?? 0));
+    const newer = Object.keys(members).filter((name) => members[name].version > (this.members[name]?.version ?? 0));
     for (const name of newer) this.members[name] = members[name];
     if (!this.members[this.me].alive) this.mark(this.me, true);
     if (newer.length > 0) this.tell(this.next(), "NEWS");

@@ -12,8 +12,20 @@ import { machineKinds } from "./steps.ts";
 
 /** The steps of the whole product that happen beside those of the machines, and their weights. */
 const ringWeights = {
-  ...{ put: 6, delete: 3, move: 3, sync: 2, private: 2, public: 1 },
-  ...{ undo: 5, restore: 2, purge: 3, gc: 3, wait: 2, restart: 1, leave: 3, comeBack: 6 },
+  put: 6,
+  delete: 3,
+  move: 3,
+  sync: 2,
+  private: 2,
+  public: 1,
+  undo: 5,
+  restore: 2,
+  purge: 3,
+  gc: 3,
+  wait: 2,
+  restart: 1,
+  leave: 3,
+  comeBack: 6,
 };
 
 /** The kinds that no history lacks: they are its substance, or complete another step. */
@@ -91,9 +103,7 @@ export class MirrorDice extends Dice {
       ...Object.entries(ringWeights).map(([name, weight]) => ({ name, weight })),
       ...[...machineKinds].map(([name, { weight }]) => ({ name, weight })),
     ];
-    return this.weighted(
-      weights.filter(({ name }) => neededKinds.includes(name) || !this.lacks(name)),
-    ).name;
+    return this.weighted(weights.filter(({ name }) => neededKinds.includes(name) || !this.lacks(name))).name;
   }
 
   #choose(name: string): Step {
@@ -110,7 +120,8 @@ export class MirrorDice extends Dice {
     const machine = same !== undefined && this.chance(0.7) ? same : this.pick(all);
     const hasFate = (name === "run" || changes.includes(name)) && this.chance(0.3);
     const events = hasFate && { events: this.oneOf("late", "twice", "never", "open") };
-    return { ...step, ...{ on: machine.name }, ...kind.choose(this, machine), ...events };
+    const onMachine = { ...step, on: machine.name };
+    return { ...onMachine, ...kind.choose(this, machine), ...events };
   }
 
   override lacks(word: string): boolean {
@@ -119,8 +130,7 @@ export class MirrorDice extends Dice {
   }
 
   override content(): Content {
-    return `${this.chance(this.setup.hasLargeFiles ? 0.6 : 0.05) ? "large" : "draft"}${++this
-      .#contentCount}`;
+    return `${this.chance(this.setup.hasLargeFiles ? 0.6 : 0.05) ? "large" : "draft"}${++this.#contentCount}`;
   }
 
   /** A content that is shorter than those of {@linkcode content}. */
@@ -130,14 +140,7 @@ export class MirrorDice extends Dice {
 
   override leaf(): string {
     const special = ["sub", "caf\u00e9.txt", "cafe\u0301.txt"].filter((leaf) => !this.lacks(leaf));
-    return this.pick([
-      "x.txt",
-      "x.txt",
-      "x.txt",
-      "y.txt",
-      "y.txt",
-      ...this.chance(0.5) ? special : [],
-    ]);
+    return this.pick(["x.txt", "x.txt", "x.txt", "y.txt", "y.txt", ...this.chance(0.5) ? special : []]);
   }
 
   override anyFolder(): string {

@@ -27,15 +27,14 @@ export class EmptyFolders {
     const before = this.#marked;
     const query = { prefix: markerFolder + this.#prefix, limit: 1000, tombstones: false };
     const marked = this.#marked = new Map(
-      this.#ring.at(0).store.scan(query)
-        .map(({ name, stamp }) => [placeOf(name)?.slice(this.#prefix.length) ?? "", stamp]),
+      this.#ring.at(0).store.scan(query).map((
+        { name, stamp },
+      ) => [placeOf(name)?.slice(this.#prefix.length) ?? "", stamp]),
     );
     for (const name of isByMirror ? [] : before.keys()) {
       if (!marked.has(name)) this.kept.delete(name);
     }
-    return [...before.keys(), ...marked.keys()].some((name) =>
-      before.get(name) !== marked.get(name)
-    );
+    return [...before.keys(), ...marked.keys()].some((name) => before.get(name) !== marked.get(name));
   }
 
   /** Whether the ring has a marker at or below this name of the ring. No file can have the name then. */

@@ -95,9 +95,7 @@ export class Machine implements Host {
   get isWorking(): boolean {
     const hasState = this.folder.typeOf(stateFolder) !== undefined;
     const waits = hasState ? /Nothing is uploaded/ : /Nothing is uploaded|is gone/;
-    const hasNoPlace = this.#mirror?.report?.stuck.some(({ reason }) =>
-      /gone in the ring/.test(reason)
-    );
+    const hasNoPlace = this.#mirror?.report?.stuck.some(({ reason }) => /gone in the ring/.test(reason));
     return this.isRunning && !waits.test(this.output) && !hasNoPlace;
   }
 
@@ -141,8 +139,7 @@ export class Machine implements Host {
     this.isUntouched = false;
     act(this.folder);
     const after = this.folder.filesByPath;
-    const saved = [...before.keys(), ...after.keys()]
-      .filter((name) => before.get(name) !== after.get(name));
+    const saved = [...before.keys(), ...after.keys()].filter((name) => before.get(name) !== after.get(name));
     const isWatched = this.disk.report({ now: this.now, fate, saved });
     if (!isWatched || fate === "late" || fate === "never") {
       for (const name of saved) this.#untold.add(name.normalize());
@@ -181,15 +178,11 @@ export class Machine implements Host {
       const [content, file] = [here.get(name), there.get(name)];
       if (content === file?.content || this.folder.isIgnored(name) || isUnfinished(name)) continue;
       if (name.endsWith(".DS_Store")) continue;
-      const isUntold = this.#untold.has(name.normalize()) ||
-        this.#heard.get(name)?.stamp !== file?.stamp;
+      const isUntold = this.#untold.has(name.normalize()) || this.#heard.get(name)?.stamp !== file?.stamp;
       if (isUntold && !hasRested) continue;
-      const isLocalCopy = file === undefined && isConflictCopy(name) &&
-        !this.#ring.flags.includes("--private");
+      const isLocalCopy = file === undefined && isConflictCopy(name) && !this.#ring.flags.includes("--private");
       if (isLocalCopy || (hasRested && this.#mayBeStuck(name))) continue;
-      yield `${name} has ${content ?? "nothing"} there, and ${
-        file?.content ?? "nothing"
-      } in the ring`;
+      yield `${name} has ${content ?? "nothing"} there, and ${file?.content ?? "nothing"} in the ring`;
     }
   }
 
@@ -197,8 +190,9 @@ export class Machine implements Host {
   *reportErrors(): Generator<string> {
     const { state, stuck = [], stuckCount = 0 } = this.#mirror?.report ?? {};
     const here = [...this.folder.files.keys()];
-    const behind = here.filter((name) => isUnfinished(name) || hasTwin(name, here))
-      .filter((name) => !this.folder.isIgnored(name));
+    const behind = here.filter((name) => isUnfinished(name) || hasTwin(name, here)).filter((name) =>
+      !this.folder.isIgnored(name)
+    );
     for (const name of behind) {
       if (!this.reportsStuck(name)) yield `does not report that ${name} stays behind`;
     }
@@ -222,8 +216,9 @@ export class Machine implements Host {
     // A file and a folder of the same name stay apart.
     const clashes = (name: string) =>
       this.folder.typeOf(name) === "folder" || this.#ring.hasMarker?.(name) === true ||
-      [...here, ...this.#ring.files.keys()]
-        .some((other) => name.startsWith(`${other}/`) || other.startsWith(`${name}/`));
+      [...here, ...this.#ring.files.keys()].some((other) =>
+        name.startsWith(`${other}/`) || other.startsWith(`${name}/`)
+      );
     // The old name of a renamed file waits with the new one.
     return clashes(name) || hasTwin(name, here) || (this.reportsStuck(name) && here.some(clashes));
   }

@@ -130,12 +130,10 @@ export class Machines implements MirroredRing, AsyncDisposable {
     const countIn = (files: typeof before, content: Content) =>
       [...files].filter(([name, other]) => other === content && !isOld(name, other)).length;
     for (const [name, content] of before) {
-      const isRemoved = after.get(name) !== content &&
-        countIn(after, content) < countIn(before, content);
+      const isRemoved = after.get(name) !== content && countIn(after, content) < countIn(before, content);
       if (!isRemoved && after.get(name) !== content) machine.renamed.set(name.normalize(), content);
       if (!isRemoved) continue;
-      const hasTwinLeft = before.has(twinOf(name)) &&
-        before.get(twinOf(name)) === after.get(name.normalize());
+      const hasTwinLeft = before.has(twinOf(name)) && before.get(twinOf(name)) === after.get(name.normalize());
       if (isKept(name, content) && !hasTwinLeft) machine.lacking.set(name.normalize(), content);
       else this.release(content);
       // If the mirror has not seen a rename, it misses the file under its old name.
@@ -178,12 +176,11 @@ export class Machines implements MirroredRing, AsyncDisposable {
   async *run(machine: Machine, stretch: Stretch): AsyncGenerator<void, void, void> {
     for await (const _ of machine.run(stretch)) {
       const files = this.#readRing();
-      const changed = [...files.keys(), ...this.files.keys()]
-        .filter((name) => files.get(name)?.stamp !== this.files.get(name)?.stamp);
+      const changed = [...files.keys(), ...this.files.keys()].filter((name) =>
+        files.get(name)?.stamp !== this.files.get(name)?.stamp
+      );
       for (const name of machine.isUntouched ? changed : []) {
-        this.#unasked.push(
-          `${machine.name} has changed ${name} in the ring, and its person has not`,
-        );
+        this.#unasked.push(`${machine.name} has changed ${name} in the ring, and its person has not`);
       }
       const hasChanged = this.emptyFolders.follow({ isByMirror: true }) || changed.length > 0;
       if (hasChanged) this.files = files;
@@ -226,16 +223,12 @@ export class Machines implements MirroredRing, AsyncDisposable {
 
   /** Follows a step. If it is no mirror's, a person has made its changes of the ring. */
   follow(
-    { before, after, views, isByMirror }: {
-      before: View;
-      after: View;
-      views: Iterable<View>;
-      isByMirror: boolean;
-    },
+    { before, after, views, isByMirror }: { before: View; after: View; views: Iterable<View>; isByMirror: boolean },
   ): MirrorFindings {
     if (!isByMirror) {
-      const names = changedNames(before, after)
-        .filter((name) => before.files.get(name)?.content !== after.files.get(name)?.content);
+      const names = changedNames(before, after).filter((name) =>
+        before.files.get(name)?.content !== after.files.get(name)?.content
+      );
       for (const name of names) this.#saved.delete(before.files.get(name)?.content ?? "");
       for (const [name, { content }] of after.files) {
         if (!names.includes(name) || this.#released.has(content)) continue;
@@ -262,8 +255,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
         for (const content of folder.files.values()) missing.delete(content);
       }
     }
-    const lost = [...missing]
-      .map(([content, place]) => `${content}, which was saved as ${place}, is no file any more`);
+    const lost = [...missing].map(([content, place]) => `${content}, which was saved as ${place}, is no file any more`);
     lost.push(...this.#unasked.splice(0));
     return { lost, unequal: this.#unequal.splice(0), crashes: this.#crashes.splice(0) };
   }
@@ -281,10 +273,13 @@ export class Machines implements MirroredRing, AsyncDisposable {
   }
 
   #readRing(): RingFiles {
-    const records = this.#ring.at(0).store.scan({ limit: 1000, tombstones: false })
-      .filter(({ name }) => isWithin(name, this.prefix) && !isOwnFile(name));
+    const records = this.#ring.at(0).store.scan({ limit: 1000, tombstones: false }).filter(({ name }) =>
+      isWithin(name, this.prefix) && !isOwnFile(name)
+    );
     return new Map(
-      records.map((record) => [record.name.slice(this.prefix.length), {
+      records.map((
+        record,
+      ) => [record.name.slice(this.prefix.length), {
         content: contentOf(record.sha256),
         stamp: record.stamp,
         isByMirror: isMirrorCommand(originOf(record)),

@@ -95,43 +95,29 @@ export class MirrorProcess {
       if (mirror === undefined || mirror.#host.isOnline) return connect(address, options);
       return Promise.reject(new RingError("unavailable", `Cannot reach a server: ${networkDown}`));
     }));
+    stack.use(replaceMethod(Pipeline.prototype, "ask", (ask) =>
+      function (this: Pipeline, request, upload) {
+        const [mirror, send] = [current.getStore(), () => ask.call(this, request, upload)];
+        return mirror === undefined ? send() : mirror.#ask(request, { pipeline: this, send });
+      }));
     stack.use(
-      replaceMethod(Pipeline.prototype, "ask", (ask) =>
-        function (this: Pipeline, request, upload) {
-          const [mirror, send] = [current.getStore(), () => ask.call(this, request, upload)];
-          return mirror === undefined ? send() : mirror.#ask(request, { pipeline: this, send });
+      replaceMethod(MirroredRing.prototype, "follow", (follow) =>
+        function (this: MirroredRing, signal, ...rest) {
+          const [mirror, run] = [current.getStore(), () => follow.call(this, signal, ...rest)];
+          return mirror === undefined ? run() : mirror.#follow(run, signal);
         }),
     );
-    stack.use(
-      replaceMethod(
-        MirroredRing.prototype,
-        "follow",
-        (follow) =>
-          function (this: MirroredRing, signal, ...rest) {
-            const [mirror, run] = [current.getStore(), () => follow.call(this, signal, ...rest)];
-            return mirror === undefined ? run() : mirror.#follow(run, signal);
-          },
-      ),
-    );
-    stack.use(
-      replaceMethod(Transfers.prototype, "run", (run) =>
-        function (this: Transfers, job) {
-          const [mirror, begin] = [current.getStore(), () => run.call(this, job)];
-          return mirror === undefined ? begin() : mirror.#transfer(begin, job);
-        }),
-    );
+    stack.use(replaceMethod(Transfers.prototype, "run", (run) =>
+      function (this: Transfers, job) {
+        const [mirror, begin] = [current.getStore(), () => run.call(this, job)];
+        return mirror === undefined ? begin() : mirror.#transfer(begin, job);
+      }));
     // A closed feed answers at once. The waiting has happened before the request was sent.
-    stack.use(
-      replaceMethod(
-        ChangeFeed.prototype,
-        "watch",
-        (watch) =>
-          function (this: ChangeFeed, ...request) {
-            this.close();
-            return watch.apply(this, request);
-          },
-      ),
-    );
+    stack.use(replaceMethod(ChangeFeed.prototype, "watch", (watch) =>
+      function (this: ChangeFeed, ...request) {
+        this.close();
+        return watch.apply(this, request);
+      }));
     return stack;
   }
 
@@ -184,9 +170,8 @@ export class MirrorProcess {
     const { now, isOnline, hasNews } = this.#host;
     const waits = [...this.#waits];
     const due =
-      waits.find(({ pipeline }) =>
-        pipeline !== undefined && !isDeaf && (hasNews || !isOnline || pipeline.closed)
-      ) ?? waits.find(({ until, signal }) => until <= now || signal?.aborted);
+      waits.find(({ pipeline }) => pipeline !== undefined && !isDeaf && (hasNews || !isOnline || pipeline.closed)) ??
+        waits.find(({ until, signal }) => until <= now || signal?.aborted);
     if (due === undefined) return "none";
     const before = this.#requestCount + this.output.length;
     this.#resume(due);

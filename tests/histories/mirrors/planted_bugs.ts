@@ -28,8 +28,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror that was away sends a purged or deleted file again after ring gc",
     rule: "saves",
     file: "lib/sync/mirror/ring_versions.ts",
-    find:
-      "return await ifAllowed(() => client.newestVersion(name)) ?? await findPurge(client, name);",
+    find: "return await ifAllowed(() => client.newestVersion(name)) ?? await findPurge(client, name);",
     replace: "return undefined;",
   },
   {

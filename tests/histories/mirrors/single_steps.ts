@@ -9,15 +9,7 @@ import { type Content, foldersOf, isFolder, isWithin, leafOf, textOf } from "../
 import type { Step } from "../script.ts";
 import type { Plan, Scene } from "../steps/step.ts";
 import type { MirrorDice } from "./dice.ts";
-import {
-  contentIn,
-  type Copy,
-  dateOfSave,
-  type Folder,
-  ignoreFile,
-  stateFolder,
-  twinOf,
-} from "./folder.ts";
+import { contentIn, type Copy, dateOfSave, type Folder, ignoreFile, stateFolder, twinOf } from "./folder.ts";
 import type { Machine, Stretch } from "./machine.ts";
 import type { MachineName, Machines } from "./machines.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -43,12 +35,7 @@ export interface MachineKind<Fields extends object = object> {
 
 const done: Result = { isOk: true, text: "" };
 
-const fateTexts = {
-  late: "come late",
-  twice: "come twice",
-  never: "never come",
-  open: "lack the closing",
-};
+const fateTexts = { late: "come late", twice: "come twice", never: "never come", open: "lack the closing" };
 
 /** A plan that changes nothing in the ring. */
 function locally(act: () => void | Promise<void>): Plan {
@@ -106,7 +93,8 @@ export const save: MachineKind<Save> = {
     const name = dice.localName(machine);
     const how = dice.oneOf("plain", "plain", "atomic", "dated");
     return {
-      ...{ name, content: how === "dated" ? dice.shortContent() : dice.content() },
+      name,
+      content: how === "dated" ? dice.shortContent() : dice.content(),
       ...(how !== "plain" && { how }),
       ...(!dice.lacks("during") && dice.chance(0.2) && { isDuring: true }),
     };
@@ -123,10 +111,7 @@ export const save: MachineKind<Save> = {
       const keepsDate = how === "dated" && folder.typeOf(name) === "file";
       const local = how === "exact" ? name : folder.pathOf(name);
       const path = `${on}/${local}`;
-      const [first, last] = [
-        how === "atomic" ? `rm -f ${path}; ` : "",
-        keepsDate ? " (same date)" : "",
-      ];
+      const [first, last] = [how === "atomic" ? `rm -f ${path}; ` : "", keepsDate ? " (same date)" : ""];
       say(scene, step, `${first}echo '[[${content}]]' > ${path}${last}`);
       skip(1);
       const act = () => folder.save(local, { content, isAtomic: how === "atomic", keepsDate });
@@ -173,10 +158,7 @@ export const rename: MachineKind<{ readonly place: string; readonly to: string }
 /** Copies a file. A mirror may take the copy for a renamed file. */
 const duplicate: MachineKind<{ readonly name: string; readonly to: string }> = {
   weight: 4,
-  choose: (dice, { folder }) => ({
-    name: dice.pick(folder.files.keys()),
-    to: dice.localFolder() + dice.leaf(),
-  }),
+  choose: (dice, { folder }) => ({ name: dice.pick(folder.files.keys()), to: dice.localFolder() + dice.leaf() }),
   plan(step, scene) {
     const { on, name, to, events } = step;
     const { machines, machine } = scene;
@@ -284,13 +266,10 @@ interface Restore {
 const restoreFolder: MachineKind<Restore> = {
   weight: 7,
   choose(dice, machine) {
-    const step = dice.machines.copies.size > 0 && dice.chance(0.8)
-      ? dice.pick(dice.machines.copies.keys())
-      : undefined;
+    const step = dice.machines.copies.size > 0 && dice.chance(0.8) ? dice.pick(dice.machines.copies.keys()) : undefined;
     const how = step === undefined ? "new" : dice.oneOf("over", "rsync", "new");
     const place = how === "new" && dice.chance(0.7) ? dice.localPlace(machine) : undefined;
-    const damage = place &&
-      (isFolder(place) || dice.chance(0.7) ? { lacks: place } : { cut: place });
+    const damage = place && (isFolder(place) || dice.chance(0.7) ? { lacks: place } : { cut: place });
     return { how, ...(step && { step }), ...damage };
   },
   plan(step, scene) {
@@ -300,8 +279,7 @@ const restoreFolder: MachineKind<Restore> = {
     const whole = step.step === undefined ? folder.copy() : machines.copies.get(step.step);
     if (!whole || !foldersOf(whole.keys()).includes(stateFolder)) return undefined;
     const copy = new Map([...whole].filter(([path]) => !lacks || !isWithin(path, lacks)));
-    const isDraft = (file?: { bytes: Uint8Array }) =>
-      file && contentIn(file.bytes).startsWith("draft");
+    const isDraft = (file?: { bytes: Uint8Array }) => file && contentIn(file.bytes).startsWith("draft");
     if (cut !== undefined) {
       if (!isDraft(copy.get(cut))) return undefined;
       const bytes = new TextEncoder().encode(textOf("cut"));
@@ -315,8 +293,7 @@ const restoreFolder: MachineKind<Restore> = {
     } as const;
     const [command, act] = commands[how];
     const damage = lacks ? ` (ends before ${lacks})` : cut ? ` (ends within ${cut})` : "";
-    const isKept = (_: string, content: Content) =>
-      machines.files.values().some((file) => file.content === content);
+    const isKept = (_: string, content: Content) => machines.files.values().some((file) => file.content === content);
     return locally(() => {
       say(scene, step, command + damage);
       machines.change(machine, { act, events, isKept, isRestore: true });
@@ -348,13 +325,9 @@ const restoreFiles: MachineKind<{ readonly rounds: readonly (readonly Content[])
         for (const [index, content] of contents.entries()) {
           await save.plan({ ...step, name: nameAt(index), content }, scene)?.run();
         }
-        backup ??= new Map(
-          [...machine.folder.copy()].filter(([path]) => [0, 1].map(nameAt).includes(path)),
-        );
+        backup ??= new Map([...machine.folder.copy()].filter(([path]) => [0, 1].map(nameAt).includes(path)));
         yield* machines.run(machine, { ms: 3000 });
-        if (
-          contents.some((content, index) => machines.files.get(nameAt(index))?.content !== content)
-        ) return;
+        if (contents.some((content, index) => machines.files.get(nameAt(index))?.content !== content)) return;
       }
       say(scene, step, `cp -a backup/restored${step.id}-* ${step.on}`);
       const act = (folder: Folder) => folder.overwrite(backup ?? new Map());
@@ -381,7 +354,8 @@ const twin: MachineKind<Save> = {
   weight: 10,
   choose: (dice, { folder }) => ({
     name: dice.pick(folder.filesByPath.keys().map(twinOf).filter((name) => twinOf(name) !== name)),
-    ...{ content: dice.content(), how: "exact" },
+    content: dice.content(),
+    how: "exact",
   }),
   plan: save.plan,
 };
@@ -396,8 +370,7 @@ const keepWriting: MachineKind<{ readonly name: string; readonly contents: reado
   plan(step, scene) {
     const { on, name, contents } = step;
     const { machines, machine } = scene;
-    const isAble = () =>
-      machine.isWorking && machine.isOnline && !machine.slowLine && !machine.folder.isIgnored(name);
+    const isAble = () => machine.isWorking && machine.isOnline && !machine.slowLine && !machine.folder.isIgnored(name);
     if (!isAble()) return undefined;
     async function* turns() {
       // The mirror may still have to connect, or to find its folder.
@@ -466,8 +439,7 @@ const offline: MachineKind<{ readonly losesAnswer?: true }> = {
 const online: MachineKind = {
   weight: 16,
   choose: () => ({}),
-  plan: (_, scene) =>
-    scene.machine.isOnline ? undefined : locally(() => connect(scene.machine, scene)),
+  plan: (_, scene) => scene.machine.isOnline ? undefined : locally(() => connect(scene.machine, scene)),
 };
 
 function connect(machine: Machine, { actor }: Scene): void {

@@ -5,14 +5,7 @@ import type { Step } from "../script.ts";
 import type { Server } from "../servers.ts";
 import { NoChoice } from "../steps/step.ts";
 import { type MachineName, machineNames } from "./machines.ts";
-import {
-  inTurns,
-  type MachineKind,
-  type MachineScene,
-  type OnMachine,
-  restAll,
-  singleKinds,
-} from "./single_steps.ts";
+import { inTurns, type MachineKind, type MachineScene, type OnMachine, restAll, singleKinds } from "./single_steps.ts";
 
 /** Lets all mirrors rest. Returns whether they are equal with the ring then. */
 async function* comeToRest(scene: MachineScene): AsyncGenerator<void, boolean> {
@@ -21,19 +14,13 @@ async function* comeToRest(scene: MachineScene): AsyncGenerator<void, boolean> {
 }
 
 /** Carries out a step of a person. */
-async function act<Fields extends Step & OnMachine>(
-  step: Fields,
-  scene: MachineScene,
-): Promise<void> {
+async function act<Fields extends Step & OnMachine>(step: Fields, scene: MachineScene): Promise<void> {
   const machine = scene.machines.get(step.on);
   await singleKinds[step.do]?.plan(step, { ...scene, machine })?.run();
 }
 
 /** Lets time pass on one machine. The model of the ring follows later. */
-async function pass(
-  { machines }: MachineScene,
-  { on, ms }: { on: MachineName; ms: number },
-): Promise<void> {
+async function pass({ machines }: MachineScene, { on, ms }: { on: MachineName; ms: number }): Promise<void> {
   await Array.fromAsync(machines.run(machines.get(on), { ms }));
 }
 
@@ -51,10 +38,11 @@ async function putInRing(
 }
 
 /** The changes of one person. */
-type Changes = readonly (
-  | { readonly do: "save"; readonly name: string }
-  | { readonly do: "rename" | "unlink"; readonly place: string; readonly to?: string }
-)[];
+type Changes = readonly ({ readonly do: "save"; readonly name: string } | {
+  readonly do: "rename" | "unlink";
+  readonly place: string;
+  readonly to?: string;
+})[];
 
 /**
  * Lets two servers be apart: each in turn runs alone, and gets the changes of one machine. The model follows when they
@@ -147,8 +135,7 @@ const restoreServer: MachineKind<ServerRestore> = {
       await ring.settle();
       machines.lookAtRing({ isByMirror: true });
     };
-    const describe = () =>
-      [...machines.files].map(([name, { content }]) => `${name}: ${content}`).sort().join(", ");
+    const describe = () => [...machines.files].map(([name, { content }]) => `${name}: ${content}`).sort().join(", ");
     async function* turns() {
       if (!(yield* comeToRest(scene))) return;
       await copyData("data1", `backup${id}`);
@@ -175,9 +162,7 @@ function otherThan(on: MachineName): MachineName {
 }
 
 /** Renames a folder with a hidden file. On another machine, it has permissions of its own and a file that takes no part. */
-const renameFolder: MachineKind<
-  { readonly contents: readonly Content[]; readonly isInRing: boolean }
-> = {
+const renameFolder: MachineKind<{ readonly contents: readonly Content[]; readonly isInRing: boolean }> = {
   weight: 3,
   choose: (dice) => ({ contents: [dice.content(), dice.content()], isInRing: dice.chance(0.3) }),
   plan(step, scene) {
@@ -222,10 +207,7 @@ const renameFolder: MachineKind<
 /** Writes the log of a database on one machine, and the database on another. The log must never meet the other database. */
 const database: MachineKind<{ readonly contents: readonly Content[]; readonly isDeaf: boolean }> = {
   weight: 3,
-  choose: (dice) => ({
-    contents: [dice.content(), dice.content(), dice.content()],
-    isDeaf: dice.chance(0.5),
-  }),
+  choose: (dice) => ({ contents: [dice.content(), dice.content(), dice.content()], isDeaf: dice.chance(0.5) }),
   plan(step, scene) {
     const { id, on, contents: [first = "", log = "", second = ""], isDeaf } = step;
     const { machines } = scene;

@@ -48,8 +48,7 @@ export class WatchedDisk {
   /** The replacement for `Deno.watchFs`. As there, a path that is watched already stays with its first folder. */
   readonly watchFs: WatchFs = (paths, { recursive, ignore = [] } = { recursive: true }) => {
     const inodeAt = (path: string) =>
-      this.#watches.values().find(({ inodes }) => inodes.has(path))?.inodes.get(path) ??
-        Deno.statSync(path).ino;
+      this.#watches.values().find(({ inodes }) => inodes.has(path))?.inodes.get(path) ?? Deno.statSync(path).ino;
     const inodes = new Map([paths].flat().map((path) => [path, inodeAt(path)]));
     const watch = new Watch(inodes, { recursive, ignore, end: () => this.#watches.delete(watch) });
     this.#watches.add(watch);
@@ -98,10 +97,7 @@ export class WatchedDisk {
 
   /** Lets the events arrive that are due, and waits until they are handled. */
   async deliver(now: number): Promise<void> {
-    const { due = [], later = [] } = Object.groupBy(
-      this.#sent,
-      ({ at }) => at <= now ? "due" : "later",
-    );
+    const { due = [], later = [] } = Object.groupBy(this.#sent, ({ at }) => at <= now ? "due" : "later");
     this.#sent = later;
     for (const { watch, event } of due) watch.push(event);
     if (due.length > 0) await nextTurn();

@@ -41,12 +41,7 @@ export const open: StepKind<Access> = {
     const { model } = dice;
     const files = [...model.files.values()].filter((file) => model.readersOf(file).size === 0);
     const hidden = foldersOf(model.files.keys()).filter((folder) => model.privacy.hides(folder));
-    const places = [
-      ...model.rules.closedByRing,
-      ...hidden,
-      ...hidden,
-      ...files.map(({ name }) => name),
-    ];
+    const places = [...model.rules.closedByRing, ...hidden, ...hidden, ...files.map(({ name }) => name)];
     return chooseDoor(dice, dice.pick(places));
   },
   plan(step, scene) {
@@ -61,24 +56,21 @@ function chooseDoor(dice: Dice, place: string): Access {
   return { place, via: dice.oneOf("cli", "page", parentOf(place) === "" ? "s3" : "page") };
 }
 
-function setAccess(
-  { place, via }: Access,
-  scene: Scene,
-  access: "private" | "public",
-): Plan["run"] | undefined {
+function setAccess({ place, via }: Access, scene: Scene, access: "private" | "public"): Plan["run"] | undefined {
   const { actor, files } = scene;
   if (!isFolder(place) && !files.has(place)) return undefined;
   switch (via) {
     case "cli":
       return () => actor.ring(access, place);
     case "page":
-      return () =>
-        actor.http({ method: "POST", path: `_ring/access?folder=${place}&acl=${access}` });
+      return () => actor.http({ method: "POST", path: `_ring/access?folder=${place}&acl=${access}` });
     case "s3":
       if (!canUseS3(scene, place)) return undefined;
       return () =>
         actor.s3(isFolder(place) ? "put-bucket-acl" : "put-object-acl", {
-          ...{ method: "PUT", name: place.replace(/\/$/, ""), query: { acl: "" } },
+          method: "PUT",
+          name: place.replace(/\/$/, ""),
+          query: { acl: "" },
           fields: { "x-amz-acl": access === "public" ? "public-read" : "private" },
         });
   }
@@ -98,19 +90,14 @@ export const password: StepKind<{ readonly name: string; readonly content: Conte
     return { name: `${above}_headers`, content: choosePassword(dice, folder.slice(above.length)) };
   },
   plan: ({ name, content }, { actor }) =>
-    passwordIn(content) && {
-      writes: [{ name, content }],
-      run: () => actor.http({ method: "PUT", path: name, body: textOf(content) }),
-    },
+    passwordIn(content) &&
+    { writes: [{ name, content }], run: () => actor.http({ method: "PUT", path: name, body: textOf(content) }) },
 };
 
 /** Makes a key for a folder. */
 export const key: StepKind<Grant> = {
   weight: 5,
-  choose: (dice) => ({
-    place: dice.folder(),
-    kind: dice.pick(["read", "write", "write"] as const),
-  }),
+  choose: (dice) => ({ place: dice.folder(), kind: dice.pick(["read", "write", "write"] as const) }),
   plan: ({ id, place, kind }, { actor, model }) => ({
     guest: id,
     async run() {
@@ -132,15 +119,9 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
   weight: 14,
   choose(dice) {
     const place = dice.chance(0.8) ? dice.folder() : dice.file();
-    const kind = isFolder(place)
-      ? dice.pick(["read", "write", "write", "add", "add", "album"] as const)
-      : "read";
-    const limit = kind !== "read" && dice.chance(0.4) &&
-      { bytes: dice.pick([15, 30, 45, 100_000]) };
-    const [days, closes] = [
-      dice.chance(0.5) && { days: 7 },
-      dice.chance(0.5) && { closes: true as const },
-    ];
+    const kind = isFolder(place) ? dice.pick(["read", "write", "write", "add", "add", "album"] as const) : "read";
+    const limit = kind !== "read" && dice.chance(0.4) && { bytes: dice.pick([15, 30, 45, 100_000]) };
+    const [days, closes] = [dice.chance(0.5) && { days: 7 }, dice.chance(0.5) && { closes: true as const }];
     return { place, kind, ...limit, ...days, ...closes };
   },
   plan: ({ id, place, kind, bytes, days, closes, hidesPlaces }, { actor, model }) => ({
@@ -158,13 +139,17 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
       if (isExtended) {
         await actor.http({ method: "POST", path: `_ring/extend?name=${name}${time}` });
       }
-      const shown = isExtended &&
-        await actor.http({ method: "POST", path: `_ring/link?name=${name}` });
+      const shown = isExtended && await actor.http({ method: "POST", path: `_ring/link?name=${name}` });
       const { link }: { link: string } = JSON.parse((shown || result).text);
       const grant = { place, kind, bytes, hidesPlaces };
       const guest: Person = {
-        ...{ name, visitor: "stranger", fields: {}, link, grant },
-        ...{ shared: grant, pastFrom: Date.now() },
+        name,
+        visitor: "stranger",
+        fields: {},
+        link,
+        grant,
+        shared: grant,
+        pastFrom: Date.now(),
         ...(days !== undefined && { until: Date.now() + days * 86_400_000 }),
       };
       await followLink(actor.server, guest);
@@ -186,14 +171,12 @@ export async function followLink(server: Server, guest: Person): Promise<void> {
 /** Removes a key, or ends a link. */
 export const revoke: StepKind<{ readonly guest: number; readonly via: "cli" | "page" }> = {
   weight: 2,
-  choose: (dice) => ({
-    guest: dice.pick(dice.model.guests.keys()),
-    via: dice.oneOf("cli", "page"),
-  }),
+  choose: (dice) => ({ guest: dice.pick(dice.model.guests.keys()), via: dice.oneOf("cli", "page") }),
   plan(step, { actor, model }) {
     const guest = model.guests.get(step.guest);
     return guest && (guest.grant ?? guest.shared) && {
-      ...{ guest: step.guest, mustSucceed: true },
+      guest: step.guest,
+      mustSucceed: true,
       async run() {
         const result = step.via === "cli"
           ? await actor.ring("key", "remove", guest.name)

@@ -18,10 +18,7 @@ const keptMs = 86_400_000;
 /** Adds a file with one request, as only links can that look and add, or only add. */
 export const add: StepKind<ByGuest & { readonly leaf: string; readonly content: Content }> = {
   weight: 8,
-  choose: (dice) => ({
-    by: chooseAdder(dice),
-    ...{ leaf: dice.pick(["x.txt", "y.txt"]), content: dice.content() },
-  }),
+  choose: (dice) => ({ by: chooseAdder(dice), leaf: dice.pick(["x.txt", "y.txt"]), content: dice.content() }),
   plan({ leaf, content }, scene) {
     const { actor } = scene;
     return {
@@ -62,10 +59,7 @@ export const upload: StepKind<Upload> = {
     const { place = "" } = guests.get(by ?? -1)?.grant ?? {};
     const folder = place !== "" && isFolder(place) && dice.chance(0.9) ? place : dice.anyFolder();
     const names = [`${folder}x.txt`, `${folder}y.txt`];
-    const name = dice.pick([
-      ...names,
-      ...names.flatMap((name) => files.has(name) ? [name, name] : []),
-    ]);
+    const name = dice.pick([...names, ...names.flatMap((name) => files.has(name) ? [name, name] : [])]);
     const equal = dice.chance(0.5) ? files.get(name)?.content : undefined;
     const content = equal?.match(/^(text|large)/) ? equal : dice.content();
     return { by, name, content, hasHash: dice.chance(0.7), pauses: dice.chance(0.25) };
@@ -82,9 +76,11 @@ export const upload: StepKind<Upload> = {
       async run() {
         (actor.person.sent ??= new Set()).add(content);
         const begun = await actor.http({
-          ...{ method: "POST", path: "_ring/tus/" },
+          method: "POST",
+          path: "_ring/tus/",
           fields: {
-            ...{ ...tus, "upload-length": `${text.length}` },
+            ...tus,
+            "upload-length": `${text.length}`,
             "upload-metadata": `filename ${Buffer.from(name).toString("base64")}`,
             ...(hasHash && { "repr-digest": `sha-256=:${hash("sha256", text, "base64")}:` }),
           },
@@ -122,8 +118,7 @@ export const resume: StepKind<ByGuest & { readonly step: number }> = {
     // Another step may have finished the same upload: the hash of its content decides its ID.
     const writes = writesOf(begun, scene).map((write) => ({ ...write, isOptional: true }));
     const haveOthersWritten = [...model.steps].some(([id, { by, before, after }]) =>
-      id > step && by !== actor.person.name &&
-      [...after].some(([name, file]) => before.get(name) !== file)
+      id > step && by !== actor.person.name && [...after].some(([name, file]) => before.get(name) !== file)
     );
     return {
       writes,
@@ -137,8 +132,9 @@ export const resume: StepKind<ByGuest & { readonly step: number }> = {
             "the old upload is deleted",
             () =>
               ring.live.every(({ store }) =>
-                store.scan({ prefix: partFolder, limit: 1000, tombstones: false })
-                  .every(({ name }) => !name.includes(id))
+                store.scan({ prefix: partFolder, limit: 1000, tombstones: false }).every(({ name }) =>
+                  !name.includes(id)
+                )
               ),
           );
         }
@@ -163,7 +159,9 @@ async function send(
   const [offset = "0"] = fieldsIn(found, "upload-offset");
   if (!found.isOk || Number(offset) >= end) return found;
   return await actor.http({
-    ...{ method: "PATCH", path, body: text.slice(Number(offset), end) },
+    method: "PATCH",
+    path,
+    body: text.slice(Number(offset), end),
     fields: { ...tus, "upload-offset": offset, "content-type": "application/offset+octet-stream" },
   });
 }
@@ -171,9 +169,7 @@ async function send(
 /** The files of unfinished uploads that a stranger or the sender can list. The owner may know that they exist. */
 async function findShownParts({ server, person }: Actor): Promise<NonNullable<Result["shown"]>> {
   const people = [visitors.stranger, ...person === server.owner ? [] : [person]];
-  const lists = await Promise.all(
-    people.map((one) => server.get(one, `_ring/files.json?prefix=${partFolder}`)),
-  );
+  const lists = await Promise.all(people.map((one) => server.get(one, `_ring/files.json?prefix=${partFolder}`)));
   return lists.flatMap(({ text }) => text.match(/_ring\/parts\/(?:open|bytes|done)[^"]*/g) ?? []);
 }
 
@@ -190,8 +186,9 @@ function writesOf(
   const wanted = isRelative ? place + given : given;
   let name = wanted;
   for (let count = 2; files.has(name); count++) name = wanted.replace(".txt", ` (${count}).txt`);
-  const hasEqual = files.values()
-    .some((file) => file.name.replace(/ \(\d+\)\./, ".") === wanted && file.content === content);
+  const hasEqual = files.values().some((file) =>
+    file.name.replace(/ \(\d+\)\./, ".") === wanted && file.content === content
+  );
   // A bucket has no hashes.
   if (hasEqual && isReaderOf(person, wanted) && !wanted.startsWith(mountedFolder)) return [];
   // The ring may recognize a file that the same browser has sent, and no other.

@@ -36,9 +36,7 @@ export const overfill: StepKind<{ readonly isDeploy: boolean; readonly isReporte
       // Without the files that follow, that of the deploy would fit in the place of a large version.
       const size = isDeploy ? freeBytes + 1000 : tooMany;
       actor.say(
-        `# ${server.name} has ${freeBytes} bytes free, and gets ${
-          isDeploy ? "a deploy" : "a film"
-        } of ${tooMany}`,
+        `# ${server.name} has ${freeBytes} bytes free, and gets ${isDeploy ? "a deploy" : "a film"} of ${tooMany}`,
       );
       using _ = new SmallDisk(server.directory, { freeBytes, isReported });
       const staged = isDeploy && { beside: true, following: tooMany - size };
@@ -79,9 +77,7 @@ async function cancelUpload({ actor, actor: { server } }: Scene): Promise<void> 
   const [folder, transfer] = [`${server.directory}/bodies/tmp`, sha256Of(`${Date.now()}`)];
   const before = new Set(namesIn(folder));
   const hasPart = () =>
-    namesIn(folder).some((name) =>
-      !before.has(name) && Deno.statSync(`${folder}/${name}`).size > 0
-    );
+    namesIn(folder).some((name) => !before.has(name) && Deno.statSync(`${folder}/${name}`).size > 0);
   const size = 4 * chunkBytesMax;
   const cancel = async (client: RingClient) => {
     async function* body() {
@@ -118,25 +114,20 @@ async function readInRanges(
   const text = textOf(content);
   const named = { item: name, sha256: hashOf(content), size: text.length };
   const fieldsOf = (start: number, end: number) => ({ range: `bytes=${start}-${end - 1}` });
-  const textIn = ({ status, text }: { status: number; text: string }) =>
-    status === 206 ? text : undefined;
+  const textIn = ({ status, text }: { status: number; text: string }) => status === 206 ? text : undefined;
   const doors: Record<string, (start: number, end: number) => Promise<string | undefined>> = {
     READ: (start, end) =>
       server.ask(server.owner, async (client) => {
-        const chunks = await Array.fromAsync(client.read(named, [{ start, end }]), (chunk) =>
-          Buffer.from(chunk));
+        const chunks = await Array.fromAsync(client.read(named, [{ start, end }]), (chunk) => Buffer.from(chunk));
         return Buffer.concat(chunks).toString();
       }),
-    ...(isCurrent && {
-      HTTP: async (start, end) =>
-        textIn(await server.get(server.owner, encodePath(name), fieldsOf(start, end))),
-    }),
-    ...(isCurrent && name.includes("/") && {
-      S3: async (start, end) =>
-        textIn(
-          await server.sendS3(server.owner, { method: "GET", name, fields: fieldsOf(start, end) }),
-        ),
-    }),
+    ...(isCurrent &&
+      { HTTP: async (start, end) => textIn(await server.get(server.owner, encodePath(name), fieldsOf(start, end))) }),
+    ...(isCurrent && name.includes("/") &&
+      {
+        S3: async (start, end) =>
+          textIn(await server.sendS3(server.owner, { method: "GET", name, fields: fieldsOf(start, end) })),
+      }),
   };
   const [wrongBytes, failed] = [[] as string[], [] as string[]];
   for (const [door, read] of Object.entries(doors)) {
@@ -154,9 +145,7 @@ async function readInRanges(
 }
 
 function unlessUnreadable(error: unknown): undefined {
-  if (
-    error instanceof PatchError || (error instanceof Error && error.name === "BodyDamagedError")
-  ) return;
+  if (error instanceof PatchError || (error instanceof Error && error.name === "BodyDamagedError")) return;
   throw error;
 }
 
@@ -212,9 +201,7 @@ async function damageAndRepair(
   scene: Scene,
 ): Promise<Result> {
   const { actor, actor: { server }, ring, view } = scene;
-  const hashes = view.stored.map(({ content }) => hashOf(content)).filter((one) =>
-    server.store.hasBody(one)
-  );
+  const hashes = view.stored.map(({ content }) => hashOf(content)).filter((one) => server.store.hasBody(one));
   // With little room, the other server may have dropped it, or a version that needs it.
   if (!ring.live.every(({ store }) => hashes.every((one) => store.hasBody(one)))) return done;
   const countBefore = await countDamaged(server);
@@ -222,8 +209,7 @@ async function damageAndRepair(
   if (step.finder === "verify") {
     const { isOk, text } = await hurry("verify ends", actor.ring("verify"));
     // The server may have been quicker: it looks for missing small bodies at its start, and then scrubs.
-    const isFound = text.includes("repaired") || isRestarted ||
-      await countDamaged(server) > countBefore;
+    const isFound = text.includes("repaired") || isRestarted || await countDamaged(server) > countBefore;
     return { isOk: isOk && isFound, text };
   }
   actor.say(`# ${file.name} is read${step.finder === "ranges" ? " in ranges" : ""}`);
@@ -231,20 +217,14 @@ async function damageAndRepair(
   if (step.finder === "ranges" && isLarge(step.content)) {
     wrongBytes = (await readInRanges(server, { file, isCurrent })).wrongBytes ?? [];
   } else {
-    const text = await hurry(
-      "a file is read",
-      server.download(server.owner, file.name, file.stamp),
-    );
+    const text = await hurry("a file is read", server.download(server.owner, file.name, file.stamp));
     if (text !== "" && text !== textOf(step.content)) {
       wrongBytes = [`GET sends wrong bytes of ${file.name}`];
     }
   }
   await server.disconnect();
   const end = Date.now() + repairMs;
-  await waitUntil(
-    "the repair ends",
-    () => Date.now() > end || hashes.every((one) => server.store.hasBody(one)),
-  );
+  await waitUntil("the repair ends", () => Date.now() > end || hashes.every((one) => server.store.hasBody(one)));
   return { ...done, wrongBytes };
 }
 
@@ -255,23 +235,16 @@ async function countDamaged(server: Server): Promise<number> {
 }
 
 /** Damages a body on the disk. Returns whether the server had to be restarted for that, as it locks its database. */
-async function harm(
-  { content, harm }: Damage,
-  { actor, actor: { server }, ring }: Scene,
-): Promise<boolean> {
+async function harm({ content, harm }: Damage, { actor, actor: { server }, ring }: Scene): Promise<boolean> {
   const sha256 = hashOf(content);
   await server.finishCompaction();
   actor.say(`# on the disk of ${server.name}: ${harm} the body of ${content}`);
   const damaged = (bytes: Uint8Array) => {
     if (harm === "flip") flipBit(bytes);
-    return harm === "remove"
-      ? null
-      : bytes.subarray(0, { flip: bytes.length, cut: 3, empty: 0 }[harm]);
+    return harm === "remove" ? null : bytes.subarray(0, { flip: bytes.length, cut: 3, empty: 0 }[harm]);
   };
-  const path = [sha256.slice(0, 2), "differences"]
-    .map((folder) => `${server.directory}/bodies/${folder}/${sha256}`).find((path) =>
-      existsSync(path)
-    );
+  const path = [sha256.slice(0, 2), "differences"].map((folder) => `${server.directory}/bodies/${folder}/${sha256}`)
+    .find((path) => existsSync(path));
   if (path !== undefined) {
     const bytes = damaged(Deno.readFileSync(path));
     if (bytes === null) Deno.removeSync(path);
@@ -281,8 +254,10 @@ async function harm(
   await server.stop();
   {
     using database = new DatabaseSync(`${server.directory}/ring.db`);
-    database.prepare("UPDATE records SET body = ? WHERE sha256 = unhex(?) AND body IS NOT NULL")
-      .run(damaged(Buffer.from(textOf(content))), sha256);
+    database.prepare("UPDATE records SET body = ? WHERE sha256 = unhex(?) AND body IS NOT NULL").run(
+      damaged(Buffer.from(textOf(content))),
+      sha256,
+    );
   }
   await server.start();
   await ring.settle();

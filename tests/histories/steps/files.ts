@@ -44,19 +44,25 @@ const uploads = {
   },
   http: (actor: Actor, { name, content, what }: Upload) =>
     actor.http({
-      ...{ method: "PUT", path: encodePath(name), body: textOf(content) },
+      method: "PUT",
+      path: encodePath(name),
+      body: textOf(content),
       fields: what === undefined ? {} : commandNamed(what),
     }),
   /** As Terraform stores its state. */
   post: (actor: Actor, { name, content }: Upload) =>
     actor.http({
-      ...{ method: "POST", path: encodePath(name), body: textOf(content) },
+      method: "POST",
+      path: encodePath(name),
+      body: textOf(content),
       fields: { "content-type": "application/json" },
     }),
   site: (actor: Actor, { name, content }: Upload) =>
     actor.http({
-      ...{ method: "PUT", path: encodePath(name.slice(site.folder.length)) },
-      ...{ body: textOf(content), fields: { host: site.name } },
+      method: "PUT",
+      path: encodePath(name.slice(site.folder.length)),
+      body: textOf(content),
+      fields: { host: site.name },
     }),
   async page(actor: Actor, { name, content }: Upload): Promise<Result> {
     const text = textOf(content);
@@ -66,8 +72,7 @@ const uploads = {
   },
   s3: (actor: Actor, { name, content, acl }: Upload) =>
     actor.s3("put-object", { method: "PUT", name, body: textOf(content), fields: aclField(acl) }),
-  parts: (actor: Actor, { name, content }: Upload) =>
-    uploadInParts(actor, { name, part: { body: textOf(content) } }),
+  parts: (actor: Actor, { name, content }: Upload) => uploadInParts(actor, { name, part: { body: textOf(content) } }),
   form: postForm,
 };
 
@@ -81,11 +86,12 @@ export const put: StepKind<Put> = {
   choose(dice) {
     const name = dice.chance(0.03) ? "_redirects" : dice.anyName();
     const content = name === "_redirects" ? "rewrite" : dice.content();
-    const via = dice.chance(0.25)
-      ? "http"
-      : dice.oneOf("http", "page", "cli", "s3", "s3", ...rareUploads(dice));
+    const via = dice.chance(0.25) ? "http" : dice.oneOf("http", "page", "cli", "s3", "s3", ...rareUploads(dice));
     return {
-      ...{ name, content, via, ...dice.guest() },
+      name,
+      content,
+      via,
+      ...dice.guest(),
       ...(via === "s3" && dice.chance(0.25) && { acl: "public-read" }),
       ...(via === "http" && dice.chance(0.3) && { what: dice.pick(misleadingNames) }),
     };
@@ -100,8 +106,7 @@ export const put: StepKind<Put> = {
     }
     if (via === "site" && !(setup.hasDomain && isWithin(name, site.folder))) return undefined;
     if (via === "page" && content.startsWith("large")) return undefined;
-    const isInTheWay = name.endsWith("sub") ||
-      foldersOf([name]).some((folder) => files.has(folder.slice(0, -1)));
+    const isInTheWay = name.endsWith("sub") || foldersOf([name]).some((folder) => files.has(folder.slice(0, -1)));
     return {
       writes: [{ name, content }],
       // An object in a mounted bucket has no ACL of its own.
@@ -158,12 +163,13 @@ export const remove: StepKind<Delete> = {
 /** Deletes objects of one bucket in one request. The answer names each that is gone. */
 async function deleteObjects(actor: Actor, names: readonly string[]): Promise<Result> {
   const [bucket = ""] = names[0]?.split("/") ?? [];
-  const objects = names.map((name) =>
-    `<Object><Key>${name.slice(bucket.length + 1)}</Key></Object>`
-  );
+  const objects = names.map((name) => `<Object><Key>${name.slice(bucket.length + 1)}</Key></Object>`);
   const body = `<Delete>${objects.join("")}</Delete>`;
   const { isOk, text } = await actor.s3("delete-objects", {
-    ...{ method: "POST", name: bucket, query: { delete: "" }, body },
+    method: "POST",
+    name: bucket,
+    query: { delete: "" },
+    body,
     fields: { "content-md5": hash("md5", body, "base64") },
   });
   return { isOk, text: text.replaceAll("<Deleted><Key>", `${bucket}/`) };
@@ -185,9 +191,11 @@ export function chooseRoute(dice: Dice, place = dice.place()): Route {
 /** The writes that copy a file or a folder; none if one of the two places is in the other. */
 export function copiesOf(files: Files, { place, to }: Route): Write[] {
   if (isWithin(place, to) || isWithin(to, place)) return [];
-  return [...files.values()].filter(({ name }) => isWithin(name, place)).map((source) => (
-    { name: to + source.name.slice(place.length), content: source.content, source }
-  ));
+  return [...files.values()].filter(({ name }) => isWithin(name, place)).map((source) => ({
+    name: to + source.name.slice(place.length),
+    content: source.content,
+    source,
+  }));
 }
 
 /** The writes that delete a file or a folder. */
@@ -208,11 +216,7 @@ export const move: StepKind<Route & ByGuest & { readonly via: "dav" | "page" | "
     const copies = copiesOf(files, { place, to });
     if (copies.length === 0 || (via === "cli" && !actor.person.login)) return undefined;
     return {
-      writes: [
-        ...via === "dav" ? overwritten(files, to) : [],
-        ...deletionsAt(files, place),
-        ...copies,
-      ],
+      writes: [...via === "dav" ? overwritten(files, to) : [], ...deletionsAt(files, place), ...copies],
       run: () =>
         via === "cli"
           ? actor.ring("move", place, to)
@@ -255,10 +259,7 @@ export const copy: StepKind<Route & ByGuest & { readonly via: "dav" | "page" | "
 function overwritten(files: Files, to: string): Write[] {
   const other = isFolder(to) ? to.slice(0, -1) : `${to}/`;
   const isTaken = deletionsAt(files, to).length > 0;
-  return [
-    ...deletionsAt(files, to),
-    ...deletionsAt(files, other).map((write) => ({ ...write, isOptional: isTaken })),
-  ];
+  return [...deletionsAt(files, to), ...deletionsAt(files, other).map((write) => ({ ...write, isOptional: isTaken }))];
 }
 
 /** Sends a MOVE or a COPY, after it has made the folders that the destination needs. */
@@ -282,7 +283,8 @@ export const mkdir: StepKind<{ readonly place: string; readonly via: "dav" | "s3
     if (via === "dav") return { run: () => actor.http({ method: "MKCOL", path: place }) };
     const name = place.slice(0, -1);
     return {
-      ...{ closes: place, keepsOpened: true },
+      closes: place,
+      keepsOpened: true,
       async run() {
         // S3 answers 200 for a bucket that exists, and leaves it as it is.
         const { isOk: exists } = await actor.s3("head-bucket", { method: "HEAD", name });
@@ -352,20 +354,15 @@ async function uploadInParts(
   actor: Actor,
   { name, part }: { name: string; part: { body: string } | { fields: Fields } },
 ): Promise<Result> {
-  const begun = await actor.s3("create-multipart-upload", {
-    ...{ method: "POST", name, query: { uploads: "" } },
-  });
+  const begun = await actor.s3("create-multipart-upload", { method: "POST", name, query: { uploads: "" } });
   if (!begun.isOk) return begun;
   const query = { uploadId: /<UploadId>(.*?)</.exec(begun.text)?.[1] ?? "" };
   const operation = "body" in part ? "upload-part" : "upload-part-copy";
-  let last = await actor.s3(operation, {
-    ...{ method: "PUT", name, query: { partNumber: "1", ...query }, ...part },
-  });
+  let last = await actor.s3(operation, { method: "PUT", name, query: { partNumber: "1", ...query }, ...part });
   if (last.isOk) {
     const parts = await actor.s3("list-parts", { method: "GET", name, query });
     const etag = /<ETag>.*?<\/ETag>/.exec(parts.text)?.[0];
-    const body =
-      `<CompleteMultipartUpload><Part><PartNumber>1</PartNumber>${etag}</Part></CompleteMultipartUpload>`;
+    const body = `<CompleteMultipartUpload><Part><PartNumber>1</PartNumber>${etag}</Part></CompleteMultipartUpload>`;
     last = await actor.s3("complete-multipart-upload", { method: "POST", name, query, body });
   }
   if (!last.isOk) await actor.s3("abort-multipart-upload", { method: "DELETE", name, query });
@@ -393,7 +390,9 @@ function postForm(actor: Actor, { name, content }: Upload): Promise<Result> {
     `--part\r\nContent-Disposition: form-data; name="${field}"\r\n\r\n${text}\r\n`
   );
   return actor.with({ person: { ...actor.person, fields: {} } }).http({
-    ...{ method: "POST", path: bucket, body: `${body.join("")}--part--\r\n` },
+    method: "POST",
+    path: bucket,
+    body: `${body.join("")}--part--\r\n`,
     fields: { "content-type": "multipart/form-data; boundary=part" },
   });
 }

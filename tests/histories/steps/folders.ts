@@ -3,15 +3,7 @@ import { dirname } from "node:path";
 import { markerFolder } from "../../../lib/protocol/records/name.ts";
 import { waitUntil } from "../clock.ts";
 import type { Write } from "../model.ts";
-import {
-  type Content,
-  folders,
-  isWithin,
-  mountedFolder,
-  parentOf,
-  site,
-  usualLeaves,
-} from "../names.ts";
+import { type Content, folders, isWithin, mountedFolder, parentOf, site, usualLeaves } from "../names.ts";
 import { planDeletions } from "../spared_files.ts";
 import { isInPrivateFolder } from "../view.ts";
 import { choosePassword } from "./access.ts";
@@ -37,14 +29,12 @@ function chooseDeploy(dice: Dice): Deploy {
   const isSite = dice.chance(0.6);
   const isPersonal = (name: string) =>
     dice.model.files.get(name)?.putBy === "person" ||
-    dice.model.rules.closedByRing.values().some((folder) =>
-      folder.length > to.length && isWithin(name, folder)
-    );
-  const same = [...dice.model.files.keys()]
-    .filter((name) => isInDeploy(name, to) && !(isSite && isPersonal(name)) && dice.chance(0.6));
+    dice.model.rules.closedByRing.values().some((folder) => folder.length > to.length && isWithin(name, folder));
+  const same = [...dice.model.files.keys()].filter((name) =>
+    isInDeploy(name, to) && !(isSite && isPersonal(name)) && dice.chance(0.6)
+  );
   const below = () => dice.pick(to === "" ? folders : ["", "sub/"]);
-  const name = () =>
-    same.length > 0 && dice.chance(0.3) ? dice.pick(same) : to + below() + dice.leaf();
+  const name = () => same.length > 0 && dice.chance(0.3) ? dice.pick(same) : to + below() + dice.leaf();
   const changed = Object.fromEntries([name(), name()].map((one) => [one, dice.content()]));
   if (!dice.lacks("password") && dice.chance(0.25)) {
     changed[`${to}_headers`] = choosePassword(dice, below());
@@ -59,34 +49,28 @@ function isInDeploy(name: string, to: string): boolean {
 }
 
 /** The writes of a deploy, and the function that saves its folder and returns the words of its command. */
-function planDeploy(
-  { id, to, changed, same, keeps, deletesPrivate }: Deploy & { readonly id: number },
-  scene: Scene,
-) {
+function planDeploy({ id, to, changed, same, keeps, deletesPrivate }: Deploy & { readonly id: number }, scene: Scene) {
   const { actor, files, setup } = scene;
-  const paths = new Map([
-    ...same.flatMap((name) => files.has(name) ? [[name, files.get(name)?.content] as const] : []),
-    ...Object.entries(changed),
-  ].map(([name, content = ""]) => [name.normalize(), { path: name, content }]));
+  const paths = new Map(
+    [
+      ...same.flatMap((name) => files.has(name) ? [[name, files.get(name)?.content] as const] : []),
+      ...Object.entries(changed),
+    ].map(([name, content = ""]) => [name.normalize(), { path: name, content }]),
+  );
   const names = [...paths.keys()];
   // A disk cannot have a file and a folder of the same name.
   if (names.some((name) => names.some((other) => other.startsWith(`${name}/`)))) return undefined;
   if (actor.person.login === undefined) return undefined;
   // The folder of another site stays, unless the local folder has it, too.
   const isOtherSite = (name: string) =>
-    setup.hasDomain && to === "" && isWithin(name, site.folder) &&
-    !names.some((own) => isWithin(own, site.folder));
-  const missing = deletionsAt(files, to)
-    .filter(({ name }) => !keeps && isInDeploy(name, to) && !isOtherSite(name) && !paths.has(name));
-  const { deleted, spares } = deletesPrivate
-    ? { deleted: missing, spares: [] }
-    : planDeletions(missing, { scene, to });
-  const stored = [...paths].map(([name, { content }]): Write => ({
-    name,
-    content,
-    putBy: `deploy ${to}`,
-  }))
-    .filter(({ name, content }) => files.get(name)?.content !== content);
+    setup.hasDomain && to === "" && isWithin(name, site.folder) && !names.some((own) => isWithin(own, site.folder));
+  const missing = deletionsAt(files, to).filter(({ name }) =>
+    !keeps && isInDeploy(name, to) && !isOtherSite(name) && !paths.has(name)
+  );
+  const { deleted, spares } = deletesPrivate ? { deleted: missing, spares: [] } : planDeletions(missing, { scene, to });
+  const stored = [...paths].map(([name, { content }]): Write => ({ name, content, putBy: `deploy ${to}` })).filter((
+    { name, content },
+  ) => files.get(name)?.content !== content);
   const prepare = () => {
     for (const { path, content } of paths.values()) {
       actor.save(`site${id}/${path.slice(to.length)}`, content);
@@ -141,22 +125,22 @@ export const publish: StepKind<{ readonly step: number; readonly via: "cli" | "p
   }),
   plan({ step, via }, { actor, model }) {
     const preview = model.previews.get(step);
-    return preview && {
-      writes: [
-        ...preview.deleted,
-        ...[...preview.lines.values()].filter(({ isPurged }) => !isPurged)
-          .map((source): Write => ({
+    return preview &&
+      {
+        writes: [
+          ...preview.deleted,
+          ...[...preview.lines.values()].filter(({ isPurged }) => !isPurged).map((source): Write => ({
             name: source.name,
             content: source.content,
             source,
             putBy: `deploy ${preview.to}`,
           })),
-      ],
-      run: () =>
-        via === "cli"
-          ? actor.ring("publish", preview.hash.slice(0, 12), "--yes")
-          : actor.http({ method: "POST", path: `_ring/publish?id=${preview.hash}` }),
-    };
+        ],
+        run: () =>
+          via === "cli"
+            ? actor.ring("publish", preview.hash.slice(0, 12), "--yes")
+            : actor.http({ method: "POST", path: `_ring/publish?id=${preview.hash}` }),
+      };
   },
 };
 
@@ -203,8 +187,7 @@ export const mirror: StepKind<Mirrored> = {
     const copies = to === undefined ? [] : copiesOf(files, { place, to });
     const isTaken = (to: string) =>
       deletionsAt(files, to).length > 0 ||
-      actor.server.store.scan({ prefix: markerFolder + to, limit: 1, tombstones: false }).length >
-        0;
+      actor.server.store.scan({ prefix: markerFolder + to, limit: 1, tombstones: false }).length > 0;
     if (to !== undefined && (copies.length === 0 || isTaken(to))) return undefined;
     const writes: Write[] = content === undefined
       ? [...deletionsAt(files, place), ...copies]
@@ -224,16 +207,12 @@ export const mirror: StepKind<Mirrored> = {
       actor.say(`mkdir -p ${dirname(path(to))}; mv ${path(place)} ${path(to)}`);
     };
     const run = async () => {
-      const stampsOf = () =>
-        ring.live.flatMap(({ store }) => writes.map(({ name }) => store.look(name)?.stamp));
+      const stampsOf = () => ring.live.flatMap(({ store }) => writes.map(({ name }) => store.look(name)?.stamp));
       const stamps = stampsOf();
       actor.say(`ring mirror ${path("")} & sleep 2`);
       const running = actor.start(["mirror", path("")]);
       try {
-        await waitUntil(
-          "the mirror is equal",
-          () => running.output.includes("equal with the ring"),
-        );
+        await waitUntil("the mirror is equal", () => running.output.includes("equal with the ring"));
         change();
         await waitUntil(
           "the ring has the change of the mirror",
@@ -251,9 +230,7 @@ export const mirror: StepKind<Mirrored> = {
 };
 
 /** Starts a private mirror of a folder with one file, and ends it when both sides are equal. */
-export const privateMirror: StepKind<
-  { readonly place: string; readonly leaf: string; readonly content: Content }
-> = {
+export const privateMirror: StepKind<{ readonly place: string; readonly leaf: string; readonly content: Content }> = {
   weight: 3,
   choose: (dice) => ({
     place: dice.pick([...folders, ...dice.model.rules.closedByRing]),
@@ -276,11 +253,9 @@ export const privateMirror: StepKind<
       const running = actor.start(words);
       let hasEnded = false;
       const result = actor.finish(words, running).finally(() => hasEnded = true);
-      await waitUntil(
-        "the mirror is equal",
-        () => hasEnded || running.output.includes("equal with the ring"),
-      )
-        .finally(() => running.interrupt());
+      await waitUntil("the mirror is equal", () => hasEnded || running.output.includes("equal with the ring")).finally(
+        () => running.interrupt(),
+      );
       return await result;
     };
     return {

@@ -7,9 +7,7 @@ import { move, put } from "./files.ts";
 export const guestPut: typeof put = {
   weight: 30,
   choose(dice) {
-    const links = [...dice.model.guests].filter(([, { link, grant }]) =>
-      link !== undefined && grant?.kind === "write"
-    );
+    const links = [...dice.model.guests].filter(([, { link, grant }]) => link !== undefined && grant?.kind === "write");
     const [by, { grant }] = dice.pick(links);
     const leaf = dice.pick([...ruleLeaves, "index.html", asset, "x.txt", "y.txt", "y.txt"]);
     const content = leaf === "_headers" || leaf === "y.txt"

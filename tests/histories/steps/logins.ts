@@ -47,15 +47,10 @@ export const login: StepKind<{ readonly via: "form" | "cli" | "page" }> = {
 };
 
 /** Ends a login: in its own browser, or from elsewhere, as for a lost phone. */
-export const logout: StepKind<
-  { readonly browser: number; readonly via: "itself" | "cli" | "page" }
-> = {
+export const logout: StepKind<{ readonly browser: number; readonly via: "itself" | "cli" | "page" }> = {
   // High, as few histories have a browser to log out.
   weight: 12,
-  choose: (dice) => ({
-    browser: dice.pick(dice.model.browsers.keys()),
-    via: dice.oneOf("itself", "cli", "page"),
-  }),
+  choose: (dice) => ({ browser: dice.pick(dice.model.browsers.keys()), via: dice.oneOf("itself", "cli", "page") }),
   plan(step, { actor, model }) {
     const browser = model.browsers.get(step.browser);
     if (browser === undefined || browser.until < Date.now()) return undefined;

@@ -20,7 +20,8 @@ interface Undo {
 export const undo: StepKind<Undo> = {
   weight: 22,
   choose: (dice) => ({
-    ...{ step: dice.command(), via: dice.oneOf("cli", "page", "page") },
+    step: dice.command(),
+    via: dice.oneOf("cli", "page", "page"),
     ...(dice.chance(0.03) && { isAtFull: true }),
   }),
   plan({ step, via, isAtFull }, { actor, model, files, setup, ring, view }) {
@@ -29,11 +30,10 @@ export const undo: StepKind<Undo> = {
     if (past?.command === undefined) return undefined;
     const { command, before, after, viewBefore, time } = past;
     // A command that has only stored the same contents again counts as none.
-    const isLastChange = model.lastChange === step && namesIn(before, after).filter(isInRing)
-      .some((name) => before.get(name)?.content !== after.get(name)?.content);
+    const isLastChange = model.lastChange === step &&
+      namesIn(before, after).filter(isInRing).some((name) => before.get(name)?.content !== after.get(name)?.content);
     // Without an ID, `ring undo` takes the last command of this machine that is no undo, and no mirror's.
-    const isLast = isLastChange && past.by === "owner" &&
-      !["undo", "mirror", "privateMirror"].includes(past.do);
+    const isLast = isLastChange && past.by === "owner" && !["undo", "mirror", "privateMirror"].includes(past.do);
     const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
     const writes = changed.filter(isInRing).flatMap((name) => {
       // A file that has another content by now stays. With the same content in a newer record, both are right.
@@ -42,10 +42,7 @@ export const undo: StepKind<Undo> = {
         id <= step || later.before.get(name) === later.after.get(name)
       );
       const write = comeback(name, before.get(name));
-      return {
-        ...write,
-        isOptional: write.isOptional || !isUntouched || isFromBucket(model, name),
-      };
+      return { ...write, isOptional: write.isOptional || !isUntouched || isFromBucket(model, name) };
     });
 
     // A server that was away knows nothing of versions that were dropped meanwhile (docs/undo.md).
@@ -53,8 +50,7 @@ export const undo: StepKind<Undo> = {
     const wasAway = [...model.steps].some(([id, other]) => id < step && other.do === "leave");
     if (mayBeDropped && wasAway) return undefined;
     // An undo never takes `ring private` back, and a private mirror does the same as that.
-    const hasClosed = past.do === "privateMirror" &&
-      !view.privateFolders.isSubsetOf(viewBefore.privateFolders);
+    const hasClosed = past.do === "privateMirror" && !view.privateFolders.isSubsetOf(viewBefore.privateFolders);
     const isExact = isLastChange && !hasClosed &&
       changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
       !setup.hasLittleRoom &&
@@ -92,15 +88,14 @@ export const restore: StepKind<Earlier & { readonly via: "cli" | "page" }> = {
   plan({ place, step, via }, { actor, model, files }) {
     const past = model.steps.get(step);
     if (past === undefined) return undefined;
-    const writes = namesIn(past.before, files)
-      .filter((name) => isWithin(name, place) && isInRing(name))
-      .map((name) => {
-        const write = comeback(name, past.before.get(name));
-        return isFromBucket(model, name) ? { ...write, isOptional: true } : write;
-      });
+    const writes = namesIn(past.before, files).filter((name) => isWithin(name, place) && isInRing(name)).map((name) => {
+      const write = comeback(name, past.before.get(name));
+      return isFromBucket(model, name) ? { ...write, isOptional: true } : write;
+    });
     const time = new Date(past.time).toISOString();
     return {
-      ...{ writes, mayClose: true },
+      writes,
+      mayClose: true,
       run: () =>
         via === "cli"
           ? actor.ring("restore", place || "/", "--at", time)
@@ -122,8 +117,7 @@ export const revert: StepKind<Revert> = {
   weight: 10,
   choose(dice) {
     const ends = [...dice.model.steps].flatMap(([step, { before, after }]) =>
-      [...before.keys()].filter((name) => before.get(name) !== after.get(name))
-        .map((name) => ({ name, step }))
+      [...before.keys()].filter((name) => before.get(name) !== after.get(name)).map((name) => ({ name, step }))
     );
     const { name, step } = dice.pick(ends);
     const to = dice.oneOf("page", "s3") === "s3" && dice.pick([name, `${dice.anyFolder()}x.txt`]);
@@ -179,11 +173,7 @@ export const purge: StepKind<{ readonly name: string }> = {
   },
   plan({ name }, { actor, model, files }) {
     if (!isFolder(name)) {
-      return {
-        writes: [{ name }],
-        purges: name,
-        run: () => actor.ring("purge", name),
-      };
+      return { writes: [{ name }], purges: name, run: () => actor.ring("purge", name) };
     }
     // The names that only a preview has are not in the folder yet.
     const previewed = [...model.previews.values().flatMap(({ lines }) => lines.keys())];
@@ -208,11 +198,10 @@ export const backup: StepKind = {
     mustSucceed: model.files.keys().some(isInRing),
     async run() {
       const result = await actor.ring("backup", `backup${id}/`);
-      const lines = [...model.files.values()].filter(({ name }) => isInRing(name))
-        .map(({ name, content, ...file }) => {
-          const readers = model.keptReadersOf({ name, content, ...file });
-          return [name, { name, content, stamp: "", readers, author: file.author }] as const;
-        });
+      const lines = [...model.files.values()].filter(({ name }) => isInRing(name)).map(({ name, content, ...file }) => {
+        const readers = model.keptReadersOf({ name, content, ...file });
+        return [name, { name, content, stamp: "", readers, author: file.author }] as const;
+      });
       if (result.isOk) model.backups.set(id, new Map(lines));
       model.backupPrivacies.set(id, model.privacy);
       return result;
@@ -263,8 +252,7 @@ export const rebuild: StepKind = {
       await using ring = await Ring.start({ ...flags, servers: 1 }, `${Deno.cwd()}/ring${id}`);
       const server = ring.at(0);
       actor.say("# in a new ring:");
-      const result = await actor.with({ server, person: server.owner })
-        .ring("restore", "/", "--from", `backup${id}/`);
+      const result = await actor.with({ server, person: server.owner }).ring("restore", "/", "--from", `backup${id}/`);
       const restored = await look(server);
       actor.server.crashes.push(...server.crashes);
       return { ...result, restored };
@@ -284,10 +272,7 @@ function copyOf(source: Version): Pick<Write, "content" | "source"> {
 }
 
 /** Sends an undo or a restore as the page does. The answer counts the files that have changed, and names the others. */
-async function askPage(
-  actor: Actor,
-  { path, writes }: { path: string; writes: readonly Write[] },
-): Promise<Result> {
+async function askPage(actor: Actor, { path, writes }: { path: string; writes: readonly Write[] }): Promise<Result> {
   const answer = await actor.http({ method: "POST", path });
   if (!answer.isOk || /"kept": ?0/.test(answer.text)) return answer;
   const { names }: { names: string[] } = JSON.parse(answer.text);

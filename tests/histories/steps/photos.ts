@@ -36,9 +36,7 @@ export const putFilm: typeof put = {
 export const placelessLink: typeof link = {
   weight: 12,
   choose(dice) {
-    const films = [...dice.model.files.values()].filter(({ content }) =>
-      content.startsWith("film")
-    );
+    const films = [...dice.model.files.values()].filter(({ content }) => content.startsWith("film"));
     const place = dice.pick(films.map(({ name }) => parentOf(name) || name));
     return { place, kind: "read", closes: true, hidesPlaces: true };
   },

@@ -6,9 +6,7 @@ import { close } from "./access.ts";
 import { copy, move, put, remove } from "./files.ts";
 import type { StepKind } from "./step.ts";
 
-const rivals = new Map(
-  Object.entries<StepKind>({ put, delete: remove, move, copy, private: close }),
-);
+const rivals = new Map(Object.entries<StepKind>({ put, delete: remove, move, copy, private: close }));
 
 interface Race {
   readonly name: string;
@@ -24,11 +22,8 @@ export const race: StepKind<Race> = {
   weight: 8,
   choose(dice) {
     const [kind, { choose }] = dice.pick(rivals);
-    const { by: _, ...fields }: { by?: number; name?: string; place?: string; to?: string } =
-      choose(dice);
-    const place = dice.pick(
-      [fields.name, fields.place, fields.to].filter((at) => at !== undefined),
-    );
+    const { by: _, ...fields }: { by?: number; name?: string; place?: string; to?: string } = choose(dice);
+    const place = dice.pick([fields.name, fields.place, fields.to].filter((at) => at !== undefined));
     const name = isFolder(place) ? `${place}x.txt` : place.normalize();
     const rival = { do: kind, ...fields };
     return { name, content: dice.content(), rival, delay: dice.pick([0, 0, 1, 2, 4, 8]) };

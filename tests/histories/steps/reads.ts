@@ -32,21 +32,28 @@ function all(...reads: Read[]): Read {
 
 /** The reads of S3, from the table of the product: so a new one is sent without a change here. */
 const s3Reads = [...operations.keys()].flatMap((operation): Read[] => {
-  const [, method, place = "", parameter] = /^(GET|HEAD) \/([A-Z/]*)(?:\?(.*))?$/.exec(operation) ??
-    [];
+  const [, method, place = "", parameter] = /^(GET|HEAD) \/([A-Z/]*)(?:\?(.*))?$/.exec(operation) ?? [];
   if (method === undefined) return [];
   const query = parameter === undefined ? {} : { [parameter]: "" };
-  return [(actor, name) =>
-    actor.s3(`${method.toLowerCase()}-${parameter ?? "it"}`, {
-      ...{ method, query },
-      name: place === "BUCKET/KEY" ? name : place && name.replace(/\/.*/, ""),
-    })];
+  return [
+    (actor, name) =>
+      actor.s3(`${method.toLowerCase()}-${parameter ?? "it"}`, {
+        method,
+        query,
+        name: place === "BUCKET/KEY" ? name : place && name.replace(/\/.*/, ""),
+      }),
+  ];
 });
 
-const pagePaths = [
-  ...["", "health", "ready", "status.json", "locks.json", "metrics", "log.json"],
-  ...["previews.json", "shares.json", "mirrors.json", "logins.json", "login", "lab", "preview/"],
-];
+const pagePaths = [...["", "health", "ready", "status.json", "locks.json", "metrics", "log.json"], ...[
+  "previews.json",
+  "shares.json",
+  "mirrors.json",
+  "logins.json",
+  "login",
+  "lab",
+  "preview/",
+]];
 
 const reads = {
   list: command((name) => ["list", parentOf(name)]),
@@ -89,11 +96,7 @@ const reads = {
     const query = { uploads: "" };
     const { text } = await actor.s3("create-multipart-upload", { method: "POST", name, query });
     const uploadId = /<UploadId>(.*?)</.exec(text)?.[1] ?? "none";
-    return await actor.s3("abort-multipart-upload", {
-      method: "DELETE",
-      name,
-      query: { uploadId },
-    });
+    return await actor.s3("abort-multipart-upload", { method: "DELETE", name, query: { uploadId } });
   },
 } satisfies Record<string, Read>;
 
@@ -148,11 +151,7 @@ export const listen: StepKind<Listening> = {
       actor.say(`curl -N "$WEB/_ring/events" &    # as ${listener.name}`);
       await using heard = await openEvents(server, listener);
       await using all = await openEvents(server, server.owner);
-      const result = await actor.http({
-        method: "PUT",
-        path: encodePath(name),
-        body: textOf(content),
-      });
+      const result = await actor.http({ method: "PUT", path: encodePath(name), body: textOf(content) });
       const hasName = ({ text }: Events) => text.includes(JSON.stringify(name));
       if (result.isOk) await waitUntil("the owner gets the event", () => hasName(all));
       // The server sends an event to all listeners at once, so one more exchange is enough for it to arrive.

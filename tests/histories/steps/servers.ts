@@ -90,9 +90,7 @@ export const newServer: StepKind<{ readonly isFirst: boolean }> = {
     const isFirst = step.isFirst && !setup.hasMount;
     let added: Server | undefined;
     const add = async () => {
-      actor.say(
-        `# start a new server${isFirst ? `, and ${member.name} with --prev-ip of it` : ""}`,
-      );
+      actor.say(`# start a new server${isFirst ? `, and ${member.name} with --prev-ip of it` : ""}`);
       const server = added = await ring.startNewcomer({ isAlone: isFirst });
       if (isFirst) {
         await member.stop();
@@ -127,7 +125,8 @@ export const replace: StepKind<{ readonly via: "cli" | "page" }> = {
   plan({ via }, { actor, ring }) {
     const server = ring.servers.find(({ isRunning }) => !isRunning);
     return server && {
-      ...{ affectsAll: true, mustSucceed: true },
+      affectsAll: true,
+      mustSucceed: true,
       async run() {
         const result = via === "cli"
           ? await actor.ring("forget", server.address)
@@ -173,7 +172,8 @@ export const remount: StepKind = {
   choose: () => ({}),
   plan: (_, scene) =>
     scene.store && {
-      ...{ affectsAll: true, mustSucceed: !scene.setup.hasLittleRoom },
+      affectsAll: true,
+      mustSucceed: !scene.setup.hasLittleRoom,
       async run() {
         const result = await scene.actor.ring("unmount", mountedFolder);
         return result.isOk ? await mount(scene) : result;
@@ -185,8 +185,5 @@ export const remount: StepKind = {
 export function mount({ actor, store }: Pick<Scene, "actor" | "store">): Promise<Result> {
   const words = ["mount", mountedFolder, `${store?.url}${storeBucket}`];
   const { user = "", password = "" } = store?.owner.login ?? {};
-  return actor.finish(
-    words,
-    actor.start(words, { AWS_ACCESS_KEY_ID: user, AWS_SECRET_ACCESS_KEY: password }),
-  );
+  return actor.finish(words, actor.start(words, { AWS_ACCESS_KEY_ID: user, AWS_SECRET_ACCESS_KEY: password }));
 }

@@ -2,15 +2,7 @@
 import type { Random } from "../../../lib/simulator/random.ts";
 import type { Actor, Result } from "../actor.ts";
 import type { Files, Intent, Model } from "../model.ts";
-import {
-  type Content,
-  folders,
-  foldersOf,
-  isWithin,
-  mountedFolder,
-  specialLeaves,
-  usualLeaves,
-} from "../names.ts";
+import { type Content, folders, foldersOf, isWithin, mountedFolder, specialLeaves, usualLeaves } from "../names.ts";
 import type { Person } from "../people.ts";
 import type { Setup, Step } from "../script.ts";
 import type { Ring, Server } from "../servers.ts";
@@ -116,9 +108,7 @@ export class Dice {
   }
 
   /** One of the choices, each as often as its weight says. */
-  weighted<Choice extends { readonly weight: number }>(
-    [first, ...rest]: readonly Choice[],
-  ): Choice {
+  weighted<Choice extends { readonly weight: number }>([first, ...rest]: readonly Choice[]): Choice {
     if (first === undefined) throw new NoChoice();
     return this.#random.weighted([first, ...rest]);
   }
@@ -205,11 +195,8 @@ export class Dice {
     const last = model.steps.get(model.lastChange ?? -1)?.before;
     const isShared = (name: string) =>
       model.guests.values().some(({ shared }) => shared && isWithin(name, shared.place));
-    return [...model.files.values()]
-      .filter((file) =>
-        last?.get(file.name) !== file || !model.readersOf(file).has("stranger") ||
-        isShared(file.name)
-      )
-      .map(({ name }) => name);
+    return [...model.files.values()].filter((file) =>
+      last?.get(file.name) !== file || !model.readersOf(file).has("stranger") || isShared(file.name)
+    ).map(({ name }) => name);
   }
 }

@@ -1,10 +1,5 @@
 import { assertEquals } from "@std/assert";
-import {
-  kindOf,
-  placeOf,
-  type Subject,
-  subjectOf,
-} from "../../../lib/protocol/own_files/own_files.ts";
+import { kindOf, placeOf, type Subject, subjectOf } from "../../../lib/protocol/own_files/own_files.ts";
 
 const id = "0".repeat(29);
 const subjects: readonly (readonly [string, Subject])[] = [
@@ -30,9 +25,11 @@ for (const [name, subject] of subjects) {
 
 Deno.test("a copy of a folder gets its properties and its marker, but not its locks", () => {
   const isCopied = (name: string) => kindOf(name)?.isCopied;
-  assertEquals(["folders", "properties", "locks"].map((folder) => isCopied(`_ring/${folder}/a`)), [
-    ...[true, true, false],
-  ]);
+  assertEquals(["folders", "properties", "locks"].map((folder) => isCopied(`_ring/${folder}/a`)), [...[
+    true,
+    true,
+    false,
+  ]]);
 });
 
 Deno.test("clients cannot put files of a kind that only later versions know", () => {

@@ -1,9 +1,5 @@
 import { assertEquals } from "@std/assert";
-import {
-  type CommandKind,
-  commandKindOf,
-  hasWonConflict,
-} from "../../../lib/protocol/records/command_kind.ts";
+import { type CommandKind, commandKindOf, hasWonConflict } from "../../../lib/protocol/records/command_kind.ts";
 
 /** The texts that released clients write: the commands, the mirror, the page, and servers for WebDAV and S3. */
 const released: readonly (readonly [string | undefined, CommandKind])[] = [
@@ -42,9 +38,7 @@ Deno.test("commandKindOf takes no program, and no undo without an ID, for a comm
 });
 
 Deno.test("hasWonConflict finds a name in the text of a mirror, or assumes it in a shortened one", () => {
-  const texts = ["a.txt", "b, a.txt", "b, c…", "ba.txt"].map((names) =>
-    `mirror x: conflict in ${names}`
-  );
+  const texts = ["a.txt", "b, a.txt", "b, c…", "ba.txt"].map((names) => `mirror x: conflict in ${names}`);
   assertEquals([...texts, "mirror a.txt…"].map((what) => hasWonConflict(what, "a.txt")), [
     true,
     true,

@@ -44,8 +44,7 @@ Deno.test("each fact is read as it was written, alone and with the others", () =
 });
 
 Deno.test("facts of a later version are not read, and stay in the record", () => {
-  const more =
-    '{"etag":{"md5":"a"},"headers":{"cache-control":7,"link":"a"},"sum":{},"trusted":[1]}';
+  const more = '{"etag":{"md5":"a"},"headers":{"cache-control":7,"link":"a"},"sum":{},"trusted":[1]}';
   assertEquals(factsOf({ more }), { headers: {} });
   assertEquals(
     withFacts(more, { etag: "b", headers: undefined, what: "put a" }),

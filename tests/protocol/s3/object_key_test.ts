@@ -7,16 +7,7 @@ import { anyText } from "../any_text.ts";
 /** Texts with many special characters. */
 const texts = fc.array(
   fc.oneof(
-    fc.constantFrom(
-      ..."/./\\‛‛␀␟␡＼／．ab89F",
-      "\0",
-      "\x1f",
-      "\x7f",
-      "\x80",
-      "\x9f",
-      "u\u0308",
-      "é",
-    ),
+    fc.constantFrom(..."/./\\‛‛␀␟␡＼／．ab89F", "\0", "\x1f", "\x7f", "\x80", "\x9f", "u\u0308", "é"),
     anyText({ maxLength: 3 }),
   ),
   { minLength: 1, maxLength: 12 },

@@ -11,19 +11,14 @@ export function connect(options: PipeOptions = {}) {
 }
 
 /** A connection that receives these bytes, and then the end. */
-export async function receiving(
-  bytes: Uint8Array,
-  options: PipeOptions = {},
-): Promise<FrameConnection> {
+export async function receiving(bytes: Uint8Array, options: PipeOptions = {}): Promise<FrameConnection> {
   const [near, far] = memoryPair(options);
   await far.write(bytes);
   await far.closeWrite();
   return new FrameConnection(near);
 }
 
-export async function* inChunks(
-  ...chunks: readonly (string | Uint8Array)[]
-): AsyncGenerator<Uint8Array> {
+export async function* inChunks(...chunks: readonly (string | Uint8Array)[]): AsyncGenerator<Uint8Array> {
   for (const chunk of chunks) yield await Promise.resolve(bytesOf(chunk));
 }
 

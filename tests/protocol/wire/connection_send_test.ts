@@ -1,9 +1,5 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import {
-  ConnectionError,
-  gatherMs,
-  sendHighWaterBytes,
-} from "../../../lib/protocol/wire/connection.ts";
+import { ConnectionError, gatherMs, sendHighWaterBytes } from "../../../lib/protocol/wire/connection.ts";
 import { encodeFrame, sendQueueBytesMax } from "../../../lib/protocol/wire/frame.ts";
 import { ProtocolError } from "../../../lib/protocol/wire/protocol_error.ts";
 import { bytesOf } from "../bytes.ts";

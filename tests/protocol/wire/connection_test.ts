@@ -78,9 +78,7 @@ Deno.test("FrameConnection asserts that only one caller receives at a time", asy
 });
 
 Deno.test("FrameConnection can continue with a body after the caller has stopped early", async () => {
-  const connection = await receiving(bytesOf(frameOf('{"size":4}'), "abcd", frameOf("{}")), {
-    readBytesMax: 1,
-  });
+  const connection = await receiving(bytesOf(frameOf('{"size":4}'), "abcd", frameOf("{}")), { readBytesMax: 1 });
   await connection.receive();
   for await (const chunk of connection.body()) {
     assertEquals(chunk, bytesOf("a"));

@@ -217,11 +217,7 @@ Deno.test("decodeReply() and decodeAnswer() refuse requests", () => {
 });
 
 Deno.test("decodeIncoming() accepts a LIST without a prefix and a start", () => {
-  assertEquals<unknown>(decodeIncoming({ type: "LIST" }, undefined), {
-    type: "LIST",
-    prefix: "",
-    after: "",
-  });
+  assertEquals<unknown>(decodeIncoming({ type: "LIST" }, undefined), { type: "LIST", prefix: "", after: "" });
 });
 
 Deno.test("decodeIncoming() refuses invalid names with a reason", () => {
@@ -230,10 +226,7 @@ Deno.test("decodeIncoming() refuses invalid names with a reason", () => {
       const value = { type, item };
       assertThrows(() => decodeIncoming(value, undefined), ProtocolError, "Cannot use the name");
     }
-    assertEquals<unknown>(decodeIncoming({ type, item: "__proto__" }, undefined), {
-      type,
-      item: "__proto__",
-    });
+    assertEquals<unknown>(decodeIncoming({ type, item: "__proto__" }, undefined), { type, item: "__proto__" });
   }
 });
 
@@ -294,11 +287,7 @@ Deno.test("decode accepts a body after a FORWARD only if it has the size of the 
   assertThrows(() => decodeIncoming(large, 65537), ProtocolError, "it has no small files");
   const half = { ...record, size: 32769 };
   const many = forward({ type: "WRITE", records: [half, tombstone, half], holder, list });
-  const error = assertThrows(
-    () => decodeIncoming(many, 65538),
-    ProtocolError,
-    "the limit is 65536",
-  );
+  const error = assertThrows(() => decodeIncoming(many, 65538), ProtocolError, "the limit is 65536");
   assert(error instanceof ProtocolError);
   assertEquals(error.status, 413);
 });
@@ -332,11 +321,7 @@ Deno.test("decode refuses a record whose size does not match its hash", () => {
   ];
   for (const invalid of invalidRecords) {
     const value = { ...page, records: [invalid] };
-    assertThrows(
-      () => decodeIncoming(value, undefined),
-      ProtocolError,
-      "it does not match the hash",
-    );
+    assertThrows(() => decodeIncoming(value, undefined), ProtocolError, "it does not match the hash");
   }
 });
 
@@ -347,12 +332,7 @@ Deno.test("decode refuses lists that are too long", () => {
   const visited = new Array(visitsMax + 1).fill({ id: sample.member.id, deed: "stored" });
   const ids = new Array(membersMax + 1).fill(sample.member.id);
   const circle = { ...sample.circle, visited };
-  const survey = {
-    id: sample.member.id,
-    list: "1".repeat(64),
-    files: "2".repeat(64),
-    isSettled: true,
-  };
+  const survey = { id: sample.member.id, list: "1".repeat(64), files: "2".repeat(64), isSettled: true };
   const surveys = new Array(membersMax + 1).fill(survey);
   const errand = { type: "SURVEY", upTo: sample.record.stamp, surveys };
   const long = [
@@ -374,10 +354,7 @@ Deno.test("decodeAnswer() refuses more names of damaged files than fit into a fr
   for (const list of ["damaged", "lost"]) {
     const answer = { type: "VERIFY", status: 200 };
     const names = new Array<string>(verifyNamesMax).fill("a");
-    assertEquals<unknown>(decodeAnswer({ ...answer, [list]: names }, undefined), {
-      ...answer,
-      [list]: names,
-    });
+    assertEquals<unknown>(decodeAnswer({ ...answer, [list]: names }, undefined), { ...answer, [list]: names });
     const tooMany = { ...answer, [list]: [...names, "b"] };
     assertThrows(() => decodeAnswer(tooMany, undefined), ProtocolError, "items");
   }

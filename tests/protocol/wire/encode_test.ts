@@ -83,9 +83,7 @@ Deno.test("encodeAnswer() leaves out a size that would announce a body", () => {
 
 Deno.test("encodeMessage() sends the body of a FORWARD after the frame, not in it", () => {
   const body = bytesOf("hello");
-  const forward = sample.memberMessages.find((message) =>
-    message.type === "FORWARD" && message.body?.length === 5
-  );
+  const forward = sample.memberMessages.find((message) => message.type === "FORWARD" && message.body?.length === 5);
   if (forward?.type !== "FORWARD") throw new Error("no sample");
   const encoded = encodeMessage({ ...forward, body });
   assertEquals(encoded.body, body);
@@ -130,11 +128,7 @@ Deno.test("The largest list, page, survey and write fit in a frame", () => {
     address: `${"x".repeat(256)}:65535`,
     position: "f".repeat(512),
   };
-  const visited = new Array(visitsMax).fill({
-    id: member.id,
-    deed: "skipped",
-    by: member.id,
-  });
+  const visited = new Array(visitsMax).fill({ id: member.id, deed: "skipped", by: member.id });
   const update = encodeMessage({
     type: "UPDATE",
     ...envelope,
@@ -152,34 +146,20 @@ Deno.test("The largest list, page, survey and write fit in a frame", () => {
     next: record.name,
     partial: true,
   });
-  const survey = {
-    id: member.id,
-    list: "1".repeat(64),
-    files: "2".repeat(64),
-    isSettled: false,
-  };
+  const survey = { id: member.id, list: "1".repeat(64), files: "2".repeat(64), isSettled: false };
   const surveys = encodeMessage({
     type: "FORWARD",
     ...envelope,
     hop: 1,
     circle: { ...sample.circle, visited },
-    errand: {
-      type: "SURVEY",
-      upTo: record.stamp,
-      surveys: new Array(membersMax).fill(survey),
-    },
+    errand: { type: "SURVEY", upTo: record.stamp, surveys: new Array(membersMax).fill(survey) },
   });
   const write = encodeMessage({
     type: "FORWARD",
     ...envelope,
     hop: 1,
     circle: { ...sample.circle, visited },
-    errand: {
-      type: "WRITE",
-      records: new Array(writesMax).fill(record),
-      holder: member.id,
-      list: "1".repeat(64),
-    },
+    errand: { type: "WRITE", records: new Array(writesMax).fill(record), holder: member.id, list: "1".repeat(64) },
     members: new Array(membersMax).fill(member),
   });
   for (const { head: bytes } of [update, page, surveys, write]) {

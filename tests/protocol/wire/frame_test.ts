@@ -1,10 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import {
-  encodeFrame,
-  frameBytesMax,
-  FrameDecoder,
-  jsonDepthMax,
-} from "../../../lib/protocol/wire/frame.ts";
+import { encodeFrame, frameBytesMax, FrameDecoder, jsonDepthMax } from "../../../lib/protocol/wire/frame.ts";
 import type { FrameEvent } from "../../../lib/protocol/wire/frame.ts";
 import { ProtocolError } from "../../../lib/protocol/wire/protocol_error.ts";
 import { InvariantError } from "../../../lib/ring/assert.ts";
@@ -68,11 +63,7 @@ for (
     ["an answer of HTTP", "HTTP/1.1 400 Bad Request\r\n", "an HTTP client"],
     ["a GET of HTTP", "GET / HTTP/1.1\r\n", "an HTTP client"],
     ["a PUT of HTTP", "PUT /a HTTP/1.1\r\n", "an HTTP client"],
-    [
-      "the beginning of TLS",
-      "\x16\x03\x01\x02\x00\x01",
-      "a TLS client",
-    ],
+    ["the beginning of TLS", "\x16\x03\x01\x02\x00\x01", "a TLS client"],
   ] as const
 ) {
   Deno.test(`FrameDecoder recognises ${what}`, () => {
@@ -111,10 +102,7 @@ Deno.test("FrameDecoder returns a frame and its body, in pieces of any size", ()
 });
 
 Deno.test("FrameDecoder returns only an end event for an empty body", () => {
-  assertEquals(eventsOf(frameOf('{"size":0}')), [
-    { type: "frame", value: { size: 0 }, size: 0 },
-    { type: "end" },
-  ]);
+  assertEquals(eventsOf(frameOf('{"size":0}')), [{ type: "frame", value: { size: 0 }, size: 0 }, { type: "end" }]);
 });
 
 Deno.test("FrameDecoder returns both frames if two arrive in one chunk", () => {
@@ -163,9 +151,7 @@ Deno.test("FrameDecoder returns the same events for chunks of any size", () => {
   fc.assert(fc.property(fc.array(frame, { maxLength: 6 }), sizes, (frames, sizes) => {
     const bytes = bytesOf(
       ...frames.flatMap(({ text, body }) =>
-        body.length === 0
-          ? [encodeFrame({ text })]
-          : [encodeFrame({ text, size: body.length }), body]
+        body.length === 0 ? [encodeFrame({ text })] : [encodeFrame({ text, size: body.length }), body]
       ),
     );
     assertEquals(joinData(eventsOf(bytes, sizes)), eventsOf(bytes));

@@ -1,19 +1,8 @@
-import {
-  assert,
-  assertEquals,
-  assertMatch,
-  assertRejects,
-  assertStringIncludes,
-} from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { createHash } from "node:crypto";
 import { ConnectionError, FrameConnection } from "../../../lib/protocol/wire/connection.ts";
 import { encodeFrame, frameBytesMax, type JsonObject } from "../../../lib/protocol/wire/frame.ts";
-import {
-  greet,
-  HandshakeError,
-  helloBytesMax,
-  welcome,
-} from "../../../lib/protocol/wire/handshake.ts";
+import { greet, HandshakeError, helloBytesMax, welcome } from "../../../lib/protocol/wire/handshake.ts";
 import { invitationKey } from "../../../lib/protocol/wire/invitation.ts";
 import { ProtocolError } from "../../../lib/protocol/wire/protocol_error.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
@@ -77,10 +66,7 @@ Deno.test("over TLS both proofs include the listener's certificate, which preven
   using connection = connect();
   const [near, far] = connection.ends;
   const [endPoint, another] = ["AA:01", "AA:02"];
-  await Promise.all([
-    greet(near, { ...dialler, endPoint }),
-    welcome(far, { ...listener, endPoint }),
-  ]);
+  await Promise.all([greet(near, { ...dialler, endPoint }), welcome(far, { ...listener, endPoint })]);
   // A man in the middle has another certificate, and passes on all messages.
   using between = connect();
   const [from, to] = between.ends;
@@ -92,12 +78,7 @@ Deno.test("over TLS both proofs include the listener's certificate, which preven
 
 Deno.test("two sides that can use TLS refuse a connection without it (downgrade attack)", async () => {
   const marked = { canEncrypt: true };
-  for (
-    const [near, far] of [
-      [{ ...dialler, ...marked }, listener],
-      [dialler, { ...listener, ...marked }],
-    ] as const
-  ) {
+  for (const [near, far] of [[{ ...dialler, ...marked }, listener], [dialler, { ...listener, ...marked }]] as const) {
     using connection = connect();
     await Promise.all([greet(connection.ends[0], near), welcome(connection.ends[1], far)]);
   }
@@ -105,11 +86,7 @@ Deno.test("two sides that can use TLS refuse a connection without it (downgrade 
   const [near, far] = connection.ends;
   const welcomed = welcome(far, { ...listener, ...marked }).catch((error) => error);
   const greeted = greet(near, { ...dialler, ...marked });
-  await assertRejects(
-    () => greeted,
-    HandshakeError,
-    "not encrypted although both sides can encrypt",
-  );
+  await assertRejects(() => greeted, HandshakeError, "not encrypted although both sides can encrypt");
   near.close();
   assert(await welcomed instanceof Error);
 });
@@ -122,9 +99,7 @@ Deno.test("a listener detects a downgrade attack even if the dialler does not", 
   const welcomed = welcome(far, { ...listener, canEncrypt: true }).catch((error) => error);
   await near.send(encodeFrame({ type: "HELLO", nonce: digits + mark, id: dialler.id }));
   const hello = await receive(near);
-  await near.send(
-    encodeFrame(proofOf([digits + mark, String(hello.nonce), dialler.id, listener.id])),
-  );
+  await near.send(encodeFrame(proofOf([digits + mark, String(hello.nonce), dialler.id, listener.id])));
   const error = await welcomed;
   assert(error instanceof ProtocolError && error.status === 401, `${error}`);
   assertStringIncludes(error.message, "not encrypted although both sides can encrypt");
@@ -137,26 +112,17 @@ Deno.test("while a ring changes its secret, two sides accept each other if they 
     new Secret(otherSecret.reveal(), [secret]),
     otherSecret,
   ];
-  for (
-    const [one, other] of [[old, both], [both, next], [next, old], [next, last], [last, next]]
-  ) {
+  for (const [one, other] of [[old, both], [both, next], [next, old], [next, last], [last, next]]) {
     if (one === undefined || other === undefined) continue;
     using connection = connect();
     const [near, far] = connection.ends;
-    await Promise.all([
-      greet(near, { ...dialler, secret: one }),
-      welcome(far, { ...listener, secret: other }),
-    ]);
+    await Promise.all([greet(near, { ...dialler, secret: one }), welcome(far, { ...listener, secret: other })]);
   }
 });
 
 Deno.test("an invited machine is accepted as a guest, only over TLS, until the invitation ends", async () => {
   const now = Math.floor(Date.now() / 1000);
-  const invite = async (
-    end: number,
-    tls: { endPoint?: string },
-    key = invitationKey(secret, end),
-  ) => {
+  const invite = async (end: number, tls: { endPoint?: string }, key = invitationKey(secret, end)) => {
     using connection = connect();
     const [near, far] = connection.ends;
     const guest = { secret: key, id: "", invitation: end, ...tls };
@@ -200,18 +166,12 @@ Deno.test("a listener does not call a dialler a stranger that closes the connect
 });
 
 const invalidProofs: [string, (facts: readonly string[]) => JsonObject][] = [
-  ["made with another secret", (facts) => ({
-    type: "PROOF",
-    proof: otherSecret.prove("ring dialler", facts),
-  })],
+  ["made with another secret", (facts) => ({ type: "PROOF", proof: otherSecret.prove("ring dialler", facts) })],
   ["of another nonce", ([, ...rest]) => proofOf(["1".repeat(64), ...rest])],
   ["from an earlier handshake", ([own = "", , ...rest]) => proofOf([own, nonce, ...rest])],
   ["of another dialler", ([a = "", b = "", , d = ""]) => proofOf([a, b, "e".repeat(32), d])],
   ["for another listener", ([a = "", b = "", c = ""]) => proofOf([a, b, c, "e".repeat(32)])],
-  ["the listener's own", (facts) => ({
-    type: "PROOF",
-    proof: secret.prove("ring listener", facts),
-  })],
+  ["the listener's own", (facts) => ({ type: "PROOF", proof: secret.prove("ring listener", facts) })],
   ["cut off", (facts) => ({ type: "PROOF", proof: String(proofOf(facts).proof).slice(1) })],
   ["not a string", () => ({ type: "PROOF", proof: 1 })],
   ["missing", () => ({ type: "PROOF" })],

@@ -36,9 +36,7 @@ Deno.test("an invitation contains its key, which every server can compute from t
 Deno.test("parseInvitation() accepts spaces, capital letters, confused letters and digits, and a port", () => {
   const [place = "", token = ""] = line.split("/");
   const spoken = token.toUpperCase().replaceAll("0", "O").replaceAll("1", "l");
-  for (
-    const text of [` ${line}\n`, line.toUpperCase(), `${place}/${spoken}`, `${place}:4043/${token}`]
-  ) {
+  for (const text of [` ${line}\n`, line.toUpperCase(), `${place}/${spoken}`, `${place}:4043/${token}`]) {
     assertEquals(parseInvitation(text).end, end, text);
   }
 });

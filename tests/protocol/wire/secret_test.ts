@@ -1,10 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import {
-  Secret,
-  SecretError,
-  secretLengthMax,
-  secretLengthMin,
-} from "../../../lib/protocol/wire/secret.ts";
+import { Secret, SecretError, secretLengthMax, secretLengthMin } from "../../../lib/protocol/wire/secret.ts";
 
 Deno.test("a generated secret is long, random and valid", () => {
   const secrets = Array.from({ length: 100 }, () => Secret.generate());

@@ -1,12 +1,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Circles, hopTimeoutMs } from "../../../lib/ring/circulation/circles.ts";
 import type { MemberId } from "../../../lib/ring/membership/member.ts";
-import {
-  type Circle,
-  type Command,
-  type DeliveryStatus,
-  deliveryStatuses,
-} from "../../../lib/ring/message.ts";
+import { type Circle, type Command, type DeliveryStatus, deliveryStatuses } from "../../../lib/ring/message.ts";
 import {
   type Broadcast,
   type BroadcastEnd,
@@ -19,17 +14,7 @@ import {
 import fc from "../../property.ts";
 import { envelope, last } from "../harness.ts";
 import { PartHarness, partsFrom } from "../part_harness.ts";
-import {
-  bodyOf,
-  idOf,
-  memberOf,
-  type Name,
-  nameOf,
-  path,
-  recordOf,
-  stampAt,
-  visitsOf,
-} from "../sample.ts";
+import { bodyOf, idOf, memberOf, type Name, nameOf, path, recordOf, stampAt, visitsOf } from "../sample.ts";
 
 const record = recordOf("a", "text");
 const writeCommand: Command = { type: "WRITE", records: [record], holder: idOf("A"), list: "" };
@@ -42,25 +27,25 @@ class BroadcastHarness extends PartHarness {
   readonly broadcast: Broadcast;
   readonly events: string[] = [];
 
-  constructor(others: Name[], { command = writeCommand, ...plan }: Partial<BroadcastPlan> & {
-    command?: Command;
-  } = {}) {
+  constructor(
+    others: Name[],
+    { command = writeCommand, ...plan }: Partial<BroadcastPlan> & { command?: Command } = {},
+  ) {
     super(memberOf("A"), ...others.map((name) => memberOf(name)));
     const { clock, effects, membership, peers } = this;
     const node = { self: idOf("A"), boot: "boot-A", membership, effects, clock, peers };
-    this.circles = new Circles(partsFrom({
-      ...node,
-      broadcasts: {
-        handleReturn: (circle, command) => this.broadcasts.handleReturn(circle, command),
-      },
-    }));
+    this.circles = new Circles(
+      partsFrom({
+        ...node,
+        broadcasts: { handleReturn: (circle, command) => this.broadcasts.handleReturn(circle, command) },
+      }),
+    );
     this.broadcasts = new Broadcasts(partsFrom({ ...node, circles: this.circles }));
     this.broadcast = this.begin(command, plan);
   }
 
   begin(command = writeCommand, plan: Partial<BroadcastPlan> = {}): Broadcast {
-    const then = ({ type }: BroadcastEnd) =>
-      this.events.push(`${type} with ${this.broadcast.copies}`);
+    const then = ({ type }: BroadcastEnd) => this.events.push(`${type} with ${this.broadcast.copies}`);
     return this.broadcasts.begin(command, { timeoutMs, then, ...plan });
   }
 
@@ -70,9 +55,7 @@ class BroadcastHarness extends PartHarness {
   }
 
   report(from: Name, deed: DeliveryStatus, circle = this.broadcast.circle): void {
-    this.step(() =>
-      this.broadcasts.handleReport({ type: "REPORT", ...envelope(from), circle, deed })
-    );
+    this.step(() => this.broadcasts.handleReport({ type: "REPORT", ...envelope(from), circle, deed }));
   }
 
   own(status: DeliveryStatus): void {
@@ -476,10 +459,7 @@ Deno.test("a FIND is complete when it is back and has visited every live member;
     const plan = { command, then: (end: BroadcastEnd) => ends.push(end) };
     const harness = new BroadcastHarness(["B", "C"], plan).send();
     harness.membership.merge([memberOf("D", { status: "dead" })]);
-    harness.comeBack(
-      [...visitsOf("skipped", ...skipped), ...visitsOf("passed", ...visited)],
-      command,
-    );
+    harness.comeBack([...visitsOf("skipped", ...skipped), ...visitsOf("passed", ...visited)], command);
     assertEquals(ends, isComplete ? [{ type: "complete", command }] : []);
   }
 });

@@ -40,12 +40,11 @@ Deno.test("a member that one other server has skipped is tried last, and gets th
   assertEquals(harness.pass(circle), [`to D after ${path(circle)}`]);
   const last = visited(
     "B",
-    ...[
-      ["B", "passed"],
-      ["C", "skipped", "B"],
-      ["D", "passed"],
-      ["A", "passed"],
-    ] satisfies [Name, DeliveryStatus, Name?][],
+    ...[["B", "passed"], ["C", "skipped", "B"], ["D", "passed"], ["A", "passed"]] satisfies [
+      Name,
+      DeliveryStatus,
+      Name?,
+    ][],
   );
   assertEquals(harness.pass(last), [`to C after ${path(last)}`]);
   assertEquals(harness.bodies, [true, true]);
@@ -73,13 +72,7 @@ Deno.test("a server does not try a member again that it has skipped itself", () 
 
 Deno.test("a member that was skipped, and then reached through another server, is not tried again", () => {
   const harness = new DetourHarness("B", "C", "D");
-  const circle = visited(
-    "B",
-    ["B", "passed"],
-    ["D", "passed"],
-    ["C", "stored"],
-    ["A", "passed"],
-  );
+  const circle = visited("B", ["B", "passed"], ["D", "passed"], ["C", "stored"], ["A", "passed"]);
   assertEquals(harness.pass(circle), [`to B after ${path(circle)}`]);
 });
 
@@ -117,11 +110,7 @@ Deno.test("a circle in a ring of two ends if the link back to its creator is bro
 
 Deno.test("a duplicate is passed on to its creator if the sender could not reach the creator", () => {
   const harness = new DetourHarness("B", "C", "D");
-  const circle = visited("B", ["B", "passed"], ["A", "passed"], ["D", "stored"], [
-    "B",
-    "skipped",
-    "D",
-  ]);
+  const circle = visited("B", ["B", "passed"], ["A", "passed"], ["D", "stored"], ["B", "skipped", "D"]);
   assertEquals(harness.relay(circle), [`to B after ${path(circle)}`]);
 });
 
@@ -164,10 +153,7 @@ Deno.test("next() returns an unvisited member, or one that a single other server
   const cases: readonly [Circle, Name | undefined][] = [
     [visited("A", ["A", "passed"], ["B", "skipped", "C"], ["C", "passed"]), "D"],
     [visited("A", ["A", "passed"], ["B", "skipped", "C"], ["C", "passed"], ["D", "passed"]), "B"],
-    [
-      visited("A", ["A", "passed"], ["B", "skipped", "A"], ["C", "passed"], ["D", "passed"]),
-      undefined,
-    ],
+    [visited("A", ["A", "passed"], ["B", "skipped", "A"], ["C", "passed"], ["D", "passed"]), undefined],
     [circleOf("A", { visited: all }), undefined],
   ];
   for (const [circle, expected] of cases) {

@@ -1,24 +1,10 @@
 import { assertEquals } from "@std/assert";
-import {
-  circleKey,
-  hopTimeoutMs,
-  hopTriesMax,
-  receivedCirclesMax,
-} from "../../../lib/ring/circulation/circles.ts";
+import { circleKey, hopTimeoutMs, hopTriesMax, receivedCirclesMax } from "../../../lib/ring/circulation/circles.ts";
 import { type Visit, visitsMax } from "../../../lib/ring/message.ts";
 import fc from "../../property.ts";
 import { CirclesHarness, payload } from "./circles_harness.ts";
 import { envelope } from "../harness.ts";
-import {
-  addressOf,
-  circleOf,
-  idOf,
-  memberOf,
-  type Name,
-  nameOf,
-  path,
-  visitsOf,
-} from "../sample.ts";
+import { addressOf, circleOf, idOf, memberOf, type Name, nameOf, path, visitsOf } from "../sample.ts";
 
 const { body } = payload;
 
@@ -30,9 +16,7 @@ Deno.test("pass() sends to the next live member that the circle has not visited"
   ];
   for (const [visited, expected] of cases) {
     const harness = new CirclesHarness(memberOf("B", { status: "dead" }), "C", "E");
-    assertEquals(harness.pass(circleOf("A", { visited: visitsOf("passed", ...visited) })), [
-      expected,
-    ]);
+    assertEquals(harness.pass(circleOf("A", { visited: visitsOf("passed", ...visited) })), [expected]);
   }
 });
 
@@ -211,9 +195,7 @@ Deno.test("wake() sends the overdue hops again, in the order in which they were 
 
 Deno.test("receive() distinguishes a new circle, one that was sent again, and a duplicate", () => {
   const { circles } = new CirclesHarness("B");
-  const attempts = [0, 0, 2, 2, 1].map((attempt) =>
-    circles.receive(circleOf("B", { attempt })).arrival
-  );
+  const attempts = [0, 0, 2, 2, 1].map((attempt) => circles.receive(circleOf("B", { attempt })).arrival);
   assertEquals(attempts, ["new", "duplicate", "resent", "duplicate", "duplicate"]);
 });
 
@@ -270,10 +252,7 @@ Deno.test("a circle tries every live member once, in order, and comes back", () 
       const name = nameOf(message?.to ?? "");
       if (message === undefined || name === undefined) break;
       visited.push(name);
-      const circle = {
-        ...message.circle,
-        visited: [...message.circle.visited, ...visitsOf("stored", name)],
-      };
+      const circle = { ...message.circle, visited: [...message.circle.visited, ...visitsOf("stored", name)] };
       harness.step(() => {
         if (silent) return harness.circles.handleUnreachable(message.to, "refused");
         harness.circles.handleAck({ type: "ACK", ...envelope(name), hop: message.hop });

@@ -1,10 +1,5 @@
 import { assertEquals } from "@std/assert";
-import {
-  hopTimeoutMs,
-  hopTimeoutMsMax,
-  hopTriesMax,
-  linkRate,
-} from "../../../lib/ring/circulation/circles.ts";
+import { hopTimeoutMs, hopTimeoutMsMax, hopTriesMax, linkRate } from "../../../lib/ring/circulation/circles.ts";
 import { envelope } from "../harness.ts";
 import { circleOf, idOf, type Name, nameOf } from "../sample.ts";
 import { CirclesHarness, payload } from "./circles_harness.ts";

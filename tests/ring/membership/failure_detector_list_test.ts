@@ -45,15 +45,7 @@ Deno.test("a CHECKED with a newer list is merged, and causes no UPDATE if the li
   const other = inRing("B", "C");
   const members = other.node.members;
   const { list } = agreeing(other, "B");
-  server.forget().hear({
-    type: "CHECKED",
-    ...envelope("B"),
-    sequence,
-    list,
-    files,
-    wall: 0,
-    members,
-  });
+  server.forget().hear({ type: "CHECKED", ...envelope("B"), sequence, list, files, wall: 0, members });
   assertEquals(server.circle, "A B C");
   assertEquals(server.sent("UPDATE"), []);
 });
@@ -63,20 +55,9 @@ Deno.test("a CHECKED with a list that lacks something is answered with an UPDATE
   const { sequence, files } = agreeing(server, "B");
   const members = [memberOf("A"), memberOf("B"), memberOf("D")];
   const list = "another";
-  server.forget().hear({
-    type: "CHECKED",
-    ...envelope("B"),
-    sequence,
-    list,
-    files,
-    wall: 0,
-    members,
-  });
+  server.forget().hear({ type: "CHECKED", ...envelope("B"), sequence, list, files, wall: 0, members });
   assertEquals(server.circle, "A B C D");
-  assertEquals(
-    last(server.sent("UPDATE", "B")).members.map(({ id }) => nameOf(id)).join(" "),
-    "A B C D",
-  );
+  assertEquals(last(server.sent("UPDATE", "B")).members.map(({ id }) => nameOf(id)).join(" "), "A B C D");
 });
 
 Deno.test("the list is sent round the ring at most once an interval, even if many members have older lists", () => {

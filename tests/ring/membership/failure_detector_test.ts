@@ -308,9 +308,10 @@ Deno.test("dead members are checked for ever, half of them every 3 s", () => {
 Deno.test("each dead member is checked within 6 s, but at most eight at a time", () => {
   for (const [count, probed] of [[5, 6], [2 * probesMax, 2 * probesMax], [400, 2 * probesMax]]) {
     const server = inRing("B");
-    const gone = Array.from({ length: count ?? 0 }, (_, n) => (
-      memberOf("C", { id: idOfNumber(n), address: `10.1.0.${n % 250}:${4000 + n}`, status: "dead" })
-    ));
+    const gone = Array.from(
+      { length: count ?? 0 },
+      (_, n) => (memberOf("C", { id: idOfNumber(n), address: `10.1.0.${n % 250}:${4000 + n}`, status: "dead" })),
+    );
     server.learn("B", ...gone);
     server.forget().advance(2 * probeIntervalMs);
     const ids = server.sent("CHECK").map(({ to }) => to).filter((id) => id !== idOf("B"));
@@ -333,15 +334,7 @@ Deno.test("a dead member that answers a CHECK gets the list, so that it can deny
   server.forget().advance(probeIntervalMs);
   const { sequence } = last(server.sent("CHECK", "C"));
   const members = [memberOf("A"), memberOf("C"), memberOf("B")];
-  server.forget().hear({
-    type: "CHECKED",
-    ...envelope("C"),
-    sequence,
-    list: "another",
-    files: "",
-    wall: 0,
-    members,
-  });
+  server.forget().hear({ type: "CHECKED", ...envelope("C"), sequence, list: "another", files: "", wall: 0, members });
   const [update] = server.sent("UPDATE", "C");
   assert(update !== undefined);
   assertEquals(update.members.find(({ id }) => id === idOf("C"))?.status, "dead");
@@ -363,17 +356,12 @@ Deno.test("a REFUSE 421 proves that a member is no longer at its address", () =>
   assertEquals(server.member("C")?.status, "alive");
   server.hear(refuse);
   const notes = server.effectsOf("note").filter(({ text }) => text.includes("Another server"));
-  assertEquals(
-    notes.length,
-    1,
-    "logs once that the other server may have lost its disk",
-  );
+  assertEquals(notes.length, 1, "logs once that the other server may have lost its disk");
 });
 
 /** The messages that a server has sent to an address. */
 function sentTo(server: Server, address: string): readonly MemberMessage[] {
-  return server.effectsOf("send").filter((effect) => effect.address === address)
-    .map(({ message }) => message);
+  return server.effectsOf("send").filter((effect) => effect.address === address).map(({ message }) => message);
 }
 
 /** Another server than the intended one answers at an address. */
@@ -414,10 +402,7 @@ Deno.test("a server that returns at another address asks which server is at its 
   // From now on the list contains the new address of B.
   server.learn("B", memberOf("B", { incarnation: 2, address: former }));
   server.forget().advance(2 * probeIntervalMs);
-  assertEquals(
-    sentTo(server, former).filter((message) => "to" in message && message.to === check.to),
-    [],
-  );
+  assertEquals(sentTo(server, former).filter((message) => "to" in message && message.to === check.to), []);
 });
 
 Deno.test("a copy of this server's data that answers at the address of a member is refused", () => {
@@ -425,9 +410,7 @@ Deno.test("a copy of this server's data that answers at the address of a member 
   const address = addressOf("B");
   server.forget();
   misdirected(server, { from: "A", intended: idOf("B"), address });
-  const refusals = sentTo(server, address).flatMap((message) =>
-    message.type === "REFUSE" ? [message.status] : []
-  );
+  const refusals = sentTo(server, address).flatMap((message) => message.type === "REFUSE" ? [message.status] : []);
   assertEquals(refusals, [409]);
   // A server that has connected to itself is not a copy.
   server.forget();
@@ -470,10 +453,7 @@ Deno.test("a server whose machine was suspended asks the others before its first
 });
 
 Deno.test("a clock that is set back, or ahead by less than three seconds, does not count as a pause", () => {
-  const cases: readonly [number, string][] = [[2000, "alive"], [-60_000, "alive"], [
-    5000,
-    "joining",
-  ]];
+  const cases: readonly [number, string][] = [[2000, "alive"], [-60_000, "alive"], [5000, "joining"]];
   for (const [jump, status] of cases) {
     const server = inRing("B");
     server.answering.clear();

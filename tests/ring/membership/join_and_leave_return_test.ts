@@ -26,9 +26,7 @@ Deno.test("a server that returns with the option `previous` also sends an INSERT
   const members = [memberOf("A"), memberOf("C", { status: "dead" })];
   const stored = { incarnation: 1, members, highestStamp: stampZero };
   const server = new Server({ stored, previous }).start();
-  assertEquals(server.sent("INSERT"), [
-    insertOf("A", { incarnation: 2, position: "00", wall: epochMs }),
-  ]);
+  assertEquals(server.sent("INSERT"), [insertOf("A", { incarnation: 2, position: "00", wall: epochMs })]);
 });
 
 /** Server A returns: it remembers C, and has the option to join B. */
@@ -42,12 +40,7 @@ Deno.test("a server that returns sends INSERTs to the previous server until it a
   const server = returningAfter();
   server.advance(3 * insertRetryMs);
   assertEquals(server.sent("INSERT").length, 3);
-  server.forget().hear({
-    type: "INSERTED",
-    ...envelope("C"),
-    stamp: stampZero,
-    members: [memberOf("C")],
-  });
+  server.forget().hear({ type: "INSERTED", ...envelope("C"), stamp: stampZero, members: [memberOf("C")] });
   server.advance(insertTimeoutMs);
   assertEquals(server.sent("INSERT"), []);
   assertEquals(server.effectsOf("note").filter(({ text }) => text.includes("No server")), []);

@@ -118,12 +118,7 @@ Deno.test("an UPDATE is passed on with a stamp that is high enough for a newcome
   const far = stampAt(2 ** 43, "F");
   const server = inRing("B", "C");
   const record = recordOf("a", "text", { stamp: far });
-  const errand = {
-    type: "WRITE",
-    records: [record],
-    holder: idOf("B"),
-    list: server.list,
-  } as const;
+  const errand = { type: "WRITE", records: [record], holder: idOf("B"), list: server.list } as const;
   server.hear({ type: "FORWARD", ...envelope("B"), hop: 1, circle: circleOf("B"), errand });
   server.hear(insertOf("D"));
   for (const { stamp } of server.sent("UPDATE")) assertEquals(stampMillis(stamp), 2 ** 43);
@@ -148,12 +143,7 @@ Deno.test("a newcomer can join by an UPDATE if INSERTED is lost", () => {
   assertEquals(server.effectsOf("reply").map(({ message }) => message.type), ["ACK"]);
   assertEquals(server.receivers("COMPARE"), "C");
   // A late INSERTED changes nothing.
-  server.forget().hear({
-    type: "INSERTED",
-    ...envelope("B"),
-    stamp: stampZero,
-    members: [memberOf("B"), place],
-  });
+  server.forget().hear({ type: "INSERTED", ...envelope("B"), stamp: stampZero, members: [memberOf("B"), place] });
   assertEquals([server.own, server.sent("COMPARE").length], [place, 0]);
 });
 
@@ -297,11 +287,7 @@ Deno.test("a newcomer that is inserted after the last server comes before the fi
   const server = inRing("B", "C");
   server.learn("B", memberOf("A", { incarnation: 1 }));
   const other = new Server({
-    stored: {
-      incarnation: 1,
-      members: [memberOf("A", { position: "ff" })],
-      highestStamp: stampZero,
-    },
+    stored: { incarnation: 1, members: [memberOf("A", { position: "ff" })], highestStamp: stampZero },
   }).start();
   other.learn("B", memberOf("B"), memberOf("C"));
   other.hear(insertOf("D"));
@@ -457,9 +443,7 @@ Deno.test("a newcomer that cannot be reached is refused; the error names the por
   assertEquals(last(server.sent("REFUSE")).status, 403);
   assertEquals(
     refusalOf(server),
-    `${addressOf("D")} cannot join, as ${
-      addressOf("A")
-    } cannot connect to it: open TCP port 4043 in its ` +
+    `${addressOf("D")} cannot join, as ${addressOf("A")} cannot connect to it: open TCP port 4043 in its ` +
       "firewall, or start it with --advertise and an address that others can reach",
   );
   assertEquals(server.member("D"), undefined);

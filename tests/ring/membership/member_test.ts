@@ -1,11 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import {
-  compareMember,
-  compareText,
-  isLive,
-  type Member,
-  mergeMember,
-} from "../../../lib/ring/membership/member.ts";
+import { compareMember, compareText, isLive, type Member, mergeMember } from "../../../lib/ring/membership/member.ts";
 import fc from "../../property.ts";
 import { arbitraryMember, memberOf } from "../sample.ts";
 
@@ -28,11 +22,7 @@ const cases: readonly Case[] = [
   { rule: "dead over suspect", less: { status: "suspect" }, greater: { status: "dead" } },
   { rule: "left over dead", less: { status: "dead" }, greater: { status: "left" } },
   { rule: "the greater position in a tie", less: { position: "20" }, greater: { position: "40" } },
-  {
-    rule: "the greater address in a tie",
-    less: { address: "10.0.0.1:1" },
-    greater: { address: "10.0.0.1:2" },
-  },
+  { rule: "the greater address in a tie", less: { address: "10.0.0.1:1" }, greater: { address: "10.0.0.1:2" } },
   { rule: "a web front over none in a tie", less: {}, greater: { web: "http://10.0.0.1:1/" } },
 ];
 
@@ -48,8 +38,7 @@ for (const { rule, less, greater } of cases) {
 
 Deno.test("compareMember() is 0 for equal records only", () => {
   fc.assert(fc.property(oneMember(), oneMember(), (a, b) => {
-    const isSame = JSON.stringify(Object.entries(a).sort()) ===
-      JSON.stringify(Object.entries(b).sort());
+    const isSame = JSON.stringify(Object.entries(a).sort()) === JSON.stringify(Object.entries(b).sort());
     assertEquals(compareMember(a, b) === 0, isSame);
   }));
 });

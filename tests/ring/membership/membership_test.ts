@@ -1,23 +1,10 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
-import {
-  isLive,
-  type Member,
-  Membership,
-  membersMax,
-} from "../../../lib/ring/membership/member.ts";
+import { isLive, type Member, Membership, membersMax } from "../../../lib/ring/membership/member.ts";
 import { Peers } from "../../../lib/ring/membership/peer.ts";
 import { firstPosition, positionBetween } from "../../../lib/ring/membership/position.ts";
 import fc from "../../property.ts";
 import { partsFrom } from "../part_harness.ts";
-import {
-  arbitraryMember,
-  idOf,
-  idOfNumber,
-  memberOf,
-  type Name,
-  nameOf,
-  sha256,
-} from "../sample.ts";
+import { arbitraryMember, idOf, idOfNumber, memberOf, type Name, nameOf, sha256 } from "../sample.ts";
 
 function membershipOf(records: readonly Member[], self: Name = "A"): Membership {
   const parts = partsFrom({ self: idOf(self), incarnation: 1, peers: new Peers() });
@@ -35,10 +22,9 @@ function arbitraryShuffle(): fc.Arbitrary<[Member[], Member[]]> {
   return fc.array(arbitraryMember(), { maxLength: 12 }).chain((records) =>
     fc.tuple(
       fc.constant(records),
-      fc.tuple(
-        fc.shuffledSubarray(records, { minLength: records.length }),
-        fc.subarray(records),
-      ).map(([all, some]) => [...all, ...some]),
+      fc.tuple(fc.shuffledSubarray(records, { minLength: records.length }), fc.subarray(records)).map((
+        [all, some],
+      ) => [...all, ...some]),
     )
   );
 }
@@ -190,8 +176,7 @@ Deno.test("if two servers insert newcomers after the same member at the same tim
   const first = memberOf("A");
   const [here, there] = [membershipOf([first]), membershipOf([first], "B")];
   const gap = { low: first.position, high: undefined };
-  const newcomer = (name: Name) =>
-    memberOf(name, { position: positionBetween(gap, idOf(name)) ?? "" });
+  const newcomer = (name: Name) => memberOf(name, { position: positionBetween(gap, idOf(name)) ?? "" });
   here.merge([newcomer("C")]);
   there.merge([newcomer("D")]);
   const told = here.all;
@@ -213,12 +198,15 @@ Deno.test("merge() keeps at most membersMax records, and still updates these", (
 
 Deno.test("two full lists merge into the same list, without members that have left or are forgotten", () => {
   const statuses = ["alive", "left", "dead", "forgotten"] as const;
-  const records = Array.from({ length: 2 * membersMax }, (_, n) =>
-    memberOf("B", {
-      id: idOfNumber(n),
-      position: `40${(n * 7919 % 1000).toString(16).padStart(4, "0")}`,
-      status: statuses[n % statuses.length] ?? "alive",
-    }));
+  const records = Array.from(
+    { length: 2 * membersMax },
+    (_, n) =>
+      memberOf("B", {
+        id: idOfNumber(n),
+        position: `40${(n * 7919 % 1000).toString(16).padStart(4, "0")}`,
+        status: statuses[n % statuses.length] ?? "alive",
+      }),
+  );
   const [one, other] = [membershipOf(records), membershipOf(records.toReversed())];
   for (let round = 0; round < 2; round++) {
     one.merge(other.all);

@@ -10,16 +10,7 @@ import { envelope, epochMs, inRing, last, type Server } from "../harness.ts";
 import { page, tell } from "../repair/repair_harness.ts";
 import { forward, write } from "../replication/replication_harness.ts";
 import { messages } from "../messages.ts";
-import {
-  bodyOf,
-  idOf,
-  idOfNumber,
-  memberOf,
-  type Name,
-  nameOf,
-  recordOf,
-  stampAt,
-} from "../sample.ts";
+import { bodyOf, idOf, idOfNumber, memberOf, type Name, nameOf, recordOf, stampAt } from "../sample.ts";
 
 /** The greatest possible stamp: no clock can make a greater one. */
 const lastStamp = `ffffffffffff-ffff-${idOf("F")}`;
@@ -39,10 +30,7 @@ const lying: readonly { what: string; errand: (server: Server) => Command }[] = 
   },
   {
     what: "a FIND that has found a record with the greatest possible stamp",
-    errand: () => ({
-      ...find,
-      found: { record: recordOf("a", "text", { stamp: lastStamp }), holder: idOf("C") },
-    }),
+    errand: () => ({ ...find, found: { record: recordOf("a", "text", { stamp: lastStamp }), holder: idOf("C") } }),
   },
   {
     what: "a FIND that has found another file",
@@ -111,11 +99,7 @@ Deno.test("a server raises its own incarnation above the highest that it accepts
 
 /** A member refuses a message of A, as A is not in its list. */
 function refuse(server: Server, from: Name): void {
-  const about = {
-    status: 403,
-    intended: idOf(from),
-    error: "The sender is not in the list",
-  } as const;
+  const about = { status: 403, intended: idOf(from), error: "The sender is not in the list" } as const;
   server.hear({ type: "REFUSE", ...envelope(from), ...about });
 }
 
@@ -158,9 +142,7 @@ Deno.test("an UPDATE from an unknown server is accepted only if it contains the 
 
 Deno.test("unknown servers are refused when the list is full", () => {
   const server = inRing("B");
-  const others = Array.from({ length: membersMax - 2 }, (_, n) => (
-    { ...memberOf("D"), id: idOfNumber(n + 1) }
-  ));
+  const others = Array.from({ length: membersMax - 2 }, (_, n) => ({ ...memberOf("D"), id: idOfNumber(n + 1) }));
   server.learn("B", ...others);
   server.forget().learn("C", memberOf("C"));
   assertEquals(server.sent("REFUSE").length, 1);
@@ -219,25 +201,14 @@ Deno.test("an unknown server can introduce itself with an UPDATE", () => {
   const server = inRing("B");
   server.learn("F", memberOf("F"));
   assertEquals(server.circle, "A B F");
-  server.forget().hear({
-    type: "CHECK",
-    ...envelope("F"),
-    sequence: 1,
-    list: "",
-    files: "",
-    wall: 0,
-  });
+  server.forget().hear({ type: "CHECK", ...envelope("F"), sequence: 1, list: "", files: "", wall: 0 });
   assertEquals(server.sent("REFUSE"), []);
   assertEquals(server.sent("CHECKED").length, 1);
 });
 
 Deno.test("an unknown server that refuses a message does not get the list", () => {
   const server = inRing("B");
-  const about = {
-    status: 403,
-    intended: idOf("F"),
-    error: "The sender is not in the list",
-  } as const;
+  const about = { status: 403, intended: idOf("F"), error: "The sender is not in the list" } as const;
   server.hear({ type: "REFUSE", ...envelope("F"), ...about });
   assertEquals(server.effects, []);
 });

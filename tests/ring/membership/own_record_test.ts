@@ -5,17 +5,7 @@ import type { Update } from "../../../lib/ring/message.ts";
 import { stampZero } from "../../../lib/ring/stamp.ts";
 import fc from "../../property.ts";
 import { envelope, inRing, last, returning, type Server } from "../harness.ts";
-import {
-  addressOf,
-  circleOf,
-  idOf,
-  memberOf,
-  type Name,
-  nameOf,
-  names,
-  path,
-  visitsOf,
-} from "../sample.ts";
+import { addressOf, circleOf, idOf, memberOf, type Name, nameOf, names, path, visitsOf } from "../sample.ts";
 
 /** The last record of itself that a server has sent. */
 function lastOwnRecord(server: Server): Member | undefined {

@@ -1,19 +1,13 @@
 import { assert, assertEquals, assertNotEquals, assertThrows } from "@std/assert";
 import { InvariantError } from "../../../lib/ring/assert.ts";
-import {
-  firstPosition,
-  positionBetween,
-  positionDigitsMax,
-} from "../../../lib/ring/membership/position.ts";
+import { firstPosition, positionBetween, positionDigitsMax } from "../../../lib/ring/membership/position.ts";
 import fc from "../../property.ts";
 import { idOf, idOfNumber, sha256 } from "../sample.ts";
 
 const id = idOf("A");
 
 function arbitraryId(): fc.Arbitrary<string> {
-  return fc.bigInt({ min: 0n, max: (1n << 128n) - 1n }).map((n) =>
-    n.toString(16).padStart(32, "0")
-  );
+  return fc.bigInt({ min: 0n, max: (1n << 128n) - 1n }).map((n) => n.toString(16).padStart(32, "0"));
 }
 
 /** Positions as the core makes them: the first, and any that ends in a byte other than 0. */
@@ -25,15 +19,13 @@ function arbitraryPosition(): fc.Arbitrary<string> {
 }
 
 function arbitraryGap(): fc.Arbitrary<{ low: string; high: string }> {
-  return fc.tuple(arbitraryPosition(), arbitraryPosition())
-    .filter(([a, b]) => a !== b)
-    .map(([a, b]) => a < b ? { low: a, high: b } : { low: b, high: a });
+  return fc.tuple(arbitraryPosition(), arbitraryPosition()).filter(([a, b]) => a !== b).map(([a, b]) =>
+    a < b ? { low: a, high: b } : { low: b, high: a }
+  );
 }
 
 /** Inserts until there is no room, each time into the gap that `next` returns for the last position. */
-function insertUntilFull(
-  next: (position: string) => { low: string; high: string | undefined },
-): readonly string[] {
+function insertUntilFull(next: (position: string) => { low: string; high: string | undefined }): readonly string[] {
   const positions: string[] = [];
   let gap: { low: string; high: string | undefined } = { low: firstPosition, high: undefined };
   for (;;) {

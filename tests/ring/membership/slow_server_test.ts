@@ -34,8 +34,7 @@ Deno.test("a server that is stopped again and again still finds a dead member", 
 
 Deno.test("a server that is stopped again and again notes it once in ten minutes, or if it was much longer", () => {
   const server = inRing("B", "C");
-  const pauses = () =>
-    server.effectsOf("note").filter(({ text }) => text.includes("was stopped for")).length;
+  const pauses = () => server.effectsOf("note").filter(({ text }) => text.includes("was stopped for")).length;
   for (let times = 0; times < 20; times++) server.pause(pauseMsMin);
   assertEquals(pauses(), 1);
   server.pause(3 * pauseMsMin);

@@ -7,12 +7,7 @@ import { compare } from "./repair_harness.ts";
 import { forward, write } from "../replication/replication_harness.ts";
 import { bodyOf, idOf, memberOf, recordOf, stampAt, tombstoneOf } from "../sample.ts";
 
-const records = inBuckets([
-  recordOf("a", ""),
-  tombstoneOf("b", stampAt(5)),
-  recordOf("c", ""),
-  recordOf("d", ""),
-]);
+const records = inBuckets([recordOf("a", ""), tombstoneOf("b", stampAt(5)), recordOf("c", ""), recordOf("d", "")]);
 
 Deno.test("a COMPARE is answered with the records that differ, in the order of the buckets", () => {
   const server = inRing("B");

@@ -1,10 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { checkIntervalDefaultMs } from "../../../lib/ring/membership/failure_detector.ts";
-import {
-  busyDifferencesMin,
-  differencePause,
-  differencesMin,
-} from "../../../lib/ring/repair/repair.ts";
+import { busyDifferencesMin, differencePause, differencesMin } from "../../../lib/ring/repair/repair.ts";
 import { pageTimeoutMs, pageTriesMax } from "../../../lib/ring/repair/pull.ts";
 import { envelope, inRing, last, returning } from "../harness.ts";
 import { known, page, tell } from "./repair_harness.ts";

@@ -9,11 +9,7 @@ import { memberOf, type Name, recordOf } from "../sample.ts";
 export function page(
   server: Server,
   from: Name,
-  { records = [], ...more }: {
-    records?: readonly FileRecord[];
-    next?: string;
-    partial?: true;
-  } = {},
+  { records = [], ...more }: { records?: readonly FileRecord[]; next?: string; partial?: true } = {},
 ): void {
   const { sequence } = last(server.sent("COMPARE", from));
   server.hear({ type: "PAGE", ...envelope(from), sequence, records, ...more });
@@ -28,14 +24,7 @@ export function known(server: Server, name: string): FileRecord {
 
 /** A member sends a CHECK with this digest of its files. */
 export function tell(server: Server, files: string, from: Name = "B"): void {
-  server.hear({
-    type: "CHECK",
-    ...envelope(from),
-    sequence: 1,
-    list: "",
-    files,
-    wall: server.now.wall,
-  });
+  server.hear({ type: "CHECK", ...envelope(from), sequence: 1, list: "", files, wall: server.now.wall });
 }
 
 /** A member without files, except for `changes`, sends a COMPARE. */

@@ -78,12 +78,7 @@ Deno.test("a sync begins when the last of the missed writes is settled", () => {
 });
 
 Deno.test("a server has to sync if it was dead or gone in another list, but not if it was suspect", () => {
-  const cases: readonly [MemberStatus, string][] = [
-    ["suspect", ""],
-    ["dead", "B"],
-    ["left", "B"],
-    ["forgotten", "B"],
-  ];
+  const cases: readonly [MemberStatus, string][] = [["suspect", ""], ["dead", "B"], ["left", "B"], ["forgotten", "B"]];
   for (const [status, required] of cases) {
     for (const own of ["alive", "joining"] as const) {
       const harness = new SyncHarness(own);

@@ -6,18 +6,7 @@ import { inRingWithTombstones } from "./tombstone_gc_harness.ts";
 import { inRing, last, returning, Server } from "../harness.ts";
 import { page, tell } from "./repair_harness.ts";
 import { forward, write } from "../replication/replication_harness.ts";
-import {
-  bodyOf,
-  circleOf,
-  idOf,
-  memberOf,
-  nameOf,
-  path,
-  putOf,
-  recordOf,
-  stampAt,
-  tombstoneOf,
-} from "../sample.ts";
+import { bodyOf, circleOf, idOf, memberOf, nameOf, path, putOf, recordOf, stampAt, tombstoneOf } from "../sample.ts";
 
 const upTo = stampAt(1000, "C");
 
@@ -51,10 +40,7 @@ Deno.test("a repeated SURVEY replaces this server's earlier answer", () => {
   forward(server, write(server, recordOf("a", "text")), { body: bodyOf("text") });
   const theirs = { id: idOf("D"), list: "", files: "", isSettled: true };
   const again = survey(server, [...first, theirs], 1);
-  assertEquals(again.map(({ id, isSettled }) => [nameOf(id), isSettled]), [
-    ["D", true],
-    ["A", false],
-  ]);
+  assertEquals(again.map(({ id, isSettled }) => [nameOf(id), isSettled]), [["D", true], ["A", false]]);
 });
 
 const unsettled: readonly { when: string; make: () => Server }[] = [

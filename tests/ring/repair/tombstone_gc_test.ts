@@ -160,9 +160,7 @@ Deno.test("all SURVEYs of a request have the same stamp", () => {
   server.collect();
   surveyed(server, surveyOf(server, "B", { isSettled: false }));
   server.advance(surveyPauseMs);
-  const stamps = server.sent("FORWARD").map(({ errand }) =>
-    errand.type === "SURVEY" ? errand.upTo : ""
-  );
+  const stamps = server.sent("FORWARD").map(({ errand }) => errand.type === "SURVEY" ? errand.upTo : "");
   assertEquals([stamps.length, new Set(stamps).size], [2, 1]);
 });
 

@@ -155,8 +155,12 @@ Deno.test("a claim of one name is answered only after a change that may contain 
 Deno.test("a change of many files is refused while a server of an older version is in the ring", () => {
   const server = inRing("B");
   server.hear({
-    ...{ type: "CHECK", ...envelope("B"), sequence: 1, wall: server.now.wall },
-    ...{ list: server.list, files: server.disk.digest },
+    type: "CHECK",
+    ...envelope("B"),
+    sequence: 1,
+    wall: server.now.wall,
+    list: server.list,
+    files: server.disk.digest,
   });
   const request = server.ask(change);
   assertEquals(server.answerTo(request)?.status, 503);

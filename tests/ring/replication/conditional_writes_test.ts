@@ -1,10 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import {
-  claimedNamesMax,
-  Claims,
-  claimsMax,
-  claimsMsMax,
-} from "../../../lib/ring/replication/conditional_writes.ts";
+import { claimedNamesMax, Claims, claimsMax, claimsMsMax } from "../../../lib/ring/replication/conditional_writes.ts";
 import { type Stamp, stampZero } from "../../../lib/ring/stamp.ts";
 import { writeTimeoutMs } from "../../../lib/ring/replication/writes.ts";
 import { envelope, epochMs, inRing, last, type Server } from "../harness.ts";
@@ -53,11 +48,7 @@ Deno.test("a write that would replace an older record is answered 412, with the 
     const request = server.ask({ ...putOf("a", "text"), replaces });
     comeBack(server, { visited: everywhere, found });
     const { status, stamp, sha256 } = server.answerTo(request) ?? {};
-    assertEquals({ status, stamp, sha256 }, {
-      status: 412,
-      stamp: record.stamp,
-      sha256: record.sha256,
-    });
+    assertEquals({ status, stamp, sha256 }, { status: 412, stamp: record.stamp, sha256: record.sha256 });
   }
   const server = inRing("B", "C");
   server.ask({ ...putOf("a", "text"), replaces: record.stamp });
@@ -86,9 +77,7 @@ Deno.test("if there is a greater claim, the creator claims the name again above 
   assert(second > later);
   for (let passed = 0; passed < writeTimeoutMs; passed += 1000) {
     const greater = stampAt(epochMs + 7_200_000 + passed, "B");
-    forward(server, { type: "FIND", item: "a", claim: greater }, {
-      circle: circleOf("C", { sequence: 10 + passed }),
-    });
+    forward(server, { type: "FIND", item: "a", claim: greater }, { circle: circleOf("C", { sequence: 10 + passed }) });
     comeBackOwn(server);
     server.advance(1000);
   }
@@ -124,25 +113,17 @@ Deno.test("if a greater claim does not arrive, the same file is written again wi
 
 Deno.test("conditional writes to the same name wait for each other, those to other names do not", () => {
   const server = inRing("B");
-  const requests = ["a", "a", "b"].map((item) =>
-    server.ask({ ...putOf(item, "text"), replaces: "" })
-  );
+  const requests = ["a", "a", "b"].map((item) => server.ask({ ...putOf(item, "text"), replaces: "" }));
   assertEquals(claimsOf(server).length, 2);
   const items = server.sent("FORWARD").map(({ errand }) => errand.type === "FIND" && errand.item);
   assertEquals(items, ["a", "b"]);
-  assertEquals(requests.map((request) => server.answerTo(request)), [
-    undefined,
-    undefined,
-    undefined,
-  ]);
+  assertEquals(requests.map((request) => server.answerTo(request)), [undefined, undefined, undefined]);
 });
 
 /** The last claim of A returns after it has visited all members. */
 function comeBackOwn(server: Server): void {
   const own = last(
-    server.sent("FORWARD").filter(({ circle, errand }) =>
-      circle.creator === idOf("A") && errand.type === "FIND"
-    ),
+    server.sent("FORWARD").filter(({ circle, errand }) => circle.creator === idOf("A") && errand.type === "FIND"),
   );
   const visited = everywhere;
   const hop = { hop: 99, circle: { ...own.circle, visited }, errand: own.errand };

@@ -53,10 +53,7 @@ Deno.test("search() on a server that is alone returns its own record at once", (
   const harness = new FindHarness();
   assertEquals([harness.search(), harness.search(true)], [undefined, undefined]);
   const mine = { record: recordOf("a", "mine"), holder: idOf("A") };
-  assertEquals(harness.searches, [
-    { outcome: "known", find: undefined },
-    { outcome: "known", find: mine },
-  ]);
+  assertEquals(harness.searches, [{ outcome: "known", find: undefined }, { outcome: "known", find: mine }]);
 });
 
 Deno.test("search() sends a FIND with this server's record, and returns the record that comes back", () => {
@@ -96,9 +93,7 @@ Deno.test("search() does not wait for a member that has died meanwhile", () => {
 
 Deno.test("search() sends the FIND again every second, and fails after findTimeoutMs", () => {
   const harness = new FindHarness("B");
-  harness.step(() =>
-    harness.reads.search("a", undefined, (search) => harness.searches.push(search))
-  );
+  harness.step(() => harness.reads.search("a", undefined, (search) => harness.searches.push(search)));
   harness.takeHop();
   for (let at = resendMs; at < findTimeoutMs; at += resendMs) {
     harness.wake(resendMs);

@@ -57,11 +57,7 @@ const outcomes: readonly { rule: string; outcome: WriteOutcome; result: StoreRes
     outcome: { outcome: "superseded", previous },
     result: { status: "stored", previous, changed: false },
   },
-  {
-    rule: "a full disk is a failure",
-    outcome: { outcome: "full" },
-    result: { status: "failed", reason: "full" },
-  },
+  { rule: "a full disk is a failure", outcome: { outcome: "full" }, result: { status: "failed", reason: "full" } },
 ];
 
 for (const { rule, outcome, result } of outcomes) {
@@ -79,10 +75,7 @@ Deno.test("store() passes the body to the write, if there is one", () => {
   const record = recordOf("a", "text");
   harness.store(record, { body: bodyOf("text") });
   harness.store(record);
-  assertEquals(harness.take("write").map(({ write }) => write), [
-    { record, body: bodyOf("text") },
-    { record },
-  ]);
+  assertEquals(harness.take("write").map(({ write }) => write), [{ record, body: bodyOf("text") }, { record }]);
 });
 
 Deno.test("store() fetches a body that is missing, and writes the record again", () => {

@@ -1,10 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { resendMs } from "../../../lib/ring/circulation/broadcasts.ts";
-import {
-  findTimeoutMs,
-  lookUpsPerSecond,
-  TokenBucket,
-} from "../../../lib/ring/replication/reads.ts";
+import { findTimeoutMs, lookUpsPerSecond, TokenBucket } from "../../../lib/ring/replication/reads.ts";
 import type { FileAnswer } from "../../../lib/ring/request.ts";
 import { envelope, inRing, last, Server } from "../harness.ts";
 import {
@@ -19,14 +15,7 @@ import {
   tombstoneOf,
   visitsOf,
 } from "../sample.ts";
-import {
-  comeBack,
-  everywhere,
-  forward,
-  joining,
-  report,
-  sentRound,
-} from "./replication_harness.ts";
+import { comeBack, everywhere, forward, joining, report, sentRound } from "./replication_harness.ts";
 
 Deno.test("GET is answered from this server's own disk while it is alive", () => {
   const server = inRing("B", "C");
@@ -116,10 +105,7 @@ Deno.test("GET fetches a file that only another server has, stores it, and retur
   const request = server.ask({ type: "GET", item: "a" });
   comeBack(server, { visited: everywhere, found: { record, holder: idOf("C") } });
   const [fetch] = server.jobs("fetch");
-  assertEquals([fetch?.record, fetch?.sources], [
-    record,
-    [addressOf("C"), addressOf("B")],
-  ]);
+  assertEquals([fetch?.record, fetch?.sources], [record, [addressOf("C"), addressOf("B")]]);
   assertEquals(server.answerTo(request), undefined);
   if (fetch !== undefined) server.fetched(fetch, true);
   assertEquals(server.answerTo(request)?.status, 200);
@@ -201,10 +187,10 @@ Deno.test("DELETE stores a tombstone here and everywhere, and counts its copies"
   assertEquals(tombstone, tombstoneOf("a", tombstone?.stamp ?? ""));
   assert((tombstone?.stamp ?? "") > stampAt(1000));
   const { errand, body } = last(server.sent("FORWARD"));
-  assertEquals([errand, body], [
-    { type: "WRITE", records: [tombstone], holder: idOf("A"), list: server.list },
-    undefined,
-  ]);
+  assertEquals(
+    [errand, body],
+    [{ type: "WRITE", records: [tombstone], holder: idOf("A"), list: server.list }, undefined],
+  );
   report(server, "B");
   report(server, "C");
   const answer = { type: "DELETE" as const, item: "a", status: 200, copies: 3 };
@@ -365,8 +351,7 @@ for (const type of ["GET", "DELETE"] as const) {
     const server = exhausted();
     const sent = server.sent("FORWARD").length;
     const request = server.ask({ type, item: "one more" });
-    const error = `This server looks for at most ${lookUpsPerSecond} names a second on the ` +
-      "others; try again";
+    const error = `This server looks for at most ${lookUpsPerSecond} names a second on the ` + "others; try again";
     assertEquals(server.answerTo(request), { type, item: "one more", status: 503, error });
     assertEquals(server.sent("FORWARD").length, sent);
     assertEquals(server.effectsOf("refused"), [{ type: "refused", bound: "look_ups" }]);

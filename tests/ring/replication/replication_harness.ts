@@ -2,14 +2,7 @@
 import { assert } from "@std/assert";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
-import type {
-  Circle,
-  CircleName,
-  Command,
-  DeliveryStatus,
-  Find,
-  Forward,
-} from "../../../lib/ring/message.ts";
+import type { Circle, CircleName, Command, DeliveryStatus, Find, Forward } from "../../../lib/ring/message.ts";
 import type { Stamp } from "../../../lib/ring/stamp.ts";
 import { envelope, last, returning, Server } from "../harness.ts";
 import { circleOf, idOf, memberOf, type Name, visitsOf } from "../sample.ts";
@@ -20,12 +13,16 @@ export function sentRound(server: Server): Circle {
 }
 
 /** A server sends a REPORT about A's last circle, or about another one. */
-export function report(server: Server, from: Name, { deed = "stored", circle, members, claims }: {
-  deed?: DeliveryStatus;
-  claims?: readonly Stamp[];
-  circle?: CircleName;
-  members?: readonly Member[];
-} = {}): void {
+export function report(
+  server: Server,
+  from: Name,
+  { deed = "stored", circle, members, claims }: {
+    deed?: DeliveryStatus;
+    claims?: readonly Stamp[];
+    circle?: CircleName;
+    members?: readonly Member[];
+  } = {},
+): void {
   const { creator, boot, sequence } = circle ?? sentRound(server);
   const about = { circle: { creator, boot, sequence }, deed };
   const news = { ...(members && { members }), ...(claims && { claims }) };

@@ -2,12 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import type { Forward } from "../../../lib/ring/message.ts";
 import { resendMs } from "../../../lib/ring/circulation/broadcasts.ts";
-import {
-  gatherMsMax,
-  writeCirclesMax,
-  writesMax,
-  writeTimeoutMs,
-} from "../../../lib/ring/replication/writes.ts";
+import { gatherMsMax, writeCirclesMax, writesMax, writeTimeoutMs } from "../../../lib/ring/replication/writes.ts";
 import { inRing, last, type Server } from "../harness.ts";
 import { forward, report } from "./replication_harness.ts";
 import { bodyOf, idOf, memberOf, nameOf, path, putOf, recordOf } from "../sample.ts";
@@ -108,9 +103,7 @@ Deno.test("at most writesMax writes are sent together, with at most inlineBytesM
     fill(server);
     for (let n = 0; n < count; n++) server.ask(putOf(`more ${n}`, "x".repeat(bytes)));
     server.advance(gatherMsMax);
-    const [, , ...sent] = own(server).map(({ errand }) =>
-      errand.type === "WRITE" ? errand.records.length : 0
-    );
+    const [, , ...sent] = own(server).map(({ errand }) => errand.type === "WRITE" ? errand.records.length : 0);
     assertEquals(sent[0], first);
     assertEquals(sent.reduce((sum, records) => sum + records, 0), count);
   }
@@ -142,10 +135,7 @@ Deno.test("if the creator can store only one of its writes, only that one is ack
   report(server, "B");
   fill(server);
   server.disk.full = true;
-  const requests = [
-    server.ask({ type: "DELETE", item: "old" }),
-    server.ask(putOf("new", "text")),
-  ];
+  const requests = [server.ask({ type: "DELETE", item: "old" }), server.ask(putOf("new", "text"))];
   server.advance(gatherMsMax);
   assertEquals(last(circles(server)), "old new");
   report(server, "B");
@@ -231,10 +221,10 @@ Deno.test("writes that another server has sent together are reported once, when 
   forward(server, errand, { body: bodyOf("text of atext of b") });
   const [first, second] = server.jobs("write");
   assert(first !== undefined && second !== undefined);
-  assertEquals([first.write, second.write], [
-    { record: a, body: bodyOf("text of a") },
-    { record: b, body: bodyOf("text of b") },
-  ]);
+  assertEquals(
+    [first.write, second.write],
+    [{ record: a, body: bodyOf("text of a") }, { record: b, body: bodyOf("text of b") }],
+  );
   server.finish(first);
   assertEquals(server.sent("REPORT"), []);
   server.finish(second);

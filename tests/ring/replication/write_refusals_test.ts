@@ -24,19 +24,18 @@ Deno.test("the answer is 504 if fewer servers than minCopies have stored a write
 
 Deno.test("a server whose clock is far from the median of the others refuses writes of clients", () => {
   const far = clockDifferenceMaxMs + 1000;
-  const cases: readonly { jump: number; clocks: Partial<Record<Name, number>>; error?: string }[] =
-    [
-      { jump: 0, clocks: {} },
-      { jump: far, clocks: {}, error: "61 s ahead of" },
-      { jump: -far, clocks: {}, error: "61 s behind" },
-      { jump: clockDifferenceMaxMs, clocks: {} },
-      // One of three other clocks is wrong, but the median is right.
-      { jump: 0, clocks: { B: 3_600_000 } },
-      { jump: 0, clocks: { D: -3_600_000 } },
-      // One half of the clocks is wrong: the last common time decides.
-      { jump: 0, clocks: { B: 3_600_000, C: 3_600_000 } },
-      { jump: 0, clocks: { B: 3_600_000, C: 3_600_000, D: 3_600_000 }, error: "3600 s behind" },
-    ];
+  const cases: readonly { jump: number; clocks: Partial<Record<Name, number>>; error?: string }[] = [
+    { jump: 0, clocks: {} },
+    { jump: far, clocks: {}, error: "61 s ahead of" },
+    { jump: -far, clocks: {}, error: "61 s behind" },
+    { jump: clockDifferenceMaxMs, clocks: {} },
+    // One of three other clocks is wrong, but the median is right.
+    { jump: 0, clocks: { B: 3_600_000 } },
+    { jump: 0, clocks: { D: -3_600_000 } },
+    // One half of the clocks is wrong: the last common time decides.
+    { jump: 0, clocks: { B: 3_600_000, C: 3_600_000 } },
+    { jump: 0, clocks: { B: 3_600_000, C: 3_600_000, D: 3_600_000 }, error: "3600 s behind" },
+  ];
   for (const { jump, clocks, error } of cases) {
     const server = inRing("B", "C", "D");
     for (const name of ["B", "C", "D"] as const) tellClock(server, name, clocks[name] ?? 0);

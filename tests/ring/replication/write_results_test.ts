@@ -14,9 +14,7 @@ function listWith(server: Server) {
 
 /** The last circle of A comes back. */
 function comeBack(server: Server, visited: ReturnType<typeof visitsOf>): void {
-  const { errand, circle } = last(
-    server.sent("FORWARD").filter(({ circle }) => circle.creator === idOf("A")),
-  );
+  const { errand, circle } = last(server.sent("FORWARD").filter(({ circle }) => circle.creator === idOf("A")));
   const about = { hop: 9, circle: { ...circle, visited }, errand };
   server.hear({ type: "FORWARD", ...envelope("B"), ...about });
 }

@@ -23,21 +23,18 @@ import {
 import { everywhere, forward, report, sentRound, write } from "./replication_harness.ts";
 
 Deno.test("PUT is not answered before this server and every live member have it on disk", () => {
-  fc.assert(fc.property(
-    fc.shuffledSubarray<Name>(["A", "B", "C"], { minLength: 3 }),
-    (order) => {
-      const server = inRing("B", "C");
-      server.held.add("write");
-      const request = server.ask(putOf("a", "text"));
-      for (const name of order) {
-        assertEquals(server.answerTo(request), undefined);
-        if (name === "A") server.release("write");
-        else report(server, name);
-      }
-      assertEquals(server.answerTo(request)?.status, 201);
-      assertEquals(server.answerTo(request)?.copies, 3);
-    },
-  ));
+  fc.assert(fc.property(fc.shuffledSubarray<Name>(["A", "B", "C"], { minLength: 3 }), (order) => {
+    const server = inRing("B", "C");
+    server.held.add("write");
+    const request = server.ask(putOf("a", "text"));
+    for (const name of order) {
+      assertEquals(server.answerTo(request), undefined);
+      if (name === "A") server.release("write");
+      else report(server, name);
+    }
+    assertEquals(server.answerTo(request)?.status, 201);
+    assertEquals(server.answerTo(request)?.copies, 3);
+  }));
 });
 
 Deno.test("PUT is answered with what was stored: hash, type and stamp", () => {
@@ -60,12 +57,7 @@ Deno.test("PUT sends the record, with its body, while it is still being written"
   assertEquals(message?.body, bodyOf("text"));
   const { record } = server.jobs("write")[0]?.write ?? {};
   assert(record !== undefined);
-  assertEquals(message?.errand, {
-    type: "WRITE",
-    records: [record],
-    holder: idOf("A"),
-    list: server.list,
-  });
+  assertEquals(message?.errand, { type: "WRITE", records: [record], holder: idOf("A"), list: server.list });
 });
 
 Deno.test("PUT sends the record of a large file without its body, with the ID of the upload", () => {
@@ -276,10 +268,7 @@ Deno.test("each request gets its own answer, in whatever order disks and servers
       if (what.type === "GET" && answer.status === 200) {
         const texts = asks.filter(({ type, item }) => type === "PUT" && item === what.item);
         const hashes = texts.map(({ item, text }) => putOf(item, text).sha256);
-        assert(
-          hashes.includes(answer.sha256 ?? ""),
-          "a GET was answered with the body of another file",
-        );
+        assert(hashes.includes(answer.sha256 ?? ""), "a GET was answered with the body of another file");
       }
     }
   }));

@@ -97,8 +97,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "prepare() keeps one connection ready for the next body, and opens a new one before the old one expires",
+  name: "prepare() keeps one connection ready for the next body, and opens a new one before the old one expires",
   ...net,
   fn: async () => {
     await using opened = open();

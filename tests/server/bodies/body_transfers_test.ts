@@ -15,13 +15,7 @@ const net = needs("net");
 const large = bytesOf(200_000);
 
 /** The record of the large body. */
-const record = {
-  name: "large",
-  stamp: "",
-  sha256: sha256Of(large),
-  size: large.length,
-  contentType: "",
-};
+const record = { name: "large", stamp: "", sha256: sha256Of(large), size: large.length, contentType: "" };
 
 /** A server that has sent an upload round the ring. */
 const creator = "c".repeat(32);
@@ -29,13 +23,7 @@ const creator = "c".repeat(32);
 /** The transfers of one server, and a second server. It sends bodies to the second one after that has joined. */
 function start(behave?: Behaviour, { isAlone = false } = {}) {
   const next = new FakeSource(new Map(), behave);
-  const member: Member = {
-    id: "b".repeat(32),
-    incarnation: 1,
-    status: "alive",
-    address: next.address,
-    position: "8",
-  };
+  const member: Member = { id: "b".repeat(32), incarnation: 1, status: "alive", address: next.address, position: "8" };
   const store = new MemoryStore();
   const transfers = new BodyTransfers({
     self: store.id,
@@ -176,11 +164,7 @@ Deno.test({
     const chunks = async function* () {
       for (let sent = 0; sent < size; sent += chunk.length) yield chunk;
     };
-    const { sha256 } = await started.transfers.receive(chunks(), {
-      name: "one",
-      size,
-      visited: [],
-    });
+    const { sha256 } = await started.transfers.receive(chunks(), { name: "one", size, visited: [] });
     isBack.resolve();
     await eventually(() => arrived[0] === sha256, { what: "the rest" });
     await started.receive("two", inHalves());

@@ -47,13 +47,7 @@ function bodiesOf(files: readonly File[]): ReadonlyMap<string, Uint8Array> {
 const deadlineMs = 20_000;
 
 /** The server that has sent an upload round the ring. */
-const uploader: Member = {
-  id: "a".repeat(32),
-  incarnation: 1,
-  status: "alive",
-  address: "127.0.0.1:1",
-  position: "8",
-};
+const uploader: Member = { id: "a".repeat(32), incarnation: 1, status: "alive", address: "127.0.0.1:1", position: "8" };
 
 /** A fetcher, and the store for large bodies. */
 function startFetcher() {
@@ -132,8 +126,7 @@ const other = bytesOf(1000, 12345);
 const large = bytesOf(300_000);
 
 Deno.test({
-  name:
-    "Fetcher opens a body at another server, which can be read as a whole and in parts, and does not store it",
+  name: "Fetcher opens a body at another server, which can be read as a whole and in parts, and does not store it",
   ...net,
   fn: async () => {
     for (const [file] of [filesOf(1), filesOf(1, large.length)]) {
@@ -214,13 +207,11 @@ const faults: readonly {
   },
   {
     name: "answers 404 for another hash",
-    fault: (connection) =>
-      connection.send(encodeAnswer({ type: "FETCH", status: 404, sha256: sha256Of(other) })),
+    fault: (connection) => connection.send(encodeAnswer({ type: "FETCH", status: 404, sha256: sha256Of(other) })),
   },
   {
     name: "answers with an error",
-    fault: (connection) =>
-      connection.send(encodeAnswer({ type: "ERROR", status: 400, error: "No." })),
+    fault: (connection) => connection.send(encodeAnswer({ type: "ERROR", status: 400, error: "No." })),
   },
   {
     name: "sends a message instead of an answer",
@@ -334,10 +325,7 @@ for (const version of ["answerRest", "answer"] as const) {
       const [file] = filesOf(1, large.length);
       assert(file !== undefined);
       let offset = 0;
-      await using first = new FakeSource(
-        new Map(),
-        (connection) => breakOff(connection, file, 200_000),
-      );
+      await using first = new FakeSource(new Map(), (connection) => breakOff(connection, file, 200_000));
       await using second = new FakeSource(bodiesOf([file]), async (connection) => {
         const sha256 = await connection.nextFetch() ?? "";
         offset = connection.offset;
@@ -379,10 +367,7 @@ Deno.test({
     const [file, other] = filesOf(2, large.length);
     assert(file !== undefined && other !== undefined);
     const offsets: number[] = [];
-    await using wrong = new FakeSource(
-      new Map(),
-      (connection) => breakOff(connection, other, 200_000),
-    );
+    await using wrong = new FakeSource(new Map(), (connection) => breakOff(connection, other, 200_000));
     await using good = new FakeSource(bodiesOf([file]), async (connection) => {
       for (let sha256 = await connection.nextFetch(); sha256 !== undefined;) {
         offsets.push(connection.offset);
@@ -404,18 +389,15 @@ Deno.test({
     assert(file !== undefined);
     const damaged = { ...file, body: file.body.map((byte, at) => at === 7 ? byte ^ 1 : byte) };
     const offsets: number[] = [];
-    await using source = new FakeSource(
-      new Map([[file.record.sha256, damaged.body]]),
-      async (connection) => {
-        const sha256 = await connection.nextFetch() ?? "";
-        const { offset } = connection;
-        offsets.push(offset);
-        if (offset > 0) return await connection.answerRest(sha256);
-        // A source that reads the whole body notices the damage before its end.
-        await connection.send(fetchAnswer(sha256, damaged.body), damaged.body.subarray(0, 200_000));
-        await connection.close();
-      },
-    );
+    await using source = new FakeSource(new Map([[file.record.sha256, damaged.body]]), async (connection) => {
+      const sha256 = await connection.nextFetch() ?? "";
+      const { offset } = connection;
+      offsets.push(offset);
+      if (offset > 0) return await connection.answerRest(sha256);
+      // A source that reads the whole body notices the damage before its end.
+      await connection.send(fetchAnswer(sha256, damaged.body), damaged.body.subarray(0, 200_000));
+      await connection.close();
+    });
     using started = startFetcher();
     assertEquals(await started.fetchAll([file], [source]), [{ ok: false }]);
     assertEquals(offsets, [0, 200_000, 0]);
@@ -457,16 +439,13 @@ Deno.test({
     assert(last !== undefined);
     const small = filesOf(10);
     const released = Promise.withResolvers<void>();
-    await using source = new FakeSource(
-      bodiesOf([last, ...large, ...small]),
-      async (connection) => {
-        for (let sha256 = await connection.nextFetch(); sha256 !== undefined;) {
-          if (large.some(({ record }) => record.sha256 === sha256)) await released.promise;
-          await connection.answer(sha256);
-          sha256 = await connection.nextFetch();
-        }
-      },
-    );
+    await using source = new FakeSource(bodiesOf([last, ...large, ...small]), async (connection) => {
+      for (let sha256 = await connection.nextFetch(); sha256 !== undefined;) {
+        if (large.some(({ record }) => record.sha256 === sha256)) await released.promise;
+        await connection.answer(sha256);
+        sha256 = await connection.nextFetch();
+      }
+    });
     using started = startFetcher();
     const fetching = started.fetchAll(large, [source]);
     await eventually(() => source.connections === large.length, { what: "the connections" });
@@ -496,11 +475,7 @@ Deno.test({
     await started.fetchAll(files, [source]);
     assertEquals(source.connections, 1);
     {
-      using _ = replaceMethod(
-        performance,
-        "now",
-        (now) => () => now.call(performance) + peerIdleMs + 1000,
-      );
+      using _ = replaceMethod(performance, "now", (now) => () => now.call(performance) + peerIdleMs + 1000);
       started.fetcher.sweep();
     }
     await eventually(() => ended, { what: "the connection to end" });

@@ -28,8 +28,14 @@ const records = writes.map(({ record }) => record);
 function compareOf(compare: Partial<Compare> = {}): Compare {
   const member = { id: self, incarnation: 1, status: "joining", address: "a:1", position: "" };
   return {
-    ...{ type: "COMPARE", from: self, to: other, sequence: 1, after: "", digests: nothing },
-    ...{ member: { ...member, status: "joining" }, bodies: true },
+    type: "COMPARE",
+    from: self,
+    to: other,
+    sequence: 1,
+    after: "",
+    digests: nothing,
+    member: { ...member, status: "joining" },
+    bodies: true,
     ...compare,
   };
 }
@@ -53,9 +59,7 @@ Deno.test("a page is sent with its bodies to a server that has none of them", ()
   assertEquals(page, { ...pageOf(records), body });
   const arrived = new ArrivedBodies();
   arrived.take(page);
-  assertEquals(records.map((record) => arrived.bodyOf(record)?.length), [
-    ...[10, undefined, undefined, 20],
-  ]);
+  assertEquals(records.map((record) => arrived.bodyOf(record)?.length), [...[10, undefined, undefined, 20]]);
 });
 
 const bucket = bucketOfName("d") * bucketDigits;
@@ -110,9 +114,7 @@ Deno.test("a body with another hash than its record is not used", () => {
   page.body?.fill(0, 0, 1);
   const arrived = new ArrivedBodies();
   arrived.take(page);
-  assertEquals(records.map((record) => arrived.bodyOf(record) !== undefined), [
-    ...[false, false, false, true],
-  ]);
+  assertEquals(records.map((record) => arrived.bodyOf(record) !== undefined), [...[false, false, false, true]]);
 });
 
 Deno.test("a body that is shorter than its record says is not used", () => {
@@ -139,15 +141,11 @@ Deno.test({
     for (let n = 0; n < count; n++) await client.put(`${n}`, { size: 500, body: bytesOf(500, n) });
     client.close();
     let fetched = 0;
-    using _ = replaceMethod(
-      Fetcher.prototype,
-      "fetch",
-      (fetch) =>
-        function (this: Fetcher, ...task) {
-          fetched++;
-          return fetch.apply(this, task);
-        },
-    );
+    using _ = replaceMethod(Fetcher.prototype, "fetch", (fetch) =>
+      function (this: Fetcher, ...task) {
+        fetched++;
+        return fetch.apply(this, task);
+      });
     const previous = ring.server().address;
     ring.servers.push(await startServer({ ip, port: 0, previous }));
     await untilAlive(ring.server(1).address, 2);

@@ -76,11 +76,7 @@ Deno.test("PartialBodies keeps a limited number for a limited time", async () =>
   assertEquals(all.map(({ isOver }) => isOver), all.map((_, index) => index === 0));
   bodies.sweep();
   assert(!all[1]?.isOver);
-  using _ = replaceMethod(
-    performance,
-    "now",
-    (now) => () => now.call(performance) + partialBodyMs + 1000,
-  );
+  using _ = replaceMethod(performance, "now", (now) => () => now.call(performance) + partialBodyMs + 1000);
   bodies.sweep();
   assert(all.every(({ isOver }) => isOver));
 });

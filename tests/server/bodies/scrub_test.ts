@@ -15,10 +15,7 @@ const never = 1_000_000_000;
 const atOnce = 1;
 
 /** No other server has a body. */
-const fetcher = {
-  fetch: () => Promise.resolve({ ok: false }),
-  isMissingAt: () => Promise.resolve(true),
-};
+const fetcher = { fetch: () => Promise.resolve({ ok: false }), isMissingAt: () => Promise.resolve(true) };
 
 /** A store in which tests damage records. */
 class FakeStore {
@@ -131,10 +128,7 @@ class Fixture implements AsyncDisposable {
 
 function files(count: number, size = 1): FileRecord[] {
   const record = recordOf("", { body: bytesOf(1) });
-  return Array.from(
-    { length: count },
-    (_, i) => ({ ...record, size, name: `${i}`.padStart(4, "0") }),
-  );
+  return Array.from({ length: count }, (_, i) => ({ ...record, size, name: `${i}`.padStart(4, "0") }));
 }
 
 Deno.test("verify() checks every record once, and returns which were repaired and which are lost", async () => {
@@ -163,12 +157,7 @@ testInDirectory("verify() counts every file once, and no versions", async (direc
       store.write(names.map((name) => inline(name, { stamp: now + version, body })));
     }
     assertEquals(store.versions({ limit: 1000 }).length, 300);
-    const driver = {
-      repair: () => Promise.resolve([]),
-      fail: () => {},
-      isCurrent: true,
-      members: [],
-    };
+    const driver = { repair: () => Promise.resolve([]), fail: () => {}, isCurrent: true, members: [] };
     const lost = new LostBodies({ store, driver, fetcher });
     const scrub = new Scrub({ store, driver, lost, intervalMs: never });
     const { checked, damagedCount } = await scrub.verify();
@@ -237,9 +226,7 @@ Deno.test("the background pass repairs damaged files, again and again", async ()
   await using fixture = new Fixture(files(100), atOnce);
   for (const name of ["0099", "0000"]) {
     fixture.store.damaged.add(name);
-    await eventually(() => fixture.repaired.some((names) => names.includes(name)), {
-      what: `${name} to be repaired`,
-    });
+    await eventually(() => fixture.repaired.some((names) => names.includes(name)), { what: `${name} to be repaired` });
   }
   assertEquals(fixture.failures, []);
 });

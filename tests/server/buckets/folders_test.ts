@@ -28,9 +28,7 @@ const refused: readonly (readonly [method: string, path: string, init?: RequestI
   ["MOVE", "b", { headers: { Destination: "/photos/a.jpg/c" } }],
   ["COPY", "photos/", { headers: { Destination: "/b/c" } }],
   ["LOCK", "b/c", {
-    body:
-      `<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype>` +
-      "</lockinfo>",
+    body: `<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype>` + "</lockinfo>",
   }],
 ];
 
@@ -53,9 +51,7 @@ testWithNet("no request makes a file and a folder of one name", async () => {
   const list = await wire.ask({ type: "LIST", prefix: "" });
   assertEquals(list.type === "LIST" && list.files.map(({ name }) => name), ["b", "photos/a.jpg"]);
   // One of the two writes is first.
-  const both = await Promise.all(
-    ["c", "c/d"].map((path) => folder.ask("PUT", path, { body: "1" })),
-  );
+  const both = await Promise.all(["c", "c/d"].map((path) => folder.ask("PUT", path, { body: "1" })));
   assertEquals(both.map(({ status }) => status).toSorted(), [201, 409]);
   // A MOVE may replace an empty folder with a file.
   assertEquals(await folder.bring("MOVE", "b", "/empty"), 204);
@@ -76,17 +72,14 @@ testWithNet("a name that was a file can become a folder, at all servers", async 
 });
 
 Deno.test({
-  name:
-    "a file and a folder with the same name, from an older server, can both be used and deleted",
+  name: "a file and a folder with the same name, from an older server, can both be used and deleted",
   ...needs("net", "read", "write"),
   fn: async () => {
     const directory = await Deno.makeTempDir({ prefix: "ring-test-" });
     const store = openDiskStore(directory, {});
     store.write(["photos", "photos/a.jpg"].map((name) => inline(name, { body: bytesOf(1) })));
     store.close();
-    await using ring = await Ring.start({
-      server: { dataDirectory: () => directory, web: { port: 0 } },
-    });
+    await using ring = await Ring.start({ server: { dataDirectory: () => directory, web: { port: 0 } } });
     ring.directories.push(directory);
     const ask = async (method: string, path: string, init: RequestInit = {}) => {
       const response = await fetch(ring.server().web + path, { method, ...init });

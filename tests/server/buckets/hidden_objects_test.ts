@@ -17,33 +17,25 @@ testWithNet("they become ordinary files as soon as no older server is in the rin
   const client = await RingClient.connect(ring.server().address, { timeoutMs: 20_000, secret });
   const s3 = clientOf(ring, 1);
   const namesIn = async (prefix: string) =>
-    (await Array.fromAsync(client.list(prefix))).map(({ name }) => name)
-      .filter((name) => !name.startsWith(accessFolder));
+    (await Array.fromAsync(client.list(prefix))).map(({ name }) => name).filter((name) =>
+      !name.startsWith(accessFolder)
+    );
   try {
     await s3({ method: "PUT", target: "/data" });
     // A new server first gets the older versions of the other one.
-    await eventually(() =>
-      client.plan({ prefix: "", at: Date.now() }).then(() => true, () => false)
-    );
+    await eventually(() => client.plan({ prefix: "", at: Date.now() }).then(() => true, () => false));
     const large = "l".repeat(100_000);
-    const texts = new Map([["2026//b.txt", "b"], ["Mu\u0308ller", large], ["dir/", ""], [
-      "..",
-      "up",
-    ]]);
+    const texts = new Map([["2026//b.txt", "b"], ["Mu\u0308ller", large], ["dir/", ""], ["..", "up"]]);
     const put = (name: string, text: string) => {
       const body = new TextEncoder().encode(text);
       return client.put(name, { size: body.length, body });
     };
     {
-      using _ = replaceMethod(
-        ServerBackend.prototype,
-        "status",
-        (status) =>
-          function (this: ServerBackend) {
-            const { namesObjects: _, ...answer } = status.call(this);
-            return answer;
-          },
-      );
+      using _ = replaceMethod(ServerBackend.prototype, "status", (status) =>
+        function (this: ServerBackend) {
+          const { namesObjects: _, ...answer } = status.call(this);
+          return answer;
+        });
       // A new server has stored it, and then an older one has replaced it.
       await put("data/．．", "older");
       for (const [key, text] of texts) await put(hiddenNameOf({ bucket: "data", key }), text);

@@ -3,12 +3,7 @@ import { assertEquals } from "@std/assert";
 import { ByteCache } from "../../../lib/files/byte_cache.ts";
 import { MountedFolder } from "../../../lib/server/buckets/mounted_folder.ts";
 import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
-import {
-  errorXml,
-  type MockAnswer,
-  type MockStore,
-  startMockStore,
-} from "../../bucket/mock_store.ts";
+import { errorXml, type MockAnswer, type MockStore, startMockStore } from "../../bucket/mock_store.ts";
 import { testWithNet } from "../../permission.ts";
 
 const habits = { checksConditions: true, listsInOrder: true, hasFlatKeys: true };
@@ -43,44 +38,32 @@ testWithNet("an upload that the store refuses makes room for the next one", () =
     const name = "films/a";
     const chunks = ReadableStream.from([new Uint8Array(3)]);
     const received = await folder.receive(chunks, { name, size: 3 });
-    const { answer } = await folder.request({
-      ...{ type: "PUT", item: name, contentType: "video/x", ...received },
-    });
+    const { answer } = await folder.request({ type: "PUT", item: name, contentType: "video/x", ...received });
     assertEquals(answer.status, 502);
     await slots.take(3, { waitMs: 1000 });
   });
 });
 
 for (const size of [10, 100_000]) {
-  testWithNet(
-    `an object of ${size} bytes that was read comes from memory while the store has the same`,
-    () => {
-      const content = "a".repeat(size);
-      const headers = {
-        ...{ "content-length": String(size), "etag": '"a"' },
-        "last-modified": new Date(0).toUTCString(),
-      };
-      const read = { headers, body: content };
-      return withFolder([read, { headers }, { headers }], async (folder, _, store) => {
-        for (let time = 0; time < 3; time++) {
-          const { body } = await folder.request({ type: "GET", item: "films/a" });
-          const text = await new Response(ReadableStream.from(body?.chunks() ?? [])).text();
-          assertEquals(text, content);
-          body?.close();
-        }
-        assertEquals(store.requests.map(({ line }) => line), [
-          ...["GET /films/a", "HEAD /films/a", "HEAD /films/a"],
-        ]);
-      });
-    },
-  );
+  testWithNet(`an object of ${size} bytes that was read comes from memory while the store has the same`, () => {
+    const content = "a".repeat(size);
+    const headers = { "content-length": String(size), "etag": '"a"', "last-modified": new Date(0).toUTCString() };
+    const read = { headers, body: content };
+    return withFolder([read, { headers }, { headers }], async (folder, _, store) => {
+      for (let time = 0; time < 3; time++) {
+        const { body } = await folder.request({ type: "GET", item: "films/a" });
+        const text = await new Response(ReadableStream.from(body?.chunks() ?? [])).text();
+        assertEquals(text, content);
+        body?.close();
+      }
+      assertEquals(store.requests.map(({ line }) => line), [...["GET /films/a", "HEAD /films/a", "HEAD /films/a"]]);
+    });
+  });
 }
 
 testWithNet("a list goes on after a page without any objects", () => {
   const page = (more: string) => `<ListBucketResult>${more}</ListBucketResult>`;
-  const empty = page(
-    "<IsTruncated>true</IsTruncated><NextContinuationToken>1</NextContinuationToken>",
-  );
+  const empty = page("<IsTruncated>true</IsTruncated><NextContinuationToken>1</NextContinuationToken>");
   const last = page(
     "<Contents><Key>a</Key><Size>1</Size><ETag>b</ETag>" +
       "<LastModified>2026-12-20T00:00:00Z</LastModified></Contents>",
@@ -93,7 +76,9 @@ testWithNet("a list goes on after a page without any objects", () => {
 
 testWithNet("an object can have more header fields than a record of the ring", () => {
   const headers = {
-    ...{ "etag": '"a"', "last-modified": "Sun, 20 Dec 2026 00:00:00 GMT", "content-length": "3" },
+    "etag": '"a"',
+    "last-modified": "Sun, 20 Dec 2026 00:00:00 GMT",
+    "content-length": "3",
     "content-disposition": `attachment; filename="${"a".repeat(5000)}"`,
   };
   return withFolder([{ headers, body: "abc" }], async (folder) => {
@@ -118,9 +103,6 @@ testWithNet("a file is found if the store has its name in another form of Unicod
     const { answer, body } = await folder.request({ type: "GET", item: "films/é/ü" });
     body?.close();
     assertEquals([answer.status, answer.item], [200, "films/é/ü"]);
-    assertEquals(
-      store.requests.at(-1)?.line,
-      `GET /films/${key.split("/").map(encodeURIComponent).join("/")}`,
-    );
+    assertEquals(store.requests.at(-1)?.line, `GET /films/${key.split("/").map(encodeURIComponent).join("/")}`);
   });
 });

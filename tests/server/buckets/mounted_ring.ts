@@ -21,10 +21,7 @@ export interface Mounted {
   /** A client at the ring's port. */
   readonly client: RingClient;
   /** Sends a request to a server over HTTP, with the ring's secret. */
-  readonly ask: (
-    path: string,
-    init?: RequestInit & { readonly server?: number },
-  ) => Promise<Answer>;
+  readonly ask: (path: string, init?: RequestInit & { readonly server?: number }) => Promise<Answer>;
 }
 
 export interface Answer {
@@ -41,8 +38,9 @@ export interface TestStore extends RunningStore {
 }
 
 /** The real store that `deno task stores` has started. */
-export const realStore: (RunningStore & { readonly name: StoreName }) | undefined =
-  needs("env").ignore ? undefined : JSON.parse(Deno.env.get("TEST_STORE") ?? "null") ?? undefined;
+export const realStore: (RunningStore & { readonly name: StoreName }) | undefined = needs("env").ignore
+  ? undefined
+  : JSON.parse(Deno.env.get("TEST_STORE") ?? "null") ?? undefined;
 
 /** Starts a ring as the store, unless there is a real one: each test gets a folder of its own there. */
 async function openStore(): Promise<TestStore> {
@@ -52,12 +50,7 @@ async function openStore(): Promise<TestStore> {
   const ring = await startS3Ring();
   assertEquals((await clientOf(ring)({ method: "PUT", target: "/films" })).status, 200);
   const key = { accessKey: "ring", secretKey };
-  return {
-    ...key,
-    port: portOf(ring),
-    prefix: "",
-    [Symbol.asyncDispose]: () => ring[Symbol.asyncDispose](),
-  };
+  return { ...key, port: portOf(ring), prefix: "", [Symbol.asyncDispose]: () => ring[Symbol.asyncDispose]() };
 }
 
 /** A client of S3 for the store itself. */
@@ -102,8 +95,11 @@ export async function mountFolder(
 ): Promise<void> {
   const { port, accessKey, secretKey, prefix } = store;
   const mount = {
-    ...{ folder: place.folder, prefix: prefix + place.prefix, bucket: "films" },
-    ...{ endpoint: `http://127.0.0.1:${port}/`, credentials: { accessKey, secretKey } },
+    folder: place.folder,
+    prefix: prefix + place.prefix,
+    bucket: "films",
+    endpoint: `http://127.0.0.1:${port}/`,
+    credentials: { accessKey, secretKey },
   };
   const save = async (habits?: StoreHabits) => {
     const body = new TextEncoder().encode(encodeMount({ ...mount, habits }, secret));

@@ -99,10 +99,7 @@ export class Homes implements AsyncDisposable {
 }
 
 /** Asks the server at an address, over a connection of its own. */
-export async function ask<Answer>(
-  address: Address,
-  request: (client: RingClient) => Promise<Answer>,
-): Promise<Answer> {
+export async function ask<Answer>(address: Address, request: (client: RingClient) => Promise<Answer>): Promise<Answer> {
   const client = await RingClient.connect(address, { timeoutMs, secret });
   try {
     return await request(client);

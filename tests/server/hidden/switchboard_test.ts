@@ -1,12 +1,7 @@
 /** Access to the switchboard, and its limits. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { setImmediate } from "node:timers/promises";
-import {
-  clientSecretIn,
-  createKey,
-  keyFileOf,
-  passwordOf,
-} from "../../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { ConnectionError, FrameConnection } from "../../../lib/protocol/wire/connection.ts";
 import {
   connectWithTicket,
@@ -24,29 +19,26 @@ import { ask, Homes, secret, timeoutMs } from "./homes.ts";
 
 const hidden = hideAddress(`${ip}:1`, "a".repeat(32));
 
-testWithNet(
-  "only the ring's secret lets a server hold a line, relay, or connect anywhere",
-  async () => {
-    await using homes = new Homes();
-    const { door } = await homes.start({});
-    await using open = await Ring.start();
-    const { key, body } = createKey({ name: "all", write: [""], read: [""] });
-    await ask(door, (client) => client.put(keyFileOf(key.name), { size: body.length, body }));
-    const password = clientSecretIn(passwordOf(secret, key));
-    const requests: LineRequest[] = [
-      { type: "LINE", address: hidden, boot: "1" },
-      { type: "RELAY", address: door },
-      { type: "REACH", address: door, ticket: makeTicket() },
-    ];
-    for (const request of requests) {
-      for (const [address, known] of [[door], [door, password], [open.server().address]] as const) {
-        using wire = await Wire.connect(address, known);
-        await wire.send(request);
-        assertEquals((await wire.receive())?.value.status, 401, request.type);
-      }
+testWithNet("only the ring's secret lets a server hold a line, relay, or connect anywhere", async () => {
+  await using homes = new Homes();
+  const { door } = await homes.start({});
+  await using open = await Ring.start();
+  const { key, body } = createKey({ name: "all", write: [""], read: [""] });
+  await ask(door, (client) => client.put(keyFileOf(key.name), { size: body.length, body }));
+  const password = clientSecretIn(passwordOf(secret, key));
+  const requests: LineRequest[] = [
+    { type: "LINE", address: hidden, boot: "1" },
+    { type: "RELAY", address: door },
+    { type: "REACH", address: door, ticket: makeTicket() },
+  ];
+  for (const request of requests) {
+    for (const [address, known] of [[door], [door, password], [open.server().address]] as const) {
+      using wire = await Wire.connect(address, known);
+      await wire.send(request);
+      assertEquals((await wire.receive())?.value.status, 401, request.type);
     }
-  },
-);
+  }
+});
 
 testWithNet("a server relays only to members, and a ticket works once", async () => {
   await using homes = new Homes();
@@ -77,13 +69,12 @@ testWithNet("a server relays only to members, and a ticket works once", async ()
 
 /** A switchboard without sockets, with one hidden member. */
 class Board implements AsyncDisposable {
-  readonly #member: Member = {
-    ...{ id: "a".repeat(32), incarnation: 1, status: "alive", address: hidden, position: "80" },
-  };
+  readonly #member: Member = { id: "a".repeat(32), incarnation: 1, status: "alive", address: hidden, position: "80" };
   /** The servers whose lines have ended, or were replaced. */
   readonly broken: string[] = [];
   readonly switchboard = new Switchboard({
-    ...{ address: `${ip}:2`, members: () => [this.#member] },
+    address: `${ip}:2`,
+    members: () => [this.#member],
     onBreak: (address) => this.broken.push(address),
   });
   readonly #ends: (() => Promise<void>)[] = [];

@@ -75,9 +75,12 @@ testWithNet("each trouble of a backup is sent once, without its folder", async (
   const file = new MirrorFile(backend);
   const start = () => {
     const notifier = new Notifier({
-      ...{ self: "a", address: "a:4043", page: undefined, backend, credentials: () => undefined },
-      members:
-        () => [{ id: "a", incarnation: 1, status: "alive", address: "a:4043", position: "a" }],
+      self: "a",
+      address: "a:4043",
+      page: undefined,
+      backend,
+      credentials: () => undefined,
+      members: () => [{ id: "a", incarnation: 1, status: "alive", address: "a:4043", position: "a" }],
       dialler: { ask: () => Promise.resolve(undefined) },
       dropped: () => undefined,
       notify: { url: webhook.url, lookMs: 2, settleMs: 1 },

@@ -16,17 +16,13 @@ import { needs } from "../../permission.ts";
 import { FakeWebhook } from "../fake_webhook.ts";
 import { Ring } from "../ring.ts";
 
-const current = {
-  machine: "laptop",
-  path: "/docs",
-  state: "current",
-  waiting: 0,
-  stuck: [],
-  stuckCount: 0,
-} as const;
+const current = { machine: "laptop", path: "/docs", state: "current", waiting: 0, stuck: [], stuckCount: 0 } as const;
 const conflict = { id: "1", type: "conflict", count: 1, name: "docs/salary.txt" } as const;
 const report: MirrorReport = {
-  ...{ ...current, state: "stuck", stuckCount: 3, events: [conflict] },
+  ...current,
+  state: "stuck",
+  stuckCount: 3,
+  events: [conflict],
   stuck: [{ name: "tax.pdf", reason: "the disk is full" }],
 };
 
@@ -52,33 +48,24 @@ async function getList(owner: Owner, password?: string): Promise<{ status: numbe
   return { status: answer.status, text: await answer.text() };
 }
 
-testAsOwner(
-  "a mirror is listed while it runs and afterwards, outside the history",
-  async (owner) => {
-    const { digest } = await owner.context().status();
-    {
-      using _ = await connect(owner);
-      const { output } = await owner.run("status");
-      assertMatch(
-        output,
-        /laptop:\/docs of docs\/: behind, 3 stuck\n +stuck +tax.pdf: the disk is full\n.*2 more/,
-      );
-      assertMatch(output, /laptop found 1 conflict .*: docs\/salary.txt/);
-    }
-    await untilStatus(owner, /last seen .*, 3 stuck/);
+testAsOwner("a mirror is listed while it runs and afterwards, outside the history", async (owner) => {
+  const { digest } = await owner.context().status();
+  {
     using _ = await connect(owner);
-    const { json } = await owner.run("status");
-    assertEquals([json.mirroredFolders, json.mirrorEvents].map((list) => Object(list).length), [
-      1,
-      1,
-    ]);
-    assertEquals([json.files, json.mirrors], [0, true]);
-    await owner.context().ask(async (client) => {
-      assertEquals(await Array.fromAsync(client.log()), []);
-      assertEquals((await client.status()).mirrorDigest, digest);
-    });
-  },
-);
+    const { output } = await owner.run("status");
+    assertMatch(output, /laptop:\/docs of docs\/: behind, 3 stuck\n +stuck +tax.pdf: the disk is full\n.*2 more/);
+    assertMatch(output, /laptop found 1 conflict .*: docs\/salary.txt/);
+  }
+  await untilStatus(owner, /last seen .*, 3 stuck/);
+  using _ = await connect(owner);
+  const { json } = await owner.run("status");
+  assertEquals([json.mirroredFolders, json.mirrorEvents].map((list) => Object(list).length), [1, 1]);
+  assertEquals([json.files, json.mirrors], [0, true]);
+  await owner.context().ask(async (client) => {
+    assertEquals(await Array.fromAsync(client.log()), []);
+    assertEquals((await client.status()).mirrorDigest, digest);
+  });
+});
 
 testAsOwner("a mirror with a key is listed, and only the secret opens the list", async (owner) => {
   const key = await owner.addKey({ name: "ada", write: [""], read: [] });
@@ -100,50 +87,44 @@ testAsOwner("without a secret, the list has no names that need a password", asyn
   assert(!/tax|salary/.test(text), text);
 }, { hasSecret: false });
 
-Deno.test(
-  "an event at one server reaches the webhook of another once, without names",
-  needs("net"),
-  async () => {
-    await using webhook = new FakeWebhook();
-    const notify = { url: webhook.url, lookMs: 5, settleMs: 10 };
-    await using ring = await Ring.start({ size: 2, server: { notify } });
-    using wire = await ring.connect(1);
-    const deletion = {
-      id: "2",
-      type: "deletion",
-      count: 200,
-      name: "docs/a",
-      command: "2albz8lzdi",
-    } as const;
-    const news = () => webhook.texts.filter((text) => text.startsWith("The mirror"));
-    // Both servers know by then which of them sends.
-    await eventually(async () => {
-      const { body } = await wire.ask({ type: "GET", item: "_ring/notices/told.json" });
-      return Object.keys(body.length > 0 ? JSON.parse(new TextDecoder().decode(body)).tested : {})
-        .length ===
-        2;
-    });
-    for (const [index, events] of [[conflict], [conflict, deletion]].entries()) {
-      await wire.ask({ type: "WATCH", prefix: "", after: "", mirror: { ...current, events } });
-      await eventually(() => news().length > index);
-    }
-    const [first = "", second = "", ...others] = news();
-    assertMatch(first, /^The mirror on laptop found 1 conflict/);
-    assertMatch(second, /^The mirror on laptop deleted 200 files\n.*ring undo 2albz8lzdi/);
-    assert(
-      others.length === 0 && !/salary|docs|conflict/.test(second) && !/salary|docs/.test(first),
-    );
-  },
-);
+Deno.test("an event at one server reaches the webhook of another once, without names", needs("net"), async () => {
+  await using webhook = new FakeWebhook();
+  const notify = { url: webhook.url, lookMs: 5, settleMs: 10 };
+  await using ring = await Ring.start({ size: 2, server: { notify } });
+  using wire = await ring.connect(1);
+  const deletion = { id: "2", type: "deletion", count: 200, name: "docs/a", command: "2albz8lzdi" } as const;
+  const news = () => webhook.texts.filter((text) => text.startsWith("The mirror"));
+  // Both servers know by then which of them sends.
+  await eventually(async () => {
+    const { body } = await wire.ask({ type: "GET", item: "_ring/notices/told.json" });
+    return Object.keys(body.length > 0 ? JSON.parse(new TextDecoder().decode(body)).tested : {}).length === 2;
+  });
+  for (const [index, events] of [[conflict], [conflict, deletion]].entries()) {
+    await wire.ask({ type: "WATCH", prefix: "", after: "", mirror: { ...current, events } });
+    await eventually(() => news().length > index);
+  }
+  const [first = "", second = "", ...others] = news();
+  assertMatch(first, /^The mirror on laptop found 1 conflict/);
+  assertMatch(second, /^The mirror on laptop deleted 200 files\n.*ring undo 2albz8lzdi/);
+  assert(others.length === 0 && !/salary|docs|conflict/.test(second) && !/salary|docs/.test(first));
+});
 
 Deno.test("the list drops mirrors that are gone for good, and those with keys first", () => {
   const [day, now] = [24 * 3_600_000, Date.UTC(2026, 0)];
-  const members = (["alive", "dead"] as const).map((status) => (
-    { id: status, status, incarnation: 1, address: "a:1", position: "" }
-  ));
-  const at = (machine: string, days: number, more: Partial<ListedMirror>): ListedMirror => (
-    { ...current, machine, folder: "", seenAt: now - days * day, ...more }
-  );
+  const members = (["alive", "dead"] as const).map((status) => ({
+    id: status,
+    status,
+    incarnation: 1,
+    address: "a:1",
+    position: "",
+  }));
+  const at = (machine: string, days: number, more: Partial<ListedMirror>): ListedMirror => ({
+    ...current,
+    machine,
+    folder: "",
+    seenAt: now - days * day,
+    ...more,
+  });
   const listed = (mirrors: readonly ListedMirror[]) =>
     currentList({ mirrors, events: [], backups: [] }, { members, now }).mirrors.map((one) =>
       `${one.machine} ${one.state}`
@@ -158,10 +139,7 @@ Deno.test("the list drops mirrors that are gone for good, and those with keys fi
     ]),
     ["moved current", "cut off away", "asleep away"],
   );
-  const guests = Array.from(
-    { length: mirrorsMax },
-    (_, index) => at(`${index}`, 0, { key: "ada", server: "alive" }),
-  );
+  const guests = Array.from({ length: mirrorsMax }, (_, index) => at(`${index}`, 0, { key: "ada", server: "alive" }));
   const full = listed([...guests, at("own", 9, { state: "away" })]);
   assertEquals([full.length, full[0]], [mirrorsMax, "own away"]);
 });

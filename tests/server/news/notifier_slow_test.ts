@@ -20,7 +20,11 @@ class Servers implements AsyncDisposable {
   readonly backend = new FakeBackend();
   readonly #notifiers = new Map<string, Notifier>();
   members: readonly ListedMember[] = ["a", "b", "c", "d"].map((id) => ({
-    ...{ id, incarnation: 1, status: "alive", address: `${id}:4043`, position: id },
+    id,
+    incarnation: 1,
+    status: "alive",
+    address: `${id}:4043`,
+    position: id,
   }));
 
   /** Starts the notifier of one server. */
@@ -33,7 +37,10 @@ class Servers implements AsyncDisposable {
     } = {},
   ): void {
     const notifier = new Notifier({
-      ...{ self, address: `${self}:4043`, page: undefined, backend: this.backend },
+      self,
+      address: `${self}:4043`,
+      page: undefined,
+      backend: this.backend,
       members: () => this.members,
       dialler: { ask: () => Promise.resolve(undefined) },
       dropped: () => undefined,
@@ -52,9 +59,7 @@ class Servers implements AsyncDisposable {
 
   /** Changes the status of some servers. Dead servers send nothing. */
   async change(ids: string, status: ListedMember["status"]): Promise<void> {
-    this.members = this.members.map((member) =>
-      ids.includes(member.id) ? { ...member, status } : member
-    );
+    this.members = this.members.map((member) => ids.includes(member.id) ? { ...member, status } : member);
     if (status !== "dead") return;
     for (const id of ids) await this.#notifiers.get(id)?.close();
   }
@@ -83,30 +88,27 @@ class Servers implements AsyncDisposable {
   }
 }
 
-testWithNet(
-  "the first live server with --notify sends each message, and the next one replaces it",
-  async () => {
-    await using servers = new Servers();
-    servers.start("a", { hasFlag: false });
-    for (const id of ["b", "c"]) {
-      servers.start(id);
-      await servers.untilStored(`"${id}"`);
-    }
-    await servers.change("d", "dead");
-    const [first, sender] = await servers.next(1);
-    assertMatch(first, /^d:4043 has not answered since \d\d:\d\d$/);
-    assertEquals(sender, "b");
-    await servers.untilStored('"d":"gone"');
-    await servers.change("b", "dead");
-    assertEquals(await servers.next(2), ["2 of 4 servers do not answer", "c"]);
-    await servers.untilStored('"b":"gone"');
-    await servers.change("d", "alive");
-    const [back] = await servers.next(3);
-    assertMatch(back, /^d:4043 is back since/);
-    await servers.untilStored('"told":{"b":"gone"}');
-    assertEquals(servers.webhook.requests, 3);
-  },
-);
+testWithNet("the first live server with --notify sends each message, and the next one replaces it", async () => {
+  await using servers = new Servers();
+  servers.start("a", { hasFlag: false });
+  for (const id of ["b", "c"]) {
+    servers.start(id);
+    await servers.untilStored(`"${id}"`);
+  }
+  await servers.change("d", "dead");
+  const [first, sender] = await servers.next(1);
+  assertMatch(first, /^d:4043 has not answered since \d\d:\d\d$/);
+  assertEquals(sender, "b");
+  await servers.untilStored('"d":"gone"');
+  await servers.change("b", "dead");
+  assertEquals(await servers.next(2), ["2 of 4 servers do not answer", "c"]);
+  await servers.untilStored('"b":"gone"');
+  await servers.change("d", "alive");
+  const [back] = await servers.next(3);
+  assertMatch(back, /^d:4043 is back since/);
+  await servers.untilStored('"told":{"b":"gone"}');
+  assertEquals(servers.webhook.requests, 3);
+});
 
 testWithNet(
   "a failed message is sent again a few times, and a sent one is not repeated if the ring cannot store a notice",
@@ -134,51 +136,42 @@ testWithNet("the server gives up on a message that the webhook does not accept",
   assertEquals([servers.webhook.requests, servers.webhook.texts], [3, []]);
 });
 
-testWithNet(
-  "the log says that a message was not sent, without the address, which may be secret",
-  async () => {
-    const lines: string[] = [];
-    const original = console.error;
-    console.error = (line: string) => lines.push(line);
-    configureLog({ verbose: true, format: "text" });
-    try {
-      await using servers = new Servers();
-      servers.start("a", { url: `http://127.0.0.1:${freePort("127.0.0.1")}/services/token` });
-      await servers.change("d", "dead");
-      await servers.untilStored('"d":"gone"');
-    } finally {
-      console.error = original;
-      configureLog({ verbose: false, format: "text", quiet: true });
-    }
-    const log = lines.join("\n");
-    assertMatch(log, /Cannot send to 127\.0\.0\.1:\d+ \(--notify\): .*d:4043 does not answer/);
-    assertEquals(log.includes("token"), false, log);
-  },
-);
-
-testWithNet(
-  "each server sends a test message to a new webhook, and no second one after it has arrived",
-  async () => {
+testWithNet("the log says that a message was not sent, without the address, which may be secret", async () => {
+  const lines: string[] = [];
+  const original = console.error;
+  console.error = (line: string) => lines.push(line);
+  configureLog({ verbose: true, format: "text" });
+  try {
     await using servers = new Servers();
-    const { webhook } = servers;
-    servers.start("a", { hasFlag: false });
-    for (const id of ["b", "c"]) {
-      servers.start(id);
-      await servers.untilStored(`"${id}":"`);
-    }
-    assertEquals(webhook.tests.map((text) => text.split("\n").at(-1)?.slice(0, 9)), [
-      "Sent by b",
-      "Sent by c",
-    ]);
-    await servers.restart("b");
+    servers.start("a", { url: `http://127.0.0.1:${freePort("127.0.0.1")}/services/token` });
     await servers.change("d", "dead");
-    await servers.next(1);
-    assertEquals(webhook.tests.length, 2);
-    await using other = new FakeWebhook();
-    await servers.restart("b", { url: other.url });
-    await eventually(() => other.tests.length === 1, { what: "a test of the other webhook" });
-  },
-);
+    await servers.untilStored('"d":"gone"');
+  } finally {
+    console.error = original;
+    configureLog({ verbose: false, format: "text", quiet: true });
+  }
+  const log = lines.join("\n");
+  assertMatch(log, /Cannot send to 127\.0\.0\.1:\d+ \(--notify\): .*d:4043 does not answer/);
+  assertEquals(log.includes("token"), false, log);
+});
+
+testWithNet("each server sends a test message to a new webhook, and no second one after it has arrived", async () => {
+  await using servers = new Servers();
+  const { webhook } = servers;
+  servers.start("a", { hasFlag: false });
+  for (const id of ["b", "c"]) {
+    servers.start(id);
+    await servers.untilStored(`"${id}":"`);
+  }
+  assertEquals(webhook.tests.map((text) => text.split("\n").at(-1)?.slice(0, 9)), ["Sent by b", "Sent by c"]);
+  await servers.restart("b");
+  await servers.change("d", "dead");
+  await servers.next(1);
+  assertEquals(webhook.tests.length, 2);
+  await using other = new FakeWebhook();
+  await servers.restart("b", { url: other.url });
+  await eventually(() => other.tests.length === 1, { what: "a test of the other webhook" });
+});
 
 testWithNet(
   "a webhook that refuses the test message is in the log at once, and is tested again at the next start",

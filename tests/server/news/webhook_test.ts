@@ -15,13 +15,7 @@ const message: Message = {
   page: "http://10.0.0.1:8043/_ring/",
   signature: "Sent by a",
 };
-const rest = [
-  "See a & b.",
-  "1. Look (http://10.0.0.1:8043/_ring/#/servers).",
-  "2. Wait.",
-  "",
-  "Sent by a",
-].join("\n");
+const rest = ["See a & b.", "1. Look (http://10.0.0.1:8043/_ring/#/servers).", "2. Wait.", "", "Sent by a"].join("\n");
 const plain = `@everyone <!channel> *a_b_* [fd00:bee::1]:4043 \\u{1b}[31m\n${rest}`;
 
 /** A part of an Adaptive Card. */
@@ -38,10 +32,7 @@ function jsonFor(url: string, sent = message) {
 
 Deno.test("ntfy gets plain text", () => {
   for (const url of ["https://ntfy.sh/a", "https://ntfy.example.org/a"]) {
-    assertEquals(formatFor(new URL(url), message), {
-      contentType: "text/plain; charset=utf-8",
-      body: plain,
-    });
+    assertEquals(formatFor(new URL(url), message), { contentType: "text/plain; charset=utf-8", body: plain });
   }
 });
 
@@ -54,10 +45,7 @@ Deno.test("Slack gets a text without markup, mentions and emoji", () => {
 Deno.test("Discord gets a text without markup, and may mention nobody", () => {
   const { content, allowed_mentions } = jsonFor("https://discord.com/api/webhooks/1/a");
   assertEquals(allowed_mentions, { parse: [] });
-  assertStringIncludes(
-    content,
-    "\\@everyone \\<!channel\\> \\*a\\_b\\_\\* \\[fd00\\:bee\\:\\:1\\]",
-  );
+  assertStringIncludes(content, "\\@everyone \\<!channel\\> \\*a\\_b\\_\\* \\[fd00\\:bee\\:\\:1\\]");
   assertStringIncludes(content, "http://10.0.0.1:8043/_ring/#/servers");
 });
 
@@ -110,27 +98,19 @@ testWithNet("the error of a webhook has the reason, and not the token", async ()
   assert(!error.message.includes("hidden"), error.message);
 });
 
-Deno.test(
-  "a webhook may have an authority of its own, and a password in its URL",
-  needsOpenssl,
-  async () => {
-    await using issuer = await Authority.create();
-    const { certificate, key } = await issuer.issue("hook");
-    const authority = issuer.certificate;
-    const logins: (string | null)[] = [];
-    await using server = Deno.serve(
-      { hostname: "127.0.0.1", port: 0, cert: certificate, key, onListen: () => {} },
-      ({ headers }) => (logins.push(headers.get("Authorization")), new Response()),
-    );
-    const url = new URL(`https://ada:a%40b@127.0.0.1:${server.addr.port}/hidden`);
-    const { signal } = new AbortController();
-    const error = await assertRejects(
-      () => postMessage(url, message, { signal }),
-      Error,
-      "--notify-ca",
-    );
-    assert(!/ada|hidden/.test(error.message), error.message);
-    await postMessage(url, message, { authority, signal });
-    assertEquals(logins, [`Basic ${btoa("ada:a@b")}`]);
-  },
-);
+Deno.test("a webhook may have an authority of its own, and a password in its URL", needsOpenssl, async () => {
+  await using issuer = await Authority.create();
+  const { certificate, key } = await issuer.issue("hook");
+  const authority = issuer.certificate;
+  const logins: (string | null)[] = [];
+  await using server = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, cert: certificate, key, onListen: () => {} },
+    ({ headers }) => (logins.push(headers.get("Authorization")), new Response()),
+  );
+  const url = new URL(`https://ada:a%40b@127.0.0.1:${server.addr.port}/hidden`);
+  const { signal } = new AbortController();
+  const error = await assertRejects(() => postMessage(url, message, { signal }), Error, "--notify-ca");
+  assert(!/ada|hidden/.test(error.message), error.message);
+  await postMessage(url, message, { authority, signal });
+  assertEquals(logins, [`Basic ${btoa("ada:a@b")}`]);
+});

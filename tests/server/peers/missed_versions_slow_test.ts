@@ -97,9 +97,7 @@ Deno.test({
     const directory = await Deno.makeTempDir({ prefix: "ring-test-" });
     ring.directories.push(directory);
     const previous = ring.server().address;
-    ring.servers.push(
-      await startServer({ ip, port: 0, previous, dataDirectory: () => directory }),
-    );
+    ring.servers.push(await startServer({ ip, port: 0, previous, dataDirectory: () => directory }));
     await untilAlive(previous, 2);
     await eventually(async () => {
       using wire = await ring.connect();

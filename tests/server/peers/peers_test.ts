@@ -126,10 +126,7 @@ for (
     { name: "an invalid frame", bytes: new Uint8Array(4) },
     { name: "an error", bytes: encodeFrame({ type: "ERROR", status: 400, error: "No." }) },
     { name: "a request", bytes: encodeFrame({ type: "GET", item: "a" }) },
-    {
-      name: "an answer without a request",
-      bytes: encodeFrame({ type: "FETCH", status: 404, sha256: "0".repeat(64) }),
-    },
+    { name: "an answer without a request", bytes: encodeFrame({ type: "FETCH", status: 404, sha256: "0".repeat(64) }) },
   ]
 ) {
   Deno.test({
@@ -186,14 +183,7 @@ Deno.test({
     const connections = [await deaf.accept(), await server.accept()] as const;
     // The operating system buffers some megabytes in addition to the queue.
     const error = "x".repeat(64 * 1024);
-    const large: MemberMessage = {
-      type: "REFUSE",
-      from: self,
-      to: other,
-      status: 403,
-      intended: "",
-      error,
-    };
+    const large: MemberMessage = { type: "REFUSE", from: self, to: other, status: 403, intended: "", error };
     await eventually(() => {
       for (let i = 0; i < 16; i++) started.peers.send(deaf.address, large);
       return started.refusals.counts.get("send_queue") === 1;
@@ -231,13 +221,7 @@ async function untilClosed(connection: FrameConnection): Promise<void> {
 }
 
 /** A message that is answered at once. */
-const insert: MemberMessage = {
-  type: "INSERT",
-  from: self,
-  incarnation: 1,
-  address: `${ip}:4043`,
-  position: "",
-};
+const insert: MemberMessage = { type: "INSERT", from: self, incarnation: 1, address: `${ip}:4043`, position: "" };
 
 Deno.test({
   name: "Peers sends CHECK, ASK and VOUCH on a separate connection",

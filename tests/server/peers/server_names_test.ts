@@ -1,12 +1,7 @@
 /** The names of servers: how they spread, and who sees them. */
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import {
-  clientSecretIn,
-  createKey,
-  keyFileOf,
-  passwordOf,
-} from "../../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { isServerName } from "../../../lib/protocol/wire/server_name.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";
@@ -25,7 +20,10 @@ async function start(
   { name, after }: { name?: string; after?: RunningServer },
 ): Promise<RunningServer> {
   const server = await startServer({
-    ...{ ip, port: 0, secret, web: { port: 0 } },
+    ip,
+    port: 0,
+    secret,
+    web: { port: 0 },
     ...(name !== undefined && { name }),
     ...(after !== undefined && { previous: after.address }),
   });

@@ -32,15 +32,10 @@ async function startFull(stack: AsyncDisposableStack, secret?: Secret) {
   ring.servers.push(full);
   await untilAlive(full.address, 2, secret);
   const connect = async (address: string, command = commandId(Date.now())) => {
-    const options = {
-      timeoutMs: 20_000,
-      ...(secret && { secret }),
-      command: { command, what: "sync" },
-    };
+    const options = { timeoutMs: 20_000, ...(secret && { secret }), command: { command, what: "sync" } };
     return stack.adopt(await RingClient.connect(address, options), (client) => client.close());
   };
-  const put = (client: RingClient, name: string, size: number) =>
-    client.put(name, { size, body: bytesOf(size) });
+  const put = (client: RingClient, name: string, size: number) => client.put(name, { size, body: bytesOf(size) });
 
   const other = await connect(previous);
   await put(other, "same", 1);
@@ -63,93 +58,80 @@ async function startFull(stack: AsyncDisposableStack, secret?: Secret) {
 const restored = { old: 2, page: 3, same: 1 };
 
 for (const last of ["undo", "restore"]) {
-  Deno.test(
-    `ring log, versions, get --at and ${last} work at a full server`,
-    permissions,
-    async () => {
-      await using stack = new AsyncDisposableStack();
-      const { full, before, sizes } = await startFull(stack);
-      const folder = stack.adopt(
-        Deno.makeTempDirSync({ prefix: "ring-test-" }),
-        (path) => Deno.removeSync(path, { recursive: true }),
-      );
-      const at = ["--ip", ip, "--port", full.address.slice(ip.length + 1), "--quiet"];
-      const commands = [
-        ["log"],
-        ["versions", "film"],
-        ["get", "page", "--at", before, "-o", `${folder}/page`],
-        last === "undo" ? ["undo"] : ["restore", "/", "--at", before],
-      ];
-      for (const words of commands) assertEquals(await main([...words, ...at]), 0, words[0]);
-      assertEquals(Deno.readFileSync(`${folder}/page`), bytesOf(3));
-      assertEquals(await sizes(), restored);
-    },
-  );
+  Deno.test(`ring log, versions, get --at and ${last} work at a full server`, permissions, async () => {
+    await using stack = new AsyncDisposableStack();
+    const { full, before, sizes } = await startFull(stack);
+    const folder = stack.adopt(
+      Deno.makeTempDirSync({ prefix: "ring-test-" }),
+      (path) => Deno.removeSync(path, { recursive: true }),
+    );
+    const at = ["--ip", ip, "--port", full.address.slice(ip.length + 1), "--quiet"];
+    const commands = [
+      ["log"],
+      ["versions", "film"],
+      ["get", "page", "--at", before, "-o", `${folder}/page`],
+      last === "undo" ? ["undo"] : ["restore", "/", "--at", before],
+    ];
+    for (const words of commands) assertEquals(await main([...words, ...at]), 0, words[0]);
+    assertEquals(Deno.readFileSync(`${folder}/page`), bytesOf(3));
+    assertEquals(await sizes(), restored);
+  });
 }
 
 Deno.test("a command that writes at a full server tells how to undo it", permissions, async () => {
   await using stack = new AsyncDisposableStack();
   const { full } = await startFull(stack);
   const context = new ClientContext({
-    ...{ addresses: [full.address], timeoutMs: 20_000, json: true, quiet: true, verbose: false },
+    addresses: [full.address],
+    timeoutMs: 20_000,
+    json: true,
+    quiet: true,
+    verbose: false,
   });
   const { json } = await deleteFiles(context, { type: "delete", names: ["same"], yes: true });
   assertEquals(json.undo, context.commandId);
 });
 
-Deno.test(
-  "an undo finds the last command of a machine at another loopback address",
-  permissions,
-  async () => {
-    await using stack = new AsyncDisposableStack();
-    const ring = stack.use(await Ring.start());
-    const second = await startServer({ ip: "127.0.0.2", port: 0, previous: ring.server().address });
-    ring.servers.push(second);
-    await untilAlive(second.address, 2);
-    await stack.use(await ring.connect(0)).put("earlier", bytesOf(1));
-    await stack.use(await ring.connect(1)).put("last", bytesOf(1));
-    const plan = await stack.use(await ring.connect(0)).ask({ type: "PLAN", undo: "", after: "" });
-    assertEquals(plan.type === "PLAN" && plan.steps.map(({ item }) => item), ["last"]);
-  },
-);
+Deno.test("an undo finds the last command of a machine at another loopback address", permissions, async () => {
+  await using stack = new AsyncDisposableStack();
+  const ring = stack.use(await Ring.start());
+  const second = await startServer({ ip: "127.0.0.2", port: 0, previous: ring.server().address });
+  ring.servers.push(second);
+  await untilAlive(second.address, 2);
+  await stack.use(await ring.connect(0)).put("earlier", bytesOf(1));
+  await stack.use(await ring.connect(1)).put("last", bytesOf(1));
+  const plan = await stack.use(await ring.connect(0)).ask({ type: "PLAN", undo: "", after: "" });
+  assertEquals(plan.type === "PLAN" && plan.steps.map(({ item }) => item), ["last"]);
+});
 
 /** Sends a request under `/_ring/` with the ring's secret. */
 function ask(web: string | undefined, path: string, method = "GET"): Promise<Response> {
-  return fetch(`${web}_ring/${path}`, {
-    method,
-    headers: { authorization: `Bearer ${secretText}` },
-  });
+  return fetch(`${web}_ring/${path}`, { method, headers: { authorization: `Bearer ${secretText}` } });
 }
 
-Deno.test(
-  "the page of a full server shows the log, versions, and files as they were",
-  permissions,
-  async () => {
-    await using stack = new AsyncDisposableStack();
-    const { full: { web }, id, before } = await startFull(stack, new Secret(secretText));
-    const json = async (path: string) => await (await ask(web, path)).json();
-    assertEquals((await json("log.json")).commands[0].id, id);
-    assertEquals((await json("versions.json?name=film")).versions[0].size, 200_000);
-    const { entries } = await json(`at/${before}/`);
-    assertEquals(
-      entries.map(({ name, size, since }: Record<string, unknown>) => [name, size, since]),
-      [["old", 2, "deleted"], ["page", 3, "changed"], ["same", 1, undefined]],
-    );
-    assertEquals(await (await ask(web, `at/${before}/old`)).bytes(), bytesOf(2));
-    assertEquals(await (await ask(web, "at/2100-01-01/film")).bytes(), bytesOf(200_000));
-    const missing = await ask(web, `at/${before}/film`);
-    await missing.body?.cancel();
-    assertEquals(missing.status, 404);
-  },
-);
+Deno.test("the page of a full server shows the log, versions, and files as they were", permissions, async () => {
+  await using stack = new AsyncDisposableStack();
+  const { full: { web }, id, before } = await startFull(stack, new Secret(secretText));
+  const json = async (path: string) => await (await ask(web, path)).json();
+  assertEquals((await json("log.json")).commands[0].id, id);
+  assertEquals((await json("versions.json?name=film")).versions[0].size, 200_000);
+  const { entries } = await json(`at/${before}/`);
+  assertEquals(entries.map(({ name, size, since }: Record<string, unknown>) => [name, size, since]), [
+    ["old", 2, "deleted"],
+    ["page", 3, "changed"],
+    ["same", 1, undefined],
+  ]);
+  assertEquals(await (await ask(web, `at/${before}/old`)).bytes(), bytesOf(2));
+  assertEquals(await (await ask(web, "at/2100-01-01/film")).bytes(), bytesOf(200_000));
+  const missing = await ask(web, `at/${before}/film`);
+  await missing.body?.cancel();
+  assertEquals(missing.status, 404);
+});
 
 for (const action of ["undo", "restore"]) {
   Deno.test(`the page of a full server can ${action} many files`, permissions, async () => {
     await using stack = new AsyncDisposableStack();
-    const { full: { web }, id, before, other, sizes } = await startFull(
-      stack,
-      new Secret(secretText),
-    );
+    const { full: { web }, id, before, other, sizes } = await startFull(stack, new Secret(secretText));
     const query = action === "undo" ? `id=${id}` : `at=${before}`;
     const reply = await (await ask(web, `${action}?${query}`, "POST")).json();
     assertEquals(reply, { restored: 2, deleted: 1, kept: 0, names: [] });
@@ -167,16 +149,12 @@ Deno.test("the page of a full server can restore one version", permissions, asyn
   assertEquals((await sizes()).page, 3);
 });
 
-Deno.test(
-  "without a secret, the page of a full server can undo, but shows no versions",
-  permissions,
-  async () => {
-    await using stack = new AsyncDisposableStack();
-    const { full: { web }, id, before, sizes } = await startFull(stack);
-    const reply = await fetch(`${web}_ring/at/${before}/old`);
-    assertEquals(reply.status, 503);
-    assertStringIncludes(await reply.text(), "use the page of another server");
-    await (await fetch(`${web}_ring/undo?id=${id}`, { method: "POST" })).body?.cancel();
-    assertEquals(await sizes(), restored);
-  },
-);
+Deno.test("without a secret, the page of a full server can undo, but shows no versions", permissions, async () => {
+  await using stack = new AsyncDisposableStack();
+  const { full: { web }, id, before, sizes } = await startFull(stack);
+  const reply = await fetch(`${web}_ring/at/${before}/old`);
+  assertEquals(reply.status, 503);
+  assertStringIncludes(await reply.text(), "use the page of another server");
+  await (await fetch(`${web}_ring/undo?id=${id}`, { method: "POST" })).body?.cancel();
+  assertEquals(await sizes(), restored);
+});

@@ -1,11 +1,6 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ConnectionError, FrameConnection } from "../../../lib/protocol/wire/connection.ts";
-import {
-  AnswerQueue,
-  openBodiesMax,
-  pipelineMax,
-  type QueuedAnswer,
-} from "../../../lib/server/port/answer_queue.ts";
+import { AnswerQueue, openBodiesMax, pipelineMax, type QueuedAnswer } from "../../../lib/server/port/answer_queue.ts";
 import { BytesReader } from "../../../lib/storage/body.ts";
 import type { BodyReader } from "../../../lib/storage/store.ts";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -24,13 +19,7 @@ Deno.test("AnswerQueue sends the answers in the order in which they were added",
   first.resolve(reply("first"));
   await answers.flush();
   assertEquals(answers.isEmpty, true);
-  assertEquals(await receive(client, 5), [
-    "first of 0",
-    "second of 0",
-    "third of 10",
-    "fourth of 20",
-    "fifth of 0",
-  ]);
+  assertEquals(await receive(client, 5), ["first of 0", "second of 0", "third of 10", "fourth of 20", "fifth of 0"]);
 });
 
 Deno.test("AnswerQueue accepts a limited number of answers before one is sent", async () => {
@@ -107,13 +96,7 @@ function open(
 /** An answer with a text to recognise it, and an optional body. */
 function reply(error: string, body?: BodyReader): QueuedAnswer {
   if (body === undefined) return { answer: { type: "ERROR", status: 503, error } };
-  const answer = {
-    type: "FETCH",
-    status: 200,
-    sha256: "0".repeat(64),
-    size: body.size,
-    error,
-  } as const;
+  const answer = { type: "FETCH", status: 200, sha256: "0".repeat(64), size: body.size, error } as const;
   return { answer, body };
 }
 

@@ -3,12 +3,7 @@ import { assertEquals } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { RingClient } from "../../../lib/client/client.ts";
 import { Activity } from "../../../lib/load/activity.ts";
-import {
-  clientSecretIn,
-  encodeKey,
-  keyFileOf,
-  passwordOf,
-} from "../../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { WatchAnswer } from "../../../lib/ring/request.ts";
 import { ChangeFeed } from "../../../lib/server/port/change_feed.ts";
@@ -32,45 +27,39 @@ function namesIn({ files }: WatchAnswer): string {
   return files.map(({ name, deleted }) => deleted ? `-${name}` : name).join(" ");
 }
 
-testWithNet(
-  "a client that waits for changes gets the files that any server has written",
-  async () => {
-    await using ring = await Ring.start({ size: 2 });
-    const [watcher, writer] = [await connect(ring), await connect(ring, undefined, 1)];
-    using _ = { [Symbol.dispose]: () => [watcher, writer].forEach((client) => client.close()) };
-    const first = await watcher.watch("", "");
-    assertEquals([first.missed, first.files], [true, []]);
-    const waiting = watcher.watch("", first.next);
-    await putText(writer, "a.txt", "a");
-    const second = await waiting;
-    assertEquals([second.missed, namesIn(second)], [undefined, "a.txt"]);
-    assertEquals(second.digest, (await writer.status()).digest);
-    await putText(writer, "docs/b.txt", "b");
-    await writer.delete("a.txt");
-    await writer.change([{ name: "docs/b.txt" }]);
-    // Each name comes once, with its newest record.
-    const names = new Set<string>();
-    for (let next = second.next; names.size < 2;) {
-      const answer = await watcher.watch("", next);
-      for (const name of namesIn(answer).split(" ")) names.add(name);
-      next = answer.next;
-    }
-    assertEquals([...names].sort(), ["-a.txt", "-docs/b.txt"]);
-    assertEquals(namesIn(await watcher.watch("docs/", second.next)), "-docs/b.txt");
-    const listed = await Array.fromAsync(watcher.list("", { tombstones: true }));
-    assertEquals(listed.map(({ name, deleted }) => [name, deleted]), [
-      ["a.txt", true],
-      ["docs/b.txt", true],
-    ]);
-    assertEquals(await Array.fromAsync(watcher.list()), []);
-    // Older mirrors would save a marker as a file.
-    const { next } = await watcher.watch("", "");
-    await putText(writer, "_ring/folders/docs/empty", "");
-    const asked = [["", {}], ["docs/", { markers: true }], ["other/", { markers: true }]] as const;
-    const answers = await Promise.all(asked.map(([at, more]) => watcher.watch(at, next, more)));
-    assertEquals(answers.map(namesIn), ["", "_ring/folders/docs/empty", ""]);
-  },
-);
+testWithNet("a client that waits for changes gets the files that any server has written", async () => {
+  await using ring = await Ring.start({ size: 2 });
+  const [watcher, writer] = [await connect(ring), await connect(ring, undefined, 1)];
+  using _ = { [Symbol.dispose]: () => [watcher, writer].forEach((client) => client.close()) };
+  const first = await watcher.watch("", "");
+  assertEquals([first.missed, first.files], [true, []]);
+  const waiting = watcher.watch("", first.next);
+  await putText(writer, "a.txt", "a");
+  const second = await waiting;
+  assertEquals([second.missed, namesIn(second)], [undefined, "a.txt"]);
+  assertEquals(second.digest, (await writer.status()).digest);
+  await putText(writer, "docs/b.txt", "b");
+  await writer.delete("a.txt");
+  await writer.change([{ name: "docs/b.txt" }]);
+  // Each name comes once, with its newest record.
+  const names = new Set<string>();
+  for (let next = second.next; names.size < 2;) {
+    const answer = await watcher.watch("", next);
+    for (const name of namesIn(answer).split(" ")) names.add(name);
+    next = answer.next;
+  }
+  assertEquals([...names].sort(), ["-a.txt", "-docs/b.txt"]);
+  assertEquals(namesIn(await watcher.watch("docs/", second.next)), "-docs/b.txt");
+  const listed = await Array.fromAsync(watcher.list("", { tombstones: true }));
+  assertEquals(listed.map(({ name, deleted }) => [name, deleted]), [["a.txt", true], ["docs/b.txt", true]]);
+  assertEquals(await Array.fromAsync(watcher.list()), []);
+  // Older mirrors would save a marker as a file.
+  const { next } = await watcher.watch("", "");
+  await putText(writer, "_ring/folders/docs/empty", "");
+  const asked = [["", {}], ["docs/", { markers: true }], ["other/", { markers: true }]] as const;
+  const answers = await Promise.all(asked.map(([at, more]) => watcher.watch(at, next, more)));
+  assertEquals(answers.map(namesIn), ["", "_ring/folders/docs/empty", ""]);
+});
 
 testWithNet("a client has missed a deletion whose tombstone is dropped already", async () => {
   await using ring = await Ring.start();
@@ -84,12 +73,8 @@ testWithNet("a client has missed a deletion whose tombstone is dropped already",
 });
 
 Deno.test("a client learns that it has missed changes, and a server that stops does not wait", async () => {
-  const feed = new ChangeFeed(new Activity(), {
-    readDigests: () => ({ digest: "" }),
-    hasRecord: () => true,
-  });
-  const watch = (after: string) =>
-    feed.watch({ type: "WATCH", prefix: "", after }, { look: () => undefined });
+  const feed = new ChangeFeed(new Activity(), { readDigests: () => ({ digest: "" }), hasRecord: () => true });
+  const watch = (after: string) => feed.watch({ type: "WATCH", prefix: "", after }, { look: () => undefined });
   const { next } = await watch("");
   for (const after of ["0123456789abcdef-0", `${next}9`, "-", "x"]) {
     assertEquals((await watch(after)).missed, true);

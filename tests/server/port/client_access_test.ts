@@ -5,12 +5,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { RingClient } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import {
-  clientSecretIn,
-  encodeKey,
-  keyFileOf,
-  passwordOf,
-} from "../../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ListedFile } from "../../../lib/ring/request.ts";
 import { eventually } from "../../eventually.ts";
@@ -63,10 +58,7 @@ Deno.test({
     const password = await addKey(owner, "ci", { write: ["site/"], read: ["docs/"] });
     const client = clients.adopt(await connect(ring, password, 1), (client) => client.close());
     assertEquals(await namesOf(client), "site/old");
-    const answer = await client.change([
-      await prepare(client, "site/index.html", "new"),
-      { name: "site/old" },
-    ]);
+    const answer = await client.change([await prepare(client, "site/index.html", "new"), { name: "site/old" }]);
     assertEquals([answer.status, answer.copies, answer.replaced], [200, 2, 1]);
     assertEquals(await namesOf(client, "site/"), "site/index.html");
     const files = [await prepare(client, "site/b", "b")];

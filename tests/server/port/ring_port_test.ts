@@ -19,9 +19,7 @@ Deno.test({
   name: "servers that are started at once without a port get the default one and the next ones",
   ...ownIpNeeds,
   fn: async () => {
-    const servers = await Promise.all(
-      Array.from({ length: 3 }, () => startServer({ ip: ownIp })),
-    );
+    const servers = await Promise.all(Array.from({ length: 3 }, () => startServer({ ip: ownIp })));
     const addresses = servers.map((server) => server.address).sort();
     await Promise.all(servers.map((server) => server.stop()));
     assertEquals(addresses, [0, 1, 2].map((i) => `${ownIp}:${portDefault + i}`));
@@ -89,9 +87,7 @@ Deno.test({
   ...needs("net", "read", "write"),
   fn: async () => {
     const file = await Deno.makeTempFile({ prefix: "ring-test-" });
-    const error = await errorOf(() =>
-      startServer({ ip, port: 0, dataDirectory: () => `${file}/a` })
-    );
+    const error = await errorOf(() => startServer({ ip, port: 0, dataDirectory: () => `${file}/a` }));
     await Deno.remove(file);
     assertEquals(error.kind, "store");
     assertStringIncludes(error.message, file);
@@ -132,24 +128,18 @@ async function errorOf(start: () => Promise<unknown>): Promise<ServerError> {
   throw new Error("A ServerError was due");
 }
 
-testInDirectory(
-  "a server does not return on loopback to a ring on several machines",
-  async (directory) => {
-    const store = openDiskStore(directory);
-    const members = [store.id, "b".repeat(32)].map((id, index) => ({
-      id,
-      incarnation: 1,
-      status: "left" as const,
-      address: `10.0.0.${index + 1}:4043`,
-      position: `0${index}`,
-    }));
-    store.save({ incarnation: 1, members, stampCeiling: stampZero });
-    store.close();
-    const error = await errorOf(() => startServer({ ip, port: 0, dataDirectory: () => directory }));
-    assertEquals(error.kind, "address");
-    assertStringIncludes(
-      error.message,
-      "Start this server with --ip, as when its address was 10.0.0.1:4043",
-    );
-  },
-);
+testInDirectory("a server does not return on loopback to a ring on several machines", async (directory) => {
+  const store = openDiskStore(directory);
+  const members = [store.id, "b".repeat(32)].map((id, index) => ({
+    id,
+    incarnation: 1,
+    status: "left" as const,
+    address: `10.0.0.${index + 1}:4043`,
+    position: `0${index}`,
+  }));
+  store.save({ incarnation: 1, members, stampCeiling: stampZero });
+  store.close();
+  const error = await errorOf(() => startServer({ ip, port: 0, dataDirectory: () => directory }));
+  assertEquals(error.kind, "address");
+  assertStringIncludes(error.message, "Start this server with --ip, as when its address was 10.0.0.1:4043");
+});

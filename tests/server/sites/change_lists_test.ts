@@ -20,9 +20,7 @@ Deno.test("a change is written without another look at files that were compared"
     const openBody = store.openBody.bind(store);
     store.openBody = (sha256) => sha256 === list.sha256 ? assertUnreachable() : openBody(sha256);
     const stamp = "019b00000000-0000-00000000000000000000000000000000";
-    const prepared = await lists.prepare({
-      record: { name: changeName, stamp, ...list, contentType: "" },
-    });
+    const prepared = await lists.prepare({ record: { name: changeName, stamp, ...list, contentType: "" } });
     assert("listed" in prepared);
     assertEquals(prepared.listed.map(({ name }) => name), ["a", "b"]);
   } finally {

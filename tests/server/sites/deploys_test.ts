@@ -21,8 +21,7 @@ async function namesIn(client: RingClient): Promise<string> {
 }
 
 Deno.test({
-  name:
-    "of two deploys that have seen the same site, the second is refused until it compares again",
+  name: "of two deploys that have seen the same site, the second is refused until it compares again",
   ...needs("net"),
   fn: async () => {
     await using ring = await Ring.start({ size: 2 });
@@ -90,8 +89,7 @@ Deno.test({
 });
 
 Deno.test("when there are too many folders, the oldest deploys count as ones of all folders", () => {
-  const stampOf = (count: number): Replaceable =>
-    `${count}`.padStart(12, "0") + `-0000-${"a".repeat(32)}`;
+  const stampOf = (count: number): Replaceable => `${count}`.padStart(12, "0") + `-0000-${"a".repeat(32)}`;
   let deploys: ReturnType<typeof decodeDeploys> = [];
   for (let count = 1; count <= foldersMax + 9; count++) {
     const text = addDeploy(deploys, { folder: `${count}/`, since: stampOf(count) }, stampOf(count));

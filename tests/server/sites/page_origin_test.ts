@@ -25,12 +25,7 @@ function senderFor(port: () => string): Send {
   return (line, headers = {}, body) => {
     const [method = "", target = ""] = line.split(" ");
     const fields = { "Host": `${ip}:${port()}`, ...headers };
-    return ask(Number(port()), {
-      method,
-      target,
-      headers: fields,
-      ...(body !== undefined && { body }),
-    });
+    return ask(Number(port()), { method, target, headers: fields, ...(body !== undefined && { body }) });
   };
 }
 
@@ -39,17 +34,21 @@ async function start(options: Partial<ServerOptions> = {}) {
   const { promise: separate, resolve } = Promise.withResolvers<string>();
   let page: string | undefined;
   const server = await startServer({
-    ...{ ip, port: 0, secret, web: { port: 0 }, separatesPage: (isNewRing) => isNewRing },
+    ip,
+    port: 0,
+    secret,
+    web: { port: 0 },
+    separatesPage: (isNewRing) => isNewRing,
     onPage: (url) => resolve(page = url),
     ...options,
   });
   const { address, web = "" } = server;
-  const client = await RingClient.connect(address, {
-    secret: options.secret ?? secret,
-    timeoutMs: 30_000,
-  });
+  const client = await RingClient.connect(address, { secret: options.secret ?? secret, timeoutMs: 30_000 });
   return {
-    ...{ address, web, separate, client },
+    address,
+    web,
+    separate,
+    client,
     site: senderFor(() => new URL(web).port),
     page: senderFor(() => new URL(page ?? web).port),
     async [Symbol.asyncDispose]() {
@@ -88,175 +87,123 @@ async function addKey({ client }: Started, folder: string): Promise<string> {
 
 async function statusesOf(send: Send, headers: Fields): Promise<number[]> {
   const lines = ["GET /tax/2025.html", "PUT /new", "GET /_ring/log.json", "POST /_ring/pass"];
-  const answers = await Array.fromAsync(
-    lines,
-    (line) => send(line, headers, line === "PUT /new" ? "x" : undefined),
-  );
+  const answers = await Array.fromAsync(lines, (line) => send(line, headers, line === "PUT /new" ? "x" : undefined));
   return answers.map(({ status }) => status < 300 ? 200 : status);
 }
 
 const [admitted, refused] = [[200, 200, 200, 200], [401, 401, 401, 401]];
 
-testWithNet(
-  "a new ring has its page at the ring's port, and the site ignores its login",
-  async () => {
-    await using first = await startWithFiles();
-    await using second = await start({ previous: first.address });
-    const cookie = await logIn(first.page);
-    const renamed = { "Cookie": cookie.Cookie.replace("ring_page", "ring_session") };
-    const older = { "Cookie": startSession(secret, { isEncrypted: false }).split(";")[0] ?? "" };
-    assertEquals(await second.separate, `http://${second.address}/_ring/`);
-    for (const { address, client, site, page } of [first, second]) {
-      assertEquals((await client.status()).page, `http://${address}/`);
-      for (const headers of [cookie, renamed, older]) {
-        assertEquals(
-          await statusesOf(site, headers),
-          refused,
-        );
-      }
-      assertEquals(await statusesOf(site, bearer), admitted);
-      for (const path of ["/_ring/", "/_ring/login", "/_ring/login?ticket=1", "/"]) {
-        const location = `http://${address}${path === "/" ? "/_ring/" : path}`;
-        assertEquals((await site(`GET ${path}`, html)).header("location"), location);
-      }
-      assertEquals(
-        (await site("POST /_ring/login", firefox, `secret=${secret.reveal()}`)).status,
-        401,
-      );
-      assertEquals((await page("GET /_ring/")).status, 200);
+testWithNet("a new ring has its page at the ring's port, and the site ignores its login", async () => {
+  await using first = await startWithFiles();
+  await using second = await start({ previous: first.address });
+  const cookie = await logIn(first.page);
+  const renamed = { "Cookie": cookie.Cookie.replace("ring_page", "ring_session") };
+  const older = { "Cookie": startSession(secret, { isEncrypted: false }).split(";")[0] ?? "" };
+  assertEquals(await second.separate, `http://${second.address}/_ring/`);
+  for (const { address, client, site, page } of [first, second]) {
+    assertEquals((await client.status()).page, `http://${address}/`);
+    for (const headers of [cookie, renamed, older]) {
+      assertEquals(await statusesOf(site, headers), refused);
     }
-    assertEquals(await statusesOf(first.page, cookie), admitted);
-    assertEquals((await first.client.status()).files, 3);
-  },
-);
-
-testWithNet(
-  "the page's origin sends large files both ways, as data without the site's rules",
-  async () => {
-    await using server = await startWithFiles();
-    const { site, page } = server;
-    await site(
-      "PUT /_headers",
-      bearer,
-      "/*\n  Access-Control-Allow-Origin: *\n  Content-Security-Policy: img-src *\n",
-    );
-    await site("PUT /_redirects", bearer, "/tax/* https://elsewhere.test/ 302!\n");
-    const cookie = await logIn(page);
-    const large = "x".repeat(3_000_000);
-    assertEquals((await page("PUT /tax/large.svg", cookie, large)).status, 201);
-    for (const [name, text] of [["tax/large.svg", large], ["tax/2025.html", "income"]]) {
-      const answer = await page(`GET /${name}`, cookie);
-      assert(answer.text === text, name);
-      const names = ["content-security-policy", "cross-origin-resource-policy", "x-frame-options"];
-      assertEquals(names.map((name) => answer.header(name)), [
-        "sandbox",
-        "same-origin",
-        "SAMEORIGIN",
-      ]);
-      assertEquals(answer.header("access-control-allow-origin"), undefined);
+    assertEquals(await statusesOf(site, bearer), admitted);
+    for (const path of ["/_ring/", "/_ring/login", "/_ring/login?ticket=1", "/"]) {
+      const location = `http://${address}${path === "/" ? "/_ring/" : path}`;
+      assertEquals((await site(`GET ${path}`, html)).header("location"), location);
     }
-    // The button Open leads to the site, where scripts run, if the site shows the file.
-    assertEquals(
-      (await page("GET /about.html?open", cookie)).header("location"),
-      `${server.web}about.html`,
-    );
-    assertEquals((await page("GET /tax/2025.html?open", cookie)).text, "income");
-    assertStringIncludes(
-      (await page("GET /tax/2025.html", html)).text,
-      '<a href="../_ring/login">',
-    );
-  },
-);
+    assertEquals((await site("POST /_ring/login", firefox, `secret=${secret.reveal()}`)).status, 401);
+    assertEquals((await page("GET /_ring/")).status, 200);
+  }
+  assertEquals(await statusesOf(first.page, cookie), admitted);
+  assertEquals((await first.client.status()).files, 3);
+});
 
-testWithNet(
-  "a page of the site can neither use nor weaken the login at the page's origin",
-  async () => {
-    await using server = await startWithFiles();
-    const cookie = await logIn(server.page);
-    for (
-      const from of [
-        { "Origin": new URL(server.web).origin },
-        { "Origin": "null" },
-        { "Sec-Fetch-Site": "same-site", "Sec-Fetch-Dest": "script" },
-      ]
-    ) assertEquals(await statusesOf(server.page, { ...cookie, ...from }), [401, 403, 403, 403]);
-    const fromMail = { "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": "document" };
-    assertEquals((await server.page("GET /tax/2025.html", { ...cookie, ...fromMail })).status, 200);
-    const tossed = await logIn(server.page, await addKey(server, "drop/"));
-    assertEquals(
-      await statusesOf(server.page, { "Cookie": `${tossed.Cookie}; ${cookie.Cookie}` }),
-      admitted,
-    );
-  },
-);
+testWithNet("the page's origin sends large files both ways, as data without the site's rules", async () => {
+  await using server = await startWithFiles();
+  const { site, page } = server;
+  await site("PUT /_headers", bearer, "/*\n  Access-Control-Allow-Origin: *\n  Content-Security-Policy: img-src *\n");
+  await site("PUT /_redirects", bearer, "/tax/* https://elsewhere.test/ 302!\n");
+  const cookie = await logIn(page);
+  const large = "x".repeat(3_000_000);
+  assertEquals((await page("PUT /tax/large.svg", cookie, large)).status, 201);
+  for (const [name, text] of [["tax/large.svg", large], ["tax/2025.html", "income"]]) {
+    const answer = await page(`GET /${name}`, cookie);
+    assert(answer.text === text, name);
+    const names = ["content-security-policy", "cross-origin-resource-policy", "x-frame-options"];
+    assertEquals(names.map((name) => answer.header(name)), ["sandbox", "same-origin", "SAMEORIGIN"]);
+    assertEquals(answer.header("access-control-allow-origin"), undefined);
+  }
+  // The button Open leads to the site, where scripts run, if the site shows the file.
+  assertEquals((await page("GET /about.html?open", cookie)).header("location"), `${server.web}about.html`);
+  assertEquals((await page("GET /tax/2025.html?open", cookie)).text, "income");
+  assertStringIncludes((await page("GET /tax/2025.html", html)).text, '<a href="../_ring/login">');
+});
 
-testWithNet(
-  "a private wiki works on the site with a key, and a guest's link only on the page",
-  async () => {
-    await using server = await startWithFiles();
-    const { site, page } = server;
-    const asked = await site("GET /tax/2025.html", html);
-    assertEquals(asked.status, 401);
-    assertStringIncludes(asked.text, `href="http://${server.address}/tax/2025.html"`);
-    const form = `path=tax/2025.html&secret=${await addKey(server, "tax/")}`;
-    const answer = await site("POST /_ring/login", firefox, form);
-    assertEquals(answer.header("location"), "../tax/2025.html");
-    assertEquals(await statusesOf(site, cookieOf(answer)), [200, 403, 403, 403]);
-    assertEquals((await site("PUT /tax/2025.html", cookieOf(answer), "saved")).status, 204);
-    assertEquals(await statusesOf(page, cookieOf(answer)), refused);
+testWithNet("a page of the site can neither use nor weaken the login at the page's origin", async () => {
+  await using server = await startWithFiles();
+  const cookie = await logIn(server.page);
+  for (
+    const from of [
+      { "Origin": new URL(server.web).origin },
+      { "Origin": "null" },
+      { "Sec-Fetch-Site": "same-site", "Sec-Fetch-Dest": "script" },
+    ]
+  ) assertEquals(await statusesOf(server.page, { ...cookie, ...from }), [401, 403, 403, 403]);
+  const fromMail = { "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": "document" };
+  assertEquals((await server.page("GET /tax/2025.html", { ...cookie, ...fromMail })).status, 200);
+  const tossed = await logIn(server.page, await addKey(server, "drop/"));
+  assertEquals(await statusesOf(server.page, { "Cookie": `${tossed.Cookie}; ${cookie.Cookie}` }), admitted);
+});
 
-    const { link } = JSON.parse(
-      (await site("POST /_ring/share?folder=tax/&kind=read", bearer)).text,
-    );
-    const [guest, again] = [
-      await page(`GET /${link}`, firefox),
-      await page(`GET /${link}`, firefox),
-    ].map(cookieOf);
-    assertEquals((await page("GET /tax/2025.html", guest)).status, 200);
-    assertEquals((await site("GET /tax/2025.html", guest)).status, 401);
-    await page("POST /_ring/logout", guest);
-    assertEquals((await page("GET /tax/2025.html", guest)).status, 401);
-    assertEquals((await page("GET /tax/2025.html", again)).status, 200);
-  },
-);
+testWithNet("a private wiki works on the site with a key, and a guest's link only on the page", async () => {
+  await using server = await startWithFiles();
+  const { site, page } = server;
+  const asked = await site("GET /tax/2025.html", html);
+  assertEquals(asked.status, 401);
+  assertStringIncludes(asked.text, `href="http://${server.address}/tax/2025.html"`);
+  const form = `path=tax/2025.html&secret=${await addKey(server, "tax/")}`;
+  const answer = await site("POST /_ring/login", firefox, form);
+  assertEquals(answer.header("location"), "../tax/2025.html");
+  assertEquals(await statusesOf(site, cookieOf(answer)), [200, 403, 403, 403]);
+  assertEquals((await site("PUT /tax/2025.html", cookieOf(answer), "saved")).status, 204);
+  assertEquals(await statusesOf(page, cookieOf(answer)), refused);
 
-testWithNet(
-  "a ring that exists keeps its logins until it switches, and can switch back",
-  async () => {
-    let hints = 0;
-    const { promise: hinted, resolve } = Promise.withResolvers<number>();
-    await using server = await startWithFiles({
-      separatesPage: () => false,
-      onSharedOrigin: () => resolve(++hints),
-    });
-    const older = { "Cookie": startSession(secret, { isEncrypted: false }).split(";")[0] ?? "" };
-    const cookies = [older, await logIn(server.site)];
-    for (const cookie of cookies) assertEquals(await statusesOf(server.site, cookie), admitted);
-    await hinted;
-    await server.client.put(separatePageFile, { size: 0, body: new Uint8Array() });
-    for (const cookie of cookies) assertEquals(await statusesOf(server.site, cookie), refused);
-    assertEquals(await server.separate, `http://${server.address}/_ring/`);
-    assertEquals(await statusesOf(server.page, await logIn(server.page)), admitted);
-    await server.client.delete(separatePageFile);
-    assertEquals(await statusesOf(server.site, await logIn(server.site)), admitted);
-    assertEquals(hints, 1);
-  },
-);
+  const { link } = JSON.parse((await site("POST /_ring/share?folder=tax/&kind=read", bearer)).text);
+  const [guest, again] = [await page(`GET /${link}`, firefox), await page(`GET /${link}`, firefox)].map(cookieOf);
+  assertEquals((await page("GET /tax/2025.html", guest)).status, 200);
+  assertEquals((await site("GET /tax/2025.html", guest)).status, 401);
+  await page("POST /_ring/logout", guest);
+  assertEquals((await page("GET /tax/2025.html", guest)).status, 401);
+  assertEquals((await page("GET /tax/2025.html", again)).status, 200);
+});
 
-testWithNet(
-  "the page gets a further port with --http-ip, and a proxy is told what to do",
-  async () => {
-    await using server = await start({ ip: "127.0.0.2", web: { ip, port: 0 } });
-    assertMatch(await server.separate, /^http:\/\/127\.0\.0\.1:\d+\/_ring\/$/);
-    assertEquals((await server.page("GET /_ring/")).status, 200);
-    const proxied = { ...html, "X-Forwarded-For": "10.0.0.9" };
-    assertStringIncludes((await server.site("GET /_ring/", proxied)).text, "--page-url");
-    const pageUrl = "https://ring.example.org/";
-    await using named = await start({ web: { port: 0, pageUrl } });
-    assertEquals((await named.site("GET /_ring/", proxied)).header("location"), `${pageUrl}_ring/`);
-    assertEquals((await named.client.status()).page, pageUrl);
-  },
-);
+testWithNet("a ring that exists keeps its logins until it switches, and can switch back", async () => {
+  let hints = 0;
+  const { promise: hinted, resolve } = Promise.withResolvers<number>();
+  await using server = await startWithFiles({ separatesPage: () => false, onSharedOrigin: () => resolve(++hints) });
+  const older = { "Cookie": startSession(secret, { isEncrypted: false }).split(";")[0] ?? "" };
+  const cookies = [older, await logIn(server.site)];
+  for (const cookie of cookies) assertEquals(await statusesOf(server.site, cookie), admitted);
+  await hinted;
+  await server.client.put(separatePageFile, { size: 0, body: new Uint8Array() });
+  for (const cookie of cookies) assertEquals(await statusesOf(server.site, cookie), refused);
+  assertEquals(await server.separate, `http://${server.address}/_ring/`);
+  assertEquals(await statusesOf(server.page, await logIn(server.page)), admitted);
+  await server.client.delete(separatePageFile);
+  assertEquals(await statusesOf(server.site, await logIn(server.site)), admitted);
+  assertEquals(hints, 1);
+});
+
+testWithNet("the page gets a further port with --http-ip, and a proxy is told what to do", async () => {
+  await using server = await start({ ip: "127.0.0.2", web: { ip, port: 0 } });
+  assertMatch(await server.separate, /^http:\/\/127\.0\.0\.1:\d+\/_ring\/$/);
+  assertEquals((await server.page("GET /_ring/")).status, 200);
+  const proxied = { ...html, "X-Forwarded-For": "10.0.0.9" };
+  assertStringIncludes((await server.site("GET /_ring/", proxied)).text, "--page-url");
+  const pageUrl = "https://ring.example.org/";
+  await using named = await start({ web: { port: 0, pageUrl } });
+  assertEquals((await named.site("GET /_ring/", proxied)).header("location"), `${pageUrl}_ring/`);
+  assertEquals((await named.client.status()).page, pageUrl);
+});
 
 testWithNet("a code works once, and an ended login gets neither files nor events", async () => {
   await using server = await startWithFiles();
@@ -296,26 +243,21 @@ testWithNet("two rings on one machine have cookies of their own", async () => {
     jar.set(Cookie.split("=")[0] ?? "", Cookie);
   }
   await servers[0].page("POST /_ring/logout", cookies());
-  const answers = await Promise.all(
-    servers.map(({ page }) => page("GET /_ring/log.json", cookies())),
-  );
+  const answers = await Promise.all(servers.map(({ page }) => page("GET /_ring/log.json", cookies())));
   assertEquals(answers.map(({ status }) => status), [401, 200, 200]);
 });
 
-testWithNet(
-  "a ring stores a bounded number of logins, and a full one still lets its owner in",
-  async () => {
-    await using server = await start();
-    const oldest = await logIn(server.page);
-    for (let count = 0; count < loginsPerUserMax; count++) await logIn(server.page);
-    assertEquals((await Array.fromAsync(server.client.list(loginFolder))).length, loginsPerUserMax);
-    assertEquals((await server.page("GET /_ring/log.json", oldest)).status, 401);
+testWithNet("a ring stores a bounded number of logins, and a full one still lets its owner in", async () => {
+  await using server = await start();
+  const oldest = await logIn(server.page);
+  for (let count = 0; count < loginsPerUserMax; count++) await logIn(server.page);
+  assertEquals((await Array.fromAsync(server.client.list(loginFolder))).length, loginsPerUserMax);
+  assertEquals((await server.page("GET /_ring/log.json", oldest)).status, 401);
 
-    await using full = await start({ bytesMax: 10 });
-    const answer = await full.page("POST /_ring/login", firefox, `secret=${secret.reveal()}`);
-    assertMatch(answer.header("set-cookie") ?? "", /; Max-Age=3600;/);
-    assertEquals((await full.page("GET /_ring/log.json", cookieOf(answer))).status, 200);
-    await full.page("POST /_ring/logout", cookieOf(answer));
-    assertEquals((await full.page("GET /_ring/log.json", cookieOf(answer))).status, 401);
-  },
-);
+  await using full = await start({ bytesMax: 10 });
+  const answer = await full.page("POST /_ring/login", firefox, `secret=${secret.reveal()}`);
+  assertMatch(answer.header("set-cookie") ?? "", /; Max-Age=3600;/);
+  assertEquals((await full.page("GET /_ring/log.json", cookieOf(answer))).status, 200);
+  await full.page("POST /_ring/logout", cookieOf(answer));
+  assertEquals((await full.page("GET /_ring/log.json", cookieOf(answer))).status, 401);
+});

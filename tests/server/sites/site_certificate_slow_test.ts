@@ -25,30 +25,21 @@ class Site implements AsyncDisposable {
   /** The authority checks the server at `asked`. */
   static async open(asked: string): Promise<Site> {
     const port = freePort("127.0.0.1");
-    const pebble = await Pebble.start({
-      ip: "127.0.0.1",
-      leadsTo: asked,
-      httpPort: port,
-      refused: 15,
-    });
+    const pebble = await Pebble.start({ ip: "127.0.0.1", leadsTo: asked, httpPort: port, refused: 15 });
     const site = new Site(pebble, port);
     site.#held.use(pebble);
     return site;
   }
 
   /** Starts a server. With `isPatient`, it waits an hour for other servers to order a certificate. */
-  async start(
-    ip: string,
-    { isPatient = false, ...more }: Partial<ServerOptions> & { isPatient?: boolean } = {},
-  ) {
+  async start(ip: string, { isPatient = false, ...more }: Partial<ServerOptions> & { isPatient?: boolean } = {}) {
     const previous = this.running[0]?.address;
     const server = await startServer({
-      ...{ ip, port: 0, secret },
+      ip,
+      port: 0,
+      secret,
       ...(previous === undefined ? {} : { previous }),
-      web: {
-        ...{ ip, port: 0, plainPort: this.port },
-        domains: names.map((name) => ({ name, folder: "" })),
-      },
+      web: { ip, port: 0, plainPort: this.port, domains: names.map((name) => ({ name, folder: "" })) },
       authority: {
         directory: this.pebble.url,
         authority: this.pebble.authority,
@@ -79,10 +70,7 @@ async function untilTheSame(site: Site): Promise<void> {
 }
 
 /** The certificate that a server uses for a host name: its serial number, and whether it is trusted. */
-function shownBy(
-  { web = "" }: RunningServer,
-  ca: string,
-): Promise<{ serial: string; isTrusted: boolean }> {
+function shownBy({ web = "" }: RunningServer, ca: string): Promise<{ serial: string; isTrusted: boolean }> {
   const { hostname: host, port } = new URL(web);
   return new Promise((resolve, reject) => {
     const [servername = ""] = names;
@@ -106,8 +94,7 @@ async function trustedOf(server: RunningServer, { pebble }: Site, old = ""): Pro
 }
 
 Deno.test({
-  name:
-    "one server orders a certificate, the authority checks another server, and both get the certificate",
+  name: "one server orders a certificate, the authority checks another server, and both get the certificate",
   ...needsPebble,
   fn: async () => {
     await using site = await Site.open("127.0.0.2");
@@ -117,11 +104,7 @@ Deno.test({
     await untilTheSame(site);
     using wire = await Wire.connect(first.address, secret);
     const list = await wire.ask({ type: "LIST", prefix: "" });
-    assertEquals(
-      list.type === "LIST" && list.files,
-      [],
-      "clients are not shown the ring's own files",
-    );
+    assertEquals(list.type === "LIST" && list.files, [], "clients are not shown the ring's own files");
   },
 });
 
@@ -184,8 +167,7 @@ Deno.test({
     const server = await site.start("127.0.0.1");
     await trustedOf(server, site);
     const plain = `http://127.0.0.1:${site.port}`;
-    const ask = (url: string, init: RequestInit = {}) =>
-      fetch(url, { redirect: "manual", ...init });
+    const ask = (url: string, init: RequestInit = {}) => fetch(url, { redirect: "manual", ...init });
     const led = await ask(`${plain}/a?b`, { headers: { Host: "example.org" } });
     assertEquals(led.status, 308);
     await led.text();

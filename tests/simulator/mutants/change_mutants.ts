@@ -40,8 +40,7 @@ export const changeMutants: readonly Mutant[] = [
     replace: "if (!disk.hasBody(record.sha256)) return undefined;",
     also: [{
       find: "return newFiles(disk, record).map(",
-      replace:
-        "return newFiles(disk, record).filter(({ sha256 = '' }) => disk.hasBody(sha256)).map(",
+      replace: "return newFiles(disk, record).filter(({ sha256 = '' }) => disk.hasBody(sha256)).map(",
     }],
     kind: "changes",
   },

@@ -13,8 +13,7 @@ export const circleMutants: readonly Mutant[] = [
     name: "a repeated circle counts as a new one",
     file: "lib/ring/circulation/circles.ts",
     find: "if (circle.attempt <= received.attempt && ",
-    replace:
-      'if (received.attempt >= 0) return { arrival: "new", received };\n    if (key === "" && ',
+    replace: 'if (received.attempt >= 0) return { arrival: "new", received };\n    if (key === "" && ',
   },
   {
     name: "a member that was skipped is tried for ever",
@@ -86,8 +85,7 @@ export const circleMutants: readonly Mutant[] = [
     name: "dead servers are counted as copies",
     file: "lib/ring/circulation/broadcasts.ts",
     find: "const ids = [self, ...membership.others.map((member) => member.id)];",
-    replace:
-      "const ids = new Set([self, ...membership.all.map((m) => m.id), ...this.statuses.keys()]);\n" +
+    replace: "const ids = new Set([self, ...membership.all.map((m) => m.id), ...this.statuses.keys()]);\n" +
       '    return [...ids].filter((id) => this.statuses.get(id) === "stored").length;',
   },
   {

@@ -24,13 +24,13 @@ export const contestMutants: readonly Mutant[] = [
     file,
     find: "const newest = newerOf(newerOf(pending, own), this.#newestPending(name));",
     replace: "const newest = search.find?.record;",
-    also: [{
-      find: "search: { find, greater = stampZero } }: ClaimResult",
-      replace: "search }: ClaimResult",
-    }, {
-      find: "const pending = newerOf(find?.record, this.#newestPending(name));",
-      replace: "const { greater = stampZero } = search;",
-    }],
+    also: [
+      { find: "search: { find, greater = stampZero } }: ClaimResult", replace: "search }: ClaimResult" },
+      {
+        find: "const pending = newerOf(find?.record, this.#newestPending(name));",
+        replace: "const { greater = stampZero } = search;",
+      },
+    ],
     kind: "contest",
   },
   {

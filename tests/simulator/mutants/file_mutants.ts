@@ -6,8 +6,7 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a write is acknowledged before it is on disk",
     file: "lib/ring/replication/local_store.ts",
-    find:
-      "    this.#parts.effects.write({ record, ...(body && { body }) }, (outcome) => {\n      if",
+    find: "    this.#parts.effects.write({ record, ...(body && { body }) }, (outcome) => {\n      if",
     replace: '    if (body) then({ status: "stored", previous: undefined, changed: true });\n' +
       "    this.#parts.effects.write({ record, ...(body && { body }) }, (outcome) => {\n" +
       "      if (body) return;\n      if",
@@ -133,8 +132,7 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a file that was deleted is found",
     file: "lib/ring/replication/reads.ts",
-    find:
-      "      if (record === undefined || record.deleted === true) return answerNotFound(answer);\n",
+    find: "      if (record === undefined || record.deleted === true) return answerNotFound(answer);\n",
     replace: "      if (record === undefined) return answerNotFound(answer);\n",
   },
   {
@@ -182,8 +180,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a page leaves tombstones out",
     file: "lib/ring/repair/repair.ts",
-    find: "        records,\n",
-    replace: "        records: records.filter((record) => record.deleted !== true),\n",
+    find: "sequence, records,",
+    replace: "sequence, records: records.filter((record) => record.deleted !== true),",
   },
   {
     name: "a server is alive after the first page",
@@ -200,8 +198,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "an interrupted pull continues when its records are stored",
     file: "lib/ring/repair/pull.ts",
-    find: "      if (this.#isOver) return;\n",
-    replace: "",
+    find: "(result) => { if (this.#isOver) return;",
+    replace: "(result) => {",
   },
   {
     name: "a record that could not be stored does not fail a pull",

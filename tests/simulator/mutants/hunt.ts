@@ -17,14 +17,11 @@ export interface Hunt {
 
 if (import.meta.main) {
   const [seeds, kind] = Deno.args;
-  console.log(
-    JSON.stringify(hunt(Number(seeds), seedKinds.find((each) => each === kind) ?? "plain")),
-  );
+  console.log(JSON.stringify(hunt(Number(seeds), seedKinds.find((each) => each === kind) ?? "plain")));
 }
 
 function hunt(seedsMax: number, kind: SeedKind): Hunt {
-  const recorded = recordedSeeds.filter((each) => each.kind === kind)
-    .map(({ seed }) => seed);
+  const recorded = recordedSeeds.filter((each) => each.kind === kind).map(({ seed }) => seed);
   const freshCount = Math.max(0, seedsMax - recorded.length);
   const fresh = Array.from({ length: freshCount }, (_, index) => index + 1);
   for (const seed of [...fresh, ...recorded].slice(0, seedsMax)) {

@@ -30,13 +30,9 @@ export const linkMutants: readonly Mutant[] = [
     replace: "    return resendMs;",
     also: [
       { find: "const isBodyKnown = attempt > 0 && ", replace: "const isBodyKnown = false && " },
+      { find: "movedAt = Math.max(movedAt, broadcast.movedAt);", replace: "movedAt = broadcast.movedAt;" },
       {
-        find: "movedAt = Math.max(movedAt, broadcast.movedAt);",
-        replace: "movedAt = broadcast.movedAt;",
-      },
-      {
-        find:
-          "if (this.#parts.circles.isLeaving(broadcast.circle)) broadcast.movedAt = now;\n      else ",
+        find: "if (this.#parts.circles.isLeaving(broadcast.circle)) broadcast.movedAt = now;\n      else ",
         replace: "",
       },
     ],

@@ -21,16 +21,10 @@ async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["only", "seeds", "jobs"],
     collect: ["only"],
-    default: {
-      only: [""],
-      seeds: String(seedsDefault),
-      jobs: String(navigator.hardwareConcurrency),
-    },
+    default: { only: [""], seeds: String(seedsDefault), jobs: String(navigator.hardwareConcurrency) },
   });
   const only = [flags.only].flat().map(String);
-  const chosen = mutants.filter(({ name, file }) =>
-    only.some((text) => `${file}: ${name}`.includes(text))
-  );
+  const chosen = mutants.filter(({ name, file }) => only.some((text) => `${file}: ${name}`.includes(text)));
   for (const mutant of chosen) applyMutant(mutant, await Deno.readTextFile(at(root, mutant.file)));
   const waiting = [...chosen];
   const survivors: Mutant[] = [];
@@ -53,10 +47,7 @@ function report({ name, file }: Mutant, { seed, check }: Hunt): void {
 }
 
 /** Runs seeds with a planted mutant, and removes it again. */
-async function huntIn(
-  copy: URL,
-  { mutant, seeds }: { mutant: Mutant; seeds: number },
-): Promise<Hunt> {
+async function huntIn(copy: URL, { mutant, seeds }: { mutant: Mutant; seeds: number }): Promise<Hunt> {
   const file = at(copy, mutant.file);
   const sound = await Deno.readTextFile(file);
   await Deno.writeTextFile(file, applyMutant(mutant, sound));
@@ -67,10 +58,7 @@ async function huntIn(
   }
 }
 
-async function runHunt(
-  copy: URL,
-  { seeds, kind }: { seeds: number; kind: SeedKind },
-): Promise<Hunt> {
+async function runHunt(copy: URL, { seeds, kind }: { seeds: number; kind: SeedKind }): Promise<Hunt> {
   const hunt = "tests/simulator/mutants/hunt.ts";
   const command = new Deno.Command(Deno.execPath(), {
     args: ["run", "--no-prompt", "--allow-read", hunt, String(seeds), kind],
@@ -88,10 +76,7 @@ async function copyProject(): Promise<AsyncDisposable & { readonly root: URL }> 
   const directory = await Deno.makeTempDir({ prefix: "ring-mutants-" });
   const copy = new URL(`file://${directory}/`);
   for (const part of parts) await copyTree(at(root, part), at(copy, part));
-  return {
-    root: copy,
-    [Symbol.asyncDispose]: () => Deno.remove(copy, { recursive: true }),
-  };
+  return { root: copy, [Symbol.asyncDispose]: () => Deno.remove(copy, { recursive: true }) };
 }
 
 async function copyTree(from: URL, to: URL): Promise<void> {

@@ -4,7 +4,7 @@ import type { SeedKind } from "../../../lib/simulator/seed_kinds.ts";
 
 /** A replacement in a file. */
 export interface Patch {
-  /** The text to replace; the file contains it exactly once. */
+  /** The text to replace; the file contains it exactly once, in any layout. */
   readonly find: string;
   readonly replace: string;
 }
@@ -29,14 +29,21 @@ export function applyMutant(mutant: Mutant, text: string): string {
   const { name, file, also = [] } = mutant;
   let patched = text;
   for (const { find, replace } of [mutant, ...also]) {
-    const parts = patched.split(find);
+    const parts = patched.split(inAnyLayout(find));
     const found = parts.length - 1;
     if (found !== 1) {
-      throw new Error(
-        `Cannot plant "${name}" in ${file}: the text to replace is there ${found} times`,
-      );
+      throw new Error(`Cannot plant "${name}" in ${file}: the text to replace is there ${found} times`);
     }
     patched = parts.join(replace);
   }
   return patched;
+}
+
+/** Matches code however the formatter has broken its lines, and with or without a comma at the end of a list. */
+function inAnyLayout(code: string): RegExp {
+  const tokens = (code.match(/\w+|\S/g) ?? []).map((token) => {
+    if (token === ",") return String.raw`(?:,|(?=[)\]}]))`;
+    return (/[)\]}]/.test(token) ? String.raw`,?\s*` : "") + RegExp.escape(token);
+  });
+  return new RegExp(tokens.join(String.raw`\s*`));
 }

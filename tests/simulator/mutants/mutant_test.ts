@@ -14,6 +14,12 @@ Deno.test("applyMutant() also applies the additional patches of a mutant", () =>
   assertEquals(applyMutant(both, "return a < b;"), "return a > c;");
 });
 
+Deno.test("applyMutant() finds a text in another layout", () => {
+  const [oneLine, broken] = ["f(a, b)", "f(\n  a,\n  b,\n)"];
+  assertEquals(applyMutant({ ...mutant, find: oneLine, replace: "g()" }, `${broken};`), "g();");
+  assertEquals(applyMutant({ ...mutant, find: broken, replace: "g()" }, `${oneLine};`), "g();");
+});
+
 for (const text of ["return a;", "a < b || a < b"]) {
   Deno.test(`applyMutant() refuses to plant a bug in "${text}"`, () => {
     assertThrows(() => applyMutant(mutant, text), Error, 'Cannot plant "less is more" in a.ts');

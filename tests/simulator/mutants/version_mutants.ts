@@ -43,7 +43,6 @@ export const versionMutants: readonly Mutant[] = [
     name: "versions are part of the digest",
     file: "lib/storage/memory_records.ts",
     find: "else if (isWhole) this",
-    replace: "if (!isPurged && isWhole) " +
-      "this.totals.add({ name: record.name, previous: undefined, record }), this",
+    replace: "if (!isPurged && isWhole) " + "this.totals.add({ name: record.name, previous: undefined, record }), this",
   },
 ];

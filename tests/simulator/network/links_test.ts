@@ -31,8 +31,7 @@ function build({ seed = "links", resends = 6 } = {}) {
 
 Deno.test("Links have one delay for each pair of hosts, the same in both directions except for jitter", () => {
   const { links } = build();
-  const leastOf = (from: string, to: string) =>
-    Math.min(...Array.from({ length: 200 }, () => links.delayMs(from, to)));
+  const leastOf = (from: string, to: string) => Math.min(...Array.from({ length: 200 }, () => links.delayMs(from, to)));
   assertEquals(leastOf(a, b), leastOf(b, a));
   assert(leastOf(a, b) !== leastOf(a, c), "two pairs have the same delay");
 });

@@ -3,11 +3,7 @@ import type { Address } from "../../../lib/ring/address.ts";
 import type { MemberMessage } from "../../../lib/ring/message.ts";
 import type { Link } from "../../../lib/ring/step.ts";
 import { EventQueue } from "../../../lib/simulator/event_queue.ts";
-import {
-  type Endpoint,
-  Network,
-  type NetworkQuality,
-} from "../../../lib/simulator/network/network.ts";
+import { type Endpoint, Network, type NetworkQuality } from "../../../lib/simulator/network/network.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 
 const good: NetworkQuality = {

@@ -23,7 +23,10 @@ testInDirectory("a chain of differences has a limit, and is never a circle", asy
     assert(bodies.mayHaveBase(sha256, base));
     const draft = { path: bodies.draftPath(), size: reader.size, base };
     await writeDifference(draft.path, {
-      ...{ sha256, size: reader.size, base, copies: [{ at: 1, from: 0, length: 199 }] },
+      sha256,
+      size: reader.size,
+      base,
+      copies: [{ at: 1, from: 0, length: 199 }],
       read: (range) => reader.chunks(range),
     });
     bodies.keepDraft(sha256, draft);

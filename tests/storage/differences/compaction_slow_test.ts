@@ -34,10 +34,7 @@ async function assertCompacted(store: DiskStore, directory: string, files: strin
 }
 
 /** Opens a store in which the file `a` has three versions. */
-async function visitChain(
-  directory: string,
-  body: (store: DiskStore) => Promise<void>,
-): Promise<void> {
+async function visitChain(directory: string, body: (store: DiskStore) => Promise<void>): Promise<void> {
   await visit(directory, async (store) => {
     await put(store, "a", first, second, third);
     await store.compaction.finish();
@@ -49,9 +46,7 @@ async function visitChain(
 function withoutRoom(): Disposable {
   const original = Object.getOwnPropertyDescriptor(DiskSpace.prototype, "bytesLeft") ?? {};
   Object.defineProperty(DiskSpace.prototype, "bytesLeft", { get: () => 10_000_000 });
-  return {
-    [Symbol.dispose]: () => Object.defineProperty(DiskSpace.prototype, "bytesLeft", original),
-  };
+  return { [Symbol.dispose]: () => Object.defineProperty(DiskSpace.prototype, "bytesLeft", original) };
 }
 
 function damage(path: string): void {
@@ -60,31 +55,19 @@ function damage(path: string): void {
   Deno.writeFileSync(path, bytes);
 }
 
-testInDirectory(
-  "an older version keeps only its own pieces, and has all its ranges",
-  async (directory) => {
-    await visitChain(directory, async (store) => {
-      await assertCompacted(store, directory, chain);
-      assert(store.versionBytes < 2 * pieceBytesMax, `${store.versionBytes} bytes`);
-      const body = store.openBody(sha256Of(first));
-      const places = [
-        0,
-        1,
-        70_000,
-        2_900_000,
-        3_000_000,
-        3_400_000,
-        first.length - 1,
-        first.length,
-      ];
-      for (const [index, start] of places.entries()) {
-        const end = places[index + 2] ?? first.length;
-        const chunks = await Array.fromAsync(body?.chunks({ start, end }) ?? []);
-        assert(Buffer.concat(chunks).equals(first.subarray(start, end)), `${start} to ${end}`);
-      }
-    });
-  },
-);
+testInDirectory("an older version keeps only its own pieces, and has all its ranges", async (directory) => {
+  await visitChain(directory, async (store) => {
+    await assertCompacted(store, directory, chain);
+    assert(store.versionBytes < 2 * pieceBytesMax, `${store.versionBytes} bytes`);
+    const body = store.openBody(sha256Of(first));
+    const places = [0, 1, 70_000, 2_900_000, 3_000_000, 3_400_000, first.length - 1, first.length];
+    for (const [index, start] of places.entries()) {
+      const end = places[index + 2] ?? first.length;
+      const chunks = await Array.fromAsync(body?.chunks({ start, end }) ?? []);
+      assert(Buffer.concat(chunks).equals(first.subarray(start, end)), `${start} to ${end}`);
+    }
+  });
+});
 
 testInDirectory(
   "a version stays whole if it is unrelated, or another file has it",
@@ -113,50 +96,44 @@ testInDirectory("a restored version becomes whole, also while it is read", async
   });
 });
 
-testInDirectory(
-  "a purge leaves only the contents of other files, as soon as they have room",
-  async (directory) => {
-    await visitChain(directory, async (store) => {
-      await put(store, "b", first);
-      await remove(store, "b");
-      await remove(store, "a", { purges: true });
-      {
-        using _ = withoutRoom();
-        await assertCompacted(store, directory, chain);
-      }
-      await assertCompacted(store, directory, [whole(first)]);
-      await remove(store, "b", { purges: true });
-      assertEquals(bodyFilesIn(directory), []);
-      assert(store.versionBytes < 2000);
-    });
-  },
-);
-
-testInDirectory(
-  "differences take no room from other versions, and the oldest are dropped first",
-  async (directory) => {
-    // There is no room for a whole version.
-    const store = openDiskStore(directory, { quota: { bytesMax: 1.5 * first.length } });
-    try {
-      let body = first;
-      for (let count = 0; count < 5; count++) {
-        await put(store, "a", body = withInsertion(body, 0));
-        await store.compaction.finish();
-      }
-      assertEquals(hashesIn(store).size, 5);
-      // A version that stays whole has no room.
-      await put(store, "a", Buffer.concat([unrelated(), first.subarray(0, 1_500_000)]));
-      await store.compaction.finish();
-      assert(store.versionBytes <= store.versionBytesMax);
-      // Its differences get another base, or become whole.
-      await store.compaction.finish();
-      assertEquals(bodyFilesIn(directory).length, hashesIn(store).size);
-      await assertReadable(store);
-    } finally {
-      store.close();
+testInDirectory("a purge leaves only the contents of other files, as soon as they have room", async (directory) => {
+  await visitChain(directory, async (store) => {
+    await put(store, "b", first);
+    await remove(store, "b");
+    await remove(store, "a", { purges: true });
+    {
+      using _ = withoutRoom();
+      await assertCompacted(store, directory, chain);
     }
-  },
-);
+    await assertCompacted(store, directory, [whole(first)]);
+    await remove(store, "b", { purges: true });
+    assertEquals(bodyFilesIn(directory), []);
+    assert(store.versionBytes < 2000);
+  });
+});
+
+testInDirectory("differences take no room from other versions, and the oldest are dropped first", async (directory) => {
+  // There is no room for a whole version.
+  const store = openDiskStore(directory, { quota: { bytesMax: 1.5 * first.length } });
+  try {
+    let body = first;
+    for (let count = 0; count < 5; count++) {
+      await put(store, "a", body = withInsertion(body, 0));
+      await store.compaction.finish();
+    }
+    assertEquals(hashesIn(store).size, 5);
+    // A version that stays whole has no room.
+    await put(store, "a", Buffer.concat([unrelated(), first.subarray(0, 1_500_000)]));
+    await store.compaction.finish();
+    assert(store.versionBytes <= store.versionBytesMax);
+    // Its differences get another base, or become whole.
+    await store.compaction.finish();
+    assertEquals(bodyFilesIn(directory).length, hashesIn(store).size);
+    await assertReadable(store);
+  } finally {
+    store.close();
+  }
+});
 
 testInDirectory("the versions of a damaged file wait for its repair", async (directory) => {
   await visitChain(directory, async (store) => {
@@ -176,10 +153,7 @@ testInDirectory(
       const [oldest, damaged] = [sha256Of(first), sha256Of(second)];
       damage(`${directory}/bodies/${difference(second)}`);
       const range = { start: 1, end: first.length - 1 };
-      await assertRejects(
-        () => Array.fromAsync(store.openBody(oldest)?.chunks(range) ?? []),
-        BodyDamagedError,
-      );
+      await assertRejects(() => Array.fromAsync(store.openBody(oldest)?.chunks(range) ?? []), BodyDamagedError);
       assertEquals((await store.checkBody(oldest)).map(({ sha256 }) => sha256), [damaged, oldest]);
       assertEquals([store.mayRecover(damaged), store.mayRecover(oldest)], [false, true]);
       assertEquals(new Set((await store.scrub("", 99)).damagedBodies), new Set([damaged, oldest]));
@@ -189,19 +163,16 @@ testInDirectory(
     }),
 );
 
-testInDirectory(
-  "an emptied body does not become a difference",
-  (directory) =>
-    visit(directory, async (store) => {
-      const reports = new Set<string>();
-      store.onDamage = (sha256) => void reports.add(sha256);
-      await put(store, "a", first, second);
-      Deno.truncateSync(`${directory}/bodies/${whole(first)}`);
-      await store.compaction.finish();
-      assertEquals(bodyFilesIn(directory), [first, second].map(whole).sort());
-      assertEquals(reports, new Set([sha256Of(first)]));
-    }),
-);
+testInDirectory("an emptied body does not become a difference", (directory) =>
+  visit(directory, async (store) => {
+    const reports = new Set<string>();
+    store.onDamage = (sha256) => void reports.add(sha256);
+    await put(store, "a", first, second);
+    Deno.truncateSync(`${directory}/bodies/${whole(first)}`);
+    await store.compaction.finish();
+    assertEquals(bodyFilesIn(directory), [first, second].map(whole).sort());
+    assertEquals(reports, new Set([sha256Of(first)]));
+  }));
 
 testInDirectory(
   "a full disk does not count on a base that a kept version needs",

@@ -33,17 +33,11 @@ class Crashes implements Disposable {
     const paths = new WeakMap<Deno.FsFile, string>();
     const named = (file: Deno.FsFile, path: string | URL) => (paths.set(file, `${path}`), file);
     const { prototype } = Deno.FsFile;
-    const noteWrite = (
-      file: Deno.FsFile,
-    ) => (this.copy(), this.#unsynced.add(paths.get(file) ?? ""));
+    const noteWrite = (file: Deno.FsFile) => (this.copy(), this.#unsynced.add(paths.get(file) ?? ""));
     const noteSync = (file: Deno.FsFile) => this.#unsynced.delete(paths.get(file) ?? "");
     [
       replaceMethod(Deno, "openSync", (open) => (path, how) => named(open(path, how), path)),
-      replaceMethod(
-        Deno,
-        "open",
-        (open) => async (path, how) => named(await open(path, how), path),
-      ),
+      replaceMethod(Deno, "open", (open) => async (path, how) => named(await open(path, how), path)),
       replaceMethod(prototype, "write", (write) =>
         function (this: Deno.FsFile, bytes) {
           return noteWrite(this), write.call(this, bytes);
@@ -76,9 +70,7 @@ class Crashes implements Disposable {
   copy(): void {
     const data = this.#data;
     const bodies = bodyFilesIn(data).map((path) => `bodies/${path}`);
-    const drafts = [...Deno.readDirSync(`${data}/bodies/tmp`)].map(({ name }) =>
-      `bodies/tmp/${name}`
-    );
+    const drafts = [...Deno.readDirSync(`${data}/bodies/tmp`)].map(({ name }) => `bodies/tmp/${name}`);
     const state = [
       ...bodies.map((path) => `${path} ${Deno.statSync(`${data}/${path}`).ino}`),
       Deno.statSync(`${data}/ring.db-wal`).size,

@@ -61,22 +61,16 @@ testAsOwner("ring public / leaves private what was made so, and lists the rest",
   const output = await set(owner, "public /");
   assertStringIncludes(output, "public /\nEverybody can now read 1 file:\n  a.txt\n");
   assertMatch(output, /No visitor can read 3 files: "docs\/sub\/b.txt"/);
-  await owner.assertFiles({
-    public: ["a.txt"],
-    private: ["docs/sub/b.txt", "notes/.env", "tax.txt"],
-  });
+  await owner.assertFiles({ public: ["a.txt"], private: ["docs/sub/b.txt", "notes/.env", "tax.txt"] });
 });
 
-testAsOwner(
-  "the folder of a private mirror stays private when the ring is opened",
-  async (owner) => {
-    await set(owner, "private /");
-    owner.save({ "docs/tax.txt": "tax" });
-    await owner.mirrorOnce("~/docs --private");
-    await set(owner, "public /");
-    await owner.assertFiles({ private: ["docs/tax.txt"] });
-  },
-);
+testAsOwner("the folder of a private mirror stays private when the ring is opened", async (owner) => {
+  await set(owner, "private /");
+  owner.save({ "docs/tax.txt": "tax" });
+  await owner.mirrorOnce("~/docs --private");
+  await set(owner, "public /");
+  await owner.assertFiles({ private: ["docs/tax.txt"] });
+});
 
 testAsOwner("a file that is moved into a published folder stays private", async (owner) => {
   await set(owner, "private /");
@@ -87,10 +81,7 @@ testAsOwner("a file that is moved into a published folder stays private", async 
   // Moves within the private part leave no trace.
   await move(owner, "new/", "blog/");
   await set(owner, "public blog/");
-  await owner.assertFiles({
-    public: ["blog/a.txt", "www/older.txt"],
-    private: ["www/draft.txt"],
-  });
+  await owner.assertFiles({ public: ["blog/a.txt", "www/older.txt"], private: ["www/draft.txt"] });
 });
 
 testAsOwner("neither an undo nor a restore opens a private ring", async (owner) => {
@@ -130,15 +121,11 @@ testAsOwner("the backup of a private ring is private in every other ring", async
   }, { isPrivate: true });
 });
 
-testAsOwner(
-  "ring public / names the server whose flag will close the ring again",
-  async (owner) => {
-    await put(owner, "a.txt");
-    assertMatch(await set(owner, "public /"), /started with --private.*next start/);
-    await owner.assertFiles({ public: ["a.txt"] });
-  },
-  { web: { isPrivate: true } },
-);
+testAsOwner("ring public / names the server whose flag will close the ring again", async (owner) => {
+  await put(owner, "a.txt");
+  assertMatch(await set(owner, "public /"), /started with --private.*next start/);
+  await owner.assertFiles({ public: ["a.txt"] });
+}, { web: { isPrivate: true } });
 
 testAsOwner("a ring without a secret cannot be private", async (owner) => {
   await assertRejects(() => set(owner, "private /"), Error, "This ring has no secret");

@@ -73,10 +73,7 @@ testAsOwner("a name without files is closed, and the probable one is named", asy
     ]);
   }
   await assertRejects(() => linesOf(owner, "private", "payroll/A.txt"), Error, '"Payroll/a.txt"?');
-  assertEquals(
-    (await linesOf(owner, "private", "new/")).at(-1),
-    '"new/" has no files yet, so none was closed',
-  );
+  assertEquals((await linesOf(owner, "private", "new/")).at(-1), '"new/" has no files yet, so none was closed');
   await owner.run("put ~/site/members/b.txt --to new/");
   await owner.assertFiles({ public: ["Payroll/a.txt", "members/b.txt"], private: ["new/b.txt"] });
 });
@@ -84,27 +81,23 @@ testAsOwner("a name without files is closed, and the probable one is named", asy
 Deno.test("the place that was meant has most parts in common", () => {
   const names = ["Löhne/a.txt", "old/www/members/a.txt", "www/members/a.txt", "x/y.txt"];
   assertEquals(
-    ["lohne/", "members/", "/home/ada/www/Members/", "z/", "y.txt"]
-      .map((given) => findMeantAmong(given, names)),
+    ["lohne/", "members/", "/home/ada/www/Members/", "z/", "y.txt"].map((given) => findMeantAmong(given, names)),
     ["Löhne/", "www/members/", "www/members/", undefined, "x/y.txt"],
   );
 });
 
-testAsOwner(
-  "ring public names neither _headers nor files with a password as open",
-  async (owner) => {
-    await owner.mark("b/");
-    owner.save({ "b/_headers": password, "b/members/a.txt": "a", "b/b.txt": "b" });
-    await owner.run("sync ~/b/ --to b/");
-    assertEquals(await linesOf(owner, "public-read", "b/"), [
-      "public b/",
-      ...["Everybody can now read 1 file:", "  b/b.txt"],
-      'A password in _headers opens 1 file: "b/members/a.txt"',
-      "Not everything is public: open a private file or folder with `ring public NAME`, or remove a password from _headers",
-      "No link or key reaches the closed files",
-    ]);
-  },
-);
+testAsOwner("ring public names neither _headers nor files with a password as open", async (owner) => {
+  await owner.mark("b/");
+  owner.save({ "b/_headers": password, "b/members/a.txt": "a", "b/b.txt": "b" });
+  await owner.run("sync ~/b/ --to b/");
+  assertEquals(await linesOf(owner, "public-read", "b/"), [
+    "public b/",
+    ...["Everybody can now read 1 file:", "  b/b.txt"],
+    'A password in _headers opens 1 file: "b/members/a.txt"',
+    "Not everything is public: open a private file or folder with `ring public NAME`, or remove a password from _headers",
+    "No link or key reaches the closed files",
+  ]);
+});
 
 for (const line of ["payroll/", "Payroll", "site/payroll/", "~/site/payroll/"]) {
   testAsOwner(`the line ${line} in .ringprivate closes files that are uploaded`, async (owner) => {
@@ -112,10 +105,7 @@ for (const line of ["payroll/", "Payroll", "site/payroll/", "~/site/payroll/"]) 
     await owner.run("sync ~/site/");
     owner.save({ "site/.ringprivate": line.replace("~", owner.home) });
     assertEquals((await owner.run("sync ~/site/")).json.closed, 2);
-    await owner.assertFiles({
-      public: ["index.html"],
-      private: ["payroll/a.txt", "payroll/b.txt"],
-    });
+    await owner.assertFiles({ public: ["index.html"], private: ["payroll/a.txt", "payroll/b.txt"] });
     assertStringIncludes((await owner.run("sync ~/site/")).output, "0 put");
   });
 }

@@ -11,8 +11,12 @@ import { LocalError } from "../../../lib/sync/local_error.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
 const file: BackedFile = {
-  ...{ name: "a/ü.txt", path: "a/ü.txt", size: 5, sha256: "9f".repeat(32) },
-  ...{ contentType: "text/plain; charset=utf-8", modified: Date.parse("2026-12-21T01:02:03.004Z") },
+  name: "a/ü.txt",
+  path: "a/ü.txt",
+  size: 5,
+  sha256: "9f".repeat(32),
+  contentType: "text/plain; charset=utf-8",
+  modified: Date.parse("2026-12-21T01:02:03.004Z"),
 };
 
 const files: readonly BackedFile[] = [
@@ -28,21 +32,15 @@ testInDirectory("the list of a backup is read as it was written", async (folder)
   assertEquals(await readBackupList(folder), files);
 });
 
-testInDirectory(
-  "the list of a backup is read after an editor of Windows has saved it",
-  async (folder) => {
-    await writeBackupList(folder, files);
-    const path = `${folder}/${backupListName}`;
-    const text = `\ufeff${(await Deno.readTextFile(path)).replaceAll("\n", "\r\n")}\r\n`;
-    await Deno.writeTextFile(path, text);
-    assertEquals(await readBackupList(folder), files);
-    await Deno.writeFile(
-      path,
-      new Uint8Array(Uint16Array.from(text, (c) => c.charCodeAt(0)).buffer),
-    );
-    assertEquals(await readBackupList(folder), files);
-  },
-);
+testInDirectory("the list of a backup is read after an editor of Windows has saved it", async (folder) => {
+  await writeBackupList(folder, files);
+  const path = `${folder}/${backupListName}`;
+  const text = `\ufeff${(await Deno.readTextFile(path)).replaceAll("\n", "\r\n")}\r\n`;
+  await Deno.writeTextFile(path, text);
+  assertEquals(await readBackupList(folder), files);
+  await Deno.writeFile(path, new Uint8Array(Uint16Array.from(text, (c) => c.charCodeAt(0)).buffer));
+  assertEquals(await readBackupList(folder), files);
+});
 
 testInDirectory("a list with 3,000 files is written and read in parts", async (folder) => {
   const many = Array.from({ length: 3000 }, (_, index) => ({ ...file, name: `ü${index}` }));

@@ -7,9 +7,10 @@ Deno.test("otherSites() finds the sites of other domains that the local folder d
     folder,
   }));
   const names = ["index.html", "shop/index.html", "shopping/a", "blog/a/b", "blog/old/a"];
-  const others = (prefix: string, ...folders: readonly string[]) => [
-    ...otherSites({ folders: new Set(folders), names, prefix, sites }).keys(),
-  ];
+  const others = (
+    prefix: string,
+    ...folders: readonly string[]
+  ) => [...otherSites({ folders: new Set(folders), names, prefix, sites }).keys()];
   assertEquals(others(""), ["shop/", "blog/", "blog/old/"]);
   assertEquals(others("", "shop"), ["blog/", "blog/old/"]);
   assertEquals(others("", "shop", "blog", "blog/old"), []);

@@ -1,11 +1,5 @@
 /** A deploy deletes no private life, and says who can read what where that could surprise. */
-import {
-  assert,
-  assertEquals,
-  assertMatch,
-  assertRejects,
-  assertStringIncludes,
-} from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/client/move_command.ts";
 import { setAcl } from "../../../lib/cli/client/private_command.ts";
 import { withFacts } from "../../../lib/protocol/records/facts.ts";
@@ -17,9 +11,7 @@ const password = "/club/*\n  Basic-Auth: ada:wonder\n";
 /** Uploads a file as a program that names its command `what`, and stores no facts. */
 async function putAs(owner: Owner, name: string, what: string): Promise<void> {
   const body = new TextEncoder().encode(what);
-  await owner.context().another(what).ask((client) =>
-    client.put(name, { size: body.length, body })
-  );
+  await owner.context().another(what).ask((client) => client.put(name, { size: body.length, body }));
 }
 
 async function putWith(owner: Owner, name: string, login: string): Promise<void> {
@@ -27,45 +19,44 @@ async function putWith(owner: Owner, name: string, login: string): Promise<void>
   assert(await owner.send({ method: "PUT", target: `/${name}`, headers, body: login }) < 300);
 }
 
-testAsOwner(
-  "a deploy spares what is private, or from a mirror or a link, and says how many",
-  async (owner) => {
-    owner.save({ "site/index.html": "1", "site/old.html": "1", "site/members/a.txt": "1" });
-    owner.save({ "site/inner/a.txt": "1", "site/inner/old.txt": "1", "site/draft.txt": "1" });
-    await owner.run("sync ~/site/");
-    for (const folder of ["members/", "inner/", "family/"]) await owner.mark(folder);
-    const put = ["family/tax.txt", "family/a.kdbx", "inner/mine.txt", "alone.txt", "plain.txt"];
-    for (const name of put) await putAs(owner, name, "put");
-    await setAcl(owner.context(), ["alone.txt", "draft.txt"], "private");
-    await putAs(owner, "-older.txt", "mirror shared");
-    const rights = { write: [""], read: [] };
-    const link = await owner.addKey({ name: "ada", ...rights, isLink: true });
-    await putWith(owner, "album/a.jpg", link);
-    await putAs(owner, "album/mine.jpg", "put");
-    await putWith(owner, "news/b.jpg", await owner.addKey({ name: "script", ...rights }));
-    owner.save({ "shared/a.txt": "a" });
-    await owner.mirrorOnce("~/shared --from docs/");
-    await putAs(owner, "docs/phone.txt", "put");
-    owner.save({ "site/old.html": undefined, "site/members": undefined });
-    owner.save({ "site/inner/old.txt": undefined, "site/draft.txt": undefined });
+testAsOwner("a deploy spares what is private, or from a mirror or a link, and says how many", async (owner) => {
+  owner.save({ "site/index.html": "1", "site/old.html": "1", "site/members/a.txt": "1" });
+  owner.save({ "site/inner/a.txt": "1", "site/inner/old.txt": "1", "site/draft.txt": "1" });
+  await owner.run("sync ~/site/");
+  for (const folder of ["members/", "inner/", "family/"]) await owner.mark(folder);
+  const put = ["family/tax.txt", "family/a.kdbx", "inner/mine.txt", "alone.txt", "plain.txt"];
+  for (const name of put) await putAs(owner, name, "put");
+  await setAcl(owner.context(), ["alone.txt", "draft.txt"], "private");
+  await putAs(owner, "-older.txt", "mirror shared");
+  const rights = { write: [""], read: [] };
+  const link = await owner.addKey({ name: "ada", ...rights, isLink: true });
+  await putWith(owner, "album/a.jpg", link);
+  await putAs(owner, "album/mine.jpg", "put");
+  await putWith(owner, "news/b.jpg", await owner.addKey({ name: "script", ...rights }));
+  owner.save({ "shared/a.txt": "a" });
+  await owner.mirrorOnce("~/shared --from docs/");
+  await putAs(owner, "docs/phone.txt", "put");
+  owner.save({ "site/old.html": undefined, "site/members": undefined });
+  owner.save({ "site/inner/old.txt": undefined, "site/draft.txt": undefined });
 
-    const kept = [
-      ...["-older.txt", "album/a.jpg", "album/mine.jpg", "alone.txt", "docs/a.txt"],
-      ...["docs/phone.txt", "family/a.kdbx", "family/tax.txt", "inner/mine.txt"],
-    ];
-    const deleted = "draft.txt inner/old.txt members/a.txt news/b.jpg old.html plain.txt";
-    for (const flag of [" --dry-run", " --preview", ""]) {
-      const { json, output } = await owner.run(`sync ~/site/${flag}`);
-      assertEquals([json.kept, (json.deleted as string[]).toSorted().join(" ")], [kept, deleted]);
-      assertMatch(output, /^Kept 9 files that .*; --verbose lists them$/m);
-      assert(!output.includes("family/") && !output.includes("ring delete"), output);
-    }
-    const { output } = await owner.run("sync ~/site/ --verbose");
-    assertEquals(output.match(/(?<=^kept ).*/gm)?.slice(), kept);
-    await owner.run("sync ~/site/ --delete-private");
-    assertEquals(await owner.names(), ["index.html", "inner/a.txt"]);
-  },
-);
+  const kept = [...["-older.txt", "album/a.jpg", "album/mine.jpg", "alone.txt", "docs/a.txt"], ...[
+    "docs/phone.txt",
+    "family/a.kdbx",
+    "family/tax.txt",
+    "inner/mine.txt",
+  ]];
+  const deleted = "draft.txt inner/old.txt members/a.txt news/b.jpg old.html plain.txt";
+  for (const flag of [" --dry-run", " --preview", ""]) {
+    const { json, output } = await owner.run(`sync ~/site/${flag}`);
+    assertEquals([json.kept, (json.deleted as string[]).toSorted().join(" ")], [kept, deleted]);
+    assertMatch(output, /^Kept 9 files that .*; --verbose lists them$/m);
+    assert(!output.includes("family/") && !output.includes("ring delete"), output);
+  }
+  const { output } = await owner.run("sync ~/site/ --verbose");
+  assertEquals(output.match(/(?<=^kept ).*/gm)?.slice(), kept);
+  await owner.run("sync ~/site/ --delete-private");
+  assertEquals(await owner.names(), ["index.html", "inner/a.txt"]);
+});
 
 /** Ways in which the folder `box/` is made, and whether a deploy then spares a file that was put into it. */
 const folders: readonly [how: string, isSpared: boolean, make: (owner: Owner) => unknown][] = [
@@ -100,27 +91,25 @@ for (const [how, isSpared, make] of folders) {
       owner.save({ [`${site}/old.jpg`]: undefined });
       await owner.run(`sync ~/site/ --to ${to}`);
       const names = await owner.names();
-      assertEquals(
-        ["banner.jpg", "old.jpg", "mine.txt"].map((name) => names.includes(`box/${name}`)),
-        [true, false, isSpared],
-      );
+      assertEquals(["banner.jpg", "old.jpg", "mine.txt"].map((name) => names.includes(`box/${name}`)), [
+        true,
+        false,
+        isSpared,
+      ]);
       owner.save({ site: undefined });
     }
   });
 }
 
-testAsOwner(
-  "a deploy spares what was synced or moved into a private folder",
-  async (owner) => {
-    await owner.mark("photos/");
-    owner.save({ "photos/a.jpg": "a", "site/index.html": "", "site/b.jpg": "b" });
-    await owner.run("sync ~/photos/ --to photos/ --no-delete");
-    await owner.run("sync ~/site/");
-    await moveFiles(owner.context(), { from: "b.jpg", to: "photos/b.jpg" });
-    owner.save({ "site/b.jpg": undefined, "site/photos/banner.jpg": "" });
-    assertEquals((await owner.run("sync ~/site/")).json.kept, ["photos/a.jpg", "photos/b.jpg"]);
-  },
-);
+testAsOwner("a deploy spares what was synced or moved into a private folder", async (owner) => {
+  await owner.mark("photos/");
+  owner.save({ "photos/a.jpg": "a", "site/index.html": "", "site/b.jpg": "b" });
+  await owner.run("sync ~/photos/ --to photos/ --no-delete");
+  await owner.run("sync ~/site/");
+  await moveFiles(owner.context(), { from: "b.jpg", to: "photos/b.jpg" });
+  owner.save({ "site/b.jpg": undefined, "site/photos/banner.jpg": "" });
+  assertEquals((await owner.run("sync ~/site/")).json.kept, ["photos/a.jpg", "photos/b.jpg"]);
+});
 
 testAsOwner("a deploy spares all of a bare repository to which git has pushed", async (owner) => {
   owner.save({ "a.git/HEAD": "", "site/index.html": "" });
@@ -130,12 +119,13 @@ testAsOwner("a deploy spares all of a bare repository to which git has pushed", 
 });
 
 Deno.test("the deploy of an older release is known by the text of its command", () => {
-  const depthOf = (what: string) =>
-    deployDepthOf({ more: withFacts(undefined, { putBy: "sync", what }) });
-  assertEquals(
-    ["sync site/", "sync a/b/ --to docs/v1/", "move a/ b/", "sync very/long…"].map(depthOf),
-    [0, 2, undefined, undefined],
-  );
+  const depthOf = (what: string) => deployDepthOf({ more: withFacts(undefined, { putBy: "sync", what }) });
+  assertEquals(["sync site/", "sync a/b/ --to docs/v1/", "move a/ b/", "sync very/long…"].map(depthOf), [
+    0,
+    2,
+    undefined,
+    undefined,
+  ]);
 });
 
 /** The requests with which programs save `a.txt`. `PUT` has a name, and `MOVE` two. */
@@ -161,22 +151,13 @@ testAsOwner("a mirror's document stays one when a program saves it by renaming",
 
 /** Things that happen to the file `docs/a.txt` of a mirror, and the files that a deploy leaves afterwards. */
 const fates: readonly [what: string, left: string[], act: (owner: Owner) => Promise<unknown>][] = [
-  [
-    "an edit over HTTP",
-    ["docs/a.txt"],
-    (owner) => owner.send({ method: "PUT", target: "/docs/a.txt", body: "b" }),
-  ],
+  ["an edit over HTTP", ["docs/a.txt"], (owner) => owner.send({ method: "PUT", target: "/docs/a.txt", body: "b" })],
   [
     "a MOVE",
     ["b.txt"],
-    (owner) =>
-      owner.send({ method: "MOVE", target: "/docs/a.txt", headers: { Destination: "/b.txt" } }),
+    (owner) => owner.send({ method: "MOVE", target: "/docs/a.txt", headers: { Destination: "/b.txt" } }),
   ],
-  [
-    "ring move",
-    ["new/a.txt"],
-    (owner) => moveFiles(owner.context(), { from: "docs/", to: "new/" }),
-  ],
+  ["ring move", ["new/a.txt"], (owner) => moveFiles(owner.context(), { from: "docs/", to: "new/" })],
   ["an undo of its deletion", ["docs/a.txt"], async (owner) => {
     await owner.run("delete docs/");
     await owner.run("undo");
@@ -211,23 +192,16 @@ for (const [what, left, act] of fates) {
   });
 }
 
-testAsOwner(
-  "a deployed file stays one when a mirror edits it, but not under a new name",
-  async (owner) => {
-    owner.save({ "site/index.html": "", "site/edited.html": "1", "site/old.html": "2" });
-    await owner.run("sync ~/site/");
-    await owner.mirrorOnce("~/shared");
-    owner.save({
-      "shared/edited.html": "new",
-      "site/edited.html": undefined,
-      "site/old.html": undefined,
-    });
-    Deno.renameSync(owner.path("shared/old.html"), owner.path("shared/renamed.html"));
-    await owner.mirrorOnce("~/shared");
-    await owner.run("sync ~/site/");
-    assertEquals(await owner.names(), ["index.html", "renamed.html"]);
-  },
-);
+testAsOwner("a deployed file stays one when a mirror edits it, but not under a new name", async (owner) => {
+  owner.save({ "site/index.html": "", "site/edited.html": "1", "site/old.html": "2" });
+  await owner.run("sync ~/site/");
+  await owner.mirrorOnce("~/shared");
+  owner.save({ "shared/edited.html": "new", "site/edited.html": undefined, "site/old.html": undefined });
+  Deno.renameSync(owner.path("shared/old.html"), owner.path("shared/renamed.html"));
+  await owner.mirrorOnce("~/shared");
+  await owner.run("sync ~/site/");
+  assertEquals(await owner.names(), ["index.html", "renamed.html"]);
+});
 
 testAsOwner("a key for deploys spares the same files", async (owner) => {
   await owner.mark("www/family/");
@@ -256,67 +230,45 @@ testAsOwner("a preview cannot delete a folder that has become private since", as
 });
 
 for (const way of ["sync", "publish"]) {
-  testAsOwner(
-    `ring ${way} names the files that lose a password, and closes spared ones`,
-    async (owner) => {
-      owner.save({ "site/_headers": password, "site/club/a.txt": "a", "site/b.txt": "b" });
-      await owner.run("sync ~/site/");
-      await putAs(owner, "club/mine.txt", "mirror shared");
-      owner.save({ "site/_headers": undefined, "site/club/new.txt": "new" });
-      const opened = ["club/a.txt", "club/new.txt"];
-      const planned = await owner.run(`sync ~/site/ ${way === "sync" ? "--dry-run" : "--preview"}`);
-      assertStringIncludes(planned.output, "This would remove a password from _headers");
-      const done = await owner.run(way === "sync" ? "sync ~/site/" : `publish ${planned.json.id}`);
-      assertStringIncludes(
-        done.output,
-        "Everybody can now read 2 files:\n  club/a.txt\n  club/new.txt\n",
-      );
-      assertEquals([planned.json.opened, done.json.opened], [opened, opened]);
-      await owner.assertFiles({ public: ["b.txt", ...opened], private: ["club/mine.txt"] });
-    },
-  );
+  testAsOwner(`ring ${way} names the files that lose a password, and closes spared ones`, async (owner) => {
+    owner.save({ "site/_headers": password, "site/club/a.txt": "a", "site/b.txt": "b" });
+    await owner.run("sync ~/site/");
+    await putAs(owner, "club/mine.txt", "mirror shared");
+    owner.save({ "site/_headers": undefined, "site/club/new.txt": "new" });
+    const opened = ["club/a.txt", "club/new.txt"];
+    const planned = await owner.run(`sync ~/site/ ${way === "sync" ? "--dry-run" : "--preview"}`);
+    assertStringIncludes(planned.output, "This would remove a password from _headers");
+    const done = await owner.run(way === "sync" ? "sync ~/site/" : `publish ${planned.json.id}`);
+    assertStringIncludes(done.output, "Everybody can now read 2 files:\n  club/a.txt\n  club/new.txt\n");
+    assertEquals([planned.json.opened, done.json.opened], [opened, opened]);
+    await owner.assertFiles({ public: ["b.txt", ...opened], private: ["club/mine.txt"] });
+  });
 }
 
-testAsOwner(
-  "ring put says it if a password is removed, but not if it is changed",
-  async (owner) => {
-    const putHeaders = async (text: string) => {
-      owner.save({ "site/_headers": text, "site/club/a.txt": "a" });
-      return (await owner.run("put ~/site/")).json.opened;
-    };
-    assertEquals(await putHeaders(password), undefined);
-    assertEquals(await putHeaders(password.replace("wonder", "other")), undefined);
-    assertEquals(await putHeaders(""), ["club/a.txt"]);
-  },
-);
+testAsOwner("ring put says it if a password is removed, but not if it is changed", async (owner) => {
+  const putHeaders = async (text: string) => {
+    owner.save({ "site/_headers": text, "site/club/a.txt": "a" });
+    return (await owner.run("put ~/site/")).json.opened;
+  };
+  assertEquals(await putHeaders(password), undefined);
+  assertEquals(await putHeaders(password.replace("wonder", "other")), undefined);
+  assertEquals(await putHeaders(""), ["club/a.txt"]);
+});
 
-testAsOwner(
-  "an upload that misses its private folder says so, and how to reach it",
-  async (owner) => {
-    await owner.mark("photos/");
-    owner.save({ "photos/a.jpg": "a", "other/b.jpg": "b" });
-    for (const line of ["put ~/photos/", "put ~/photos/a.jpg", "sync ~/photos/"]) {
-      const { output } = await owner.run(line);
-      assertStringIncludes(
-        output,
-        'This has put 1 file outside the private folder photos/: "a.jpg"',
-      );
-      assertStringIncludes(output, 'Everybody can read 1 file: "a.jpg"');
-      const [, undo = "", upload = ""] = /ring (undo \w+), and then ring (.*)/.exec(output) ?? [];
-      await owner.run(undo);
-      await owner.run(upload);
-      await owner.assertFiles({ private: ["photos/a.jpg"] });
-      await owner.run("delete photos/a.jpg");
-    }
-    for (
-      const line of [
-        "put ~/photos",
-        "put ~/photos ~/other",
-        "put ~/other/",
-        "put ~/photos/a.jpg --as logo.jpg",
-      ]
-    ) {
-      assertEquals((await owner.run(line)).json.public, undefined, line);
-    }
-  },
-);
+testAsOwner("an upload that misses its private folder says so, and how to reach it", async (owner) => {
+  await owner.mark("photos/");
+  owner.save({ "photos/a.jpg": "a", "other/b.jpg": "b" });
+  for (const line of ["put ~/photos/", "put ~/photos/a.jpg", "sync ~/photos/"]) {
+    const { output } = await owner.run(line);
+    assertStringIncludes(output, 'This has put 1 file outside the private folder photos/: "a.jpg"');
+    assertStringIncludes(output, 'Everybody can read 1 file: "a.jpg"');
+    const [, undo = "", upload = ""] = /ring (undo \w+), and then ring (.*)/.exec(output) ?? [];
+    await owner.run(undo);
+    await owner.run(upload);
+    await owner.assertFiles({ private: ["photos/a.jpg"] });
+    await owner.run("delete photos/a.jpg");
+  }
+  for (const line of ["put ~/photos", "put ~/photos ~/other", "put ~/other/", "put ~/photos/a.jpg --as logo.jpg"]) {
+    assertEquals((await owner.run(line)).json.public, undefined, line);
+  }
+});

@@ -5,11 +5,7 @@ import { testInDirectory } from "../../storage/in_directory.ts";
 testInDirectory("BucketTags: later commands know a tag, and other users do not", (cache) => {
   new BucketTags(cache).noteTag("hash", "tag");
   const tags = new BucketTags(cache);
-  assertEquals(["hash", "tag", "other"].map((tag) => tags.hasTag("hash", tag)), [
-    true,
-    true,
-    false,
-  ]);
+  assertEquals(["hash", "tag", "other"].map((tag) => tags.hasTag("hash", tag)), [true, true, false]);
   assertEquals(Deno.statSync(`${cache}/ring`).mode, 0o40700);
   assertEquals(Deno.statSync(`${cache}/ring/known-files`).mode, 0o100600);
 });

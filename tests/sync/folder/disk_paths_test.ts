@@ -12,25 +12,24 @@ function pathsOf(names: readonly string[], disk = linux, taken: readonly string[
 }
 
 Deno.test("if a file and a folder have the same name, the file is saved with the suffix .file", () => {
-  assertEquals(
-    pathsOf(["a", "a.file", "a/b", "a/b/c", "d"]),
-    ["a.file.file", "a.file", "a/b.file", "a/b/c", "d"],
-  );
+  assertEquals(pathsOf(["a", "a.file", "a/b", "a/b/c", "d"]), ["a.file.file", "a.file", "a/b.file", "a/b/c", "d"]);
 });
 
 Deno.test("names that differ only in case get different paths where the disk needs it", () => {
   const names = ["README.md", "Readme.md", "css/A", "CSS/a", "docs", "Docs/x"];
   assertEquals(pathsOf(names), names);
-  assertEquals(pathsOf(names, mac), [
-    ...["README.md", "Readme~1550ec65.md", "css/A", "CSS/a~84deef25", "docs.file", "Docs/x"],
-  ]);
+  assertEquals(pathsOf(names, mac), [...[
+    "README.md",
+    "Readme~1550ec65.md",
+    "css/A",
+    "CSS/a~84deef25",
+    "docs.file",
+    "Docs/x",
+  ]]);
 });
 
 Deno.test("a part of a name that is too long for a disk is shortened, and keeps its ending", () => {
-  const [first = "", second = ""] = pathsOf([
-    `a/${"ü".repeat(200)}1.txt`,
-    `a/${"ü".repeat(200)}2.txt`,
-  ]);
+  const [first = "", second = ""] = pathsOf([`a/${"ü".repeat(200)}1.txt`, `a/${"ü".repeat(200)}2.txt`]);
   assertEquals(first === second, false);
   assertEquals(/^a\/ü+~[0-9a-f]{8}\.txt$/.test(first), true, first);
   assertEquals(new TextEncoder().encode(first).length <= "a/".length + 255, true);

@@ -63,11 +63,7 @@ const named: [string, string, boolean][] = [
   ["llms-full.txt", `${"A long manual. ".repeat(200)}${example}`, false],
   ["_sources/keys.rst.txt", `Keys\n====\n\nA key looks like this::\n\n${pem}`, false],
   ["search/search_index.json", index, false],
-  [
-    "assets/keys.md.3f9a2c1b.js",
-    `const page = ${JSON.stringify(page)}; export default page`,
-    false,
-  ],
+  ["assets/keys.md.3f9a2c1b.js", `const page = ${JSON.stringify(page)}; export default page`, false],
   ["key.html", pem, true],
   ["key.js", pem, true],
   ["key.txt", `The key of our server:\n${pem}`, true],

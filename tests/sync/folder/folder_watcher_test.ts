@@ -31,8 +31,9 @@ class Watched implements Disposable {
   constructor(folders: readonly string[]) {
     for (const name of folders) Deno.mkdirSync(this.path(name), { recursive: true });
     const watchFs: WatchFs = (given, options) => {
-      const names = [given].flat().map((path) => path.slice(this.root.length + 1))
-        .map((name) => options?.recursive ? `${name}/**` : name);
+      const names = [given].flat().map((path) => path.slice(this.root.length + 1)).map((name) =>
+        options?.recursive ? `${name}/**` : name
+      );
       if (given === this.root) {
         this.startCount++;
         this.watches.clear();
@@ -117,9 +118,7 @@ for (const [size, more] of [["small", []], ["large", manyFolders]] as const) {
       Deno.symlinkSync(year, folder.path(link));
     }
     await folder.scan();
-    const years = size === "large"
-      ? ["2025/**", "2026/**", "many/**"]
-      : ["2025", "2025/may", "2026", "2026/may"];
+    const years = size === "large" ? ["2025/**", "2026/**", "many/**"] : ["2025", "2025/may", "2026", "2026/may"];
     assertEquals(folder.watches, new Set(["", "code", ...years]));
     for (const name of ["2025/a", "2026/a", "2026/may/a", "code/a", "a"]) await folder.save(name);
   });
@@ -143,19 +142,15 @@ for (const [size, more] of [["small", []], ["large", manyFolders]] as const) {
   });
 }
 
-Deno.test(
-  "a link that is moved into a plain part of a large tree does no harm",
-  onLinux,
-  async () => {
-    using folder = new Watched(["ignored/moved", "year/may", ...manyFolders]);
-    Deno.symlinkSync(folder.path("year"), folder.path("ignored/moved/link"));
-    await folder.scan();
-    Deno.renameSync(folder.path("ignored/moved"), folder.path("many/moved"));
-    await folder.event("many/moved");
-    assertEquals([await folder.scan(), folder.startCount], [0, 2]);
-    await folder.save("year/may/a");
-  },
-);
+Deno.test("a link that is moved into a plain part of a large tree does no harm", onLinux, async () => {
+  using folder = new Watched(["ignored/moved", "year/may", ...manyFolders]);
+  Deno.symlinkSync(folder.path("year"), folder.path("ignored/moved/link"));
+  await folder.scan();
+  Deno.renameSync(folder.path("ignored/moved"), folder.path("many/moved"));
+  await folder.event("many/moved");
+  assertEquals([await folder.scan(), folder.startCount], [0, 2]);
+  await folder.save("year/may/a");
+});
 
 Deno.test("a large tree has one watch if its ignored folders are small", onLinux, async () => {
   using folder = new Watched(["ignored/a", ...manyFolders]);
@@ -189,54 +184,39 @@ Deno.test("a scan takes a hundredth of the time, within limits", onDisk, async (
   assertEquals(pauses, [0, 15_000, 200_000, 3_600_000]);
 });
 
-Deno.test(
-  "a change without an event renews the watches, and makes scans frequent",
-  onDisk,
-  async () => {
-    using folder = new Watched(["a"]);
-    await folder.scan(["left out for its content"]);
-    await folder.save("a/reported");
-    await folder.scan(["left out for its content", "a/reported"]);
-    assertEquals([await folder.scan(["a/missed"]), folder.startCount], [15_000, 1]);
-    assertEquals([await folder.scan(), folder.startCount], [0, 2]);
-    assertEquals(await folder.scan(), 3000);
-    await folder.save("a/watched again");
-    folder.now += 600_000;
-    await folder.scan();
-    assertEquals(await folder.scan(), 15_000);
-  },
-);
+Deno.test("a change without an event renews the watches, and makes scans frequent", onDisk, async () => {
+  using folder = new Watched(["a"]);
+  await folder.scan(["left out for its content"]);
+  await folder.save("a/reported");
+  await folder.scan(["left out for its content", "a/reported"]);
+  assertEquals([await folder.scan(["a/missed"]), folder.startCount], [15_000, 1]);
+  assertEquals([await folder.scan(), folder.startCount], [0, 2]);
+  assertEquals(await folder.scan(), 3000);
+  await folder.save("a/watched again");
+  folder.now += 600_000;
+  await folder.scan();
+  assertEquals(await folder.scan(), 15_000);
+});
 
-Deno.test(
-  "a burst of events, which may overflow a queue, brings the next scan forward",
-  onDisk,
-  async () => {
-    using folder = new Watched([]);
-    await folder.scan();
-    for (let index = 0; index < 35; index++) {
-      for (let file = 0; file < 30; file++) Deno.writeTextFileSync(folder.path(`${file}`), "");
-      await folder.save(`round ${index}`);
-    }
-    assert(await folder.scan() <= 3000);
-  },
-);
+Deno.test("a burst of events, which may overflow a queue, brings the next scan forward", onDisk, async () => {
+  using folder = new Watched([]);
+  await folder.scan();
+  for (let index = 0; index < 35; index++) {
+    for (let file = 0; file < 30; file++) Deno.writeTextFileSync(folder.path(`${file}`), "");
+    await folder.save(`round ${index}`);
+  }
+  assert(await folder.scan() <= 3000);
+});
 
-Deno.test(
-  "at the limit of watches, scans are frequent, and the user is told once",
-  onLinux,
-  async () => {
-    using folder = new Watched(["a", "b", "c", "d"]);
-    folder.watchesMax = 3;
-    assertEquals([await folder.scan(), await folder.scan()], [0, 3000]);
-    assertEquals(folder.notes.length, 1);
-    assertStringIncludes(
-      folder.notes.join(),
-      "3 seconds; to change this, raise fs.inotify.max_user_w",
-    );
-    assertEquals(folder.watches.size, 3);
-    for (const name of folder.watches) await folder.save(name === "" ? "file" : `${name}/file`);
-  },
-);
+Deno.test("at the limit of watches, scans are frequent, and the user is told once", onLinux, async () => {
+  using folder = new Watched(["a", "b", "c", "d"]);
+  folder.watchesMax = 3;
+  assertEquals([await folder.scan(), await folder.scan()], [0, 3000]);
+  assertEquals(folder.notes.length, 1);
+  assertStringIncludes(folder.notes.join(), "3 seconds; to change this, raise fs.inotify.max_user_w");
+  assertEquals(folder.watches.size, 3);
+  for (const name of folder.watches) await folder.save(name === "" ? "file" : `${name}/file`);
+});
 
 Deno.test("a folder that begins to take part is watched", onLinux, async () => {
   using folder = new Watched(["ignored"]);

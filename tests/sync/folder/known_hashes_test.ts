@@ -29,14 +29,8 @@ class Scene implements Disposable {
   }
 
   /** A sync that wants a hash of the large file `film`. Returns the known one, or else `found`. */
-  async syncLarge(
-    found: string,
-    { kind = "sha256", laterMs = 60_000, readMs = 0 } = {},
-  ): Promise<string> {
-    const known = new KnownHashes("site", {
-      cache: `${this.root}/cache`,
-      now: () => Date.now() + laterMs,
-    });
+  async syncLarge(found: string, { kind = "sha256", laterMs = 60_000, readMs = 0 } = {}): Promise<string> {
+    const known = new KnownHashes("site", { cache: `${this.root}/cache`, now: () => Date.now() + laterMs });
     const read = () => {
       laterMs += readMs;
       return Promise.resolve(found);
@@ -67,18 +61,14 @@ Deno.test("KnownHashes: a hash is known until its file changes", permissions, ()
   assertEquals(scene.sync([changed]), [undefined]);
 });
 
-Deno.test(
-  "KnownHashes: the cache of a folder has only the files that it has now",
-  permissions,
-  () => {
-    using scene = new Scene();
-    const [a, b, c] = [scene.write("a"), scene.write("b"), scene.write("c")];
-    scene.sync([a, b]);
-    assertEquals(scene.sync([b, c], { sha256: "2" }), ["1", undefined]);
-    assertEquals(scene.sync([a, b, c]), [undefined, "1", "2"]);
-    assertEquals(scene.cacheFiles.map((path) => Deno.statSync(path).mode), [0o100600]);
-  },
-);
+Deno.test("KnownHashes: the cache of a folder has only the files that it has now", permissions, () => {
+  using scene = new Scene();
+  const [a, b, c] = [scene.write("a"), scene.write("b"), scene.write("c")];
+  scene.sync([a, b]);
+  assertEquals(scene.sync([b, c], { sha256: "2" }), ["1", undefined]);
+  assertEquals(scene.sync([a, b, c]), [undefined, "1", "2"]);
+  assertEquals(scene.cacheFiles.map((path) => Deno.statSync(path).mode), [0o100600]);
+});
 
 Deno.test("KnownHashes: the 32 newest folders are remembered", permissions, () => {
   using scene = new Scene();
@@ -90,21 +80,17 @@ Deno.test("KnownHashes: the 32 newest folders are remembered", permissions, () =
   assertEquals([scene.sync([file], { folder: "0" }), scene.sync([file])], [["1"], [undefined]]);
 });
 
-Deno.test(
-  "KnownHashes: a cache that is cut off, or cannot be written, only costs time",
-  permissions,
-  () => {
-    using scene = new Scene();
-    const file = scene.write("a");
-    scene.sync([file], { sha256: "123" });
-    for (const path of scene.cacheFiles) Deno.truncateSync(path, Deno.statSync(path).size - 2);
-    assertEquals(scene.sync([file]), [undefined]);
-    for (const cache of ["/dev/null", `${scene.root}/a`, ""]) {
-      scene.sync([file], { cache });
-      assertEquals(scene.sync([file], { cache }), [undefined], cache);
-    }
-  },
-);
+Deno.test("KnownHashes: a cache that is cut off, or cannot be written, only costs time", permissions, () => {
+  using scene = new Scene();
+  const file = scene.write("a");
+  scene.sync([file], { sha256: "123" });
+  for (const path of scene.cacheFiles) Deno.truncateSync(path, Deno.statSync(path).size - 2);
+  assertEquals(scene.sync([file]), [undefined]);
+  for (const cache of ["/dev/null", `${scene.root}/a`, ""]) {
+    scene.sync([file], { cache });
+    assertEquals(scene.sync([file], { cache }), [undefined], cache);
+  }
+});
 
 Deno.test(
   "KnownHashes: a large file is read once, until it changes with the same size and date",

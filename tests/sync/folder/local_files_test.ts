@@ -12,22 +12,14 @@ import { findOutput } from "../../../lib/sync/folder/write_file.ts";
 import { ArgumentError, LocalError } from "../../../lib/sync/local_error.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
-const privateKey = generateKeyPairSync("ed25519").privateKey
-  .export({ type: "pkcs8", format: "pem" }).toString();
+const privateKey = generateKeyPairSync("ed25519").privateKey.export({ type: "pkcs8", format: "pem" }).toString();
 
-testInDirectory(
-  "findLocalFiles() names a file by the last part of its path, or by the given name",
-  async (folder) => {
-    await Deno.writeTextFile(`${folder}/a.txt`, "12345");
-    const path = `${folder}/a.txt`;
-    assertEquals((await findLocalFiles([path])).files, [{ path, name: "a.txt", size: 5 }]);
-    assertEquals((await findLocalFiles([path], { name: "b" })).files, [{
-      path,
-      name: "b",
-      size: 5,
-    }]);
-  },
-);
+testInDirectory("findLocalFiles() names a file by the last part of its path, or by the given name", async (folder) => {
+  await Deno.writeTextFile(`${folder}/a.txt`, "12345");
+  const path = `${folder}/a.txt`;
+  assertEquals((await findLocalFiles([path])).files, [{ path, name: "a.txt", size: 5 }]);
+  assertEquals((await findLocalFiles([path], { name: "b" })).files, [{ path, name: "b", size: 5 }]);
+});
 
 testInDirectory("findLocalFiles() finds every file in a folder, in order", async (folder) => {
   await Deno.mkdir(`${folder}/css/deep`, { recursive: true });
@@ -59,146 +51,117 @@ testInDirectory("findLocalFiles() can keep the names of folders, like cp -r", as
   assertEquals(await namesOf("site/index.html"), ["index.html"]);
 });
 
-testInDirectory(
-  "findLocalFiles() follows links to files, and skips other links",
-  async (folder) => {
-    await Deno.mkdir(`${folder}/site`);
-    await Deno.writeTextFile(`${folder}/target`, "12345");
-    await Deno.symlink(`${folder}/target`, `${folder}/site/file`);
-    await Deno.symlink(`${folder}/site`, `${folder}/site/loop`);
-    await Deno.symlink(`${folder}/nowhere`, `${folder}/site/dangling`);
-    const { files, failures, skipped } = await findLocalFiles([`${folder}/site`]);
-    assertEquals(files.map(({ name, size }) => [name, size]), [["file", 5]]);
-    assertEquals(failures, []);
-    assertEquals(skipped.map((sentence) => sentence.replace(/^.*: /, "")), [
-      "the link is broken",
-      "the link does not lead to a file",
-    ]);
-  },
-);
+testInDirectory("findLocalFiles() follows links to files, and skips other links", async (folder) => {
+  await Deno.mkdir(`${folder}/site`);
+  await Deno.writeTextFile(`${folder}/target`, "12345");
+  await Deno.symlink(`${folder}/target`, `${folder}/site/file`);
+  await Deno.symlink(`${folder}/site`, `${folder}/site/loop`);
+  await Deno.symlink(`${folder}/nowhere`, `${folder}/site/dangling`);
+  const { files, failures, skipped } = await findLocalFiles([`${folder}/site`]);
+  assertEquals(files.map(({ name, size }) => [name, size]), [["file", 5]]);
+  assertEquals(failures, []);
+  assertEquals(skipped.map((sentence) => sentence.replace(/^.*: /, "")), [
+    "the link is broken",
+    "the link does not lead to a file",
+  ]);
+});
 
-testInDirectory(
-  "findLocalFiles() excludes the data of a server, and reports it",
-  async (folder) => {
-    openDiskStore(`${folder}/ring-data/4043`).close();
-    await Deno.writeTextFile(`${folder}/index.html`, "");
-    for (const all of [false, true]) {
-      const { files, excluded } = await findLocalFiles([folder], { all });
-      assertEquals(files.map(({ name }) => name), ["index.html"]);
-      assertEquals(excluded, [{ name: "ring-data/4043/", reason: "ring" }]);
-    }
-  },
-);
+testInDirectory("findLocalFiles() excludes the data of a server, and reports it", async (folder) => {
+  openDiskStore(`${folder}/ring-data/4043`).close();
+  await Deno.writeTextFile(`${folder}/index.html`, "");
+  for (const all of [false, true]) {
+    const { files, excluded } = await findLocalFiles([folder], { all });
+    assertEquals(files.map(({ name }) => name), ["index.html"]);
+    assertEquals(excluded, [{ name: "ring-data/4043/", reason: "ring" }]);
+  }
+});
 
-testInDirectory(
-  "findLocalFiles() never includes a secret file, whatever its name is",
-  async (folder) => {
-    const secret = `${folder}/ring.secret`;
-    await Deno.writeTextFile(secret, "secret");
-    await Deno.symlink(secret, `${folder}/link`);
-    await Deno.writeTextFile(`${folder}/index.html`, "");
-    const options = { secrets: [secret], all: true };
-    const { files, excluded } = await findLocalFiles([folder], options);
-    assertEquals([files.map(({ name }) => name), excluded.length], [["index.html"], 2]);
-    const { wrong: [failure] } = await findLocalFiles([secret], options);
-    const sentence = `Cannot put "${secret}": it gives access to the ring`;
-    assertEquals(describeFailure(failure?.error).message, sentence);
-  },
-);
+testInDirectory("findLocalFiles() never includes a secret file, whatever its name is", async (folder) => {
+  const secret = `${folder}/ring.secret`;
+  await Deno.writeTextFile(secret, "secret");
+  await Deno.symlink(secret, `${folder}/link`);
+  await Deno.writeTextFile(`${folder}/index.html`, "");
+  const options = { secrets: [secret], all: true };
+  const { files, excluded } = await findLocalFiles([folder], options);
+  assertEquals([files.map(({ name }) => name), excluded.length], [["index.html"], 2]);
+  const { wrong: [failure] } = await findLocalFiles([secret], options);
+  const sentence = `Cannot put "${secret}": it gives access to the ring`;
+  assertEquals(describeFailure(failure?.error).message, sentence);
+});
 
-testInDirectory(
-  "findLocalFiles() reports a file whose name is not UTF-8, and continues",
-  async (folder) => {
-    // Only a shell can give a file such a name.
-    const script = `: > "$(printf 'B\\374cher.txt')"; : > good.txt`;
-    const { success } = await new Deno.Command("sh", { args: ["-c", script], cwd: folder })
-      .output();
-    assertEquals(success, true);
-    const { files, failures: [failure] } = await findLocalFiles([folder]);
-    assertEquals(files.map(({ name }) => name), ["good.txt"]);
-    const { wrong: [given] } = await findLocalFiles([`${folder}/B\ufffdcher.txt`]);
-    for (const { error } of [failure, given].filter((each) => each !== undefined)) {
-      assertEquals(
-        describeFailure(error).message,
-        `Cannot put "${folder}/B\ufffdcher.txt": its name is not UTF-8: rename it, for example with ` +
-          "`convmv -f latin1 -t utf8 --notest FILE`",
-      );
-    }
-    assertEquals([failure, given].includes(undefined), false);
-  },
-);
-
-testInDirectory(
-  "findLocalFiles() separates wrong paths from problems in folders",
-  async (folder) => {
-    await Deno.mkdir(`${folder}/site`);
-    await Deno.writeTextFile(`${folder}/site/a`, "");
-    await Deno.writeTextFile(`${folder}/site/b\\c`, "");
-    const paths = [`${folder}/missing`, `${folder}/site/b\\c`, `${folder}/site`];
-    const found = await findLocalFiles(paths);
-    assertEquals(found.files.map((file) => file.name), ["a"]);
-    const reasonsOf = (failures: readonly { error: unknown }[]) =>
-      failures.map(({ error }) => describeFailure(error).message.replace(/^.*: /, ""));
-    assertEquals(reasonsOf(found.wrong), ["there is no such file or folder", "it has a backslash"]);
-    assertEquals(reasonsOf(found.failures), ["it has a backslash"]);
-  },
-);
-
-testInDirectory(
-  "findLocalFiles() excludes files in folders that do not belong on the web",
-  async (folder) => {
-    const published = [
-      ".well-known/security.txt",
-      "CVS/anna.pdf",
-      "about-keys.html",
-      "environment.js",
-      "film.swf",
-    ];
-    const leftOut = [
-      ".DS_Store",
-      ".env",
-      ".env.local",
-      ".film.mp4.Xa81bc",
-      ".dev.vars",
-      ".ftpconfig",
-      ".git/config",
-      ".github/workflow.yml",
-      ".gitignore",
-      "._index.html",
-      ".index.html.swp",
-      ".kube/config",
-      ".ssh/known_hosts",
-      ".vscode/sftp.json",
-      "$RECYCLE.BIN/a",
-      "Thumbs.db",
-      "film.mp4.crdownload",
-      "film.mp4.part",
-      "index.html~",
-      "node_modules/a.js",
-      "old/.bash_history",
-      "old/CVS/Entries",
-      "old/tls.pem",
-      "sftp-config.json",
-      "terraform.tfstate",
-    ];
-    for (const name of [...published, ...leftOut]) {
-      await Deno.mkdir(dirname(`${folder}/${name}`), { recursive: true });
-      await Deno.writeTextFile(`${folder}/${name}`, "-----BEGIN PRIVATE KEY-----, it says.");
-    }
-    await Deno.writeTextFile(`${folder}/old/tls.pem`, privateKey);
-    const found = await findLocalFiles([folder]);
-    assertEquals(found.files.map(({ name }) => name), published.toSorted());
-    const names = found.excluded.map(({ name }) => name);
+testInDirectory("findLocalFiles() reports a file whose name is not UTF-8, and continues", async (folder) => {
+  // Only a shell can give a file such a name.
+  const script = `: > "$(printf 'B\\374cher.txt')"; : > good.txt`;
+  const { success } = await new Deno.Command("sh", { args: ["-c", script], cwd: folder }).output();
+  assertEquals(success, true);
+  const { files, failures: [failure] } = await findLocalFiles([folder]);
+  assertEquals(files.map(({ name }) => name), ["good.txt"]);
+  const { wrong: [given] } = await findLocalFiles([`${folder}/B\ufffdcher.txt`]);
+  for (const { error } of [failure, given].filter((each) => each !== undefined)) {
     assertEquals(
-      names.toSorted(),
-      leftOut.map((name) => name.replace(/^(?!old\/[.t])(.*)\/[^/]+$/, "$1/"))
-        .toSorted(),
+      describeFailure(error).message,
+      `Cannot put "${folder}/B\ufffdcher.txt": its name is not UTF-8: rename it, for example with ` +
+        "`convmv -f latin1 -t utf8 --notest FILE`",
     );
-    const all = await findLocalFiles([folder], { all: true });
-    assertEquals(all.files.map(({ name }) => name), [...published, ...leftOut].toSorted());
-    assertEquals(all.excluded, []);
-  },
-);
+  }
+  assertEquals([failure, given].includes(undefined), false);
+});
+
+testInDirectory("findLocalFiles() separates wrong paths from problems in folders", async (folder) => {
+  await Deno.mkdir(`${folder}/site`);
+  await Deno.writeTextFile(`${folder}/site/a`, "");
+  await Deno.writeTextFile(`${folder}/site/b\\c`, "");
+  const paths = [`${folder}/missing`, `${folder}/site/b\\c`, `${folder}/site`];
+  const found = await findLocalFiles(paths);
+  assertEquals(found.files.map((file) => file.name), ["a"]);
+  const reasonsOf = (failures: readonly { error: unknown }[]) =>
+    failures.map(({ error }) => describeFailure(error).message.replace(/^.*: /, ""));
+  assertEquals(reasonsOf(found.wrong), ["there is no such file or folder", "it has a backslash"]);
+  assertEquals(reasonsOf(found.failures), ["it has a backslash"]);
+});
+
+testInDirectory("findLocalFiles() excludes files in folders that do not belong on the web", async (folder) => {
+  const published = [".well-known/security.txt", "CVS/anna.pdf", "about-keys.html", "environment.js", "film.swf"];
+  const leftOut = [
+    ".DS_Store",
+    ".env",
+    ".env.local",
+    ".film.mp4.Xa81bc",
+    ".dev.vars",
+    ".ftpconfig",
+    ".git/config",
+    ".github/workflow.yml",
+    ".gitignore",
+    "._index.html",
+    ".index.html.swp",
+    ".kube/config",
+    ".ssh/known_hosts",
+    ".vscode/sftp.json",
+    "$RECYCLE.BIN/a",
+    "Thumbs.db",
+    "film.mp4.crdownload",
+    "film.mp4.part",
+    "index.html~",
+    "node_modules/a.js",
+    "old/.bash_history",
+    "old/CVS/Entries",
+    "old/tls.pem",
+    "sftp-config.json",
+    "terraform.tfstate",
+  ];
+  for (const name of [...published, ...leftOut]) {
+    await Deno.mkdir(dirname(`${folder}/${name}`), { recursive: true });
+    await Deno.writeTextFile(`${folder}/${name}`, "-----BEGIN PRIVATE KEY-----, it says.");
+  }
+  await Deno.writeTextFile(`${folder}/old/tls.pem`, privateKey);
+  const found = await findLocalFiles([folder]);
+  assertEquals(found.files.map(({ name }) => name), published.toSorted());
+  const names = found.excluded.map(({ name }) => name);
+  assertEquals(names.toSorted(), leftOut.map((name) => name.replace(/^(?!old\/[.t])(.*)\/[^/]+$/, "$1/")).toSorted());
+  const all = await findLocalFiles([folder], { all: true });
+  assertEquals(all.files.map(({ name }) => name), [...published, ...leftOut].toSorted());
+  assertEquals(all.excluded, []);
+});
 
 testInDirectory(
   "findLocalFiles() includes every file that is given by its path, except passwords and keys",
@@ -221,62 +184,48 @@ testInDirectory(
   },
 );
 
-testInDirectory(
-  "findLocalFiles() includes hidden files and packages that the ring has already",
-  async (folder) => {
-    const hidden = [
-      ".nojekyll",
-      ".htaccess",
-      ".data/a",
-      ".data/b/c",
-      ".data/b/.env",
-      ".data/wanted",
-    ];
-    for (const name of [...hidden, ".new/a", "node_modules/new", "node_modules/.lock"]) {
-      await Deno.mkdir(dirname(`${folder}/${name}`), { recursive: true });
-      await Deno.writeTextFile(`${folder}/${name}`, "");
-    }
-    await Deno.writeTextFile(`${folder}/.ringignore`, "!wanted");
-    const asked: string[] = [];
-    const published = [".htaccess", ".data/b/.env", ".data/b/c", ".data/gone", "node_modules/old"];
-    const { files, excluded } = await findLocalFiles([folder], {
-      findPublished: (files) => {
-        asked.push(...files.map(({ name }) => name));
-        return Promise.resolve(published);
-      },
-    });
-    assertEquals(asked, [".data/", ".htaccess", ".new/", ".nojekyll", "node_modules/"]);
-    assertEquals(files.map(({ name }) => name), [
-      ...[".data/b/c", ".data/wanted", ".htaccess", "node_modules/new"],
-    ]);
-    assertEquals(excluded.map(({ name }) => name), [
-      ...[".data/a", ".data/b/.env", ".new/", ".nojekyll", "node_modules/.lock"],
-    ]);
-  },
-);
+testInDirectory("findLocalFiles() includes hidden files and packages that the ring has already", async (folder) => {
+  const hidden = [".nojekyll", ".htaccess", ".data/a", ".data/b/c", ".data/b/.env", ".data/wanted"];
+  for (const name of [...hidden, ".new/a", "node_modules/new", "node_modules/.lock"]) {
+    await Deno.mkdir(dirname(`${folder}/${name}`), { recursive: true });
+    await Deno.writeTextFile(`${folder}/${name}`, "");
+  }
+  await Deno.writeTextFile(`${folder}/.ringignore`, "!wanted");
+  const asked: string[] = [];
+  const published = [".htaccess", ".data/b/.env", ".data/b/c", ".data/gone", "node_modules/old"];
+  const { files, excluded } = await findLocalFiles([folder], {
+    findPublished: (files) => {
+      asked.push(...files.map(({ name }) => name));
+      return Promise.resolve(published);
+    },
+  });
+  assertEquals(asked, [".data/", ".htaccess", ".new/", ".nojekyll", "node_modules/"]);
+  assertEquals(files.map(({ name }) => name), [...[".data/b/c", ".data/wanted", ".htaccess", "node_modules/new"]]);
+  assertEquals(excluded.map(({ name }) => name), [...[
+    ".data/a",
+    ".data/b/.env",
+    ".new/",
+    ".nojekyll",
+    "node_modules/.lock",
+  ]]);
+});
 
-testInDirectory(
-  "findLocalFiles() includes what .ringignore names after an exclamation mark",
-  async (folder) => {
-    const names = [".github/a", ".github/.env", ".htaccess", ".env", "deep/example.pem", "x.pem"];
-    for (const name of names) {
-      await Deno.mkdir(dirname(`${folder}/${name}`), { recursive: true });
-      await Deno.writeTextFile(`${folder}/${name}`, privateKey);
-    }
-    const namesWith = async (rules: string) => {
-      await Deno.writeTextFile(`${folder}/.ringignore`, rules);
-      return (await findLocalFiles([folder])).files.map(({ name }) => name);
-    };
-    assertEquals(await namesWith(""), []);
-    assertEquals(await namesWith("\ufeff!.htaccess\r\n!example.pem\r\n"), [
-      ".htaccess",
-      "deep/example.pem",
-    ]);
-    assertEquals(await namesWith("!.github/\n!.github/a"), [".github/a"]);
-    // These lines name no file: they only take back the first one.
-    assertEquals(await namesWith("*\n!*/\n!*\n!.*"), []);
-  },
-);
+testInDirectory("findLocalFiles() includes what .ringignore names after an exclamation mark", async (folder) => {
+  const names = [".github/a", ".github/.env", ".htaccess", ".env", "deep/example.pem", "x.pem"];
+  for (const name of names) {
+    await Deno.mkdir(dirname(`${folder}/${name}`), { recursive: true });
+    await Deno.writeTextFile(`${folder}/${name}`, privateKey);
+  }
+  const namesWith = async (rules: string) => {
+    await Deno.writeTextFile(`${folder}/.ringignore`, rules);
+    return (await findLocalFiles([folder])).files.map(({ name }) => name);
+  };
+  assertEquals(await namesWith(""), []);
+  assertEquals(await namesWith("\ufeff!.htaccess\r\n!example.pem\r\n"), [".htaccess", "deep/example.pem"]);
+  assertEquals(await namesWith("!.github/\n!.github/a"), [".github/a"]);
+  // These lines name no file: they only take back the first one.
+  assertEquals(await namesWith("*\n!*/\n!*\n!.*"), []);
+});
 
 testInDirectory(
   "findLocalFiles() refuses two files with the same name, and a new name for a folder",
@@ -286,32 +235,25 @@ testInDirectory(
     await Deno.writeTextFile(`${folder}/b/a`, "");
     const twice = () => findLocalFiles([`${folder}/a`, `${folder}/b/a`]);
     await assertRejects(twice, ArgumentError, 'would both be stored as "a"');
-    await assertRejects(
-      () => findLocalFiles([folder], { name: "x" }),
-      ArgumentError,
-      "is a folder",
-    );
+    await assertRejects(() => findLocalFiles([folder], { name: "x" }), ArgumentError, "is a folder");
   },
 );
 
-testInDirectory(
-  "findLocalFiles() returns the other files if one cannot be uploaded",
-  async (folder) => {
-    for (const name of ["\u00e9", "e\u0301", "a\\b", "z.html", "Icon\r"]) {
-      await Deno.writeTextFile(`${folder}/${name}`, "");
-    }
-    const { files, failures, excluded } = await findLocalFiles([folder]);
-    assertEquals(files.map(({ name }) => name), ["e\u0301", "z.html"]);
-    assertEquals(failures.map(({ error }) => describeFailure(error).message), [
-      'Cannot use the name "a\\\\b": it has a backslash',
-      `Cannot put "${folder}/\u00e9": the name of another file differs only in how the accents are encoded`,
-    ]);
-    assertEquals(excluded.map(({ name }) => name), ["Icon\r"]);
-    // The paths that a shell passes for `*`.
-    const named = await findLocalFiles([`${folder}/Icon\r`, `${folder}/a\\b`, `${folder}/z.html`]);
-    assertEquals([named.files.length, named.wrong.length, named.excluded.length], [1, 1, 1]);
-  },
-);
+testInDirectory("findLocalFiles() returns the other files if one cannot be uploaded", async (folder) => {
+  for (const name of ["\u00e9", "e\u0301", "a\\b", "z.html", "Icon\r"]) {
+    await Deno.writeTextFile(`${folder}/${name}`, "");
+  }
+  const { files, failures, excluded } = await findLocalFiles([folder]);
+  assertEquals(files.map(({ name }) => name), ["e\u0301", "z.html"]);
+  assertEquals(failures.map(({ error }) => describeFailure(error).message), [
+    'Cannot use the name "a\\\\b": it has a backslash',
+    `Cannot put "${folder}/\u00e9": the name of another file differs only in how the accents are encoded`,
+  ]);
+  assertEquals(excluded.map(({ name }) => name), ["Icon\r"]);
+  // The paths that a shell passes for `*`.
+  const named = await findLocalFiles([`${folder}/Icon\r`, `${folder}/a\\b`, `${folder}/z.html`]);
+  assertEquals([named.files.length, named.wrong.length, named.excluded.length], [1, 1, 1]);
+});
 
 testInDirectory(
   "findLocalFiles() compares the rules of .ringignore with case, as git does on Linux",
@@ -344,18 +286,15 @@ testInDirectory("openFile() returns the time of the last change", async (folder)
   }
 });
 
-testInDirectory(
-  "saveFile() replaces the file to which a link leads, not the link",
-  async (folder) => {
-    await Deno.writeTextFile(`${folder}/a`, "old");
-    await Deno.symlink(`${folder}/a`, `${folder}/link`);
-    await saveFile(`${folder}/link`, chunks("new ", "bytes"));
-    await saveFile(`${folder}/b`, chunks());
-    assertEquals(await Deno.readTextFile(`${folder}/a`), "new bytes");
-    assertEquals((await Deno.lstat(`${folder}/link`)).isSymlink, true);
-    assertEquals(await namesIn(folder), ["a", "b", "link"]);
-  },
-);
+testInDirectory("saveFile() replaces the file to which a link leads, not the link", async (folder) => {
+  await Deno.writeTextFile(`${folder}/a`, "old");
+  await Deno.symlink(`${folder}/a`, `${folder}/link`);
+  await saveFile(`${folder}/link`, chunks("new ", "bytes"));
+  await saveFile(`${folder}/b`, chunks());
+  assertEquals(await Deno.readTextFile(`${folder}/a`), "new bytes");
+  assertEquals((await Deno.lstat(`${folder}/link`)).isSymlink, true);
+  assertEquals(await namesIn(folder), ["a", "b", "link"]);
+});
 
 testInDirectory("saveFile() keeps the old file if the download is interrupted", async (folder) => {
   await Deno.writeTextFile(`${folder}/a`, "old");
@@ -370,28 +309,25 @@ testInDirectory("saveFile() keeps the old file if the download is interrupted", 
   assertEquals(await namesIn(folder), ["a"]);
 });
 
-testInDirectory(
-  "findOutput() returns the given path, or a path inside it if it is a folder",
-  async (folder) => {
-    await Deno.writeTextFile(`${folder}/file`, "");
-    for (
-      const [path, expected] of [
-        ["b", "b"],
-        ["file", "file"],
-        ["", "a"],
-        ["/", "a"],
-        ["new/", "new/a"],
-        ["new/deep/", "new/deep/a"],
-        ["new", "new/a"],
-        ["missing/b", "missing/b"],
-      ]
-    ) {
-      assertEquals(await findOutput(`${folder}/${path}`, "css/a"), `${folder}/${expected}`);
-    }
-    await assertRejects(() => findOutput(`${folder}/file/`, "a"), LocalError, "Cannot write");
-    assertEquals(await namesIn(folder), ["file", "new"]);
-  },
-);
+testInDirectory("findOutput() returns the given path, or a path inside it if it is a folder", async (folder) => {
+  await Deno.writeTextFile(`${folder}/file`, "");
+  for (
+    const [path, expected] of [
+      ["b", "b"],
+      ["file", "file"],
+      ["", "a"],
+      ["/", "a"],
+      ["new/", "new/a"],
+      ["new/deep/", "new/deep/a"],
+      ["new", "new/a"],
+      ["missing/b", "missing/b"],
+    ]
+  ) {
+    assertEquals(await findOutput(`${folder}/${path}`, "css/a"), `${folder}/${expected}`);
+  }
+  await assertRejects(() => findOutput(`${folder}/file/`, "a"), LocalError, "Cannot write");
+  assertEquals(await namesIn(folder), ["file", "new"]);
+});
 
 testInDirectory("saveFile() explains why it cannot write", async (folder) => {
   const intoFolder = () => saveFile(folder, chunks("x"));
@@ -426,16 +362,10 @@ testInDirectory("findLocalFiles() reads a known file only after a change", async
   await Deno.writeTextFile(`${folder}/a.txt`, "a");
   await Deno.writeTextFile(`${folder}/notes`, privateKey);
   const find = async (all = false) => {
-    const known = new KnownHashes(folder, {
-      cache: `${directory}/cache`,
-      now: () => Date.now() + 60_000,
-    });
+    const known = new KnownHashes(folder, { cache: `${directory}/cache`, now: () => Date.now() + 60_000 });
     const { files, excluded } = await findLocalFiles([folder], { known, all });
     known.save();
-    return {
-      hashes: files.map(({ sha256 }) => sha256),
-      excluded: excluded.map(({ name }) => name),
-    };
+    return { hashes: files.map(({ sha256 }) => sha256), excluded: excluded.map(({ name }) => name) };
   };
   const [text, key] = ["a", privateKey].map((text) => hash("sha256", text, "hex"));
   assertEquals(await find(true), { hashes: [text, key], excluded: [] });

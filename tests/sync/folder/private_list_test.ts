@@ -1,56 +1,48 @@
 /** The list of private folders and files in a backup. */
 import { assertEquals, assertRejects } from "@std/assert";
-import {
-  findPrivate,
-  privateListName,
-  writePrivateList,
-} from "../../../lib/sync/folder/private_list.ts";
+import { findPrivate, privateListName, writePrivateList } from "../../../lib/sync/folder/private_list.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
 async function placesIn(path: string, isFolder: boolean): Promise<readonly string[]> {
   return (await findPrivate(path, { to: isFolder ? "new/" : "new" })).map(({ place }) => place);
 }
 
-testInDirectory(
-  "a private list tells whether an upload goes back to its origin",
-  async (folder) => {
-    const isMoved = async (path: string, to: string) =>
-      (await findPrivate(folder + path, { to }))[0]?.isMoved;
-    await writePrivateList(folder, { places: ["a/"], got: [], from: "club/" });
-    assertEquals([await isMoved("", "club/"), await isMoved("/a/1", "club/a/1")], [false, false]);
-    assertEquals([await isMoved("", ""), await isMoved("/a/1", "club/a/2")], [true, true]);
-    await writePrivateList(folder, { places: ["b/"], got: ["b/1"], from: "other/" });
-    assertEquals([await isMoved("", "club/"), await isMoved("", "other/")], [true, true]);
-    // The list of an older release.
-    await Deno.writeTextFile(`${folder}/${privateListName}`, "a/\n");
-    assertEquals(await isMoved("", "other/"), false);
-  },
-);
+testInDirectory("a private list tells whether an upload goes back to its origin", async (folder) => {
+  const isMoved = async (path: string, to: string) => (await findPrivate(folder + path, { to }))[0]?.isMoved;
+  await writePrivateList(folder, { places: ["a/"], got: [], from: "club/" });
+  assertEquals([await isMoved("", "club/"), await isMoved("/a/1", "club/a/1")], [false, false]);
+  assertEquals([await isMoved("", ""), await isMoved("/a/1", "club/a/2")], [true, true]);
+  await writePrivateList(folder, { places: ["b/"], got: ["b/1"], from: "other/" });
+  assertEquals([await isMoved("", "club/"), await isMoved("", "other/")], [true, true]);
+  // The list of an older release.
+  await Deno.writeTextFile(`${folder}/${privateListName}`, "a/\n");
+  assertEquals(await isMoved("", "other/"), false);
+});
 
-testInDirectory(
-  "a private list is found for its folder, and for everything in it",
-  async (folder) => {
-    const places = ["payroll/", "payroll/2026/", "docs/salaries.txt", "#odd/"];
-    await writePrivateList(folder, { places, got: [] });
-    const text = await Deno.readTextFile(`${folder}/${privateListName}`);
-    assertEquals(text.split("\n").filter((line) => !line.startsWith("#")), [
-      ...["./#odd/", "docs/salaries.txt", "payroll/", ""],
-    ]);
-    for (
-      const [path, isFolder, expected] of [
-        ["", true, ["#odd/", "docs/salaries.txt", "payroll/"]],
-        ["/docs/", true, ["salaries.txt"]],
-        ["/docs/salaries.txt", false, [""]],
-        ["/docs/other.txt", false, []],
-        ["/payroll", true, [""]],
-        ["/payroll/2025/a", false, [""]],
-        ["/payrolls", true, []],
-      ] as const
-    ) {
-      assertEquals(await placesIn(folder + path, isFolder), expected, path);
-    }
-  },
-);
+testInDirectory("a private list is found for its folder, and for everything in it", async (folder) => {
+  const places = ["payroll/", "payroll/2026/", "docs/salaries.txt", "#odd/"];
+  await writePrivateList(folder, { places, got: [] });
+  const text = await Deno.readTextFile(`${folder}/${privateListName}`);
+  assertEquals(text.split("\n").filter((line) => !line.startsWith("#")), [...[
+    "./#odd/",
+    "docs/salaries.txt",
+    "payroll/",
+    "",
+  ]]);
+  for (
+    const [path, isFolder, expected] of [
+      ["", true, ["#odd/", "docs/salaries.txt", "payroll/"]],
+      ["/docs/", true, ["salaries.txt"]],
+      ["/docs/salaries.txt", false, [""]],
+      ["/docs/other.txt", false, []],
+      ["/payroll", true, [""]],
+      ["/payroll/2025/a", false, [""]],
+      ["/payrolls", true, []],
+    ] as const
+  ) {
+    assertEquals(await placesIn(folder + path, isFolder), expected, path);
+  }
+});
 
 testInDirectory("another `ring get` keeps the lines about other files", async (folder) => {
   await writePrivateList(folder, { places: ["a/", "b/"], got: [] });

@@ -1,13 +1,7 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { assertNoKey, parseSecret, readSecret } from "../../../lib/cli/credential_files.ts";
-import {
-  decodeText,
-  hashFile,
-  openFile,
-  readTextFile,
-  textBytesMax,
-} from "../../../lib/sync/folder/read_file.ts";
+import { decodeText, hashFile, openFile, readTextFile, textBytesMax } from "../../../lib/sync/folder/read_file.ts";
 import { LocalError } from "../../../lib/sync/local_error.ts";
 import { sampleBytes } from "../../e2e/sample.ts";
 import { needs } from "../../permission.ts";
@@ -61,17 +55,13 @@ const changes: [string, (path: string) => Promise<void>, { fails: boolean }][] =
   ["grows", (path) => Deno.writeFile(path, new Uint8Array(9), { append: true }), { fails: false }],
   ["is overwritten", overwrite, { fails: true }],
   ["is overwritten at its start and grows", (path) => rewriteAndGrow(path, 0), { fails: true }],
-  ["is overwritten in the part to come, and grows", (path) => rewriteAndGrow(path, 600_000), {
-    fails: true,
-  }],
+  ["is overwritten in the part to come, and grows", (path) => rewriteAndGrow(path, 600_000), { fails: true }],
   ["is truncated", (path) => Deno.truncate(path, 500_000), { fails: true }],
 ];
 
 for (const [change, make, { fails }] of changes) {
   Deno.test({
-    name: `an upload of a file that ${change} meanwhile ${
-      fails ? "fails" : "keeps the old length"
-    }`,
+    name: `an upload of a file that ${change} meanwhile ${fails ? "fails" : "keeps the old length"}`,
     ...needs("read", "write"),
     async fn() {
       const path = await Deno.makeTempFile({ prefix: "ring-changed-" });
@@ -109,47 +99,36 @@ async function rewriteAndGrow(path: string, at: number): Promise<void> {
   await Deno.writeFile(path, new Uint8Array(9), { append: true });
 }
 
-Deno.test(
-  "a log that grows during every read has its first bytes in each range",
-  needs("read", "write"),
-  async () => {
-    using directory = new TempDirectory();
-    const [path, first] = [`${directory.path}/log`, sampleBytes(700_000)];
-    await Deno.writeFile(path, first);
-    using source = await openFile(path);
-    for (const [start, end] of [[1, 300_000], [0, 700_000], [262_144, 262_145]] as const) {
-      const chunks: Uint8Array[] = [];
-      for await (const chunk of source.read?.({ start, end }) ?? []) {
-        chunks.push(chunk.slice());
-        await Deno.writeTextFile(path, "a line\n", { append: true });
-      }
-      assert(Buffer.concat(chunks).equals(first.subarray(start, end)), `from ${start} to ${end}`);
+Deno.test("a log that grows during every read has its first bytes in each range", needs("read", "write"), async () => {
+  using directory = new TempDirectory();
+  const [path, first] = [`${directory.path}/log`, sampleBytes(700_000)];
+  await Deno.writeFile(path, first);
+  using source = await openFile(path);
+  for (const [start, end] of [[1, 300_000], [0, 700_000], [262_144, 262_145]] as const) {
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of source.read?.({ start, end }) ?? []) {
+      chunks.push(chunk.slice());
+      await Deno.writeTextFile(path, "a line\n", { append: true });
     }
-  },
-);
+    assert(Buffer.concat(chunks).equals(first.subarray(start, end)), `from ${start} to ${end}`);
+  }
+});
 
-Deno.test(
-  "ranges that are read at the same time have their own bytes",
-  needs("read", "write"),
-  async () => {
-    using directory = new TempDirectory();
-    const [path, bytes] = [`${directory.path}/film`, sampleBytes(1_500_000)];
-    await Deno.writeFile(path, bytes);
-    using source = await openFile(path);
-    await Promise.all([0, 300_000, 600_000, 900_000].map(async (start) => {
-      const chunks: Uint8Array[] = [];
-      for await (const chunk of source.read?.({ start, end: bytes.length }) ?? []) {
-        chunks.push(chunk.slice());
-      }
-      assert(Buffer.concat(chunks).equals(bytes.subarray(start)), `from ${start}`);
-    }));
-  },
-);
+Deno.test("ranges that are read at the same time have their own bytes", needs("read", "write"), async () => {
+  using directory = new TempDirectory();
+  const [path, bytes] = [`${directory.path}/film`, sampleBytes(1_500_000)];
+  await Deno.writeFile(path, bytes);
+  using source = await openFile(path);
+  await Promise.all([0, 300_000, 600_000, 900_000].map(async (start) => {
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of source.read?.({ start, end: bytes.length }) ?? []) {
+      chunks.push(chunk.slice());
+    }
+    assert(Buffer.concat(chunks).equals(bytes.subarray(start)), `from ${start}`);
+  }));
+});
 
-function utf16(
-  text: string,
-  { isLittleEndian }: { isLittleEndian: boolean },
-): Uint8Array<ArrayBuffer> {
+function utf16(text: string, { isLittleEndian }: { isLittleEndian: boolean }): Uint8Array<ArrayBuffer> {
   const view = new DataView(new ArrayBuffer(text.length * 2));
   for (let at = 0; at < text.length; at++) {
     view.setUint16(at * 2, text.charCodeAt(at), isLittleEndian);
@@ -166,10 +145,7 @@ Deno.test({
     const timer = setInterval(() => turns++);
     try {
       await Deno.truncate(path, 64 * 1024 * 1024);
-      assertEquals(
-        await hashFile(path),
-        "3b6a07d0d404fab4e23b6d34bc6696a6a312dd92821332385e5af7c01c421351",
-      );
+      assertEquals(await hashFile(path), "3b6a07d0d404fab4e23b6d34bc6696a6a312dd92821332385e5af7c01c421351");
       assert(turns > 1, `There were ${turns} turns`);
     } finally {
       clearInterval(timer);

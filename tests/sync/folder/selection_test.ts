@@ -74,39 +74,28 @@ for (const [name, run] of Object.entries(commands)) {
   testAsOwner(`ring ${name} follows each rule of the selection`, async (owner) => {
     saveRows(owner);
     await run(owner);
-    await owner.assertFiles({
-      public: namesThatBecome("public"),
-      private: namesThatBecome("private"),
-    });
+    await owner.assertFiles({ public: namesThatBecome("public"), private: namesThatBecome("private") });
   });
 }
 
-testAsOwner(
-  "a running mirror keeps a download private, and a secret that is replaced",
-  async (owner) => {
-    owner.save({ "folder/login": `${owner.secret?.reveal()}\n${Secret.generate()}\n` });
-    owner.secretFile = owner.path("folder/login");
-    await using mirror = await owner.mirror("~/folder");
-    Deno.copyFileSync(owner.path("folder/login"), owner.path("new"));
-    Deno.renameSync(owner.path("new"), owner.path("folder/login"));
-    owner.save({ "folder/copy/.ringprivate": "a.txt", "folder/copy/a.txt": "a" });
-    await mirror.says(/put copy\/a.txt/);
-    await owner.assertFiles({ private: ["copy/a.txt"] });
-  },
-);
+testAsOwner("a running mirror keeps a download private, and a secret that is replaced", async (owner) => {
+  owner.save({ "folder/login": `${owner.secret?.reveal()}\n${Secret.generate()}\n` });
+  owner.secretFile = owner.path("folder/login");
+  await using mirror = await owner.mirror("~/folder");
+  Deno.copyFileSync(owner.path("folder/login"), owner.path("new"));
+  Deno.renameSync(owner.path("new"), owner.path("folder/login"));
+  owner.save({ "folder/copy/.ringprivate": "a.txt", "folder/copy/a.txt": "a" });
+  await mirror.says(/put copy\/a.txt/);
+  await owner.assertFiles({ private: ["copy/a.txt"] });
+});
 
-testAsOwner(
-  "a private mirror takes all of a person's files, but not the ring's secret",
-  async (owner) => {
-    saveRows(owner);
-    owner.save({ "folder/notes.txt": `The secret: ${owner.secret?.reveal()}` });
-    await owner.mirrorOnce("~/folder --private");
-    const taken = rows.filter(({ becomes, isPersonal }) => becomes || isPersonal);
-    await owner.assertFiles({
-      private: taken.map(({ name }) => `folder/${name.normalize()}`).sort(),
-    });
-  },
-);
+testAsOwner("a private mirror takes all of a person's files, but not the ring's secret", async (owner) => {
+  saveRows(owner);
+  owner.save({ "folder/notes.txt": `The secret: ${owner.secret?.reveal()}` });
+  await owner.mirrorOnce("~/folder --private");
+  const taken = rows.filter(({ becomes, isPersonal }) => becomes || isPersonal);
+  await owner.assertFiles({ private: taken.map(({ name }) => `folder/${name.normalize()}`).sort() });
+});
 
 testAsOwner("a private mirror uploads no password that would open its folder", async (owner) => {
   const password = "/*\n  Basic-Auth: ada:lovelace\n";

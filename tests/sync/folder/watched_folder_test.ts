@@ -12,38 +12,34 @@ const silentWatchFs: WatchFs = () => {
   return { close, [Symbol.dispose]: close, [Symbol.asyncIterator]: () => ({ next }) };
 };
 
-Deno.test(
-  "a synced folder finds changes without events, unless they are ignored",
-  onDisk,
-  async () => {
-    using stack = new DisposableStack();
-    const root = stack.adopt(Deno.makeTempDirSync(), (path) => {
-      Deno.removeSync(path, { recursive: true });
-    });
-    for (const name of ["css", "drafts"]) Deno.mkdirSync(`${root}/${name}`);
-    Deno.writeTextFileSync(`${root}/.ringignore`, "drafts/\n");
-    let now = 0;
-    let slept = Promise.withResolvers<void>();
-    let wake = () => {};
-    const clock = {
-      now: () => now,
-      date: () => now,
-      sleep: () => new Promise<void>((resolve) => (wake = resolve, slept.resolve())),
-    };
-    const options = { scope: "site", note: () => {}, clock, watchFs: silentWatchFs } as const;
-    using folder = await WatchedFolder.watch(root, options);
-    const isNoticed = async (change: () => void) => {
-      change();
-      now += 15_000;
-      slept = Promise.withResolvers();
-      wake();
-      await slept.promise;
-      return folder.changedAt === now;
-    };
-    assertEquals(await isNoticed(() => Deno.writeTextFileSync(`${root}/css/a.css`, "a")), true);
-    assertEquals(await isNoticed(() => {}), false);
-    assertEquals(await isNoticed(() => Deno.writeTextFileSync(`${root}/drafts/a`, "a")), false);
-    assertEquals(await isNoticed(() => Deno.writeTextFileSync(`${root}/css/a.css`, "ab")), true);
-    assertEquals(await isNoticed(() => Deno.removeSync(`${root}/css/a.css`)), true);
-  },
-);
+Deno.test("a synced folder finds changes without events, unless they are ignored", onDisk, async () => {
+  using stack = new DisposableStack();
+  const root = stack.adopt(Deno.makeTempDirSync(), (path) => {
+    Deno.removeSync(path, { recursive: true });
+  });
+  for (const name of ["css", "drafts"]) Deno.mkdirSync(`${root}/${name}`);
+  Deno.writeTextFileSync(`${root}/.ringignore`, "drafts/\n");
+  let now = 0;
+  let slept = Promise.withResolvers<void>();
+  let wake = () => {};
+  const clock = {
+    now: () => now,
+    date: () => now,
+    sleep: () => new Promise<void>((resolve) => (wake = resolve, slept.resolve())),
+  };
+  const options = { scope: "site", note: () => {}, clock, watchFs: silentWatchFs } as const;
+  using folder = await WatchedFolder.watch(root, options);
+  const isNoticed = async (change: () => void) => {
+    change();
+    now += 15_000;
+    slept = Promise.withResolvers();
+    wake();
+    await slept.promise;
+    return folder.changedAt === now;
+  };
+  assertEquals(await isNoticed(() => Deno.writeTextFileSync(`${root}/css/a.css`, "a")), true);
+  assertEquals(await isNoticed(() => {}), false);
+  assertEquals(await isNoticed(() => Deno.writeTextFileSync(`${root}/drafts/a`, "a")), false);
+  assertEquals(await isNoticed(() => Deno.writeTextFileSync(`${root}/css/a.css`, "ab")), true);
+  assertEquals(await isNoticed(() => Deno.removeSync(`${root}/css/a.css`)), true);
+});

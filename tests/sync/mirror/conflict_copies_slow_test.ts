@@ -1,9 +1,6 @@
 /** The loser of a conflict is kept as a file beside the winner. */
 import { assert, assertEquals } from "@std/assert";
-import {
-  exclusionReason,
-  privateExclusionReason,
-} from "../../../lib/protocol/records/excluded_names.ts";
+import { exclusionReason, privateExclusionReason } from "../../../lib/protocol/records/excluded_names.ts";
 import { isFromGuest } from "../../../lib/protocol/records/guest_files.ts";
 import { conflictName } from "../../../lib/sync/mirror/conflict_copies.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
@@ -26,8 +23,9 @@ Deno.test("a copy is named by machine and date, fits on a disk, and is left out 
 /** The texts of the files in a folder, the copies first. */
 function textsIn(owner: Owner, folder: string): readonly string[] {
   const names = [...Deno.readDirSync(owner.path(folder))].map(({ name }) => name);
-  return names.filter((name) => !name.startsWith(".")).sort()
-    .map((name) => Deno.readTextFileSync(owner.path(`${folder}/${name}`)));
+  return names.filter((name) => !name.startsWith(".")).sort().map((name) =>
+    Deno.readTextFileSync(owner.path(`${folder}/${name}`))
+  );
 }
 
 /** Lets the folder `a` send a change, and then the folder `b` one that is so many seconds newer. */

@@ -43,10 +43,5 @@ testAsOwner("the log of an ignored database neither leaves nor arrives", async (
   owner.save({ "a/x.db": "a", "a/x.db-wal": "a" });
   await mirrors.pass(30_000);
   assertEquals(folderTexts(owner, "a"), { "x.db": "a", "x.db-wal": "a" });
-  assertEquals(Object.keys(folderTexts(owner, "b")).sort(), [
-    ".ringignore",
-    "x.db",
-    "y.db",
-    "y.db-wal",
-  ]);
+  assertEquals(Object.keys(folderTexts(owner, "b")).sort(), [".ringignore", "x.db", "y.db", "y.db-wal"]);
 });

@@ -3,34 +3,29 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { testAsOwner } from "../../cli/owner.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
-testAsOwner(
-  "many deletions are one change, which an undo brings back into every folder",
-  async (owner) => {
-    await using mirrors = await PlayedMirrors.start(owner);
-    const { a, b } = mirrors;
-    owner.save({ ...manyTexts("a/stays", 4), ...manyTexts("a/many", 30) });
-    await mirrors.pass(1000);
-    // A folder that is deleted and written again loses nothing.
-    owner.save({ "b/many": undefined });
-    await mirrors.pass(9000);
-    owner.save(manyTexts("b/many", 30));
-    await mirrors.pass(30_000);
-    assert(!/deleted many/.test(b.output), b.output);
-    owner.save({ "a/many": undefined });
-    await mirrors.pass(30_000);
-    mirrors.assertTexts(manyTexts("b/many", 30, { isGone: true }));
-    const [, id] = /30 deleted in the ring; to take this back: ring undo (\S+)/.exec(a.output) ??
-      [];
-    assertEquals((await owner.run(`undo ${id}`)).exitCode, 0);
-    await mirrors.pass(1000);
-    mirrors.assertTexts({ ...manyTexts("a/many", 30), ...manyTexts("b/many", 30) });
-  },
-);
+testAsOwner("many deletions are one change, which an undo brings back into every folder", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { a, b } = mirrors;
+  owner.save({ ...manyTexts("a/stays", 4), ...manyTexts("a/many", 30) });
+  await mirrors.pass(1000);
+  // A folder that is deleted and written again loses nothing.
+  owner.save({ "b/many": undefined });
+  await mirrors.pass(9000);
+  owner.save(manyTexts("b/many", 30));
+  await mirrors.pass(30_000);
+  assert(!/deleted many/.test(b.output), b.output);
+  owner.save({ "a/many": undefined });
+  await mirrors.pass(30_000);
+  mirrors.assertTexts(manyTexts("b/many", 30, { isGone: true }));
+  const [, id] = /30 deleted in the ring; to take this back: ring undo (\S+)/.exec(a.output) ?? [];
+  assertEquals((await owner.run(`undo ${id}`)).exitCode, 0);
+  await mirrors.pass(1000);
+  mirrors.assertTexts({ ...manyTexts("a/many", 30), ...manyTexts("b/many", 30) });
+});
 
 testAsOwner("a checkout that deletes and writes with short pauses is one change", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
-  const countCommands = async () =>
-    (await owner.context().ask((client) => Array.fromAsync(client.log()))).length;
+  const countCommands = async () => (await owner.context().ask((client) => Array.fromAsync(client.log()))).length;
   owner.save({ ...manyTexts("a/same", 30), ...manyTexts("a/old", 10) });
   await mirrors.pass(1000);
   const before = await countCommands();
@@ -41,10 +36,7 @@ testAsOwner("a checkout that deletes and writes with short pauses is one change"
     await mirrors.pass(100);
   }
   await mirrors.pass(30_000);
-  mirrors.assertTexts({
-    ...manyTexts("b/old", 10, { isGone: true }),
-    ...manyTexts("b/three", 10),
-  });
+  mirrors.assertTexts({ ...manyTexts("b/old", 10, { isGone: true }), ...manyTexts("b/three", 10) });
   assertEquals(await countCommands(), before + 1);
 });
 
@@ -82,10 +74,8 @@ testAsOwner("a write into a file that the mirror has replaced is kept", async (o
   await mirrors.pass(1000);
   late.writeSync(new TextEncoder().encode(" and more"));
   await mirrors.pass(30_000);
-  const [, copy] =
-    /text\.txt was changed after it was replaced; this is kept: (.*)/.exec(b.output) ?? [];
+  const [, copy] = /text\.txt was changed after it was replaced; this is kept: (.*)/.exec(b.output) ?? [];
   mirrors.assertTexts({ "b/text.txt": "two", [`b/${copy}`]: "one and more" });
-  const versions = await owner.context()
-    .ask((client) => Array.fromAsync(client.versions("text.txt")));
+  const versions = await owner.context().ask((client) => Array.fromAsync(client.versions("text.txt")));
   assertEquals(versions.map(({ size }) => size), [3, 12, 3]);
 });

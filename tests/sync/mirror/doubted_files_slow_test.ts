@@ -61,16 +61,13 @@ testAsOwner("the rules of a .ringignore that git has removed still count", async
   assertEquals(await owner.names(), ["1.txt", "drafts/1.txt"]);
 });
 
-testAsOwner(
-  "a file that a copy has cut off replaces nothing, but a shorter save does",
-  async (owner) => {
-    owner.save({ "a/cut.txt": "the whole text", "a/saved.txt": "the whole plan" });
-    await owner.mirrorOnce("~/a");
-    cpSync(owner.path("a"), owner.path("b"), { recursive: true });
-    owner.save({ "b/cut.txt": "the wh", "b/saved.txt": "a plan" });
-    const output = await owner.mirrorOnce("~/b");
-    assertEquals(output.match(/Conflict in \S+/g), ["Conflict in cut.txt:"]);
-    const read = (name: string) => Deno.readTextFileSync(owner.path(name));
-    assertEquals([read("b/cut.txt"), read("b/saved.txt")], ["the whole text", "a plan"]);
-  },
-);
+testAsOwner("a file that a copy has cut off replaces nothing, but a shorter save does", async (owner) => {
+  owner.save({ "a/cut.txt": "the whole text", "a/saved.txt": "the whole plan" });
+  await owner.mirrorOnce("~/a");
+  cpSync(owner.path("a"), owner.path("b"), { recursive: true });
+  owner.save({ "b/cut.txt": "the wh", "b/saved.txt": "a plan" });
+  const output = await owner.mirrorOnce("~/b");
+  assertEquals(output.match(/Conflict in \S+/g), ["Conflict in cut.txt:"]);
+  const read = (name: string) => Deno.readTextFileSync(owner.path(name));
+  assertEquals([read("b/cut.txt"), read("b/saved.txt")], ["the whole text", "a plan"]);
+});

@@ -8,14 +8,10 @@ import { eventually } from "../../eventually.ts";
 
 /** All files and folders in a local folder, without hidden ones. */
 function treeOf(path: string, prefix = ""): string[] {
-  return [...Deno.readDirSync(path)].filter(({ name }) => !name.startsWith(".")).flatMap(
-    (entry) => {
-      const name = prefix + entry.name;
-      return entry.isDirectory
-        ? [`${name}/`, ...treeOf(`${path}/${entry.name}`, `${name}/`)]
-        : name;
-    },
-  ).sort();
+  return [...Deno.readDirSync(path)].filter(({ name }) => !name.startsWith(".")).flatMap((entry) => {
+    const name = prefix + entry.name;
+    return entry.isDirectory ? [`${name}/`, ...treeOf(`${path}/${entry.name}`, `${name}/`)] : name;
+  }).sort();
 }
 
 async function markersOf(owner: Owner): Promise<string[]> {
@@ -69,13 +65,7 @@ testAsOwner("a folder with files has no marker, which older mirrors would leave"
 });
 
 testAsOwner("a folder stays if only its file is deleted in the ring", async (owner) => {
-  owner.save({
-    "a/one/x": "1",
-    "a/dav/x": "2",
-    "a/two/x": "3",
-    "a/mac/x": "4",
-    "a/mac/.DS_Store": "",
-  });
+  owner.save({ "a/one/x": "1", "a/dav/x": "2", "a/two/x": "3", "a/mac/x": "4", "a/mac/.DS_Store": "" });
   await owner.mirrorOnce("~/a");
   await owner.run("delete one/x");
   await owner.mirrorOnce("~/a");
@@ -145,10 +135,7 @@ testAsOwner("a private folder stays private when a mirror deletes or renames it"
   assertEquals(await markersOf(owner), ["wages", "wages/empty"]);
   owner.save({ "a/pay/y.txt": "3", "a/wages/z.txt": "4" });
   await owner.mirrorOnce("~/a");
-  await owner.assertFiles({
-    public: ["index.html"],
-    private: ["pay/y.txt", "wages/x.txt", "wages/z.txt"],
-  });
+  await owner.assertFiles({ public: ["index.html"], private: ["pay/y.txt", "wages/x.txt", "wages/z.txt"] });
 });
 
 testAsOwner("a key makes and deletes only the folders that it may write", async (owner) => {
@@ -159,10 +146,7 @@ testAsOwner("a key makes and deletes only the folders that it may write", async 
   owner.save({ "a/docs/kept": undefined, "a/ada/old": undefined });
   makeFolders(owner, "a/ada/new", "a/docs/new");
   const output = await owner.mirrorOnce("~/a");
-  assertEquals(output.match(/\S+ stays [^:]*/g), [
-    "docs/new/ stays only here",
-    "docs/kept/ stays in the ring",
-  ]);
+  assertEquals(output.match(/\S+ stays [^:]*/g), ["docs/new/ stays only here", "docs/kept/ stays in the ring"]);
   const content = { size: 1, body: new Uint8Array(1), replaces: "" };
   await assertRejects(
     () => owner.context().ask((client) => client.put(`${markerFolder}ada/x`, content)),

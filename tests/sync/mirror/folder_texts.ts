@@ -6,14 +6,9 @@ export function folderTexts(owner: Owner, folder: string): Record<string, string
     if (name === ".ring") return [];
     const path = `${folder}/${name}`;
     if (isDirectory) {
-      return Object.entries(folderTexts(owner, path)).map((
-        [inner, text],
-      ) => [`${name}/${inner}`, text]);
+      return Object.entries(folderTexts(owner, path)).map(([inner, text]) => [`${name}/${inner}`, text]);
     }
-    return [[
-      name.replace(/\(conflict .*\)/, "(conflict)"),
-      Deno.readTextFileSync(owner.path(path)),
-    ]];
+    return [[name.replace(/\(conflict .*\)/, "(conflict)"), Deno.readTextFileSync(owner.path(path))]];
   });
   return Object.fromEntries(files);
 }

@@ -26,10 +26,7 @@ testAsOwner("another ring gets the files of a mirror only with --new-ring", asyn
   await assertRejects(() => other.mirror("~/a"), Error, "belongs to another ring");
   assertEquals(
     new Set((await other.run("mirror ~/a --new-ring --dry-run")).json.put as string[]),
-    new Set([
-      "index.html",
-      "tax/2026.txt",
-    ]),
+    new Set(["index.html", "tax/2026.txt"]),
   );
   await assertRejects(() => other.mirror("~/a"), Error, "--new-ring");
   assertEquals(await other.names(), []);
@@ -74,47 +71,40 @@ testAsOwner("a running mirror goes on at a server that has joined later", async 
 
 Deno.test("a folder finds its ring among those that the user has joined", () => {
   const secret = new Secret(Secret.generate());
-  const joined = [["10.0.1.1:4043"], ["10.0.0.1:4043", "10.0.0.2:4043"]]
-    .map((addresses) => ({ addresses, secret, joinedAt: 0 }));
+  const joined = [["10.0.1.1:4043"], ["10.0.0.1:4043", "10.0.0.2:4043"]].map((addresses) => ({
+    addresses,
+    secret,
+    joinedAt: 0,
+  }));
   const known = { ids: [], addresses: ["10.0.0.2:4043"], hasSecret: true };
   assertEquals(findJoined(joined, known), joined[1]);
   assertEquals(findJoined(joined, { ...known, addresses: ["10.0.2.1:4043"] }), undefined);
 });
 
-testAsOwner(
-  "a running mirror goes on at the server that has just replaced its own",
-  async (owner) => {
-    const { ring, secret } = owner;
-    owner.save({ "docs/a.txt": "a" });
-    const learned = Promise.withResolvers<void>();
-    using _ = replaceMethod(
-      Remote.prototype,
-      "useServers",
-      (original) =>
-        function (this: Remote, addresses) {
-          original.call(this, addresses);
-          if (new Set(addresses).size > 1) {
-            learned.resolve();
-          }
-        },
-    );
-    let frozenAt: number | undefined = undefined;
-    const clock = {
-      ...systemClock,
-      now: () => frozenAt ?? systemClock.now(),
-    };
-    await using mirror = await owner.mirror("~/docs --private", { clock });
-    // While its clock stands still, the mirror does not ask for the servers by itself.
-    frozenAt = clock.now();
-    const previous = ring.server().address;
-    ring.servers.push(await startServer({ ip, port: 0, previous, ...(secret && { secret }) }));
-    await untilAlive(previous, 2, secret);
-    await learned.promise;
-    frozenAt = undefined;
-    await ring.server().stop();
-    owner.address = ring.server(1).address;
-    owner.save({ "b.txt": "b" });
-    await owner.run("put ~/b.txt --to docs/");
-    await mirror.says(/b\.txt/);
-  },
-);
+testAsOwner("a running mirror goes on at the server that has just replaced its own", async (owner) => {
+  const { ring, secret } = owner;
+  owner.save({ "docs/a.txt": "a" });
+  const learned = Promise.withResolvers<void>();
+  using _ = replaceMethod(Remote.prototype, "useServers", (original) =>
+    function (this: Remote, addresses) {
+      original.call(this, addresses);
+      if (new Set(addresses).size > 1) {
+        learned.resolve();
+      }
+    });
+  let frozenAt: number | undefined = undefined;
+  const clock = { ...systemClock, now: () => frozenAt ?? systemClock.now() };
+  await using mirror = await owner.mirror("~/docs --private", { clock });
+  // While its clock stands still, the mirror does not ask for the servers by itself.
+  frozenAt = clock.now();
+  const previous = ring.server().address;
+  ring.servers.push(await startServer({ ip, port: 0, previous, ...(secret && { secret }) }));
+  await untilAlive(previous, 2, secret);
+  await learned.promise;
+  frozenAt = undefined;
+  await ring.server().stop();
+  owner.address = ring.server(1).address;
+  owner.save({ "b.txt": "b" });
+  await owner.run("put ~/b.txt --to docs/");
+  await mirror.says(/b\.txt/);
+});

@@ -16,6 +16,4 @@ testAsOwner("files that are too large for an undo are deleted only with --yes", 
   }
   await owner.mirrorOnce("~/a --yes");
   assertEquals(await owner.names(), ["new.mp4"]);
-}, {
-  server: { onStore: (store) => Object.defineProperty(store, "undoBytesMax", { value: 100_000 }) },
-});
+}, { server: { onStore: (store) => Object.defineProperty(store, "undoBytesMax", { value: 100_000 }) } });

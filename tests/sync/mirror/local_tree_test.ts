@@ -6,10 +6,7 @@ const onDisk = needs("read", "write");
 
 Deno.test("a folder is not listed again for each file that is deleted", onDisk, () => {
   using stack = new DisposableStack();
-  const root = stack.adopt(
-    Deno.makeTempDirSync(),
-    (path) => Deno.removeSync(path, { recursive: true }),
-  );
+  const root = stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path, { recursive: true }));
   const names = Array.from({ length: 200 }, (_, index) => `${index}.txt`);
   for (const name of names) Deno.writeTextFileSync(`${root}/${name}`, "");
   const tree = new LocalTree(root, { ignoresCase: false, keepsModes: true });

@@ -28,18 +28,15 @@ testAsOwner("a backup that is restored while the mirror runs takes nothing back"
   assert(!/Conflict/.test(mirror.output), mirror.output);
 });
 
-testAsOwner(
-  "a private mirror stays private if its state is deleted while it runs",
-  async (owner) => {
-    owner.save({ "docs/a.txt": "a" });
-    {
-      await using mirror = await owner.mirror("~/docs --private");
-      assertEquals(Deno.readTextFileSync(owner.path("docs/.ring/.gitignore")), "*\n");
-      owner.save({ "docs/.ring": undefined, "docs/b.txt": "b" });
-      await mirror.says(/put b.txt/);
-    }
-    owner.save({ "docs/c.txt": "c" });
-    await owner.mirrorOnce("~/docs");
-    await owner.assertFiles({ private: ["docs/a.txt", "docs/b.txt", "docs/c.txt"] });
-  },
-);
+testAsOwner("a private mirror stays private if its state is deleted while it runs", async (owner) => {
+  owner.save({ "docs/a.txt": "a" });
+  {
+    await using mirror = await owner.mirror("~/docs --private");
+    assertEquals(Deno.readTextFileSync(owner.path("docs/.ring/.gitignore")), "*\n");
+    owner.save({ "docs/.ring": undefined, "docs/b.txt": "b" });
+    await mirror.says(/put b.txt/);
+  }
+  owner.save({ "docs/c.txt": "c" });
+  await owner.mirrorOnce("~/docs");
+  await owner.assertFiles({ private: ["docs/a.txt", "docs/b.txt", "docs/c.txt"] });
+});

@@ -1,12 +1,5 @@
 /** The place of a mirror: private folders, and what a mirror says about who can read its files. */
-import {
-  assert,
-  assertEquals,
-  assertMatch,
-  assertRejects,
-  assertStringIncludes,
-  assertThrows,
-} from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { choosePlace, type MirroredPlace } from "../../../lib/sync/mirror/mirrored_place.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 
@@ -36,41 +29,38 @@ Deno.test("flags, the last start and the answer to a question choose the place",
   ];
   for (const [{ before, answer, ...flags }, chosen] of rows) {
     const choose = () =>
-      choosePlace({ folder: "/home/ada/Docs/", isPrivate: false, ...flags }, {
-        before,
-        wantsPrivate: () => {
-          assert(answer !== undefined, "There is no reason to ask");
-          return answer;
+      choosePlace(
+        { folder: "/home/ada/Docs/", isPrivate: false, ...flags },
+        {
+          before,
+          wantsPrivate: () => {
+            assert(answer !== undefined, "There is no reason to ask");
+            return answer;
+          },
         },
-      });
+      );
     if (typeof chosen === "string") assertThrows(choose, Error, chosen);
     else assertEquals(choose(), chosen);
   }
 });
 
-testAsOwner(
-  "a private mirror reaches the next machine, also if it starts without its flag",
-  async (owner) => {
-    owner.save({ "a/Documents/.obsidian/app.json": "a" });
-    await owner.mirrorOnce("~/a/Documents --private");
-    owner.save({ "a/Documents/a.kdbx": "b" });
-    assertMatch(await owner.mirrorOnce("~/a/Documents"), /is the private folder Documents\//);
-    await owner.assertFiles({ private: ["Documents/.obsidian/app.json", "Documents/a.kdbx"] });
-    await owner.mirrorOnce("~/Documents --private");
-    assertEquals(Deno.readTextFileSync(owner.path("Documents/a.kdbx")), "b");
-    assertStringIncludes(
-      await owner.mirrorOnce("~/site-rules --from Documents/"),
-      'Left 1 file or folder in the ring, not meant for the web: "a.kdbx"',
-    );
-  },
-);
+testAsOwner("a private mirror reaches the next machine, also if it starts without its flag", async (owner) => {
+  owner.save({ "a/Documents/.obsidian/app.json": "a" });
+  await owner.mirrorOnce("~/a/Documents --private");
+  owner.save({ "a/Documents/a.kdbx": "b" });
+  assertMatch(await owner.mirrorOnce("~/a/Documents"), /is the private folder Documents\//);
+  await owner.assertFiles({ private: ["Documents/.obsidian/app.json", "Documents/a.kdbx"] });
+  await owner.mirrorOnce("~/Documents --private");
+  assertEquals(Deno.readTextFileSync(owner.path("Documents/a.kdbx")), "b");
+  assertStringIncludes(
+    await owner.mirrorOnce("~/site-rules --from Documents/"),
+    'Left 1 file or folder in the ring, not meant for the web: "a.kdbx"',
+  );
+});
 
 testAsOwner("a private mirror closes a public folder only if it has mirrored it", async (owner) => {
   owner.save({ "old/a.txt": "a", "old/.env": "secret", "blog/draft.txt": "b" });
-  assertMatch(
-    await owner.mirrorOnce("~/old --from blog/"),
-    /Everybody can read the files of \S+ at http/,
-  );
+  assertMatch(await owner.mirrorOnce("~/old --from blog/"), /Everybody can read the files of \S+ at http/);
   await assertRejects(() => owner.mirror("~/blog --private"), Error, "ring private blog/");
   await owner.assertFiles({ public: ["blog/a.txt"] });
   await owner.mirrorOnce("~/old --from blog/ --private");

@@ -8,17 +8,13 @@ testAsOwner("a mirror that ends during a large upload reports no failure", async
   const begun = Promise.withResolvers<void>();
   const ended = Promise.withResolvers<void>();
   let upload = Promise.resolve();
-  using _ = replaceMethod(
-    Transfers.prototype,
-    "run",
-    (run) =>
-      function (this: Transfers, job) {
-        const { run: begin } = job;
-        begun.resolve();
-        const late = Object.assign(job, { run: () => ended.promise.then(begin) });
-        return upload = run.call(this, late);
-      },
-  );
+  using _ = replaceMethod(Transfers.prototype, "run", (run) =>
+    function (this: Transfers, job) {
+      const { run: begin } = job;
+      begun.resolve();
+      const late = Object.assign(job, { run: () => ended.promise.then(begin) });
+      return upload = run.call(this, late);
+    });
   const mirror = await owner.mirror("~/a");
   owner.save({ "a/film.mp4": "x".repeat(batchBytesMax + 1) });
   await begun.promise;

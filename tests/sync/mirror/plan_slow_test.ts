@@ -7,13 +7,7 @@ import { withFacts } from "../../../lib/protocol/records/facts.ts";
 import { emptySha256, type FileRecord } from "../../../lib/ring/file_record.ts";
 import type { Series } from "../../../lib/ring/request.ts";
 import { Random } from "../../../lib/simulator/random.ts";
-import {
-  type Entry,
-  heldMin,
-  type Plan,
-  planMirror,
-  type Step,
-} from "../../../lib/sync/mirror/plan.ts";
+import { type Entry, heldMin, type Plan, planMirror, type Step } from "../../../lib/sync/mirror/plan.ts";
 import { stampAt } from "../../storage/sample.ts";
 
 /** How many histories are played. */
@@ -48,8 +42,13 @@ class Ring {
     if (stamp !== replaces) return undefined;
     if (sha256 !== undefined) this.kept.add(sha256);
     const record: FileRecord = {
-      ...{ name, stamp: stampAt(++this.clock.count), sha256: sha256 ?? "", size: 0 },
-      ...{ contentType: "", modified, ...(sha256 === undefined && { deleted: true }) },
+      name,
+      stamp: stampAt(++this.clock.count),
+      sha256: sha256 ?? "",
+      size: 0,
+      contentType: "",
+      modified,
+      ...(sha256 === undefined && { deleted: true }),
       more: withFacts(undefined, { what: "mirror a", series }),
     };
     this.records.set(name, record);
@@ -74,8 +73,10 @@ class Folder {
   work(random?: Random): number {
     const names = new Set([...this.files.keys(), ...this.state.keys(), ...this.view.keys()]);
     const entries = [...names].map((name) => ({
-      ...{ name, local: this.files.get(name) },
-      ...{ synced: this.state.get(name), remote: this.view.get(name) },
+      name,
+      local: this.files.get(name),
+      synced: this.state.get(name),
+      remote: this.view.get(name),
     }));
     const { ring, folder, notes } = this.plan(entries, { leftCount: this.files.size });
     const steps = [...notes, ...ring, ...folder];
@@ -94,11 +95,7 @@ class Folder {
     const note = (record: FileRecord | undefined) => {
       if (crashes || record === undefined) return;
       const { stamp, sha256, deleted } = record;
-      this.state.set(name, {
-        stamp,
-        ...(!deleted && { sha256 }),
-        ...(step.type === "put" && { series: step.series }),
-      });
+      this.state.set(name, { stamp, ...(!deleted && { sha256 }), ...(step.type === "put" && { series: step.series }) });
       if (this.#isNew(record)) this.newest.set(name, stamp);
       this.view.set(name, record);
     };
@@ -165,10 +162,7 @@ function play(seed: number, { deletes, plan = planMirror }: { deletes: boolean; 
     switch (random.integer(deletes ? 7 : 5)) {
       case 0:
       case 1:
-        folder.files.set(name, {
-          sha256: random.chance(0.5) ? "same" : `${time}`,
-          modified: time + folder.skew,
-        });
+        folder.files.set(name, { sha256: random.chance(0.5) ? "same" : `${time}`, modified: time + folder.skew });
         created.add(name);
         break;
       case 2:
@@ -240,8 +234,7 @@ function playApart(seed: number, plan: Planner): void {
   const ring = new Ring();
   const folders = [0, 1].map(() => new Folder(ring, random.between(-1, 1) * 50, plan));
   let time = 0;
-  const save = (folder: Folder) =>
-    folder.files.set("a", { sha256: `${++time}`, modified: time + folder.skew });
+  const save = (folder: Folder) => folder.files.set("a", { sha256: `${++time}`, modified: time + folder.skew });
   for (let turns = random.integer(6); turns > 0; turns--) {
     const folder = random.pick(folders);
     if (folder && random.chance(0.8)) save(folder);
@@ -278,10 +271,7 @@ Deno.test("changes at servers that were apart are all kept, and an edit beats a 
     for (let seed = 1; seed <= histories; seed++) playApart(seed, plan);
   };
   playWith(planMirror);
-  const withoutSeries = blind(({ remote, ...entry }) => ({
-    ...entry,
-    remote: remote && { ...remote, more: "{}" },
-  }));
+  const withoutSeries = blind(({ remote, ...entry }) => ({ ...entry, remote: remote && { ...remote, more: "{}" } }));
   assertThrows(() => playWith(withoutSeries));
 });
 
@@ -299,15 +289,7 @@ Deno.test("only a write of another mirror's series can have overlooked a folder'
       name: "a",
       local: { sha256: "x", modified: 1 },
       synced: { sha256: "x", stamp: stampAt(2), series: own },
-      remote: {
-        name: "a",
-        stamp: stampAt(3),
-        sha256: "y",
-        size: 1,
-        contentType: "",
-        modified: 2,
-        more,
-      },
+      remote: { name: "a", stamp: stampAt(3), sha256: "y", size: 1, contentType: "", modified: 2, more },
     }], { leftCount: 1 });
     assertEquals(step?.type === "get" && step.keep === true, expected, more);
   }
@@ -340,10 +322,8 @@ const plantedBugs: Readonly<Record<string, Planner>> = {
   "the last common state is forgotten": blind(({ synced: _, ...entry }) => entry),
   "a file that the ring does not list counts as deleted": blind((entry) => ({
     ...entry,
-    remote: entry.remote ?? {
-      ...{ name: entry.name, stamp: stampAt(999_999), sha256: "", size: 0, contentType: "" },
-      deleted: true,
-    },
+    remote: entry.remote ??
+      { name: entry.name, stamp: stampAt(999_999), sha256: "", size: 0, contentType: "", deleted: true },
   })),
   "older records count as new ones": blind(({ synced, ...entry }) => ({
     ...entry,
@@ -384,10 +364,7 @@ Deno.test("a folder that has lost all files deletes nothing in the ring", () => 
   const partial = planMirror(entries, { leftCount: 1 });
   assertEquals([partial.ring.length, partial.held.length], [heldMin, 0]);
   // All files were renamed: they are not gone.
-  const renamed = entries.map(({ name }) => ({
-    name: `new${name}`,
-    local: { sha256: "x", modified: 1 },
-  }));
+  const renamed = entries.map(({ name }) => ({ name: `new${name}`, local: { sha256: "x", modified: 1 } }));
   const moved = planMirror([...entries, ...renamed], { leftCount: 0 });
   assertEquals([moved.ring.length, moved.held.length], [2 * heldMin, 0]);
 });

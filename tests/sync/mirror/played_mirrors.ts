@@ -65,7 +65,5 @@ export class PlayedMirrors implements MirroredRing, AsyncDisposable {
 /** Some files in a folder, each with another text; or with `isGone`, with none. */
 export function manyTexts(folder: string, count: number, { isGone = false } = {}): Texts {
   const textOf = (index: number) => isGone ? undefined : `${index}`;
-  return Object.fromEntries(
-    Array.from({ length: count }, (_, index) => [`${folder}/${index}.txt`, textOf(index)]),
-  );
+  return Object.fromEntries(Array.from({ length: count }, (_, index) => [`${folder}/${index}.txt`, textOf(index)]));
 }

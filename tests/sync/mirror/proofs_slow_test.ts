@@ -59,80 +59,60 @@ testAsOwner("a restored server gets the saves, deletions and renames again", asy
   assertEquals(folderTexts(owner, "a"), { "plan.txt": "new", "renamed.txt": "2", "same.txt": "3" });
 });
 
-testAsOwner(
-  "files whose versions have ended are set aside, and become no copies",
-  async (owner) => {
-    owner.save({ "a/deleted.txt": "1", "a/sub/changed.txt": "2", "a/purged.txt": "3" });
-    await owner.mirrorOnce("~/a --to a/");
-    await owner.send({ method: "DELETE", target: "/a/deleted.txt" });
-    await owner.send({ method: "PUT", target: "/a/sub/changed.txt", body: "new" });
-    await owner.run("purge a/purged.txt");
-    // Newer versions need the room.
-    const versions = () =>
-      owner.context().ask((client) => Array.fromAsync(client.versions("a/sub/changed.txt")));
-    for (let count = 0; (await versions()).length > 1; count++) {
-      assert(count < 90);
-      const body = new Uint8Array(1000).fill(count);
-      await owner.context().another("put").ask((client) => client.put("x", { size: 1000, body }));
-    }
-    const output = await owner.mirrorOnce("~/a");
-    assertEquals(output.match(/.*for 30 days/g)?.length, 1, output);
-    assertEquals(folderTexts(owner, "a"), { "sub/changed.txt": "new" });
-    const [day] = Deno.readDirSync(owner.path("a/.ring/replaced"));
-    assertEquals(folderTexts(owner, `a/.ring/replaced/${day?.name}`), {
-      "deleted.txt": "1",
-      "sub/changed.txt": "2",
-    });
-  },
-  { server: { bytesMax: 20_000 } },
-);
+testAsOwner("files whose versions have ended are set aside, and become no copies", async (owner) => {
+  owner.save({ "a/deleted.txt": "1", "a/sub/changed.txt": "2", "a/purged.txt": "3" });
+  await owner.mirrorOnce("~/a --to a/");
+  await owner.send({ method: "DELETE", target: "/a/deleted.txt" });
+  await owner.send({ method: "PUT", target: "/a/sub/changed.txt", body: "new" });
+  await owner.run("purge a/purged.txt");
+  // Newer versions need the room.
+  const versions = () => owner.context().ask((client) => Array.fromAsync(client.versions("a/sub/changed.txt")));
+  for (let count = 0; (await versions()).length > 1; count++) {
+    assert(count < 90);
+    const body = new Uint8Array(1000).fill(count);
+    await owner.context().another("put").ask((client) => client.put("x", { size: 1000, body }));
+  }
+  const output = await owner.mirrorOnce("~/a");
+  assertEquals(output.match(/.*for 30 days/g)?.length, 1, output);
+  assertEquals(folderTexts(owner, "a"), { "sub/changed.txt": "new" });
+  const [day] = Deno.readDirSync(owner.path("a/.ring/replaced"));
+  assertEquals(folderTexts(owner, `a/.ring/replaced/${day?.name}`), { "deleted.txt": "1", "sub/changed.txt": "2" });
+}, { server: { bytesMax: 20_000 } });
 
 for (const seconds of [-60, 60]) {
-  testAsOwner(
-    `with a key that only reads, a change that is ${seconds} s newer loses`,
-    async (owner) => {
-      const put = (body: string) => owner.send({ method: "PUT", target: "/docs/plan.txt", body });
-      await put("first");
-      owner.logIn(await owner.addKey({ name: "ada", write: [], read: ["docs/"] }));
-      await owner.mirrorOnce("~/a --to docs/");
-      owner.save({ "a/plan.txt": "mine" });
-      Deno.utimeSync(owner.path("a/plan.txt"), new Date(), Date.now() / 1000 + seconds);
-      await put("second");
-      await using mirror = await owner.mirror("~/a");
-      await put("a later one");
-      await mirror.says(/got plan\.txt 11 B/);
-      assertEquals(folderTexts(owner, "a"), {
-        "plan.txt": "a later one",
-        "plan (conflict).txt": "mine",
-      });
-    },
-  );
+  testAsOwner(`with a key that only reads, a change that is ${seconds} s newer loses`, async (owner) => {
+    const put = (body: string) => owner.send({ method: "PUT", target: "/docs/plan.txt", body });
+    await put("first");
+    owner.logIn(await owner.addKey({ name: "ada", write: [], read: ["docs/"] }));
+    await owner.mirrorOnce("~/a --to docs/");
+    owner.save({ "a/plan.txt": "mine" });
+    Deno.utimeSync(owner.path("a/plan.txt"), new Date(), Date.now() / 1000 + seconds);
+    await put("second");
+    await using mirror = await owner.mirror("~/a");
+    await put("a later one");
+    await mirror.says(/got plan\.txt 11 B/);
+    assertEquals(folderTexts(owner, "a"), { "plan.txt": "a later one", "plan (conflict).txt": "mine" });
+  });
 }
 
-testAsOwner(
-  "a file that is moved out of a folder which the key only reads is sent",
-  async (owner) => {
-    await owner.send({ method: "PUT", target: "/shared/plan.txt", body: "plan" });
-    await owner.mark("shared/");
-    owner.logIn(await owner.addKey({ name: "ada", write: ["ada/"], read: ["shared/"] }));
-    await using mirror = await owner.mirror("~/a --to /");
-    Deno.mkdirSync(owner.path("a/ada"), { recursive: true });
-    Deno.renameSync(owner.path("a/shared/plan.txt"), owner.path("a/ada/plan.txt"));
-    await mirror.says(/put ada\/plan\.txt/);
-    owner.logIn();
-    await owner.assertFiles({ private: ["ada/plan.txt", "shared/plan.txt"] });
-  },
-);
+testAsOwner("a file that is moved out of a folder which the key only reads is sent", async (owner) => {
+  await owner.send({ method: "PUT", target: "/shared/plan.txt", body: "plan" });
+  await owner.mark("shared/");
+  owner.logIn(await owner.addKey({ name: "ada", write: ["ada/"], read: ["shared/"] }));
+  await using mirror = await owner.mirror("~/a --to /");
+  Deno.mkdirSync(owner.path("a/ada"), { recursive: true });
+  Deno.renameSync(owner.path("a/shared/plan.txt"), owner.path("a/ada/plan.txt"));
+  await mirror.says(/put ada\/plan\.txt/);
+  owner.logIn();
+  await owner.assertFiles({ private: ["ada/plan.txt", "shared/plan.txt"] });
+});
 
-testAsOwner(
-  "a private mirror is told when it loses against one of the whole ring",
-  async (owner) => {
-    owner.save({ "docs/plan.txt": "first" });
-    await owner.mirrorOnce("~/docs --private");
-    await owner.mirrorOnce("~/all --to /");
-    owner.save({ "docs/plan.txt": "mine", "all/docs/plan.txt": "newer" });
-    Deno.utimeSync(owner.path("all/docs/plan.txt"), new Date(), Date.now() / 1000 + 60);
-    for (const folder of ["docs", "all"]) await owner.mirrorOnce(`~/${folder}`);
-    assertMatch(await owner.mirrorOnce("~/docs"), /Conflict in plan\.txt: that of \S+ is newer/);
-  },
-);
+testAsOwner("a private mirror is told when it loses against one of the whole ring", async (owner) => {
+  owner.save({ "docs/plan.txt": "first" });
+  await owner.mirrorOnce("~/docs --private");
+  await owner.mirrorOnce("~/all --to /");
+  owner.save({ "docs/plan.txt": "mine", "all/docs/plan.txt": "newer" });
+  Deno.utimeSync(owner.path("all/docs/plan.txt"), new Date(), Date.now() / 1000 + 60);
+  for (const folder of ["docs", "all"]) await owner.mirrorOnce(`~/${folder}`);
+  assertMatch(await owner.mirrorOnce("~/docs"), /Conflict in plan\.txt: that of \S+ is newer/);
+});

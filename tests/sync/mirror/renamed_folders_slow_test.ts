@@ -9,68 +9,56 @@ function move(owner: Owner, from: string, to: string): Promise<number> {
 }
 
 for (const where of ["on a machine", "while the mirrors are off", "in the ring"]) {
-  testAsOwner(
-    `a folder that is renamed ${where} keeps its mode and its hidden files`,
-    async (owner) => {
-      await using mirrors = await PlayedMirrors.start(owner);
-      const { a, b } = mirrors;
-      owner.save({ "a/old/a.txt": "a", "a/old/sub/b.txt": "b" });
-      Deno.mkdirSync(owner.path("a/old/empty"));
-      await owner.send({ method: "PUT", target: "/old/.config/c.txt", body: "c" });
-      await mirrors.pass(3000);
-      await owner.mark("old/");
-      owner.save({ "b/old/.env": "only here" });
-      Deno.chmodSync(owner.path("b/old"), 0o700);
-      await mirrors.pass(3000);
-      const isOff = where.includes("off");
-      for (const machine of isOff ? [a, b] : []) await machine.stop();
-      if (where === "in the ring") await move(owner, "old/", "new/");
-      else Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
-      for (const machine of isOff ? [a, b] : []) await machine.start(0);
-      await mirrors.pass(30_000);
-      const texts = { "new/a.txt": "a", "new/sub/b.txt": "b", "new/.config/c.txt": "c" };
-      assertEquals(folderTexts(owner, "b"), { ...texts, "new/.env": "only here" });
-      assertEquals((Deno.statSync(owner.path("b/new")).mode ?? 0) & 0o777, 0o700);
-      assertEquals(["new/empty", "old"].map((name) => b.folder.typeOf(name)), [
-        "folder",
-        undefined,
-      ]);
-      await owner.assertFiles({ private: Object.keys(texts).sort() });
-    },
-  );
+  testAsOwner(`a folder that is renamed ${where} keeps its mode and its hidden files`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    const { a, b } = mirrors;
+    owner.save({ "a/old/a.txt": "a", "a/old/sub/b.txt": "b" });
+    Deno.mkdirSync(owner.path("a/old/empty"));
+    await owner.send({ method: "PUT", target: "/old/.config/c.txt", body: "c" });
+    await mirrors.pass(3000);
+    await owner.mark("old/");
+    owner.save({ "b/old/.env": "only here" });
+    Deno.chmodSync(owner.path("b/old"), 0o700);
+    await mirrors.pass(3000);
+    const isOff = where.includes("off");
+    for (const machine of isOff ? [a, b] : []) await machine.stop();
+    if (where === "in the ring") await move(owner, "old/", "new/");
+    else Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
+    for (const machine of isOff ? [a, b] : []) await machine.start(0);
+    await mirrors.pass(30_000);
+    const texts = { "new/a.txt": "a", "new/sub/b.txt": "b", "new/.config/c.txt": "c" };
+    assertEquals(folderTexts(owner, "b"), { ...texts, "new/.env": "only here" });
+    assertEquals((Deno.statSync(owner.path("b/new")).mode ?? 0) & 0o777, 0o700);
+    assertEquals(["new/empty", "old"].map((name) => b.folder.typeOf(name)), ["folder", undefined]);
+    await owner.assertFiles({ private: Object.keys(texts).sort() });
+  });
 }
 
-testAsOwner(
-  "a folder is not renamed if it stays, or if an ignored file would be sent",
-  async (owner) => {
-    await using mirrors = await PlayedMirrors.start(owner);
-    owner.save({ "a/old/a.txt": "a", "a/stays/b.txt": "b", "a/stays/.git/HEAD": "" });
-    owner.save({ "b/.ringignore": "/old/diary.txt", "b/old/diary.txt": "x", "b/stays/.env": "y" });
-    await mirrors.pass(3000);
-    Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
-    Deno.mkdirSync(owner.path("a/other"));
-    Deno.renameSync(owner.path("a/stays/b.txt"), owner.path("a/other/b.txt"));
-    await mirrors.pass(30_000);
-    mirrors.assertTexts({ "b/old/diary.txt": "x", "b/stays/.env": "y", "b/other/b.txt": "b" });
-    assertEquals(await owner.names(), ["new/a.txt", "other/b.txt"]);
-  },
-);
+testAsOwner("a folder is not renamed if it stays, or if an ignored file would be sent", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/old/a.txt": "a", "a/stays/b.txt": "b", "a/stays/.git/HEAD": "" });
+  owner.save({ "b/.ringignore": "/old/diary.txt", "b/old/diary.txt": "x", "b/stays/.env": "y" });
+  await mirrors.pass(3000);
+  Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
+  Deno.mkdirSync(owner.path("a/other"));
+  Deno.renameSync(owner.path("a/stays/b.txt"), owner.path("a/other/b.txt"));
+  await mirrors.pass(30_000);
+  mirrors.assertTexts({ "b/old/diary.txt": "x", "b/stays/.env": "y", "b/other/b.txt": "b" });
+  assertEquals(await owner.names(), ["new/a.txt", "other/b.txt"]);
+});
 
-testAsOwner(
-  "two folders that swap names are noticed, also with equal sizes and dates",
-  async (owner) => {
-    await using mirrors = await PlayedMirrors.start(owner);
-    const texts = { "a/blue/sub/v.txt": "1", "a/green/sub/v.txt": "2" };
-    owner.save(texts);
-    for (const name in texts) Deno.utimeSync(owner.path(name), 1e9 + 0.5, 1e9 + 0.5);
-    await mirrors.pass(3000);
-    for (const [from, to] of [["blue", "x"], ["green", "blue"], ["x", "green"]]) {
-      Deno.renameSync(owner.path(`a/${from}`), owner.path(`a/${to}`));
-    }
-    await mirrors.pass(3000);
-    assertEquals(folderTexts(owner, "b"), { "blue/sub/v.txt": "2", "green/sub/v.txt": "1" });
-  },
-);
+testAsOwner("two folders that swap names are noticed, also with equal sizes and dates", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const texts = { "a/blue/sub/v.txt": "1", "a/green/sub/v.txt": "2" };
+  owner.save(texts);
+  for (const name in texts) Deno.utimeSync(owner.path(name), 1e9 + 0.5, 1e9 + 0.5);
+  await mirrors.pass(3000);
+  for (const [from, to] of [["blue", "x"], ["green", "blue"], ["x", "green"]]) {
+    Deno.renameSync(owner.path(`a/${from}`), owner.path(`a/${to}`));
+  }
+  await mirrors.pass(3000);
+  assertEquals(folderTexts(owner, "b"), { "blue/sub/v.txt": "2", "green/sub/v.txt": "1" });
+});
 
 testAsOwner("a folder that gets the name of a temporary file is named", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);

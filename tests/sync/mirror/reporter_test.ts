@@ -11,9 +11,7 @@ function untilStatus(owner: Owner, text: RegExp): Promise<string> {
 }
 
 function filesIn(folder: string): Record<string, string> {
-  return Object.fromEntries(
-    Array.from({ length: 10 }, (_, index) => [`${folder}/${index}`, `${folder}${index}`]),
-  );
+  return Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`${folder}/${index}`, `${folder}${index}`]));
 }
 
 testAsOwner("ring status shows a mirror, its conflicts and its large deletions", async (owner) => {

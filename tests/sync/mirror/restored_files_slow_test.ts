@@ -33,10 +33,7 @@ testAsOwner("a backup gets the newer and missing files, and keeps its own", asyn
     "deleted.txt": "deleted",
     "moved.txt": "income",
   });
-  await owner.assertFiles({
-    public: ["added.txt", "list.txt", "plan.txt"],
-    private: ["moved.txt"],
-  });
+  await owner.assertFiles({ public: ["added.txt", "list.txt", "plan.txt"], private: ["moved.txt"] });
 });
 
 testAsOwner("one older file is a save, also beside a deletion and chmod -R", async (owner) => {
@@ -52,14 +49,11 @@ testAsOwner("one older file is a save, also beside a deletion and chmod -R", asy
   assertEquals(await owner.names(), ["1.txt", "2.txt", "3.txt", "plan.txt"]);
 });
 
-testAsOwner(
-  "new contents with older dates are saves, as over files with future dates",
-  async (owner) => {
-    saveDated(owner, { "a/1.jpg": "Rome", "a/2.jpg": "Oslo" }, new Date("2100-01-01"));
-    await owner.mirrorOnce("~/a");
-    owner.save({ "a/1.jpg": "Rome, edited", "a/2.jpg": "Oslo, edited" });
-    const output = await owner.mirrorOnce("~/a");
-    assert(!/backup|Conflict/.test(output), output);
-    assertEquals(folderTexts(owner, "a"), { "1.jpg": "Rome, edited", "2.jpg": "Oslo, edited" });
-  },
-);
+testAsOwner("new contents with older dates are saves, as over files with future dates", async (owner) => {
+  saveDated(owner, { "a/1.jpg": "Rome", "a/2.jpg": "Oslo" }, new Date("2100-01-01"));
+  await owner.mirrorOnce("~/a");
+  owner.save({ "a/1.jpg": "Rome, edited", "a/2.jpg": "Oslo, edited" });
+  const output = await owner.mirrorOnce("~/a");
+  assert(!/backup|Conflict/.test(output), output);
+  assertEquals(folderTexts(owner, "a"), { "1.jpg": "Rome, edited", "2.jpg": "Oslo, edited" });
+});

@@ -4,51 +4,41 @@ import { findPurge } from "../../../lib/sync/mirror/ring_versions.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 
 for (const who of ["the secret", "a key"]) {
-  testAsOwner(
-    `a mirror with ${who} deletes a file that was purged while it was away`,
-    async (owner) => {
-      const key = await owner.addKey({ name: "ada", write: ["ada/"], read: [] });
-      const password = who === "a key" ? key : undefined;
-      owner.save({ "a/password.txt": "password", "a/other.txt": "other" });
-      owner.logIn(password);
-      await owner.mirrorOnce("~/a --from ada/");
-      owner.logIn();
-      await owner.send({ method: "PUT", target: "/bob/a.txt", body: "a" });
-      for (const line of ["purge ada/password.txt", "purge bob/a.txt", "gc"]) await owner.run(line);
-      owner.logIn(password);
-      await owner.mirrorOnce("~/a");
-      assertEquals(await owner.names(), ["ada/other.txt"]);
-      await assertRejects(() => Deno.stat(owner.path("a/password.txt")), Deno.errors.NotFound);
-      const purge = await owner.context().ask((client) => findPurge(client, "bob/a.txt"));
-      assertEquals(purge !== undefined, password === undefined);
-    },
-  );
+  testAsOwner(`a mirror with ${who} deletes a file that was purged while it was away`, async (owner) => {
+    const key = await owner.addKey({ name: "ada", write: ["ada/"], read: [] });
+    const password = who === "a key" ? key : undefined;
+    owner.save({ "a/password.txt": "password", "a/other.txt": "other" });
+    owner.logIn(password);
+    await owner.mirrorOnce("~/a --from ada/");
+    owner.logIn();
+    await owner.send({ method: "PUT", target: "/bob/a.txt", body: "a" });
+    for (const line of ["purge ada/password.txt", "purge bob/a.txt", "gc"]) await owner.run(line);
+    owner.logIn(password);
+    await owner.mirrorOnce("~/a");
+    assertEquals(await owner.names(), ["ada/other.txt"]);
+    await assertRejects(() => Deno.stat(owner.path("a/password.txt")), Deno.errors.NotFound);
+    const purge = await owner.context().ask((client) => findPurge(client, "bob/a.txt"));
+    assertEquals(purge !== undefined, password === undefined);
+  });
 }
 
-testAsOwner(
-  "a deleted file does not return after ring gc, even without a version",
-  async (owner) => {
-    owner.save({ "a/deleted.txt": "deleted", "a/changed.txt": "old", "a/same.txt": "same" });
-    await owner.mirrorOnce("~/a --from a/");
-    for (const name of ["deleted.txt", "changed.txt"]) {
-      await owner.send({ method: "DELETE", target: `/a/${name}` });
-    }
-    await owner.run("gc");
-    // Newer versions need the room.
-    const versions = () =>
-      owner.context().ask((client) => Array.fromAsync(client.versions("a/deleted.txt")));
-    for (let count = 0; (await versions()).length > 0; count++) {
-      assert(count < 90);
-      const body = new Uint8Array(1000).fill(count);
-      await owner.context().another("put").ask((client) =>
-        client.put("other.txt", { size: body.length, body })
-      );
-    }
-    await owner.send({ method: "DELETE", target: "/other.txt" });
-    owner.save({ "a/changed.txt": "changed" });
-    await owner.mirrorOnce("~/a");
-    assertEquals(await owner.names(), ["a/changed.txt", "a/same.txt"]);
-    await assertRejects(() => Deno.stat(owner.path("a/deleted.txt")), Deno.errors.NotFound);
-  },
-  { server: { bytesMax: 20_000 } },
-);
+testAsOwner("a deleted file does not return after ring gc, even without a version", async (owner) => {
+  owner.save({ "a/deleted.txt": "deleted", "a/changed.txt": "old", "a/same.txt": "same" });
+  await owner.mirrorOnce("~/a --from a/");
+  for (const name of ["deleted.txt", "changed.txt"]) {
+    await owner.send({ method: "DELETE", target: `/a/${name}` });
+  }
+  await owner.run("gc");
+  // Newer versions need the room.
+  const versions = () => owner.context().ask((client) => Array.fromAsync(client.versions("a/deleted.txt")));
+  for (let count = 0; (await versions()).length > 0; count++) {
+    assert(count < 90);
+    const body = new Uint8Array(1000).fill(count);
+    await owner.context().another("put").ask((client) => client.put("other.txt", { size: body.length, body }));
+  }
+  await owner.send({ method: "DELETE", target: "/other.txt" });
+  owner.save({ "a/changed.txt": "changed" });
+  await owner.mirrorOnce("~/a");
+  assertEquals(await owner.names(), ["a/changed.txt", "a/same.txt"]);
+  await assertRejects(() => Deno.stat(owner.path("a/deleted.txt")), Deno.errors.NotFound);
+}, { server: { bytesMax: 20_000 } });

@@ -16,9 +16,7 @@ Deno.test("a shorter file with its old date is damaged only if no program has ch
     [{ size: 200 }, false, false],
   ] as const;
   for (const [facts, ...expected] of cases) {
-    const found = [false, true].map((wasInterrupted) =>
-      isDamaged({ ...before, ...facts }, { before, wasInterrupted })
-    );
+    const found = [false, true].map((wasInterrupted) => isDamaged({ ...before, ...facts }, { before, wasInterrupted }));
     assertEquals(found, expected, JSON.stringify(facts));
   }
 });

@@ -26,12 +26,7 @@ testAsOwner("a name in a second encoding replaces and deletes nothing", async (o
 });
 
 testAsOwner("stuck files are named until the user has decided about each", async (owner) => {
-  owner.save({
-    [`a/${composed}/a.txt`]: "1",
-    [`a/${decomposed}/b.txt`]: "2",
-    "a/engine.part": "3",
-    "a/a\tb": "4",
-  });
+  owner.save({ [`a/${composed}/a.txt`]: "1", [`a/${decomposed}/b.txt`]: "2", "a/engine.part": "3", "a/a\tb": "4" });
   Deno.utimeSync(owner.path("a/engine.part"), 1e9, 1e9);
   Deno.symlinkSync("engine.part", owner.path("a/link"));
   owner.save({ "a/.ringignore": "videos/\n" });
@@ -48,14 +43,7 @@ testAsOwner("stuck files are named until the user has decided about each", async
   await using mirror = await owner.mirror("~/a");
   await untilStatus(owner, /: behind, 4 stuck/);
   const { output } = await owner.run("status");
-  for (
-    const text of [
-      /Büro .* accent/,
-      /engine.part .* !engine.part/,
-      /control character/,
-      /kdbx .* confidential/,
-    ]
-  ) {
+  for (const text of [/Büro .* accent/, /engine.part .* !engine.part/, /control character/, /kdbx .* confidential/]) {
     assertMatch(output, text);
   }
   assert(!/equal with the ring$/m.test(mirror.output), mirror.output);
@@ -67,9 +55,7 @@ testAsOwner("stuck files are named until the user has decided about each", async
 
 testAsOwner("a file that a program keeps writing is stuck until it is closed", async (owner) => {
   let skipped = 0;
-  await using mirror = await owner.mirror("~/a", {
-    clock: { ...systemClock, now: () => performance.now() + skipped },
-  });
+  await using mirror = await owner.mirror("~/a", { clock: { ...systemClock, now: () => performance.now() + skipped } });
   {
     using log = Deno.createSync(owner.path("a/app.log"));
     await eventually(() => {
@@ -93,8 +79,6 @@ testAsOwner("a private file that comes back renamed and changed gets a warning",
   }
   owner.save({ "a/hr/salary.txt": undefined, "a/pay.txt": "200", "a/hr/notes.txt": "closed" });
   await using mirror = await owner.mirror("~/a", { clock: fast });
-  await mirror.says(
-    /private file hr\/salary.txt is gone.* new: "pay.txt"\. .*ring private pay.txt/,
-  );
+  await mirror.says(/private file hr\/salary.txt is gone.* new: "pay.txt"\. .*ring private pay.txt/);
   await untilStatus(owner, /may have made 1 file public/);
 });

@@ -8,10 +8,12 @@ import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
 
 /** Photos of which two fill a batch. */
 function photos(folder: string, count: number): Record<string, string> {
-  return Object.fromEntries(Array.from(
-    { length: count },
-    (_, index) => [`${folder}/${index}.jpg`, `${index}`.padEnd(batchBytesMax / 2 - count + index)],
-  ));
+  return Object.fromEntries(
+    Array.from(
+      { length: count },
+      (_, index) => [`${folder}/${index}.jpg`, `${index}`.padEnd(batchBytesMax / 2 - count + index)],
+    ),
+  );
 }
 
 testAsOwner("saves go ahead of photos, which are confirmed batch by batch", async (owner) => {
@@ -77,10 +79,7 @@ testAsOwner("a start waits whichever connection a busy server closes", async (ow
   const pass = async (client: Deno.Conn) => {
     if (++count === closedAt) return client.close();
     const server = await Deno.connect({ hostname, port: Number(port) });
-    await Promise.allSettled([
-      client.readable.pipeTo(server.writable),
-      server.readable.pipeTo(client.writable),
-    ]);
+    await Promise.allSettled([client.readable.pipeTo(server.writable), server.readable.pipeTo(client.writable)]);
   };
   const accepting = (async () => {
     for await (const client of listener) passing.add(pass(client));
@@ -91,9 +90,7 @@ testAsOwner("a start waits whichever connection a busy server closes", async (ow
     // The first start of a folder, and a later one.
     for (const _ of [1, 2]) {
       [count, closedAt] = [0, number];
-      await using mirror = await owner.mirror(`~/a${number} --private`, {
-        clock: { ...systemClock, sleep },
-      });
+      await using mirror = await owner.mirror(`~/a${number} --private`, { clock: { ...systemClock, sleep } });
       assertMatch(mirror.output, /Waiting for the ring/);
     }
   }

@@ -11,8 +11,7 @@ import { needs } from "../../permission.ts";
 /** Uploads files with these sizes. `refuse` returns why the server refuses a pack. */
 async function putAll(
   sizes: readonly number[],
-  { refuse = () => undefined }: { refuse?: (names: readonly string[]) => RingError | undefined } =
-    {},
+  { refuse = () => undefined }: { refuse?: (names: readonly string[]) => RingError | undefined } = {},
 ): Promise<{ packs: readonly (readonly string[])[]; left: readonly string[] }> {
   const directory = await Deno.makeTempDir({ prefix: "ring-test-" });
   const packs: (readonly string[])[] = [];
@@ -21,9 +20,7 @@ async function putAll(
     const error = refuse(names);
     if (error !== undefined) return Promise.reject(error);
     packs.push(names);
-    return Promise.resolve(
-      files.map(({ body }) => ({ sha256: sha256Of(body), contentType: "", modified: 0 })),
-    );
+    return Promise.resolve(files.map(({ body }) => ({ sha256: sha256Of(body), contentType: "", modified: 0 })));
   };
   try {
     const tasks = await Promise.all(sizes.map(async (size, index): Promise<Upload> => {
@@ -33,10 +30,7 @@ async function putAll(
     }));
     const client = { closed: false, putPack } as unknown as RingClient;
     const done: string[] = [];
-    await putPacks(client, tasks, {
-      limit: new UploadLimit(),
-      done: ({ name }) => done.push(name),
-    });
+    await putPacks(client, tasks, { limit: new UploadLimit(), done: ({ name }) => done.push(name) });
     assertEquals(done.toSorted(), packs.flat().toSorted());
     return { packs, left: tasks.map(({ name }) => name).filter((name) => !done.includes(name)) };
   } finally {
@@ -59,8 +53,7 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    "the files of a pack that is refused are left, and so are all later ones if a key is the reason",
+  name: "the files of a pack that is refused are left, and so are all later ones if a key is the reason",
   ...permissions,
   async fn() {
     const sizes = Array<number>(30).fill(60_000);

@@ -81,47 +81,39 @@ Deno.test("an upload that makes no progress ends", permissions, async () => {
   assertEquals(await owner.ask((client) => Array.fromAsync(client.list())), []);
 });
 
-Deno.test(
-  "the next command goes on with an upload, also at another server",
-  permissions,
-  async () => {
-    await using owner = await LargeOwner.start({ size: 2 });
-    const { line } = owner;
-    owner.write("a", large);
-    await putPart(owner, line);
-    await eventually(() => {
-      const [name] = owner.ring.bodies(1).temporary;
-      const path = `${owner.ring.directories[1]}/bodies/tmp/${name}`;
-      return name !== undefined && Deno.statSync(path).size > 1_000_000;
-    });
-    line.target = owner.ring.server(1).address;
-    assert(await line.count(() => owner.succeed("put ~/a --as docs/a")) < large.length - 900_000);
-    for (const server of [0, 1]) {
-      await owner.assertStored("docs/a", large, server);
-      await eventually(() => owner.ring.bodies(server).temporary.length === 0);
-    }
-  },
-);
+Deno.test("the next command goes on with an upload, also at another server", permissions, async () => {
+  await using owner = await LargeOwner.start({ size: 2 });
+  const { line } = owner;
+  owner.write("a", large);
+  await putPart(owner, line);
+  await eventually(() => {
+    const [name] = owner.ring.bodies(1).temporary;
+    const path = `${owner.ring.directories[1]}/bodies/tmp/${name}`;
+    return name !== undefined && Deno.statSync(path).size > 1_000_000;
+  });
+  line.target = owner.ring.server(1).address;
+  assert(await line.count(() => owner.succeed("put ~/a --as docs/a")) < large.length - 900_000);
+  for (const server of [0, 1]) {
+    await owner.assertStored("docs/a", large, server);
+    await eventually(() => owner.ring.bodies(server).temporary.length === 0);
+  }
+});
 
-Deno.test(
-  "a file that has changed since the break is not mixed with its part",
-  permissions,
-  async () => {
-    await using owner = await LargeOwner.start();
-    const { line } = owner;
-    for (const [seed, date] of [[2, 1000], [3, 2000]] as const) {
-      owner.write("a", large);
-      Deno.utimeSync(owner.path("a"), 1000, 1000);
-      await putPart(owner, line);
-      const other = sampleBytes(large.length, seed);
-      owner.write("a", other);
-      Deno.utimeSync(owner.path("a"), date, date);
-      await owner.succeed("put ~/a --as docs/a");
-      await owner.assertStored("docs/a", other);
-      assertEquals(owner.ring.bodies().temporary, []);
-    }
-  },
-);
+Deno.test("a file that has changed since the break is not mixed with its part", permissions, async () => {
+  await using owner = await LargeOwner.start();
+  const { line } = owner;
+  for (const [seed, date] of [[2, 1000], [3, 2000]] as const) {
+    owner.write("a", large);
+    Deno.utimeSync(owner.path("a"), 1000, 1000);
+    await putPart(owner, line);
+    const other = sampleBytes(large.length, seed);
+    owner.write("a", other);
+    Deno.utimeSync(owner.path("a"), date, date);
+    await owner.succeed("put ~/a --as docs/a");
+    await owner.assertStored("docs/a", other);
+    assertEquals(owner.ring.bodies().temporary, []);
+  }
+});
 
 Deno.test("a purge and a full disk remove the parts of uploads", permissions, async () => {
   await using owner = await LargeOwner.start();
@@ -151,71 +143,54 @@ for (const fault of ["damaged", "purged"] as const) {
     await using owner = await LargeOwner.start();
     await owner.store("a", large);
     owner.write("a", edited);
-    using _ = replaceMethod(
-      RingClient.prototype,
-      "pieces",
-      (pieces) =>
-        async function (this: RingClient, content) {
-          const listed = await pieces.call(this, content);
-          if (fault === "damaged") damage(owner.bodyPath(large));
-          else await owner.ask((client) => client.purge("a"));
-          return listed;
-        },
-    );
+    using _ = replaceMethod(RingClient.prototype, "pieces", (pieces) =>
+      async function (this: RingClient, content) {
+        const listed = await pieces.call(this, content);
+        if (fault === "damaged") damage(owner.bodyPath(large));
+        else await owner.ask((client) => client.purge("a"));
+        return listed;
+      });
     await owner.succeed("put ~/a");
     await owner.assertStored("a", edited);
   });
 }
 
-Deno.test(
-  "servers fetch only the pieces that they lack, or all if their base is damaged",
-  permissions,
-  async () => {
-    await using owner = await LargeOwner.start({ size: 2 });
-    await owner.store("a", large);
-    owner.write("site/a", edited);
-    owner.write("site/b", Uint8Array.of(1));
-    using wholes = new Wholes();
-    // The staging area has no file of the same name.
-    await owner.succeed("sync ~/site/");
-    assertEquals(wholes.count, 0);
-    assertEquals(sha256(Deno.readFileSync(owner.bodyPath(edited, 1))), sha256(edited));
-    const third = edited.slice().fill(7, 3_000_000, 3_000_010);
-    for (const bytes of [third, third.slice().fill(8, 3_000_000, 3_000_010)]) {
-      owner.write("site/a", bytes);
-      await owner.succeed("put ~/site/a");
-      assertEquals(sha256(Deno.readFileSync(owner.bodyPath(bytes, 1))), sha256(bytes));
-      // The server has cut this body while it was intact.
-      const content = { item: "a", sha256: sha256(bytes), size: bytes.length };
-      await owner.ask((client) => client.pieces(content), 1);
-      damage(owner.bodyPath(bytes, 1));
-    }
-    assertEquals(wholes.count, 1);
-  },
-);
+Deno.test("servers fetch only the pieces that they lack, or all if their base is damaged", permissions, async () => {
+  await using owner = await LargeOwner.start({ size: 2 });
+  await owner.store("a", large);
+  owner.write("site/a", edited);
+  owner.write("site/b", Uint8Array.of(1));
+  using wholes = new Wholes();
+  // The staging area has no file of the same name.
+  await owner.succeed("sync ~/site/");
+  assertEquals(wholes.count, 0);
+  assertEquals(sha256(Deno.readFileSync(owner.bodyPath(edited, 1))), sha256(edited));
+  const third = edited.slice().fill(7, 3_000_000, 3_000_010);
+  for (const bytes of [third, third.slice().fill(8, 3_000_000, 3_000_010)]) {
+    owner.write("site/a", bytes);
+    await owner.succeed("put ~/site/a");
+    assertEquals(sha256(Deno.readFileSync(owner.bodyPath(bytes, 1))), sha256(bytes));
+    // The server has cut this body while it was intact.
+    const content = { item: "a", sha256: sha256(bytes), size: bytes.length };
+    await owner.ask((client) => client.pieces(content), 1);
+    damage(owner.bodyPath(bytes, 1));
+  }
+  assertEquals(wholes.count, 1);
+});
 
-Deno.test(
-  "a server that returns fetches only the pieces that have changed",
-  permissions,
-  async () => {
-    await using owner = await LargeOwner.start({ size: 2 });
-    const { ring } = owner;
-    await owner.store("a", large);
-    await ring.server(1).stop();
-    await owner.store("a", edited);
-    using wholes = new Wholes();
-    const dataDirectory = () => ring.directories[1] ?? "";
-    ring.servers[1] = await startServer({
-      ip,
-      port: 0,
-      previous: ring.server().address,
-      dataDirectory,
-    });
-    await untilAlive(ring.server(1).address, 2);
-    assertEquals(sha256(Deno.readFileSync(owner.bodyPath(edited, 1))), sha256(edited));
-    assertEquals(wholes.count, 0);
-  },
-);
+Deno.test("a server that returns fetches only the pieces that have changed", permissions, async () => {
+  await using owner = await LargeOwner.start({ size: 2 });
+  const { ring } = owner;
+  await owner.store("a", large);
+  await ring.server(1).stop();
+  await owner.store("a", edited);
+  using wholes = new Wholes();
+  const dataDirectory = () => ring.directories[1] ?? "";
+  ring.servers[1] = await startServer({ ip, port: 0, previous: ring.server().address, dataDirectory });
+  await untilAlive(ring.server(1).address, 2);
+  assertEquals(sha256(Deno.readFileSync(owner.bodyPath(edited, 1))), sha256(edited));
+  assertEquals(wholes.count, 0);
+});
 
 Deno.test("a server of an older version gets and sends whole files", permissions, async () => {
   await using owner = await LargeOwner.start({ size: 2 });
@@ -230,83 +205,70 @@ Deno.test("a server of an older version gets and sends whole files", permissions
   }
   const third = edited.slice().fill(7, 0, 10);
   owner.write("a", third);
-  using _knows = replaceMethod(
-    RingClient.prototype,
-    "knowsPieces",
-    () => () => Promise.resolve(true),
-  );
+  using _knows = replaceMethod(RingClient.prototype, "knowsPieces", () => () => Promise.resolve(true));
   using _ = withoutPieces();
   using wholes = new Wholes();
   await owner.succeed("put ~/a");
   assertEquals([wholes.count, Deno.statSync(owner.bodyPath(third, 1)).size], [1, third.length]);
 });
 
-Deno.test(
-  "a key uses only files that it may read, and learns nothing about others",
-  permissions,
-  async () => {
-    await using owner = await LargeOwner.start({ hasSecret: true });
-    const { line } = owner;
-    await owner.store("secret/a", large);
-    const password = await owner.addKey({ name: "ann", write: ["docs/"], read: [] });
-    owner.write("a", edited);
-    await putPart(owner, line);
-    owner.logIn(password);
-    const hidden = { sha256: sha256(large), size: large.length };
-    const unknown = { ...hidden, sha256: "0".repeat(64) };
-    const transfer = "1".repeat(64);
-    const answersFor = (content: typeof hidden, item: string) =>
-      owner.context().ask(async (client) => {
-        const base = { ...content, item };
-        const copies = [{ at: 0, from: 0, length: content.size }];
-        const patch = { ...content, offset: 0, copies, base };
-        const refusal = async (request: Promise<unknown>) =>
-          String(await assertRejects(() => request));
-        return [
-          await client.offer("docs/b", { length: content.size, transfer }),
-          await client.offer("docs/b", { length: content.size, transfer, sha256: content.sha256 }),
-          await refusal(client.pieces(base)),
-          await refusal(Array.fromAsync(client.read(base, [{ start: 0, end: 10 }]))),
-          await refusal(client.put("docs/b", { size: 0, body: new Uint8Array(), transfer, patch })),
-        ];
-      });
-    for (const item of ["secret/a", "docs/b"]) {
-      const answers = await answersFor(hidden, item);
-      assertEquals(answers, await answersFor(unknown, item));
-      assertEquals(answers[0], { type: "OFFER", status: 200, received: 0 });
-    }
-    // The owner's part of the same file is of no use to the key.
-    assert(await line.count(() => owner.succeed("put ~/a --as docs/a")) > edited.length);
-    assert(await line.count(() => owner.succeed("put ~/a --as docs/copy")) < 30_000);
-    owner.write("a", large);
-    assert(await line.count(() => owner.succeed("put ~/a --as docs/a")) < fewBytes);
-    await owner.assertStored("docs/a", large);
-  },
-);
-
-Deno.test(
-  "a patch with wrong bytes, or without its first part, stores nothing",
-  permissions,
-  async () => {
-    await using owner = await LargeOwner.start();
-    await owner.store("a", large);
-    const base = { item: "a", sha256: sha256(large), size: large.length };
-    const copies = [{ at: 1, from: 1, length: large.length - 1 }];
-    const patch = { size: large.length, sha256: base.sha256, offset: 0, copies, base };
-    const attempts = [
-      { body: Uint8Array.of(~(large[0] ?? 0)), patch },
-      { body: new Uint8Array(), patch },
-      { body: new Uint8Array(), patch: { ...patch, offset: 1 } },
-    ];
-    await owner.ask(async (client) => {
-      for (const { body, patch } of attempts) {
-        const options = { size: body.length, body, patch, transfer: "1".repeat(64) };
-        await assertRejects(() => client.put("b", options), PatchError);
-      }
-      assertEquals((await Array.fromAsync(client.list())).map(({ name }) => name), ["a"]);
+Deno.test("a key uses only files that it may read, and learns nothing about others", permissions, async () => {
+  await using owner = await LargeOwner.start({ hasSecret: true });
+  const { line } = owner;
+  await owner.store("secret/a", large);
+  const password = await owner.addKey({ name: "ann", write: ["docs/"], read: [] });
+  owner.write("a", edited);
+  await putPart(owner, line);
+  owner.logIn(password);
+  const hidden = { sha256: sha256(large), size: large.length };
+  const unknown = { ...hidden, sha256: "0".repeat(64) };
+  const transfer = "1".repeat(64);
+  const answersFor = (content: typeof hidden, item: string) =>
+    owner.context().ask(async (client) => {
+      const base = { ...content, item };
+      const copies = [{ at: 0, from: 0, length: content.size }];
+      const patch = { ...content, offset: 0, copies, base };
+      const refusal = async (request: Promise<unknown>) => String(await assertRejects(() => request));
+      return [
+        await client.offer("docs/b", { length: content.size, transfer }),
+        await client.offer("docs/b", { length: content.size, transfer, sha256: content.sha256 }),
+        await refusal(client.pieces(base)),
+        await refusal(Array.fromAsync(client.read(base, [{ start: 0, end: 10 }]))),
+        await refusal(client.put("docs/b", { size: 0, body: new Uint8Array(), transfer, patch })),
+      ];
     });
-  },
-);
+  for (const item of ["secret/a", "docs/b"]) {
+    const answers = await answersFor(hidden, item);
+    assertEquals(answers, await answersFor(unknown, item));
+    assertEquals(answers[0], { type: "OFFER", status: 200, received: 0 });
+  }
+  // The owner's part of the same file is of no use to the key.
+  assert(await line.count(() => owner.succeed("put ~/a --as docs/a")) > edited.length);
+  assert(await line.count(() => owner.succeed("put ~/a --as docs/copy")) < 30_000);
+  owner.write("a", large);
+  assert(await line.count(() => owner.succeed("put ~/a --as docs/a")) < fewBytes);
+  await owner.assertStored("docs/a", large);
+});
+
+Deno.test("a patch with wrong bytes, or without its first part, stores nothing", permissions, async () => {
+  await using owner = await LargeOwner.start();
+  await owner.store("a", large);
+  const base = { item: "a", sha256: sha256(large), size: large.length };
+  const copies = [{ at: 1, from: 1, length: large.length - 1 }];
+  const patch = { size: large.length, sha256: base.sha256, offset: 0, copies, base };
+  const attempts = [
+    { body: Uint8Array.of(~(large[0] ?? 0)), patch },
+    { body: new Uint8Array(), patch },
+    { body: new Uint8Array(), patch: { ...patch, offset: 1 } },
+  ];
+  await owner.ask(async (client) => {
+    for (const { body, patch } of attempts) {
+      const options = { size: body.length, body, patch, transfer: "1".repeat(64) };
+      await assertRejects(() => client.put("b", options), PatchError);
+    }
+    assertEquals((await Array.fromAsync(client.list())).map(({ name }) => name), ["a"]);
+  });
+});
 
 Deno.test("a link that only adds files is told nothing about its folder", permissions, async () => {
   await using owner = await LargeOwner.start({ hasSecret: true });
@@ -321,15 +283,11 @@ Deno.test("a link that only adds files is told nothing about its folder", permis
 
 /** Lets all servers answer a STATUS as older ones do. */
 function withoutPieces(): Disposable {
-  return replaceMethod(
-    ServerBackend.prototype,
-    "status",
-    (status) =>
-      function (this: ServerBackend) {
-        const { pieces: _, ...answer } = status.call(this);
-        return answer;
-      },
-  );
+  return replaceMethod(ServerBackend.prototype, "status", (status) =>
+    function (this: ServerBackend) {
+      const { pieces: _, ...answer } = status.call(this);
+      return answer;
+    });
 }
 
 /** Counts the large bodies that are sent whole in this process. */

@@ -37,16 +37,10 @@ class FakeRing {
 }
 
 /** Sends the deletions of files. */
-function sendDeletions(
-  ring: FakeRing,
-  names: readonly string[],
-  mode: Mode,
-): AsyncIterable<Result> {
+function sendDeletions(ring: FakeRing, names: readonly string[], mode: Mode): AsyncIterable<Result> {
   const context = Object.assign(
     new ClientContext({ addresses: [], timeoutMs: 1, json: true, quiet: true, verbose: false }),
-    {
-      connect: () => Promise.resolve(ring),
-    },
+    { connect: () => Promise.resolve(ring) },
   );
   return send(context, names.map((name) => ({ type: "delete", name })), { mode, report: context });
 }
@@ -94,20 +88,14 @@ Deno.test("if a server of an older version names no file, they are changed one b
 
 Deno.test("a whole change changes nothing if others have changed one of its files", async () => {
   const ring = changedBy("b");
-  await assertRejects(
-    () => Array.fromAsync(sendDeletions(ring, ["a", "b"], "whole")),
-    ChangedError,
-  );
+  await assertRejects(() => Array.fromAsync(sendDeletions(ring, ["a", "b"], "whole")), ChangedError);
   assertEquals(ring.made, []);
 });
 
 Deno.test("nothing changes if the caller stops at a file that is left out, as ring move does", async () => {
   const ring = changedBy("b");
   for await (const result of sendDeletions(ring, ["a", "b"], "together")) {
-    assertEquals(
-      result.type === "failed" && result.error instanceof LeftOutError && result.error.file,
-      "b",
-    );
+    assertEquals(result.type === "failed" && result.error instanceof LeftOutError && result.error.file, "b");
     break;
   }
   assertEquals(ring.made, []);
@@ -116,9 +104,7 @@ Deno.test("nothing changes if the caller stops at a file that is left out, as ri
 Deno.test("a change that is too long has several steps, and tells which of them are done", async () => {
   const names = Array.from({ length: 2 * listedFilesMax + 1 }, (_, index) => `${index}`);
   const ring = new FakeRing(([first]) =>
-    first === `${2 * listedFilesMax}`
-      ? new RingError("unavailable", "the server is gone")
-      : undefined
+    first === `${2 * listedFilesMax}` ? new RingError("unavailable", "the server is gone") : undefined
   );
   let doneCount = 0;
   await assertRejects(async () => {

@@ -55,10 +55,7 @@ const rows: readonly Row[] = [
     what: "a deploy",
     mode: "whole",
     steps: ({ upload, old }) => [upload("a"), upload("b"), deletionOf(old)],
-    messages: {
-      ...{ ring: "CHANGE PACK", key: "CHANGE PACK" },
-      ...{ bucket: "DELETE PUT PUT", older: "DELETE PUT PUT" },
-    },
+    messages: { ring: "CHANGE PACK", key: "CHANGE PACK", bucket: "DELETE PUT PUT", older: "DELETE PUT PUT" },
     files: "a=new b=new other=other",
   },
   {
@@ -79,20 +76,16 @@ const rows: readonly Row[] = [
     what: "a change beside one whose condition is not met",
     mode: "together",
     steps: ({ upload, other }) => [{ ...upload("old"), replaces: "" }, deletionOf(other)],
-    messages: {
-      ...{ ring: "CHANGE CHANGE STAGE", key: "CHANGE CHANGE STAGE" },
-      ...{ bucket: "DELETE PUT", older: "DELETE PUT" },
-    },
+    messages: { ring: "CHANGE CHANGE STAGE", key: "CHANGE CHANGE STAGE", bucket: "DELETE PUT", older: "DELETE PUT" },
     files: "old=old",
     failed: 1,
   },
   {
     what: "an upload whose file has changed since the plan",
     mode: "together",
-    steps: ({ upload, old }) => [
-      upload("a"),
-      { ...upload("b"), expected: { sha256: old.sha256, isUnchanged: () => false } },
-    ],
+    steps: (
+      { upload, old },
+    ) => [upload("a"), { ...upload("b"), expected: { sha256: old.sha256, isUnchanged: () => false } }],
     messages: { ring: "CHANGE PACK", key: "CHANGE PACK", bucket: "PUT", older: "PUT" },
     files: "a=new old=old other=other",
     failed: 1,
@@ -147,17 +140,17 @@ async function checkRows(owner: Owner, kind: Kind): Promise<void> {
     const folder = `films/${index}/`;
     const [old, other] = await context.ask(async (client) => {
       for (const name of ["old", "other"]) {
-        await client.put(folder + name, {
-          size: name.length,
-          body: new TextEncoder().encode(name),
-        });
+        await client.put(folder + name, { size: name.length, body: new TextEncoder().encode(name) });
       }
       return await Array.fromAsync(client.list(folder));
     });
     if (old === undefined || other === undefined) throw new Error(`${folder} lacks its files`);
-    const upload = (name: string): Upload => (
-      { type: "upload", name: folder + name, path: owner.path("new"), size: 3 }
-    );
+    const upload = (name: string): Upload => ({
+      type: "upload",
+      name: folder + name,
+      path: owner.path("new"),
+      size: 3,
+    });
     using wire = new Wire();
     const results = await Array.fromAsync(
       send(context, steps({ folder, old, other, upload }), { mode, status, report: context }),
@@ -188,8 +181,11 @@ testAsOwner("send: all kinds of steps in a bucket", async (owner) => {
   await using store = await startS3Ring();
   await clientOf(store)({ method: "PUT", target: "/films" });
   const mount = {
-    ...{ folder: "films/", endpoint: `http://127.0.0.1:${portOf(store)}/`, bucket: "films" },
-    ...{ prefix: "", credentials: { accessKey: "ring", secretKey } },
+    folder: "films/",
+    endpoint: `http://127.0.0.1:${portOf(store)}/`,
+    bucket: "films",
+    prefix: "",
+    credentials: { accessKey: "ring", secretKey },
   };
   const body = new TextEncoder().encode(encodeMount(mount, owner.secret));
   await owner.context().ask(async (client) => {

@@ -25,12 +25,7 @@
 import { assertEquals } from "@std/assert";
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
-import {
-  type AccessKey,
-  encodeKey,
-  keyFileOf,
-  passwordOf,
-} from "../../../lib/protocol/own_files/access_key.ts";
+import { type AccessKey, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
 import { contentTypeOf } from "../../../lib/protocol/records/content_type.ts";
 import { type Acl, withFacts } from "../../../lib/protocol/records/facts.ts";
 import { markerFolder } from "../../../lib/protocol/records/name.ts";
@@ -99,10 +94,7 @@ function withSession(of: Secret): Client {
 
 function withTicket(of: Secret): Client {
   const ticket = `ticket=${issueTicket(of)}`;
-  return ({ target, ...request }) => ({
-    ...request,
-    target: `${target}${target.includes("?") ? "&" : "?"}${ticket}`,
-  });
+  return ({ target, ...request }) => ({ ...request, target: `${target}${target.includes("?") ? "&" : "?"}${ticket}` });
 }
 
 const preview = "a".repeat(64);
@@ -162,10 +154,7 @@ export const readers: Readonly<Record<string, string>> = {
   [purged]: "-- bps- ---- AW--S- - -", // Only its name is left, as that of a deleted file.
 };
 
-const acls: ReadonlyMap<string, Acl> = new Map([
-  ["open/diary.txt", "private"],
-  ["team/poster.txt", "public-read"],
-]);
+const acls: ReadonlyMap<string, Acl> = new Map([["open/diary.txt", "private"], ["team/poster.txt", "public-read"]]);
 const deletedFiles = [
   "club/_headers",
   "club/gadget.3f9a2c1b.js",
@@ -206,9 +195,7 @@ export interface TableOptions extends Omit<WebOptions, "secret"> {
 /** Opens a site with all files, and with the keys of the clients. */
 async function openRing({ hasSecret = true, ...options }: TableOptions) {
   const backend = new FakeBackend();
-  Object.assign(backend, {
-    folderOf: (name: string) => ({ hasRecords: !name.startsWith("films/") }),
-  });
+  Object.assign(backend, { folderOf: (name: string) => ({ hasRecords: !name.startsWith("films/") }) });
   const put = async (item: string, text: string, acl?: Acl) => {
     const body = encoder.encode(text);
     const file = { sha256: sha256Of(body), size: body.length, contentType: contentTypeOf(item) };
@@ -239,11 +226,7 @@ async function openRing({ hasSecret = true, ...options }: TableOptions) {
   const site = new Site(backend, { ...options, ...hasSecret && { secret } });
   // Without a secret, nobody can write to a private folder over S3.
   if (hasSecret) assertEquals((await answer(site, putWeird)).status, 200);
-  return {
-    backend,
-    site,
-    changeFiles: () => putAll(names.filter((name) => !deletedFiles.includes(name))),
-  };
+  return { backend, site, changeFiles: () => putAll(names.filter((name) => !deletedFiles.includes(name))) };
 }
 
 // The check.
@@ -259,8 +242,7 @@ export type Row = readonly [
 /** Sends each request of a table as each client, and compares the letters. */
 export async function checkTable(
   rows: readonly Row[],
-  { clients: senders = clients, letters = everybody, side = "whole", ...options }: TableOptions =
-    {},
+  { clients: senders = clients, letters = everybody, side = "whole", ...options }: TableOptions = {},
 ): Promise<void> {
   const mayRead = options.readers ?? readers;
   const found: string[] = [];
@@ -284,9 +266,7 @@ export async function checkTable(
       }
       const before = ring.backend.store.summary().digest;
       const { status, text } = await send(letter);
-      const isAllowed = typeof expected === "number"
-        ? status === expected
-        : text.includes(expected);
+      const isAllowed = typeof expected === "number" ? status === expected : text.includes(expected);
       line += isAllowed ? letter : "-";
       const isRefused = status === 401 || status === 403 || /^Location\nlogin$/m.test(text);
       if (!isAllowed && !isRefused && typeof expected === "number") {
@@ -296,13 +276,10 @@ export async function checkTable(
       if (isRefused && !isUnchanged) faults.push(`${letter} is refused, and changes a file`);
       if (!isUnchanged) ring = await openRing(options);
       // For events, a ticket counts like the session that it comes from.
-      const reader = target === "/_ring/events"
-        ? letter.replace("t", "s").replace("T", "S")
-        : letter;
+      const reader = target === "/_ring/events" ? letter.replace("t", "s").replace("T", "S") : letter;
       for (const [name, able] of Object.entries(mayRead)) {
         const word = wordIn(name);
-        const isShown = text.includes(`[${word}]`) ||
-          (text.includes(word) && !asked.includes(word));
+        const isShown = text.includes(`[${word}]`) || (text.includes(word) && !asked.includes(word));
         const isGone = name === purged && text.includes(`[${word}]`);
         if (isGone || (isShown && !able.includes(reader))) faults.push(`${letter} sees ${name}`);
       }
@@ -315,9 +292,7 @@ export async function checkTable(
 
 /** Header fields with their names in lower case, as handlers get them. */
 export function lowerCase(headers: Request["headers"]): Request["headers"] {
-  return Object.fromEntries(
-    Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]),
-  );
+  return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
 }
 
 /**
@@ -332,11 +307,11 @@ async function answer(
   },
 ): Promise<{ status: number; text: string }> {
   const bytes = encoder.encode(body);
-  const length = method === "GET" || method === "HEAD"
-    ? {}
-    : { "content-length": `${bytes.length}` };
+  const length = method === "GET" || method === "HEAD" ? {} : { "content-length": `${bytes.length}` };
   const request = {
-    ...{ method, url: target, body: bytes },
+    method,
+    url: target,
+    body: bytes,
     headers: { host: "ring.test", ...length, ...headers },
     socket: { remoteAddress: address } as Socket,
   };

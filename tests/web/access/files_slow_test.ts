@@ -12,20 +12,17 @@ const depth = (depth: string) => ({ headers: { depth } });
 const to = (destination: string) => ({ headers: { destination } });
 const text = { body: "new" };
 const lock = {
-  body: '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope>' +
-    "<locktype><write/></locktype></lockinfo>",
+  body: '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope>' + "<locktype><write/></locktype></lockinfo>",
 };
-const property = {
-  body: '<propertyupdate xmlns="DAV:"><set><prop><x xmlns="y">z</x></prop></set></propertyupdate>',
-};
+const property = { body: '<propertyupdate xmlns="DAV:"><set><prop><x xmlns="y">z</x></prop></set></propertyupdate>' };
 
 Deno.test("files are sent to those who may read them", async () => {
   const existing = Object.entries(readers).slice(0, 7);
-  await checkTable(existing.flatMap(([name, who]): Row[] => [
-    [who, 200, `GET /${name}`],
-    [who, 200, `HEAD /${name}`],
-    [who, 206, `GET /${name}`, range],
-  ]));
+  await checkTable(
+    existing.flatMap((
+      [name, who],
+    ): Row[] => [[who, 200, `GET /${name}`], [who, 200, `HEAD /${name}`], [who, 206, `GET /${name}`, range]]),
+  );
   await checkTable([
     [everybody, 404, "GET /open/none.txt"],
     ["-- bps- ---- AWR-S- - -", 404, "GET /team/none.txt"],
@@ -136,9 +133,7 @@ const changes: readonly Row[] = [
   ["-- bps- ---- AW--S- - -", 201, "MKCOL /team/new"],
   ["-- bps- ---- A----- - -", 200, "LOCK /open/hello.txt", lock],
   ["-- bps- ---- AW--S- - -", 200, "LOCK /team/budget.html", lock],
-  ["-- bps- ---- AW--S- - -", 409, "UNLOCK /team/budget.html", {
-    headers: { "lock-token": "<urn:uuid:0>" },
-  }],
+  ["-- bps- ---- AW--S- - -", 409, "UNLOCK /team/budget.html", { headers: { "lock-token": "<urn:uuid:0>" } }],
   ["-- bps- ---- AW--S- - -", 201, "COPY /team/budget.html", to("/team/new.html")],
   ["-- bps- ---- A----- - -", 201, "COPY /team/budget.html", to("/open/new.html")],
   ["-- bps- ---- A----- - -", 201, "COPY /open/hello.txt", to("/team/new.txt")],

@@ -9,9 +9,7 @@ const depth = { headers: { "depth": "1" } };
 Deno.test("with --private, reading needs the secret or a key", async () => {
   const team = "-- bps- ---- AWR-S- - -";
   const all = "-- bps- ---- A----- - -";
-  const closed = Object.fromEntries(
-    Object.keys(readers).map((name) => [name, name.startsWith("team/") ? team : all]),
-  );
+  const closed = Object.fromEntries(Object.keys(readers).map((name) => [name, name.startsWith("team/") ? team : all]));
   await checkTable([
     [all, 200, "GET /open/hello.txt"],
     [all, 200, "HEAD /open/hello.txt"],
@@ -38,10 +36,7 @@ Deno.test("with --private, reading needs the secret or a key", async () => {
     [team, "budget", "GET /_ring/files.json"],
     [all, "open/", "GET /_ring/folder.json"],
     ["-- bpst ---- AWRDST - -", 200, "GET /_ring/events"],
-  ], {
-    isPrivate: true,
-    readers: { ...closed, "team/deep/draft.txt": "-- bps- ---- AWRDS- - -" },
-  });
+  ], { isPrivate: true, readers: { ...closed, "team/deep/draft.txt": "-- bps- ---- AWRDS- - -" } });
 });
 
 Deno.test("with --domain, the names of files need the secret or a key", async () => {
@@ -103,13 +98,11 @@ Deno.test("without a secret, everybody may do everything with files that have no
   const all = "li x v m";
   const nobody = "-- - - -";
   const visitor = "-- - v -";
-  const open = Object.entries(readers).map(([name, who]) => [
+  const open = Object.entries(readers).map((
+    [name, who],
+  ) => [
     name,
-    who === everybody || name === "open/leaflet.txt"
-      ? all
-      : /^(?:members|club)\//.test(name)
-      ? visitor
-      : nobody,
+    who === everybody || name === "open/leaflet.txt" ? all : /^(?:members|club)\//.test(name) ? visitor : nobody,
   ]);
   await checkTable([
     [all, 200, "GET /open/hello.txt"],

@@ -73,11 +73,7 @@ const rows: readonly Row[] = [
   ["-- bps- ---- ------ - -", 200, "GET /_ring/previews.json"],
   ["-- bps- ---- ------ - -", 200, "GET /_ring/mirrors.json"],
 
-  [
-    "-- bps- ---- AW--S- - -",
-    404,
-    `POST /_ring/restore?name=team/none&stamp=${"0".repeat(12)}-0000-${"f".repeat(32)}`,
-  ],
+  ["-- bps- ---- AW--S- - -", 404, `POST /_ring/restore?name=team/none&stamp=${"0".repeat(12)}-0000-${"f".repeat(32)}`],
   ["-- bps- ---- ------ - -", 200, `POST /_ring/restore?at=${now}`],
   ["-- bps- ---- ------ - -", 404, "POST /_ring/undo?id=0000000000"],
   ["-- bps- ---- ------ - -", 404, `POST /_ring/publish?id=${"b".repeat(64)}`],
@@ -120,9 +116,7 @@ Deno.test({
       "status/actions.ts",
       "status/control.ts",
     ];
-    const texts = await Promise.all(
-      sources.map((name) => Deno.readTextFile(new URL(name, folder))),
-    );
+    const texts = await Promise.all(sources.map((name) => Deno.readTextFile(new URL(name, folder))));
     const paths = new Set(texts.join("").match(/(?<=")_ring\/[\w./]+(?=")/g));
     const missing = [...paths].filter((path) =>
       ![...rows, ...events].some(([, , request]) => request.includes(`/${path}`))

@@ -2,13 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { operations } from "../../../lib/web/s3/operations.ts";
-import {
-  signedFieldsV2,
-  signedLink,
-  signedLinkV2,
-  signedRequest,
-  type Signer,
-} from "../s3/s3_client.ts";
+import { signedFieldsV2, signedLink, signedLinkV2, signedRequest, type Signer } from "../s3/s3_client.ts";
 import {
   checkTable,
   type Client,
@@ -21,25 +15,17 @@ import {
 } from "./access_table.ts";
 
 const ring = { secretKey: secretText };
-const keyOf = (name: Parameters<typeof passwordFor>[0]) => ({
-  ...{ accessKey: name, secretKey: passwordFor(name) },
-});
+const keyOf = (name: Parameters<typeof passwordFor>[0]) => ({ accessKey: name, secretKey: passwordFor(name) });
 
 /** Signs requests with version 4, in the header. */
 function signs(signer: Signer): Client {
-  return (request) => ({
-    ...request,
-    headers: lowerCase(signedRequest(request, signer).headers),
-  });
+  return (request) => ({ ...request, headers: lowerCase(signedRequest(request, signer).headers) });
 }
 
 function signsLinks(signer: Signer): Client {
   return (request) => {
     const [path = "", query = ""] = request.target.split("?");
-    return {
-      ...request,
-      target: signedLink({ method: request.method, path, query, seconds: 60 }, signer),
-    };
+    return { ...request, target: signedLink({ method: request.method, path, query, seconds: 60 }, signer) };
   };
 }
 
@@ -76,11 +62,10 @@ const clients: Readonly<Record<string, Client>> = {
   D: signs(keyOf("deep")),
 };
 const s3 = {
-  ...{ clients, letters: "li 42KL xok AWwRD" },
+  clients,
+  letters: "li 42KL xok AWwRD",
   readers: Object.fromEntries(
-    Object.entries(readers).map((
-      [name, who],
-    ) => [name, `${who.replace("b", "42KL").replace("W", "Ww")}`]),
+    Object.entries(readers).map(([name, who]) => [name, `${who.replace("b", "42KL").replace("W", "Ww")}`]),
   ),
 };
 
@@ -91,19 +76,12 @@ const text = { body: "new" };
 const opened = { headers: { "x-amz-acl": "public-read" } };
 const attributes = { headers: { "x-amz-object-attributes": "ObjectSize" } };
 const parts = {
-  body: "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>0</ETag></Part>" +
-    "</CompleteMultipartUpload>",
+  body: "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>0</ETag></Part>" + "</CompleteMultipartUpload>",
 };
 const copied = { headers: { "x-amz-copy-source": "/team/poster.txt" } };
 
 /** Each operation for `team/`, which is private, and for `open/`. */
-const rows: readonly (readonly [
-  inTeam: string,
-  inOpen: string,
-  expected: Row[1],
-  operation: string,
-  more?: More,
-])[] = [
+const rows: readonly (readonly [inTeam: string, inOpen: string, expected: Row[1], operation: string, more?: More])[] = [
   ["-- 42KL --- AWwRD", "l- 42KL --- A----", 200, "GET /BUCKET"],
   ["-- 42KL --- AWwRD", "l- 42KL --- A----", 200, "HEAD /BUCKET"],
   ["-- 42KL --- AWw-D", "-- 42KL --- A----", 200, "GET /BUCKET?versions"],
@@ -139,13 +117,7 @@ const rows: readonly (readonly [
   ["-- 42K- --- AW---", "-- 42K- --- A----", 200, "PUT /BUCKET/KEY?acl", opened],
   ["-- 42KL --- AWw--", "-- 42KL --- A----", 200, "POST /BUCKET/KEY?uploads"],
   ["-- 42KL --- AWw--", "-- 42KL --- A----", 404, "PUT /BUCKET/KEY?uploadId", text],
-  [
-    "-- 42K- --- AW---",
-    "-- 42K- --- A----",
-    404,
-    "PUT /BUCKET/KEY?uploadId from x-amz-copy-source",
-    copied,
-  ],
+  ["-- 42K- --- AW---", "-- 42K- --- A----", 404, "PUT /BUCKET/KEY?uploadId from x-amz-copy-source", copied],
   ["-- 42KL --- AWw--", "-- 42KL --- A----", 404, "GET /BUCKET/KEY?uploadId"],
   ["-- 42KL --- AWw--", "-- 42KL --- A----", 404, "POST /BUCKET/KEY?uploadId", parts],
   ["-- 42KL --- AWw--", "-- 42KL --- A----", 404, "DELETE /BUCKET/KEY?uploadId"],
@@ -159,8 +131,10 @@ Deno.test("each operation of S3 is for those who may use the bucket", async () =
   const places = [["team", "budget.html"], ["open", "hello.txt"]] as const;
   const table = rows.flatMap(([inTeam, inOpen, expected, operation, more]) =>
     places.map(([bucket, key]): Row => {
-      const request = operation.replace("BUCKET", bucket).replace("KEY", key)
-        .replace("?uploadId", "?uploadId=0&partNumber=1").replace(/ from.*/, "");
+      const request = operation.replace("BUCKET", bucket).replace("KEY", key).replace(
+        "?uploadId",
+        "?uploadId=0&partNumber=1",
+      ).replace(/ from.*/, "");
       // A public folder is not the private bucket that the client asks for.
       const status = request === "PUT /open" ? 409 : expected;
       return [bucket === "team" ? inTeam : inOpen, status, request, more];
@@ -198,12 +172,8 @@ Deno.test("objects and lists are for those who may read them", async () => {
     ["-- 42KL --- AWw--", "widget", "GET /team?versions"],
     ["-- 42KL --- A----", "leaflet", "GET /open?versions"],
     // Only the key of an object decides, not that of its copy.
-    ["-- 42K- --- A----", 200, "PUT /open/new.txt", {
-      headers: { "x-amz-copy-source": "/team/budget.html" },
-    }],
-    ["-- 42K- --- A----", 200, "PUT /team/new.txt", {
-      headers: { "x-amz-copy-source": "/open/diary.txt" },
-    }],
+    ["-- 42K- --- A----", 200, "PUT /open/new.txt", { headers: { "x-amz-copy-source": "/team/budget.html" } }],
+    ["-- 42K- --- A----", 200, "PUT /team/new.txt", { headers: { "x-amz-copy-source": "/open/diary.txt" } }],
   ], s3);
 });
 

@@ -2,12 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { makeLoginUrl } from "../../../lib/protocol/wire/token.ts";
-import {
-  allAttemptsMax,
-  Attempts,
-  attemptsMax,
-  attemptsMs,
-} from "../../../lib/web/auth/authorization.ts";
+import { allAttemptsMax, Attempts, attemptsMax, attemptsMs } from "../../../lib/web/auth/authorization.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
 import { testWithNet } from "../../permission.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
@@ -39,48 +34,37 @@ function cookieOf(answer: { header(name: string): string | undefined }): Record<
   return { "Cookie": `a=b; ${(answer.header("set-cookie") ?? "").split(";")[0]}` };
 }
 
-testWithNet(
-  "in a ring with a secret everybody may read, and only clients with the secret may write",
-  async () => {
-    await using site = await openSite({ secret }, files);
-    assertEquals((await site.ask("/a")).text, "abc");
-    assertEquals((await site.ask("/_ring/status.json")).status, 200);
-    for (const headers of [{}, { "Authorization": "Basic YTpi" }, { "Authorization": "Bearer" }]) {
-      const answer = await put(site, headers);
-      assertEquals(answer.status, 401);
-      assertEquals(
-        answer.header("www-authenticate"),
-        'Basic realm="ring", charset="UTF-8", Bearer realm="ring"',
-      );
-      assertEquals(answer.header("content-type"), "application/problem+json");
-    }
-    assertEquals((await put(site, wrong)).status, 401);
-    assertEquals((await site.ask({ method: "DELETE", target: "/a" })).status, 401);
-    assertEquals(site.backend.asked, []);
-    assertEquals((await put(site, bearer)).status, 201);
-    assertEquals((await put(site, { "Authorization": `bearer  ${text} ` })).status, 204);
-    const removed = await site.ask({ method: "DELETE", target: "/a", headers: bearer });
-    assertEquals(removed.status, 204);
-  },
-);
+testWithNet("in a ring with a secret everybody may read, and only clients with the secret may write", async () => {
+  await using site = await openSite({ secret }, files);
+  assertEquals((await site.ask("/a")).text, "abc");
+  assertEquals((await site.ask("/_ring/status.json")).status, 200);
+  for (const headers of [{}, { "Authorization": "Basic YTpi" }, { "Authorization": "Bearer" }]) {
+    const answer = await put(site, headers);
+    assertEquals(answer.status, 401);
+    assertEquals(answer.header("www-authenticate"), 'Basic realm="ring", charset="UTF-8", Bearer realm="ring"');
+    assertEquals(answer.header("content-type"), "application/problem+json");
+  }
+  assertEquals((await put(site, wrong)).status, 401);
+  assertEquals((await site.ask({ method: "DELETE", target: "/a" })).status, 401);
+  assertEquals(site.backend.asked, []);
+  assertEquals((await put(site, bearer)).status, 201);
+  assertEquals((await put(site, { "Authorization": `bearer  ${text} ` })).status, 204);
+  const removed = await site.ask({ method: "DELETE", target: "/a", headers: bearer });
+  assertEquals(removed.status, 204);
+});
 
-testWithNet(
-  "programs can send the secret as the password of any user",
-  async () => {
-    await using site = await openSite({ secret, isPrivate: true }, files);
-    const basic = (user: string, password: string) => ({
-      "Authorization": `Basic ${btoa(`${user}:${password}`)}`,
-    });
-    for (const user of ["ada", "", "ring"]) {
-      assertEquals((await site.ask({ target: "/a", headers: basic(user, text) })).text, "abc");
-      assertEquals((await put(site, basic(user, text))).status < 300, true);
-    }
-    assertEquals((await put(site, basic(text, ""))).status, 401);
-    assertEquals((await put(site, basic("ada", `${text}x`))).status, 401);
-    const foreign = { ...basic("ada", text), "Origin": "https://elsewhere.example" };
-    assertEquals((await put(site, foreign)).status, 403);
-  },
-);
+testWithNet("programs can send the secret as the password of any user", async () => {
+  await using site = await openSite({ secret, isPrivate: true }, files);
+  const basic = (user: string, password: string) => ({ "Authorization": `Basic ${btoa(`${user}:${password}`)}` });
+  for (const user of ["ada", "", "ring"]) {
+    assertEquals((await site.ask({ target: "/a", headers: basic(user, text) })).text, "abc");
+    assertEquals((await put(site, basic(user, text))).status < 300, true);
+  }
+  assertEquals((await put(site, basic(text, ""))).status, 401);
+  assertEquals((await put(site, basic("ada", `${text}x`))).status, 401);
+  const foreign = { ...basic("ada", text), "Origin": "https://elsewhere.example" };
+  assertEquals((await put(site, foreign)).status, 403);
+});
 
 testWithNet("programs are asked for a password, and browsers are not", async () => {
   await using site = await openSite({ secret, isPrivate: true }, files);
@@ -97,51 +81,38 @@ testWithNet("programs are asked for a password, and browsers are not", async () 
   }
 });
 
-testWithNet(
-  'a client that waits for "100 Continue" is refused before it sends its body',
-  async () => {
-    await using site = await openSite({ secret });
-    using connection = await site.connect();
-    await connection.send(
-      "PUT /a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1000000\r\n\r\n",
-    );
-    const answer = await connection.receive("PUT");
-    assertEquals([answer.status, answer.interim], [401, []]);
-  },
-);
+testWithNet('a client that waits for "100 Continue" is refused before it sends its body', async () => {
+  await using site = await openSite({ secret });
+  using connection = await site.connect();
+  await connection.send("PUT /a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1000000\r\n\r\n");
+  const answer = await connection.receive("PUT");
+  assertEquals([answer.status, answer.interim], [401, []]);
+});
 
-testWithNet(
-  "with --private reading requires the secret, too, except for load balancers",
-  async () => {
-    await using site = await openSite({ secret, isPrivate: true, listing: true }, files);
-    for (
-      const target of ["/", "/a", "/none", "/_ring/status.json", "/_ring/events", "/_ring/metrics"]
-    ) {
-      assertEquals((await site.ask(target)).status, 401, target);
-      assertEquals((await site.ask({ method: "HEAD", target })).status, 401, target);
-      if (target === "/_ring/events") continue;
-      const { status } = await site.ask({ target, headers: bearer });
-      assertEquals(status, target === "/none" ? 404 : 200, target);
-    }
-    assertEquals((await site.ask("/_ring/health")).status, 200);
-    assertEquals((await site.ask("/_ring/ready")).status, 503);
-    assertEquals((await site.ask("/_ring/login")).status, 200);
-    const ring = await site.ask("/_ring/");
-    assertEquals([ring.status, ring.header("location")], [303, "login"]);
-    assertEquals((await site.ask({ target: "/_ring/", headers: bearer })).status, 200);
-    const page = await site.ask({ target: "/a", headers: { "Accept": "text/html" } });
-    assertMatch(page.text, /<a href="_ring\/login">Log in<\/a>/);
-  },
-);
+testWithNet("with --private reading requires the secret, too, except for load balancers", async () => {
+  await using site = await openSite({ secret, isPrivate: true, listing: true }, files);
+  for (const target of ["/", "/a", "/none", "/_ring/status.json", "/_ring/events", "/_ring/metrics"]) {
+    assertEquals((await site.ask(target)).status, 401, target);
+    assertEquals((await site.ask({ method: "HEAD", target })).status, 401, target);
+    if (target === "/_ring/events") continue;
+    const { status } = await site.ask({ target, headers: bearer });
+    assertEquals(status, target === "/none" ? 404 : 200, target);
+  }
+  assertEquals((await site.ask("/_ring/health")).status, 200);
+  assertEquals((await site.ask("/_ring/ready")).status, 503);
+  assertEquals((await site.ask("/_ring/login")).status, 200);
+  const ring = await site.ask("/_ring/");
+  assertEquals([ring.status, ring.header("location")], [303, "login"]);
+  assertEquals((await site.ask({ target: "/_ring/", headers: bearer })).status, 200);
+  const page = await site.ask({ target: "/a", headers: { "Accept": "text/html" } });
+  assertMatch(page.text, /<a href="_ring\/login">Log in<\/a>/);
+});
 
 testWithNet("a browser that has logged in may write until its session ends", async () => {
   await using site = await openSite({ secret, isPrivate: true }, files);
   const form = await site.ask("/_ring/login");
   assertMatch(form.text, /<form method="post" action="login">/);
-  assertMatch(
-    form.header("content-security-policy") ?? "",
-    /^default-src 'none'; .*form-action 'self'/,
-  );
+  assertMatch(form.header("content-security-policy") ?? "", /^default-src 'none'; .*form-action 'self'/);
   const answer = await logIn(site, ` ${text}\n`);
   assertEquals([answer.status, answer.header("location")], [303, "./"]);
   const setCookie = answer.header("set-cookie") ?? "";
@@ -152,12 +123,7 @@ testWithNet("a browser that has logged in may write until its session ends", asy
   assertEquals((await put(site, cookie)).status, 201);
   const known = await site.ask({ target: "/_ring/login", headers: cookie });
   assertMatch(known.text, /<form method="post" action="logout">/);
-  const out = await site.ask({
-    method: "POST",
-    target: "/_ring/logout",
-    headers: cookie,
-    body: "",
-  });
+  const out = await site.ask({ method: "POST", target: "/_ring/logout", headers: cookie, body: "" });
   assertEquals(out.status, 303);
   assertMatch(out.header("set-cookie") ?? "", /^ring_session\w+=; Max-Age=0; /);
 });
@@ -236,47 +202,34 @@ testWithNet("the link of `ring login` starts a session, for a minute", async () 
   assertMatch(refused.text, /has expired/);
 });
 
-testWithNet(
-  "the cookie of a session is Secure if the page came over HTTPS from a proxy",
-  async () => {
-    await using site = await openSite({ secret });
-    const host = "ring.test";
-    for (
-      const [origin, attributes] of [["https", /; Secure$/], [
-        "http",
-        /; SameSite=Lax$/,
-      ]] as const
-    ) {
-      const answer = await logIn(site, text, { "Host": host, "Origin": `${origin}://${host}` });
-      assertEquals(answer.status, 303);
-      assertMatch(answer.header("set-cookie") ?? "", attributes);
-    }
-  },
-);
+testWithNet("the cookie of a session is Secure if the page came over HTTPS from a proxy", async () => {
+  await using site = await openSite({ secret });
+  const host = "ring.test";
+  for (const [origin, attributes] of [["https", /; Secure$/], ["http", /; SameSite=Lax$/]] as const) {
+    const answer = await logIn(site, text, { "Host": host, "Origin": `${origin}://${host}` });
+    assertEquals(answer.status, 303);
+    assertMatch(answer.header("set-cookie") ?? "", attributes);
+  }
+});
 
-testWithNet(
-  "a session is valid at every server that has its login, and at no server of another ring",
-  async () => {
-    await using one = await openSite({ secret });
-    await using other = await openSite({ secret });
-    await using foreign = await openSite({ secret: new Secret(Secret.generate()) });
-    const cookie = cookieOf(await logIn(one, text));
-    assertEquals((await put(other, cookie)).status, 401);
-    for (const { backend } of [other, foreign]) {
-      for (const { item } of one.backend.asked) backend.put(item, "");
-    }
-    assertEquals((await put(other, cookie)).status, 201);
-    assertEquals((await put(foreign, cookie)).status, 401);
-  },
-);
+testWithNet("a session is valid at every server that has its login, and at no server of another ring", async () => {
+  await using one = await openSite({ secret });
+  await using other = await openSite({ secret });
+  await using foreign = await openSite({ secret: new Secret(Secret.generate()) });
+  const cookie = cookieOf(await logIn(one, text));
+  assertEquals((await put(other, cookie)).status, 401);
+  for (const { backend } of [other, foreign]) {
+    for (const { item } of one.backend.asked) backend.put(item, "");
+  }
+  assertEquals((await put(other, cookie)).status, 201);
+  assertEquals((await put(foreign, cookie)).status, 401);
+});
 
 testWithNet("a session that was changed, or has expired, is invalid", async () => {
   await using site = await openSite({ secret });
-  const [, end = "", nonce = "", proof = ""] = /=(\d+)\.([0-9a-f]+)\.([0-9a-f]+);/.exec(
-    (await logIn(site, text)).header("set-cookie") ?? "",
-  ) ?? [];
-  const ask = async (value: string) =>
-    (await put(site, { "Cookie": `ring_session=${value}` })).status;
+  const [, end = "", nonce = "", proof = ""] =
+    /=(\d+)\.([0-9a-f]+)\.([0-9a-f]+);/.exec((await logIn(site, text)).header("set-cookie") ?? "") ?? [];
+  const ask = async (value: string) => (await put(site, { "Cookie": `ring_session=${value}` })).status;
   const past = "1000000000";
   for (
     const value of [
@@ -303,28 +256,25 @@ testWithNet("a browser that sends a wrong secret gets the form again, and no ses
   assertEquals(long.status, 413);
 });
 
-testWithNet(
-  "a client that guesses a made-up secret has to wait, even with the right one",
-  async () => {
-    const madeUp = "made-up-by-ada-2026";
-    await using site = await openSite({ secret: new Secret(madeUp) });
-    const bearer = (text: string) => ({ "Authorization": `Bearer ${text}` });
-    // A program that repeats an old secret does not guess.
-    for (let count = 0; count < 2 * attemptsMax; count++) {
-      assertEquals((await put(site, bearer("made-up-by-ada-2025"))).status, 401);
-    }
-    for (let count = 1; count < attemptsMax; count++) {
-      const guess = `made-up-by-ada-${count}`;
-      const { status } = await (count % 2 === 0 ? put(site, bearer(guess)) : logIn(site, guess));
-      assertEquals(status, 401);
-    }
-    for (const answer of [await put(site, bearer(madeUp)), await logIn(site, madeUp)]) {
-      assertEquals([answer.status, answer.header("retry-after")], [429, "60"]);
-    }
-    const other = { ...bearer(madeUp), "User-Agent": "curl/8.0" };
-    assertEquals((await put(site, other)).status, 201, "another program in the same network");
-  },
-);
+testWithNet("a client that guesses a made-up secret has to wait, even with the right one", async () => {
+  const madeUp = "made-up-by-ada-2026";
+  await using site = await openSite({ secret: new Secret(madeUp) });
+  const bearer = (text: string) => ({ "Authorization": `Bearer ${text}` });
+  // A program that repeats an old secret does not guess.
+  for (let count = 0; count < 2 * attemptsMax; count++) {
+    assertEquals((await put(site, bearer("made-up-by-ada-2025"))).status, 401);
+  }
+  for (let count = 1; count < attemptsMax; count++) {
+    const guess = `made-up-by-ada-${count}`;
+    const { status } = await (count % 2 === 0 ? put(site, bearer(guess)) : logIn(site, guess));
+    assertEquals(status, 401);
+  }
+  for (const answer of [await put(site, bearer(madeUp)), await logIn(site, madeUp)]) {
+    assertEquals([answer.status, answer.header("retry-after")], [429, "60"]);
+  }
+  const other = { ...bearer(madeUp), "User-Agent": "curl/8.0" };
+  assertEquals((await put(site, other)).status, 201, "another program in the same network");
+});
 
 testWithNet("nobody can guess a random secret, so wrong ones lock nobody out", async () => {
   await using site = await openSite({ secret });
@@ -345,61 +295,51 @@ testWithNet("without a secret there is no login, and everybody may write", async
 });
 
 for (const options of [{}, { secret }]) {
-  testWithNet(
-    `pages of other sites cannot write${"secret" in options ? ", session or not" : ""}`,
-    async () => {
-      await using site = await openSite(options, files);
-      const host = `127.0.0.1:${site.port}`;
-      const session = "secret" in options ? cookieOf(await logIn(site, text)) : {};
-      const own = { "Host": host, ...session };
-      for (
-        const headers of [
-          { "Origin": "https://evil.test" },
-          { "Origin": "null" },
-          { "Origin": `http://127.0.0.1:${site.port + 1}` },
-          { "Sec-Fetch-Site": "cross-site" },
-          { "Sec-Fetch-Site": "same-site" },
-          // A page that was loaded without TLS has another origin than an HTTPS server, even on the same host.
-          { "Sec-Fetch-Site": "cross-site", "Origin": `http://${host}` },
-        ]
-      ) {
-        assertEquals(
-          (await put(site, { ...own, ...headers })).status,
-          403,
-          JSON.stringify(headers),
-        );
-        const removal = { method: "DELETE", target: "/a", headers: { ...own, ...headers } };
-        assertEquals((await site.ask(removal)).status, 403);
-        if ("secret" in options) assertEquals((await logIn(site, text, headers)).status, 403);
-      }
-      assertEquals(site.backend.asked.filter(({ item }) => item === "new"), []);
-      for (const headers of [{}, { "Origin": `http://${host}` }, { "Sec-Fetch-Site": "none" }]) {
-        assertEquals((await put(site, { ...own, ...headers })).status < 300, true);
-      }
-      assertEquals((await put(site, { ...own, "Sec-Fetch-Site": "same-origin" })).status, 204);
-      // Behind a proxy that changes the host, `Sec-Fetch-Site` from the browser decides.
-      const proxied = { "Origin": "https://ring.test", "Sec-Fetch-Site": "same-origin" };
-      assertEquals((await put(site, { ...own, ...proxied })).status, 204);
-    },
-  );
+  testWithNet(`pages of other sites cannot write${"secret" in options ? ", session or not" : ""}`, async () => {
+    await using site = await openSite(options, files);
+    const host = `127.0.0.1:${site.port}`;
+    const session = "secret" in options ? cookieOf(await logIn(site, text)) : {};
+    const own = { "Host": host, ...session };
+    for (
+      const headers of [
+        { "Origin": "https://evil.test" },
+        { "Origin": "null" },
+        { "Origin": `http://127.0.0.1:${site.port + 1}` },
+        { "Sec-Fetch-Site": "cross-site" },
+        { "Sec-Fetch-Site": "same-site" },
+        // A page that was loaded without TLS has another origin than an HTTPS server, even on the same host.
+        { "Sec-Fetch-Site": "cross-site", "Origin": `http://${host}` },
+      ]
+    ) {
+      assertEquals((await put(site, { ...own, ...headers })).status, 403, JSON.stringify(headers));
+      const removal = { method: "DELETE", target: "/a", headers: { ...own, ...headers } };
+      assertEquals((await site.ask(removal)).status, 403);
+      if ("secret" in options) assertEquals((await logIn(site, text, headers)).status, 403);
+    }
+    assertEquals(site.backend.asked.filter(({ item }) => item === "new"), []);
+    for (const headers of [{}, { "Origin": `http://${host}` }, { "Sec-Fetch-Site": "none" }]) {
+      assertEquals((await put(site, { ...own, ...headers })).status < 300, true);
+    }
+    assertEquals((await put(site, { ...own, "Sec-Fetch-Site": "same-origin" })).status, 204);
+    // Behind a proxy that changes the host, `Sec-Fetch-Site` from the browser decides.
+    const proxied = { "Origin": "https://ring.test", "Sec-Fetch-Site": "same-origin" };
+    assertEquals((await put(site, { ...own, ...proxied })).status, 204);
+  });
 }
 
-testWithNet(
-  "pages of the origin in --cors may write, with the secret if there is one",
-  async () => {
-    const cors = "https://page.test";
-    await using site = await openSite({ secret, cors });
-    const headers = { "Origin": cors, "Sec-Fetch-Site": "cross-site" };
-    assertEquals((await put(site, headers)).status, 401);
-    assertEquals((await put(site, { ...headers, ...bearer })).status, 201);
-    const preflight = await site.ask({
-      method: "OPTIONS",
-      target: "/new",
-      headers: { "Origin": cors, "Access-Control-Request-Method": "PUT" },
-    });
-    assertMatch(preflight.header("access-control-allow-headers") ?? "", /Authorization/);
-  },
-);
+testWithNet("pages of the origin in --cors may write, with the secret if there is one", async () => {
+  const cors = "https://page.test";
+  await using site = await openSite({ secret, cors });
+  const headers = { "Origin": cors, "Sec-Fetch-Site": "cross-site" };
+  assertEquals((await put(site, headers)).status, 401);
+  assertEquals((await put(site, { ...headers, ...bearer })).status, 201);
+  const preflight = await site.ask({
+    method: "OPTIONS",
+    target: "/new",
+    headers: { "Origin": cors, "Access-Control-Request-Method": "PUT" },
+  });
+  assertMatch(preflight.header("access-control-allow-headers") ?? "", /Authorization/);
+});
 
 testWithNet(
   "without a secret, a page cannot write if somebody has pointed its host name to this server (DNS rebinding)",

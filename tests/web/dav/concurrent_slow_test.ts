@@ -40,9 +40,7 @@ testWithNet("a LOCK that cannot create its file leaves no lock", async () => {
   const request = site.backend.request.bind(site.backend);
   const lock = { method: "LOCK", target: "/a", body: lockInfo };
   site.backend.request = (ask) =>
-    ask.item === "a"
-      ? Promise.resolve({ answer: { type: ask.type, item: ask.item, status: 503 } })
-      : request(ask);
+    ask.item === "a" ? Promise.resolve({ answer: { type: ask.type, item: ask.item, status: 503 } }) : request(ask);
   assertEquals((await site.ask(lock)).status, 503);
   site.backend.request = request;
   assertEquals((await site.ask(lock)).status, 201);
@@ -58,13 +56,8 @@ testWithNet("of two MKCOLs at the same time one creates the folder", async () =>
 testWithNet("two PROPPATCHes at the same time both take effect", async () => {
   await using site = await openSite({}, { "a": "1" });
   const properties = "_ring/properties/a";
-  interrupt(
-    site.backend,
-    properties,
-    () => site.backend.put(properties, '[["u:1","other","2"]]'),
-  );
-  const body = `<propertyupdate xmlns="DAV:"><set><prop><own xmlns="u:1">1</own></prop></set>` +
-    "</propertyupdate>";
+  interrupt(site.backend, properties, () => site.backend.put(properties, '[["u:1","other","2"]]'));
+  const body = `<propertyupdate xmlns="DAV:"><set><prop><own xmlns="u:1">1</own></prop></set>` + "</propertyupdate>";
   assertEquals((await site.ask({ method: "PROPPATCH", target: "/a", body })).status, 207);
   const headers = { Depth: "0" };
   const { text } = await site.ask({ method: "PROPFIND", target: "/a", headers });
@@ -162,9 +155,7 @@ for (const [keepsMore, way] of ways) {
   testWithNet(`a MOVE of a file ${way} loses nothing that others write meanwhile`, async () => {
     const moments = [1, 2, 3, 4];
     for (const Overwrite of ["T", "F"]) {
-      for (
-        const [sourceAt, targetAt] of moments.flatMap((a) => moments.map((b) => [a, b] as const))
-      ) {
+      for (const [sourceAt, targetAt] of moments.flatMap((a) => moments.map((b) => [a, b] as const))) {
         await using site = await openSite({}, { "a": "first", "_ring/properties/a": "[]" });
         const { backend } = site;
         backend.keepsMore = keepsMore;
@@ -208,9 +199,7 @@ testWithNet("a repeated MOVE does not replace what others have put, unless it ma
     const request = backend.request.bind(backend);
     let left = requests;
     backend.request = (ask) =>
-      left-- > 0
-        ? request(ask)
-        : Promise.resolve({ answer: { type: ask.type, item: ask.item, status: 503 } });
+      left-- > 0 ? request(ask) : Promise.resolve({ answer: { type: ask.type, item: ask.item, status: 503 } });
     const headers = { Destination: "/new", Overwrite: "F" };
     const move = async () => (await site.ask({ method: "MOVE", target: "/old", headers })).status;
     const first = await move();
@@ -225,18 +214,13 @@ testWithNet("a MOVE of a folder that fails can be repeated, and loses nothing", 
   const names = ["a", "b", "c/d", "e"];
   for (const Overwrite of ["T", "F"]) {
     for (let requests = 0; requests < 24; requests++) {
-      await using site = await openSite(
-        {},
-        Object.fromEntries(names.map((name) => [`old/${name}`, name])),
-      );
+      await using site = await openSite({}, Object.fromEntries(names.map((name) => [`old/${name}`, name])));
       // Tests both cases: the server of an older version leaves the ring before the MOVE is repeated, or it stays.
       site.backend.keepsMore = false;
       const request = site.backend.request.bind(site.backend);
       let left = requests;
       site.backend.request = (ask) =>
-        left-- > 0
-          ? request(ask)
-          : Promise.resolve({ answer: { type: ask.type, item: ask.item, status: 503 } });
+        left-- > 0 ? request(ask) : Promise.resolve({ answer: { type: ask.type, item: ask.item, status: 503 } });
       const move = async () => {
         const headers = { Destination: "/new/", Overwrite };
         return (await site.ask({ method: "MOVE", target: "/old/", headers })).status;

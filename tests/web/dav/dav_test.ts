@@ -10,61 +10,44 @@ import { FakeBackend } from "../fake_backend.ts";
 import { openSite } from "../open_site.ts";
 import { Folder } from "./folder.ts";
 
-testWithNet(
-  "MKCOL creates folders that stay when they are empty, and are not listed as files",
-  async () => {
-    await using folder = await Folder.open();
-    assertEquals((await folder.ask("MKCOL", "a/b")).status, 409);
-    assertEquals((await folder.ask("MKCOL", "a")).status, 201);
-    assertEquals((await folder.ask("MKCOL", "a/b/")).status, 201);
-    assertEquals((await folder.ask("MKCOL", "a")).status, 405);
-    assertEquals((await folder.ask("MKCOL", "c", { body: "x" })).status, 415);
-    await folder.ask("PUT", "a/b/file", { body: "1" });
-    await folder.ask("DELETE", "a/b/file");
-    assertEquals(await folder.list("a"), ["/a/", "/a/b/"]);
-    using wire = await folder.ring.connect();
-    const files = await wire.ask({ type: "LIST", prefix: "" });
-    assertEquals(files.type === "LIST" && files.files, []);
-    assertEquals((await folder.ask("DELETE", "a/")).status, 204);
-    assertEquals(await folder.list(""), ["/"]);
-  },
-);
+testWithNet("MKCOL creates folders that stay when they are empty, and are not listed as files", async () => {
+  await using folder = await Folder.open();
+  assertEquals((await folder.ask("MKCOL", "a/b")).status, 409);
+  assertEquals((await folder.ask("MKCOL", "a")).status, 201);
+  assertEquals((await folder.ask("MKCOL", "a/b/")).status, 201);
+  assertEquals((await folder.ask("MKCOL", "a")).status, 405);
+  assertEquals((await folder.ask("MKCOL", "c", { body: "x" })).status, 415);
+  await folder.ask("PUT", "a/b/file", { body: "1" });
+  await folder.ask("DELETE", "a/b/file");
+  assertEquals(await folder.list("a"), ["/a/", "/a/b/"]);
+  using wire = await folder.ring.connect();
+  const files = await wire.ask({ type: "LIST", prefix: "" });
+  assertEquals(files.type === "LIST" && files.files, []);
+  assertEquals((await folder.ask("DELETE", "a/")).status, 204);
+  assertEquals(await folder.list(""), ["/"]);
+});
 
-testWithNet(
-  "a PROPFIND returns the entity tag and size of a GET, and the requested properties",
-  async () => {
-    await using folder = await Folder.open();
-    await folder.ask("PUT", "a.txt", { body: "abc" });
-    const body =
-      `<propfind xmlns="DAV:"><prop><getetag/><getcontentlength/><x xmlns="u:1"/></prop></propfind>`;
-    const { status, text } = await folder.ask("PROPFIND", "a.txt", {
-      body,
-      headers: { Depth: "0" },
-    });
-    const { headers } = await folder.ask("HEAD", "a.txt");
-    assertEquals(status, 207);
-    assertStringIncludes(text, `<D:getetag>${headers.get("etag")}</D:getetag>`);
-    assertMatch(text, /<D:getcontentlength>3<.*200 OK.*<x xmlns="u:1"\/>.*404 Not Found/);
-    assertEquals((await folder.ask("PROPFIND", "", {})).status, 403, "no depth means infinity");
-    assertEquals((await folder.ask("PROPFIND", "a.txt", {})).status, 207, "a file has no children");
-    assertEquals((await folder.ask("PROPFIND", "none", { headers: { Depth: "0" } })).status, 404);
-    assertEquals(
-      (await folder.ask("PROPFIND", "", { body: "<a", headers: { Depth: "0" } })).status,
-      400,
-    );
-    const large = "x".repeat(65 * 1024);
-    assertEquals(
-      (await folder.ask("PROPFIND", "", { body: large, headers: { Depth: "0" } })).status,
-      413,
-    );
-  },
-);
+testWithNet("a PROPFIND returns the entity tag and size of a GET, and the requested properties", async () => {
+  await using folder = await Folder.open();
+  await folder.ask("PUT", "a.txt", { body: "abc" });
+  const body = `<propfind xmlns="DAV:"><prop><getetag/><getcontentlength/><x xmlns="u:1"/></prop></propfind>`;
+  const { status, text } = await folder.ask("PROPFIND", "a.txt", { body, headers: { Depth: "0" } });
+  const { headers } = await folder.ask("HEAD", "a.txt");
+  assertEquals(status, 207);
+  assertStringIncludes(text, `<D:getetag>${headers.get("etag")}</D:getetag>`);
+  assertMatch(text, /<D:getcontentlength>3<.*200 OK.*<x xmlns="u:1"\/>.*404 Not Found/);
+  assertEquals((await folder.ask("PROPFIND", "", {})).status, 403, "no depth means infinity");
+  assertEquals((await folder.ask("PROPFIND", "a.txt", {})).status, 207, "a file has no children");
+  assertEquals((await folder.ask("PROPFIND", "none", { headers: { Depth: "0" } })).status, 404);
+  assertEquals((await folder.ask("PROPFIND", "", { body: "<a", headers: { Depth: "0" } })).status, 400);
+  const large = "x".repeat(65 * 1024);
+  assertEquals((await folder.ask("PROPFIND", "", { body: large, headers: { Depth: "0" } })).status, 413);
+});
 
 testWithNet("COPY and MOVE of a file include its properties", async () => {
   await using folder = await Folder.open();
   const large = new TextDecoder("latin1").decode(bytesOf(200_000));
-  const note =
-    `<propertyupdate xmlns="DAV:"><set><prop><n xmlns="u:1">noted</n></prop></set></propertyupdate>`;
+  const note = `<propertyupdate xmlns="DAV:"><set><prop><n xmlns="u:1">noted</n></prop></set></propertyupdate>`;
   for (const [name, body] of [["small", "abc"], ["large", large]] as const) {
     await folder.ask("PUT", name, { body });
     assertEquals((await folder.ask("PROPPATCH", name, { body: note })).status, 207);
@@ -102,8 +85,7 @@ testWithNet("the properties of a file have a limited size", async () => {
   await folder.ask("PUT", "a", { body: "1" });
   const note = (name: string, length: number) => {
     const property = `<${name} xmlns="u:1">${"x".repeat(length)}</${name}>`;
-    const body =
-      `<propertyupdate xmlns="DAV:"><set><prop>${property}</prop></set></propertyupdate>`;
+    const body = `<propertyupdate xmlns="DAV:"><set><prop>${property}</prop></set></propertyupdate>`;
     return folder.ask("PROPPATCH", "a", { body });
   };
   assertStringIncludes((await note("b", 40_000)).text, "200 OK");
@@ -112,47 +94,32 @@ testWithNet("the properties of a file have a limited size", async () => {
   assertEquals([text.includes("<b xmlns"), text.includes("<c xmlns")], [true, false]);
 });
 
-testWithNet(
-  "MOVE of a folder includes everything in it, and replaces the destination",
-  async () => {
-    await using folder = await Folder.open();
-    await folder.ask("MKCOL", "a");
-    await folder.ask("MKCOL", "a/empty");
-    for (const name of ["a/1", "a/b/2", "old/3"]) await folder.ask("PUT", name, { body: name });
-    assertEquals(await folder.bring("MOVE", "a", "/a/b/c"), 409);
-    // Replacing the destination would delete the source, which is inside it.
-    assertEquals(await folder.bring("MOVE", "a/b", "/a"), 409);
-    assertEquals(await folder.bring("MOVE", "a/b/2", "/a/b"), 409);
-    assertEquals(await folder.bring("MOVE", "a/", "/old/"), 204);
-    assertEquals(await folder.list(""), ["/", "/old/"]);
-    assertEquals((await folder.list("old")).toSorted(), [
-      "/old/",
-      "/old/1",
-      "/old/b/",
-      "/old/empty/",
-    ]);
-    assertEquals(await folder.get("old/b/2"), "a/b/2");
-  },
-);
+testWithNet("MOVE of a folder includes everything in it, and replaces the destination", async () => {
+  await using folder = await Folder.open();
+  await folder.ask("MKCOL", "a");
+  await folder.ask("MKCOL", "a/empty");
+  for (const name of ["a/1", "a/b/2", "old/3"]) await folder.ask("PUT", name, { body: name });
+  assertEquals(await folder.bring("MOVE", "a", "/a/b/c"), 409);
+  // Replacing the destination would delete the source, which is inside it.
+  assertEquals(await folder.bring("MOVE", "a/b", "/a"), 409);
+  assertEquals(await folder.bring("MOVE", "a/b/2", "/a/b"), 409);
+  assertEquals(await folder.bring("MOVE", "a/", "/old/"), 204);
+  assertEquals(await folder.list(""), ["/", "/old/"]);
+  assertEquals((await folder.list("old")).toSorted(), ["/old/", "/old/1", "/old/b/", "/old/empty/"]);
+  assertEquals(await folder.get("old/b/2"), "a/b/2");
+});
 
-testWithNet(
-  "the properties of the RFC cannot be changed, and the root cannot be deleted",
-  async () => {
-    await using folder = await Folder.open();
-    await folder.ask("PUT", "a", { body: "1" });
-    const change =
-      `<propertyupdate xmlns="DAV:"><set><prop><getetag>"x"</getetag></prop></set></propertyupdate>`;
-    assertStringIncludes(
-      (await folder.ask("PROPPATCH", "a", { body: change })).text,
-      "403 Forbidden",
-    );
-    assertEquals((await folder.ask("DELETE", "")).status, 403);
-    assertEquals(await folder.get("a"), "1");
-    const { headers } = await folder.ask("OPTIONS", "");
-    assertEquals(headers.get("dav"), "1, 2, 3");
-    assert(headers.get("allow")?.includes("PROPFIND"));
-  },
-);
+testWithNet("the properties of the RFC cannot be changed, and the root cannot be deleted", async () => {
+  await using folder = await Folder.open();
+  await folder.ask("PUT", "a", { body: "1" });
+  const change = `<propertyupdate xmlns="DAV:"><set><prop><getetag>"x"</getetag></prop></set></propertyupdate>`;
+  assertStringIncludes((await folder.ask("PROPPATCH", "a", { body: change })).text, "403 Forbidden");
+  assertEquals((await folder.ask("DELETE", "")).status, 403);
+  assertEquals(await folder.get("a"), "1");
+  const { headers } = await folder.ask("OPTIONS", "");
+  assertEquals(headers.get("dav"), "1, 2, 3");
+  assert(headers.get("allow")?.includes("PROPFIND"));
+});
 
 Deno.test({
   name: "with --no-dav files work, and WebDAV methods do not",
@@ -310,9 +277,7 @@ class FailingBackend extends FakeBackend {
 }
 
 Deno.test("a MOVE of a folder that fails loses nothing, and can be repeated", async () => {
-  const names = fc.uniqueArray(fc.constantFrom("a", "b", "c/d", "c/e", "c/f/g", "h"), {
-    minLength: 1,
-  });
+  const names = fc.uniqueArray(fc.constantFrom("a", "b", "c/d", "c/e", "c/f/g", "h"), { minLength: 1 });
   const break_ = fc.array(fc.nat(14), { maxLength: 3 });
   await fc.assert(
     fc.asyncProperty(names, break_, async (names, breaks) => {
@@ -374,8 +339,7 @@ testWithNet("a folder has the date of its first file, or of its creation", async
 
 testWithNet("a copy has the content type of its own name", async () => {
   await using folder = await Folder.open();
-  const typeOf = async (path: string) =>
-    (await folder.askAt(1, "HEAD", path)).headers.get("content-type");
+  const typeOf = async (path: string) => (await folder.askAt(1, "HEAD", path)).headers.get("content-type");
   await folder.ask("PUT", "a.part", { body: "<p>é" });
   assertEquals(await folder.bring("MOVE", "a.part", "/a.html"), 201);
   assertEquals(await typeOf("a.html"), "text/html; charset=utf-8");
@@ -396,12 +360,8 @@ Deno.test({
   fn: async () => {
     await using site = await openSite({}, { "a": "1" });
     const move = async (target: string, Destination: string, headers = {}, version = "1.1") =>
-      (await site.ask({
-        method: "MOVE",
-        target,
-        version,
-        headers: { Destination, Host: "ring.test:80", ...headers },
-      })).status;
+      (await site.ask({ method: "MOVE", target, version, headers: { Destination, Host: "ring.test:80", ...headers } }))
+        .status;
     assertEquals(await move("/a", "http://ring.test/Müller 1.txt"), 201);
     assertEquals((await site.ask("/M%C3%BCller%201.txt")).text, "1");
     assertEquals(await move("/M%C3%BCller%201.txt", "https://ann@RING.test:80/b"), 201);
@@ -449,8 +409,7 @@ Deno.test({
 
 testWithNet("MOVE, COPY and DELETE change nothing if If-Match fails", async () => {
   await using folder = await Folder.open();
-  const put = async (body: string) =>
-    (await folder.ask("PUT", "d/a", { body })).headers.get("etag") ?? "";
+  const put = async (body: string) => (await folder.ask("PUT", "d/a", { body })).headers.get("etag") ?? "";
   const [old, current] = [{ "If-Match": await put("old") }, { "If-Match": await put("new") }];
   for (const method of ["MOVE", "COPY"] as const) {
     assertEquals(await folder.bring(method, "d/a", "/b", old), 412);

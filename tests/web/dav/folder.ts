@@ -13,12 +13,7 @@ export class Folder implements AsyncDisposable {
     return this.askAt(0, method, path, init);
   }
 
-  async askAt(
-    server: number,
-    method: string,
-    path: string,
-    init: Omit<RequestInit, "method"> = {},
-  ) {
+  async askAt(server: number, method: string, path: string, init: Omit<RequestInit, "method"> = {}) {
     const response = await fetch(this.ring.server(server).web + path, { method, ...init });
     return { status: response.status, text: await response.text(), headers: response.headers };
   }
@@ -37,12 +32,7 @@ export class Folder implements AsyncDisposable {
   }
 
   /** Copies or moves. */
-  async bring(
-    method: "COPY" | "MOVE",
-    from: string,
-    to: string,
-    headers: Record<string, string> = {},
-  ) {
+  async bring(method: "COPY" | "MOVE", from: string, to: string, headers: Record<string, string> = {}) {
     const { status } = await this.ask(method, from, { headers: { Destination: to, ...headers } });
     return status;
   }

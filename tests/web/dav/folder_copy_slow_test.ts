@@ -6,8 +6,7 @@ import { openSite } from "../open_site.ts";
 import { clientOf, portOf, secretKey, startS3Ring } from "../s3/s3_ring.ts";
 import { Folder } from "./folder.ts";
 
-const note =
-  `<propertyupdate xmlns="DAV:"><set><prop><n xmlns="u:1">noted</n></prop></set></propertyupdate>`;
+const note = `<propertyupdate xmlns="DAV:"><set><prop><n xmlns="u:1">noted</n></prop></set></propertyupdate>`;
 
 testWithNet("other clients always see a moving folder at exactly one place", async () => {
   await using folder = await Folder.open();
@@ -134,9 +133,7 @@ testWithNet("a folder with a million files is refused before all of them are rea
     const start = after === "" ? 1_000_000 : Number(after.slice(2)) + 1;
     const length = prefix === "a/" ? Math.min(limit, 2_000_000 - start) : 0;
     read += length;
-    return Promise.resolve(
-      Array.from({ length }, (_, n) => ({ ...record, name: `a/${start + n}` })),
-    );
+    return Promise.resolve(Array.from({ length }, (_, n) => ({ ...record, name: `a/${start + n}` })));
   };
   const response = await fetch(`http://127.0.0.1:${port}/a/`, { method: "DELETE" });
   assertMatch(await response.text(), /more than 100,000 files: .*ring delete/);

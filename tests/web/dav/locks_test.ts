@@ -31,10 +31,7 @@ testWithNet("a lock holds at every server until it is released", async () => {
   assertMatch(text, /<D:owner>ann &amp; bob<\/D:owner>/);
   const headers = { If: `(${token})` };
   assertEquals((await folder.askAt(1, "PUT", "a.txt", { body: "new", headers })).status, 204);
-  assertEquals(
-    (await folder.askAt(1, "UNLOCK", "a.txt", { headers: { "Lock-Token": token } })).status,
-    204,
-  );
+  assertEquals((await folder.askAt(1, "UNLOCK", "a.txt", { headers: { "Lock-Token": token } })).status, 204);
   assertEquals((await folder.askAt(0, "PUT", "a.txt", { body: "free" })).status, 204);
   assertEquals((await folder.askAt(0, "PUT", "a.txt", { body: "no", headers })).status, 412);
 });
@@ -42,9 +39,7 @@ testWithNet("a lock holds at every server until it is released", async () => {
 testWithNet("one of several LOCKs of a file at the same time succeeds", async () => {
   await using folder = await Folder.open();
   for (const name of ["a", "b", "c"]) {
-    const tokens = await Promise.all(
-      Array.from({ length: 8 }, (_, index) => lock(folder, index % 2, name)),
-    );
+    const tokens = await Promise.all(Array.from({ length: 8 }, (_, index) => lock(folder, index % 2, name)));
     assertEquals(tokens.filter((token) => typeof token === "string").length, 1);
   }
 });
@@ -153,18 +148,13 @@ async function turns(count: number): Promise<void> {
 
 Deno.test("parseIf() parses lists of conditions with their resources", () => {
   assertEquals(parseIf('(<ring:1> ["a"]) (Not <DAV:no-lock>) </b> ([W/"c"])'), [
-    {
-      resource: undefined,
-      conditions: [{ isNegated: false, token: "ring:1" }, { isNegated: false, etag: '"a"' }],
-    },
+    { resource: undefined, conditions: [{ isNegated: false, token: "ring:1" }, { isNegated: false, etag: '"a"' }] },
     { resource: undefined, conditions: [{ isNegated: true, token: "DAV:no-lock" }] },
     { resource: "/b", conditions: [{ isNegated: false, etag: 'W/"c"' }] },
   ]);
 });
 
-for (
-  const text of ["", "ring:1", "<ring:1>", "()", "(<a>", "(Not)", "((<a>))", "(<a>) x", '["a"]']
-) {
+for (const text of ["", "ring:1", "<ring:1>", "()", "(<a>", "(Not)", "((<a>))", "(<a>) x", '["a"]']) {
   Deno.test(`parseIf() refuses "${text}"`, () => assertEquals(parseIf(text), undefined));
 }
 

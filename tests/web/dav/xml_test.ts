@@ -39,10 +39,7 @@ for (
     ["with a prefix that stands for nothing", "<x:a/>"],
     ["with a prefix that stands for no namespace", '<a xmlns:x=""/>'],
     ["with an entity of its own", bomb],
-    [
-      "with a file for an entity",
-      '<!DOCTYPE a [<!ENTITY b SYSTEM "file:///etc/passwd">]><a>&b;</a>',
-    ],
+    ["with a file for an entity", '<!DOCTYPE a [<!ENTITY b SYSTEM "file:///etc/passwd">]><a>&b;</a>'],
     ["deeper than anybody needs", "<a>".repeat(33) + "</a>".repeat(33)],
     ["deeper than a stack is", "<a>".repeat(9000) + "</a>".repeat(9000)],
   ] as const

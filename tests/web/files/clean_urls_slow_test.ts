@@ -9,11 +9,7 @@ const browser = { Accept: "text/html,application/xhtml+xml,*/*;q=0.8" };
 const program = { Accept: "*/*" };
 
 /** The status, the content of a file, and its address after all redirects, as in the table. */
-async function follow(
-  connection: HttpConnection,
-  path: string,
-  headers: Record<string, string>,
-): Promise<string> {
+async function follow(connection: HttpConnection, path: string, headers: Record<string, string>): Promise<string> {
   for (let hops = 0; hops < 5; hops++) {
     const { status, text, header } = await connection.ask({ target: path, headers });
     const location = header("location");
@@ -26,19 +22,10 @@ async function follow(
   throw new Error(`${path} redirects for ever`);
 }
 
-for (
-  const [client, headers, listing] of [["browsers", browser, false], [
-    "programs",
-    program,
-    true,
-  ]] as const
-) {
+for (const [client, headers, listing] of [["browsers", browser, false], ["programs", program, true]] as const) {
   testWithNet(`${client} find each page where Cloudflare Pages has it`, async () => {
     for (const { files, answers } of sites) {
-      await using site = await openSite(
-        { listing },
-        Object.fromEntries(files.map((name) => [name, name])),
-      );
+      await using site = await openSite({ listing }, Object.fromEntries(files.map((name) => [name, name])));
       using connection = await site.connect();
       for (const [path, recorded] of Object.entries(answers)) {
         const isMissing = recorded.startsWith("404");

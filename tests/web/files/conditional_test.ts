@@ -137,10 +137,7 @@ Deno.test("storedEtag() changes with the type and the header fields that are sto
   assertEquals(tags[0], `"${file.sha256}"`);
   assertEquals(new Set(tags).size, tags.length);
   assertEquals(new Set(tags.map(withoutSuffix)).size, 1);
-  assertEquals(
-    storedEtag({ ...file, more: withFacts(undefined, { what: "sync a/" }) }, type),
-    tags[0],
-  );
+  assertEquals(storedEtag({ ...file, more: withFacts(undefined, { what: "sync a/" }) }, type), tags[0]);
 });
 
 Deno.test("isConditional() finds every kind of condition", () => {
@@ -153,13 +150,9 @@ Deno.test("isConditional() finds every kind of condition", () => {
 const now = Date.UTC(2026, 0, 1);
 
 Deno.test("parseHttpDate() parses all three forms of a date", () => {
-  for (
-    const text of [
-      "Sun, 06 Nov 1994 08:49:37 GMT",
-      "Sunday, 06-Nov-94 08:49:37 GMT",
-      "Sun Nov  6 08:49:37 1994",
-    ]
-  ) assertEquals(parseHttpDate(text, now), modified, text);
+  for (const text of ["Sun, 06 Nov 1994 08:49:37 GMT", "Sunday, 06-Nov-94 08:49:37 GMT", "Sun Nov  6 08:49:37 1994"]) {
+    assertEquals(parseHttpDate(text, now), modified, text);
+  }
 });
 
 Deno.test("parseHttpDate() chooses the century of a two-digit year within 50 years", () => {

@@ -1,12 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { setImmediate } from "node:timers";
-import {
-  brotliCompressSync,
-  brotliDecompressSync,
-  constants,
-  gunzipSync,
-  gzipSync,
-} from "node:zlib";
+import { brotliCompressSync, brotliDecompressSync, constants, gunzipSync, gzipSync } from "node:zlib";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { BytesReader, sha256Of } from "../../../lib/storage/body.ts";
 import type { BodyReader } from "../../../lib/storage/store.ts";
@@ -55,11 +49,11 @@ Deno.test("acceptedCodings() puts the preferred coding first", () => {
 });
 
 Deno.test("isCompressible() is true for types that shrink", () => {
-  const yes = [
-    ...["text/html; charset=utf-8", "text/plain", "Text/CSS", "application/json"],
-    ...["text/javascript", "application/javascript", "application/manifest+json"],
-    ...["application/xml", "application/atom+xml", "image/svg+xml", "application/wasm"],
-  ];
+  const yes = [...["text/html; charset=utf-8", "text/plain", "Text/CSS", "application/json"], ...[
+    "text/javascript",
+    "application/javascript",
+    "application/manifest+json",
+  ], ...["application/xml", "application/atom+xml", "image/svg+xml", "application/wasm"]];
   const no = ["image/png", "application/octet-stream", "video/mp4", "font/woff2", "", "text/"];
   for (const type of yes) assertEquals(isCompressible(type), true, type);
   for (const type of no) assertEquals(isCompressible(type), false, type);
@@ -257,9 +251,7 @@ Deno.test("SidecarCheck checks one sidecar at a time, and the others when client
   const { check, counts } = openCheck(...versions);
   const file = recordOf(text);
   const areSame = () =>
-    versions.filter((version) =>
-      check.isSame({ file, sidecar: recordOf(version), coding: "gzip" })
-    );
+    versions.filter((version) => check.isSame({ file, sidecar: recordOf(version), coding: "gzip" }));
   assertEquals(areSame().length, 0);
   assertEquals(counts.opened, 1);
   await eventually(() => areSame().length === 3, { what: "all verdicts" });

@@ -20,8 +20,9 @@ testWithNet("a file with a hash in its name is sent for a day after a deploy", a
   ];
   const gone = [
     { name: "old.3f9a2c1b.js", at: Date.now() - 25 * hour },
-    ...["passport.jpg", "a.js", "a.css", "customers.csv", "key.json", "report.3f9a2c1b.pdf"]
-      .flatMap((name) => [{ name }, { name: `undone/${name}`, what: "undo 2al7ix8z2s" }]),
+    ...["passport.jpg", "a.js", "a.css", "customers.csv", "key.json", "report.3f9a2c1b.pdf"].flatMap((
+      name,
+    ) => [{ name }, { name: `undone/${name}`, what: "undo 2al7ix8z2s" }]),
     { name: `${script}.map` },
     { name: "deleted.3f9a2c1b.js", what: "delete deleted.3f9a2c1b.js" },
     { name: "purged.3f9a2c1b.js", what: "purge purged.3f9a2c1b.js" },
@@ -29,10 +30,7 @@ testWithNet("a file with a hash in its name is sent for a day after a deploy", a
     { name: "http.3f9a2c1b.js", what: "sync" },
     { name: "unnamed.3f9a2c1b.js", what: undefined },
   ];
-  const all: readonly { name: string; at?: number; what?: string | undefined }[] = [
-    ...kept,
-    ...gone,
-  ];
+  const all: readonly { name: string; at?: number; what?: string | undefined }[] = [...kept, ...gone];
   await using site = await openSite({}, Object.fromEntries(all.map(({ name }) => [name, name])));
   for (const { name, at = Date.now() - hour, ...others } of all) {
     site.backend.delete(name, { at, what: sync, ...others });
@@ -50,11 +48,7 @@ testWithNet("a file with a hash in its name is sent for a day after a deploy", a
 
 testWithNet("a deleted script is gone when its versions are purged or lost", async () => {
   const large = "let a;\n".repeat(20_000);
-  await using site = await openSite({}, {
-    "a.3f9a2c1b.js": "1",
-    "b.3f9a2c1b.js": large,
-    "c.3f9a2c1b.js": "3",
-  });
+  await using site = await openSite({}, { "a.3f9a2c1b.js": "1", "b.3f9a2c1b.js": large, "c.3f9a2c1b.js": "3" });
   const statuses = async () => {
     const names = ["a.3f9a2c1b.js", "b.3f9a2c1b.js", "c.3f9a2c1b.js"];
     return await Promise.all(names.map(async (name) => (await site.ask(`/${name}`)).status));
@@ -95,13 +89,12 @@ testWithNet("a deleted script has ranges, conditions and compression as any othe
 
 testWithNet("a file of the same name, and a redirect, come before a deleted script", async () => {
   const files = {
-    ...{ "_redirects": "/moved.3f9a2c1b.js /new.js 301\n/* /index.html 200", "404.html": "none" },
-    ...{
-      "a.3f9a2c1b.js": "old",
-      "moved.3f9a2c1b.js": "old",
-      "b.3f9a2c1b.js": "old",
-      "index.html": "home",
-    },
+    "_redirects": "/moved.3f9a2c1b.js /new.js 301\n/* /index.html 200",
+    "404.html": "none",
+    "a.3f9a2c1b.js": "old",
+    "moved.3f9a2c1b.js": "old",
+    "b.3f9a2c1b.js": "old",
+    "index.html": "home",
   };
   await using site = await openSite({ spa: true }, files);
   for (const name of ["a.3f9a2c1b.js", "moved.3f9a2c1b.js", "b.3f9a2c1b.js"]) {
@@ -127,14 +120,10 @@ testWithNet("a deleted script has the fields in _headers", async () => {
 });
 
 testWithNet("programs do not see a deleted script in its folder", async () => {
-  await using site = await openSite({ listing: true }, {
-    "a/b.3f9a2c1b.js": "1",
-    "a/c.3f9a2c1b.js": "2",
-  });
+  await using site = await openSite({ listing: true }, { "a/b.3f9a2c1b.js": "1", "a/c.3f9a2c1b.js": "2" });
   site.backend.delete("a/b.3f9a2c1b.js", { at: Date.now(), what: sync });
   assertEquals((await site.ask("/a/")).text.includes("b.3f9a2c1b.js"), false);
-  const found = (target: string) =>
-    site.ask({ method: "PROPFIND", target, headers: { Depth: "1" } });
+  const found = (target: string) => site.ask({ method: "PROPFIND", target, headers: { Depth: "1" } });
   assertEquals((await found("/a/b.3f9a2c1b.js")).status, 404);
   assertEquals((await found("/a/")).text.includes("b.3f9a2c1b.js"), false);
 });

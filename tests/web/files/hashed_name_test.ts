@@ -6,32 +6,24 @@ const hashed = {
   "Vite": [
     ...["assets/index-CVYKr8x9.js", "assets/index-BsDm6xq4.css", "assets/index-CrzMYDhP.js"],
     ...["assets/index-CwWURkhn.css", "assets/index-z9TX17p-.js", "assets/index-CMpvJ45v.js"],
-    ...[
-      "assets/index-BcD3_x9Z.css",
-      "assets/index-cIKaMc-a.js",
-      "docs/assets/index-CfCyKD0u.js.map",
-    ],
+    ...["assets/index-BcD3_x9Z.css", "assets/index-cIKaMc-a.js", "docs/assets/index-CfCyKD0u.js.map"],
     ...["assets/index-3f9a2c1b.js"],
   ],
   "VitePress": ["assets/guide_intro.md.C1xVyZ3k.lean.js", "assets/chunks/theme.BkQm3zDv.js"],
   "Rollup": ["rolldown-runtime-D7D4PA-g.js", "xtermModule.kHJ-D0s7.css"],
-  "webpack": [
-    ...["static/js/main.845d9f71.js", "static/js/787.54d5d5d6.chunk.js", "app.3f9a2c1b.min.css"],
-    ...["main.67369a137e02816722b6.js", "styles.0547226d5c86b184.css", "app.3f9a2c.js"],
-    ...["static/media/logo.6ce24c58023cc2f8fd88fe9d219db6c6.svg"],
-  ],
-  "Next.js": [
-    ...["_next/static/chunks/616-910d0397bafa52e0.js", "_next/static/chunks/3b1cf6ac98c74f4b.js"],
-    ...[
-      "_next/static/media/about_image_5.1d7229fd.webp",
-      "_next/static/media/info-icon.ffa5be75.svg",
-    ],
-    ...["_next/static/media/80bfa3033e7aaef6-s.p.ttf"],
-  ],
-  "Astro": [
-    ...["_astro/client.ib7v9FQf.js", "_astro/dashboard.JQgINovv.css", "_astro/index.DcuzkuQH.js"],
-    ...["_astro/Home-Hero-SM.BSdnepM0.png", "_astro/hero.BSdnepM0_Z1x2y3.webp"],
-  ],
+  "webpack": [...["static/js/main.845d9f71.js", "static/js/787.54d5d5d6.chunk.js", "app.3f9a2c1b.min.css"], ...[
+    "main.67369a137e02816722b6.js",
+    "styles.0547226d5c86b184.css",
+    "app.3f9a2c.js",
+  ], ...["static/media/logo.6ce24c58023cc2f8fd88fe9d219db6c6.svg"]],
+  "Next.js": [...["_next/static/chunks/616-910d0397bafa52e0.js", "_next/static/chunks/3b1cf6ac98c74f4b.js"], ...[
+    "_next/static/media/about_image_5.1d7229fd.webp",
+    "_next/static/media/info-icon.ffa5be75.svg",
+  ], ...["_next/static/media/80bfa3033e7aaef6-s.p.ttf"]],
+  "Astro": [...["_astro/client.ib7v9FQf.js", "_astro/dashboard.JQgINovv.css", "_astro/index.DcuzkuQH.js"], ...[
+    "_astro/Home-Hero-SM.BSdnepM0.png",
+    "_astro/hero.BSdnepM0_Z1x2y3.webp",
+  ]],
   "Nuxt and SvelteKit": ["_nuxt/DlAUqK2U.js", "_app/immutable/chunks/BxK2a9Qz.js"],
   "Parcel": ["index.3f9a2c1b.js", "index.1234567a.js", "photo.b911abb6.png"],
   "esbuild and Angular": ["chunk-7TCGXHNR.js", "chunk-CYQKLPWZ.js"],
@@ -51,12 +43,7 @@ const chosen = {
     ...["theme-DarkMode.css", "assets/theme-DarkMode.css", "assets/theme-ModernUI.css"],
     ...["logo-WhatsApp.svg", "main-homepage.js", "index-HOMEPAGE.js", "trait.OsStrExt.js"],
     ...["logo-facade.png", "index.deadbeef.js", "menu-effaced.css", "lib-XMLHTTP2.js"],
-    ...[
-      "_astro/homepage.css",
-      "_next/static/chunks/main.js",
-      "chunk-SETTINGS.js",
-      "chunk-vendors.js",
-    ],
+    ...["_astro/homepage.css", "_next/static/chunks/main.js", "chunk-SETTINGS.js", "chunk-vendors.js"],
     ...["_astro/page.js", "_astro/ThemeToggle.js", "_astro/NavMenu2.js", "_astro/toString.js"],
     ...["_astro/page.astro_astro_type_script_index_0_lang.js", "_astro/hero-photo1.jpg"],
     ...["_nuxt/entry-client.js", "_app/immutable/nodes/component10.js", "_astro/base-cmd.js"],
@@ -68,39 +55,24 @@ const chosen = {
     ...["Screenshot-600.png", "poster-v2Final3.png", "assets/menu-TopNav01.css"],
     ...["assets/menu-TopNav01.png", "assets/icon-USB3Hub2.svg", "assets/a-iOS17App.png"],
   ],
-  dates: [
-    ...["photo-20240612.jpg", "photo.2024-06-12.jpg", "party-2dec2024.jpg", "party-2024feb1.jpg"],
-    ...[
-      "IMG_20240612.jpg",
-      "PXL_20240612_123456789.jpg",
-      "backup-1718200000.js",
-      "a-20240612T1200.png",
-    ],
-  ],
+  dates: [...["photo-20240612.jpg", "photo.2024-06-12.jpg", "party-2dec2024.jpg", "party-2024feb1.jpg"], ...[
+    "IMG_20240612.jpg",
+    "PXL_20240612_123456789.jpg",
+    "backup-1718200000.js",
+    "a-20240612T1200.png",
+  ]],
   versions: ["app-1.2.3.js", "lib.v12345678.js", "three.r128.min.js", "app-1.0.0-beta.12.js"],
-  pictures: [
-    "DSC01234.jpg",
-    "a-DSC23456.jpg",
-    "a-IMG_2345.jpg",
-    "bg.ff00aa.png",
-    "photo-1920x1080.jpg",
-  ],
-  identifiers: [
-    ...[
-      "photo-550e8400-e29b-41d4-a716-446655440000.jpg",
-      "9b2e1f6c-3d4a-4b5c-8d7e-1a2b3c4d5e6f.png",
-    ],
-    ...["user-507f1f77bcf86cd799439011.jpg", "avatar-6ce24c58023cc2f8fd88fe9d219db6c6.jpg"],
-  ],
-  documents: [
-    ...[
-      "my-favourite-page.html",
-      "page-3f9a2c1b.html",
-      "report.3f9a2c1b.pdf",
-      "data-BcD3xQ9Z.json",
-    ],
-    ...["backup.3f9a2c1b.zip", "feed.3f9a2c1b.xml", "app.3f9a2c1b.js/index.html", "3f9a2c1b"],
-  ],
+  pictures: ["DSC01234.jpg", "a-DSC23456.jpg", "a-IMG_2345.jpg", "bg.ff00aa.png", "photo-1920x1080.jpg"],
+  identifiers: [...["photo-550e8400-e29b-41d4-a716-446655440000.jpg", "9b2e1f6c-3d4a-4b5c-8d7e-1a2b3c4d5e6f.png"], ...[
+    "user-507f1f77bcf86cd799439011.jpg",
+    "avatar-6ce24c58023cc2f8fd88fe9d219db6c6.jpg",
+  ]],
+  documents: [...["my-favourite-page.html", "page-3f9a2c1b.html", "report.3f9a2c1b.pdf", "data-BcD3xQ9Z.json"], ...[
+    "backup.3f9a2c1b.zip",
+    "feed.3f9a2c1b.xml",
+    "app.3f9a2c1b.js/index.html",
+    "3f9a2c1b",
+  ]],
 };
 
 Deno.test("isHashedName() knows the names that build tools give", () => {

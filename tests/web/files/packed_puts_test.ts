@@ -4,11 +4,7 @@ import { needs } from "../../permission.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
 
 function send(site: OpenSite, list: unknown, contents: string) {
-  return site.ask({
-    method: "POST",
-    target: "/_ring/put",
-    body: `${JSON.stringify(list)}\n${contents}`,
-  });
+  return site.ask({ method: "POST", target: "/_ring/put", body: `${JSON.stringify(list)}\n${contents}` });
 }
 
 Deno.test({
@@ -16,8 +12,7 @@ Deno.test({
   ...needs("net"),
   async fn() {
     await using site = await openSite({}, { "old.txt": "old", "locked.txt": "mine" });
-    const lock =
-      '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>';
+    const lock = '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>';
     await site.ask({ method: "LOCK", target: "/locked.txt", body: lock });
     const { text } = await send(site, [
       { name: "a b/ü?.own", size: 2, type: "text/x-own", modified: 5000 },

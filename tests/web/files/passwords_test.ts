@@ -112,17 +112,9 @@ for (const options of [{}, { secret }] satisfies WebOptions[]) {
       const what = JSON.stringify(request);
       const refused = await site.ask(request);
       assertRefused(refused, 401, what);
-      assertMatch(
-        refused.header("www-authenticate") ?? "",
-        /^Basic realm="\/[^"]+", charset="UTF-8"$/,
-      );
+      assertMatch(refused.header("www-authenticate") ?? "", /^Basic realm="\/[^"]+", charset="UTF-8"$/);
       assertRefused(await site.ask(withHeaders(request, basic("ada:Secret"))), 401, what);
-      for (
-        const headers of [
-          ada,
-          ..."secret" in options ? [basic(`x:${text}`), { Cookie: session }] : [],
-        ]
-      ) {
+      for (const headers of [ada, ..."secret" in options ? [basic(`x:${text}`), { Cookie: session }] : []]) {
         const answer = await site.ask(withHeaders(request, headers));
         assertEquals(answer.status, status, what);
         assert(status !== 200 || answer.header("cache-control")?.startsWith("private"), what);
@@ -150,9 +142,7 @@ testWithNet("lists leave out the files that a client may not read", async () => 
   for (const list of lists) {
     const what = JSON.stringify(list);
     const [visitor, member, owner] = await Promise.all(
-      [{}, ada, { Cookie: session }].map(async (headers) =>
-        (await site.ask(withHeaders(list, headers))).text
-      ),
+      [{}, ada, { Cookie: session }].map(async (headers) => (await site.ask(withHeaders(list, headers))).text),
     );
     for (const name of ["plan.html", "_headers"]) {
       assertEquals(visitor?.includes(name), false, `${name} ${what}`);
@@ -165,12 +155,15 @@ testWithNet("lists leave out the files that a client may not read", async () => 
 });
 
 testWithNet("a page for missing files that is protected is not sent to others", async () => {
-  await using site = await openSite({ spa: true }, {
-    ...files,
-    "_headers": "/*\n Basic-Auth: ada:secret\n/open/*\n ! Basic-Auth",
-    "404.html": hidden,
-    "open/a.txt": "open",
-  });
+  await using site = await openSite(
+    { spa: true },
+    {
+      ...files,
+      "_headers": "/*\n Basic-Auth: ada:secret\n/open/*\n ! Basic-Auth",
+      "404.html": hidden,
+      "open/a.txt": "open",
+    },
+  );
   assertEquals((await site.ask("/open/a.txt")).text, "open");
   assertRefused(await site.ask("/open/b.png"), 404, "the site's own 404.html");
   assertRefused(await site.ask("/open/b"), 401, "the start page of an application");
@@ -209,19 +202,13 @@ testWithNet("without a secret, nobody can use _headers with passwords over HTTP"
 testWithNet("protected files cannot be copied or moved to where everybody can read", async () => {
   await using site = await openSite({}, { "a/_headers": headersText, "a/members/b": hidden });
   for (const method of ["COPY", "MOVE"]) {
-    for (
-      const [target, status] of [["/a/members/b", 401], ["/a/members/", 401], ["/a", 403]] as const
-    ) {
+    for (const [target, status] of [["/a/members/b", 401], ["/a/members/", 401], ["/a", 403]] as const) {
       const request = { method, target, headers: { "Destination": "/copy" } };
       assertRefused(await site.ask(request), status, `${method} ${target}`);
     }
   }
   assertEquals((await site.ask({ method: "DELETE", target: "/a/" })).status, 403);
-  const copy = {
-    method: "COPY",
-    target: "/a/members/b",
-    headers: { ...ada, Destination: "/copy" },
-  };
+  const copy = { method: "COPY", target: "/a/members/b", headers: { ...ada, Destination: "/copy" } };
   assertEquals((await site.ask(copy)).status, 201);
 });
 
@@ -230,9 +217,7 @@ testWithNet("older versions need the password that the file has now", async () =
   site.backend.put("members/a.txt", "new");
   site.backend.put("_headers", `/members/*\n Basic-Auth: ada:secret`);
   const at = new Date(firstPutMillis + 60_000).toISOString();
-  for (
-    const target of [`/_ring/at/${at}/members/a.txt`, "/_ring/versions.json?name=members/a.txt"]
-  ) {
+  for (const target of [`/_ring/at/${at}/members/a.txt`, "/_ring/versions.json?name=members/a.txt"]) {
     assertRefused(await site.ask(target), 401, target);
     assertEquals((await site.ask({ target, headers: ada })).status, 200, target);
   }
@@ -266,27 +251,25 @@ testWithNet("events about protected files are for clients with the secret", asyn
   assertEquals(received.map((text) => text.includes("members/new.txt")), [false, true]);
 });
 
-testWithNet(
-  "passwords count in the folder of the site, at every host name and server",
-  async () => {
-    const domains = [{ name: "a.example", folder: "a/" }];
-    const own = { "a/_headers": headersText, "a/members/b.txt": hidden, "members/b.txt": "open" };
-    for (const options of [{ domains }, {}]) {
-      await using site = await openSite(options, own);
-      assertRefused(await site.ask("/a/members/b.txt"), 401, "the address of the ring");
-      assertEquals((await site.ask("/members/b.txt")).text, "open");
-      const atSite = { target: "/members/b.txt", headers: { "Host": "a.example" } };
-      assertEquals((await site.ask(atSite)).status, "domains" in options ? 401 : 200);
-    }
-  },
-);
+testWithNet("passwords count in the folder of the site, at every host name and server", async () => {
+  const domains = [{ name: "a.example", folder: "a/" }];
+  const own = { "a/_headers": headersText, "a/members/b.txt": hidden, "members/b.txt": "open" };
+  for (const options of [{ domains }, {}]) {
+    await using site = await openSite(options, own);
+    assertRefused(await site.ask("/a/members/b.txt"), 401, "the address of the ring");
+    assertEquals((await site.ask("/members/b.txt")).text, "open");
+    const atSite = { target: "/members/b.txt", headers: { "Host": "a.example" } };
+    assertEquals((await site.ask(atSite)).status, "domains" in options ? 401 : 200);
+  }
+});
 
 testWithNet("while _headers cannot be read, its site is closed and others are open", async () => {
   for (const size of [0, inlineBytesMax]) {
     const headers = `${headersText}#${"x".repeat(size)}`;
-    await using site = await openSite({ secret }, {
-      ...{ "a/_headers": headers, "a/members/b.txt": hidden, "b.txt": "open" },
-    });
+    await using site = await openSite(
+      { secret },
+      { "a/_headers": headers, "a/members/b.txt": hidden, "b.txt": "open" },
+    );
     const { backend } = site;
     assertRefused(await site.ask("/a/members/b.txt"), 401, "a large _headers");
     const { sha256 } = backend.put("a/_headers", `${headers} `);
@@ -319,28 +302,19 @@ testWithNet("a server that joins asks the others for the passwords", async () =>
   assertRefused(await site.ask("/members/a.txt"), 401, "joining, without _headers");
 });
 
-testWithNet(
-  "only browsers keep protected files, unless the site sets Cache-Control for them",
-  async () => {
-    const cases = [
-      ["", "private, no-cache", "private, max-age=31536000, immutable"],
-      ["/*\n Cache-Control: public, max-age=60", "private, max-age=60", "private, max-age=60"],
-      [
-        "/members/*\n Cache-Control: public, max-age=60",
-        "public, max-age=60",
-        "public, max-age=60",
-      ],
-    ];
-    for (const [more = "", page, asset] of cases) {
-      await using site = await openSite({}, { ...files, "_headers": `${headersText}\n${more}` });
-      const targets = ["/members/a.txt", "/members/app.3f9a2c1b.js"];
-      const found = targets.map(async (target) =>
-        (await site.ask({ target, headers: ada })).header("cache-control")
-      );
-      assertEquals(await Promise.all(found), [page, asset]);
-    }
-  },
-);
+testWithNet("only browsers keep protected files, unless the site sets Cache-Control for them", async () => {
+  const cases = [
+    ["", "private, no-cache", "private, max-age=31536000, immutable"],
+    ["/*\n Cache-Control: public, max-age=60", "private, max-age=60", "private, max-age=60"],
+    ["/members/*\n Cache-Control: public, max-age=60", "public, max-age=60", "public, max-age=60"],
+  ];
+  for (const [more = "", page, asset] of cases) {
+    await using site = await openSite({}, { ...files, "_headers": `${headersText}\n${more}` });
+    const targets = ["/members/a.txt", "/members/app.3f9a2c1b.js"];
+    const found = targets.map(async (target) => (await site.ask({ target, headers: ada })).header("cache-control"));
+    assertEquals(await Promise.all(found), [page, asset]);
+  }
+});
 
 testWithNet(
   "a client that guesses passwords has to wait; a client that repeats one wrong password does not",
@@ -374,27 +348,18 @@ testWithNet("without a secret, nobody can take back the passwords over HTTP", as
   assertRefused(await site.ask("/a.txt"), 401, "the file is still protected");
 });
 
-testWithNet(
-  "a picture that a sync has deleted, with its password, does not become public",
-  async () => {
-    await using site = await openSite({}, {
-      ...files,
-      "members/a.3f9a2c1b.png": hidden,
-      "b.3f9a2c1b.png": "open",
-    });
-    const deletion = { at: Date.now(), what: "sync site/" };
-    site.backend.delete("b.3f9a2c1b.png", deletion);
-    site.backend.put("_headers", "/*\n X-A: 1");
-    site.backend.delete("members/a.3f9a2c1b.png", deletion);
-    assertEquals((await site.ask("/b.3f9a2c1b.png")).text, "open");
-    assertRefused(await site.ask("/members/a.3f9a2c1b.png"), 404, "a deleted picture");
-  },
-);
+testWithNet("a picture that a sync has deleted, with its password, does not become public", async () => {
+  await using site = await openSite({}, { ...files, "members/a.3f9a2c1b.png": hidden, "b.3f9a2c1b.png": "open" });
+  const deletion = { at: Date.now(), what: "sync site/" };
+  site.backend.delete("b.3f9a2c1b.png", deletion);
+  site.backend.put("_headers", "/*\n X-A: 1");
+  site.backend.delete("members/a.3f9a2c1b.png", deletion);
+  assertEquals((await site.ask("/b.3f9a2c1b.png")).text, "open");
+  assertRefused(await site.ask("/members/a.3f9a2c1b.png"), 404, "a deleted picture");
+});
 
 testWithNet("without a secret, a signed request gets no protected files either", async () => {
-  await using site = await openSite({}, {
-    ...{ "a/_headers": headersText, "a/members/b.txt": hidden, "a/c.txt": "open" },
-  });
+  await using site = await openSite({}, { "a/_headers": headersText, "a/members/b.txt": hidden, "a/c.txt": "open" });
   const signed = { "Authorization": "AWS4-HMAC-SHA256 Credential=ring/20261219/a/s3/aws4_request" };
   const ask = (target: string, method = "GET", headers = {}) =>
     site.ask({ method, target, headers: { ...signed, ...headers } });

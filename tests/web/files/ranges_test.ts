@@ -66,8 +66,7 @@ Deno.test("parseRange() parses ranges of an empty file", () => {
 });
 
 Deno.test("parseRange() limits the number of parts", () => {
-  const ranges = (count: number) =>
-    Array.from({ length: count }, (_, index) => `${2 * index}-${2 * index}`).join(",");
+  const ranges = (count: number) => Array.from({ length: count }, (_, index) => `${2 * index}-${2 * index}`).join(",");
   assertEquals(parsed(`bytes=${ranges(partsMax)}`, 1000), ranges(partsMax));
   assertEquals(parsed(`bytes=${ranges(partsMax + 1)}`, 1000), "whole");
   assertEquals(parsed(`bytes=${"0-0,".repeat(100_000)}`, 1e9), "whole");
@@ -153,51 +152,43 @@ testWithNet("a range beyond the end is a 416 with the size of the file", async (
   }
 });
 
-testWithNet(
-  "a malformed or excessive range returns the whole file",
-  async () => {
-    await using site = await openSite({}, files);
-    const many = Array.from({ length: 17 }, (_, index) => `${2 * index}-${2 * index}`).join(",");
-    for (const range of ["bytes=5-2", "lines=1-2", "bytes=", "bytes=0-,0-", `bytes=${many}`]) {
-      const answer = await site.ask({ target: "/large.txt", headers: { Range: range } });
-      assertEquals([answer.status, answer.text === large], [200, true], range);
-    }
-  },
-);
+testWithNet("a malformed or excessive range returns the whole file", async () => {
+  await using site = await openSite({}, files);
+  const many = Array.from({ length: 17 }, (_, index) => `${2 * index}-${2 * index}`).join(",");
+  for (const range of ["bytes=5-2", "lines=1-2", "bytes=", "bytes=0-,0-", `bytes=${many}`]) {
+    const answer = await site.ask({ target: "/large.txt", headers: { Range: range } });
+    assertEquals([answer.status, answer.text === large], [200, true], range);
+  }
+});
 
-testWithNet(
-  "If-Range returns the part if the file is the same, and else the whole file",
-  async () => {
-    await using site = await openSite({}, files);
-    const whole = await site.ask("/small.txt");
-    const etag = whole.header("etag") ?? "";
-    const conditions = [
-      [etag, 206],
-      [whole.header("last-modified") ?? "", 200],
-      [`W/${etag}`, 200],
-      ['"other"', 200],
-      ["Tue, 14 Nov 2023 22:13:19 GMT", 200],
-      ["Tue, 14 Nov 2030 22:13:19 GMT", 200],
-      ["yesterday", 200],
-    ] as const;
-    for (const [condition, status] of conditions) {
-      const headers = { "Range": "bytes=0-0", "If-Range": condition };
-      const answer = await site.ask({ target: "/small.txt", headers });
-      assertEquals([answer.status, answer.text], [status, status === 206 ? "0" : text], condition);
-    }
-    const headers = { "Range": "bytes=99-", "If-Range": '"other"' };
-    assertEquals((await site.ask({ target: "/small.txt", headers })).status, 200);
-  },
-);
+testWithNet("If-Range returns the part if the file is the same, and else the whole file", async () => {
+  await using site = await openSite({}, files);
+  const whole = await site.ask("/small.txt");
+  const etag = whole.header("etag") ?? "";
+  const conditions = [
+    [etag, 206],
+    [whole.header("last-modified") ?? "", 200],
+    [`W/${etag}`, 200],
+    ['"other"', 200],
+    ["Tue, 14 Nov 2023 22:13:19 GMT", 200],
+    ["Tue, 14 Nov 2030 22:13:19 GMT", 200],
+    ["yesterday", 200],
+  ] as const;
+  for (const [condition, status] of conditions) {
+    const headers = { "Range": "bytes=0-0", "If-Range": condition };
+    const answer = await site.ask({ target: "/small.txt", headers });
+    assertEquals([answer.status, answer.text], [status, status === 206 ? "0" : text], condition);
+  }
+  const headers = { "Range": "bytes=99-", "If-Range": '"other"' };
+  assertEquals((await site.ask({ target: "/small.txt", headers })).status, 200);
+});
 
 testWithNet("a range of a version that only a date names returns the whole file", async () => {
   await using site = await openSite({}, files);
   const whole = await site.ask("/small.txt");
   const date = { "If-Unmodified-Since": whole.header("last-modified") ?? "" };
   const tag = { "If-Match": whole.header("etag") ?? "" };
-  for (
-    const [conditions, status] of [[date, 200], [tag, 206], [{ ...date, ...tag }, 206]] as const
-  ) {
+  for (const [conditions, status] of [[date, 200], [tag, 206], [{ ...date, ...tag }, 206]] as const) {
     const headers = { "Range": "bytes=0-0", ...conditions };
     assertEquals((await site.ask({ target: "/small.txt", headers })).status, status);
   }

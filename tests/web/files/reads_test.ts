@@ -33,39 +33,30 @@ testWithNet("a GET returns the file with all its header fields", async () => {
   }
 });
 
-testWithNet(
-  "a GET returns the same from the cache, the disk and other servers",
-  async () => {
-    const files = { "small.txt": "abc", "large.txt": large };
-    await using site = await openSite({}, files);
-    for (const [name, content] of Object.entries(files)) {
-      const here = await site.ask(`/${name}`);
-      assertEquals(here.text, content);
-      assertEquals(fieldsOf(await site.ask(`/${name}`)), fieldsOf(here));
-      site.backend.isCurrent = false;
-      const elsewhere = await site.ask(`/${name}`);
-      site.backend.isCurrent = true;
-      assertEquals([fieldsOf(elsewhere), elsewhere.text], [fieldsOf(here), content]);
-    }
-    // The file `_headers` may protect the others with passwords. On a busy machine it is asked for again.
-    const asked = ["_headers", "small.txt", "large.txt"];
-    assertEquals([...new Set(site.backend.asked.map(({ item }) => item))], asked);
-    assertEquals(site.backend.openBodies, 0);
-  },
-);
+testWithNet("a GET returns the same from the cache, the disk and other servers", async () => {
+  const files = { "small.txt": "abc", "large.txt": large };
+  await using site = await openSite({}, files);
+  for (const [name, content] of Object.entries(files)) {
+    const here = await site.ask(`/${name}`);
+    assertEquals(here.text, content);
+    assertEquals(fieldsOf(await site.ask(`/${name}`)), fieldsOf(here));
+    site.backend.isCurrent = false;
+    const elsewhere = await site.ask(`/${name}`);
+    site.backend.isCurrent = true;
+    assertEquals([fieldsOf(elsewhere), elsewhere.text], [fieldsOf(here), content]);
+  }
+  // The file `_headers` may protect the others with passwords. On a busy machine it is asked for again.
+  const asked = ["_headers", "small.txt", "large.txt"];
+  assertEquals([...new Set(site.backend.asked.map(({ item }) => item))], asked);
+  assertEquals(site.backend.openBodies, 0);
+});
 
-testWithNet(
-  "a file that is missing here, but was not deleted, is requested from the ring",
-  async () => {
-    await using site = await openSite({}, { "deleted": "abc" });
-    site.backend.delete("deleted");
-    for (const target of ["/deleted", "/lost", "/"]) await site.ask(target);
-    assertEquals(site.backend.asked.map(({ type, item }) => `${type} ${item}`), [
-      "GET lost",
-      "GET index.html",
-    ]);
-  },
-);
+testWithNet("a file that is missing here, but was not deleted, is requested from the ring", async () => {
+  await using site = await openSite({}, { "deleted": "abc" });
+  site.backend.delete("deleted");
+  for (const target of ["/deleted", "/lost", "/"]) await site.ask(target);
+  assertEquals(site.backend.asked.map(({ type, item }) => `${type} ${item}`), ["GET lost", "GET index.html"]);
+});
 
 testWithNet("a HEAD returns the fields of a GET without the body", async () => {
   await using site = await openSite({}, { "a": "abc", "b": large, "index.html": "i" });
@@ -93,9 +84,7 @@ testWithNet("the connection can be used again after a HEAD", async () => {
 testWithNet("pipelined requests are answered in order", async () => {
   await using site = await openSite({}, { "a": "1", "b": large, "c": "3" });
   using connection = await site.connect();
-  await connection.send(
-    ["/a", "/b", "/c", "/d"].map((target) => `GET ${target} HTTP/1.1\r\nHost: a\r\n\r\n`).join(""),
-  );
+  await connection.send(["/a", "/b", "/c", "/d"].map((target) => `GET ${target} HTTP/1.1\r\nHost: a\r\n\r\n`).join(""));
   assertEquals((await connection.receive()).text, "1");
   assertEquals((await connection.receive()).text, large);
   assertEquals((await connection.receive()).text, "3");
@@ -176,10 +165,10 @@ testWithNet("the redirect to a folder works under any path of a proxy", async ()
 testWithNet("extra slashes and dots in a path are ignored", async () => {
   await using site = await openSite({ cors: "*" }, { "flat/Packages": "debs" });
   for (
-    const target of [
-      ...["//flat/Packages", "/flat//Packages", "/flat/./Packages", "/./flat/Packages"],
-      ...["/%2Fflat/%2E/Packages", "http://ring.test//flat/Packages"],
-    ]
+    const target of [...["//flat/Packages", "/flat//Packages", "/flat/./Packages", "/./flat/Packages"], ...[
+      "/%2Fflat/%2E/Packages",
+      "http://ring.test//flat/Packages",
+    ]]
   ) {
     assertEquals((await site.ask(target)).text, "debs", target);
     assertEquals((await site.ask({ method: "PUT", target, body: "debs" })).status, 204, target);
@@ -190,16 +179,13 @@ testWithNet("extra slashes and dots in a path are ignored", async () => {
   assertEquals(new Set(names), new Set(["flat/Packages"]));
 });
 
-testWithNet(
-  "an index.html comes from the ring while this server may lack files",
-  async () => {
-    await using site = await openSite({}, { "a/index.html": "folder" });
-    site.backend.isCurrent = false;
-    assertEquals((await site.ask("/a")).status, 308);
-    assertEquals((await site.ask("/a/")).text, "folder");
-    assertEquals(site.backend.openBodies, 0);
-  },
-);
+testWithNet("an index.html comes from the ring while this server may lack files", async () => {
+  await using site = await openSite({}, { "a/index.html": "folder" });
+  site.backend.isCurrent = false;
+  assertEquals((await site.ask("/a")).status, 308);
+  assertEquals((await site.ask("/a/")).text, "folder");
+  assertEquals(site.backend.openBodies, 0);
+});
 
 testWithNet("the page of the ring is at / until there is an index.html", async () => {
   await using site = await openSite();
@@ -223,10 +209,7 @@ testWithNet("a missing file is a 404 in JSON, or a page for browsers", async () 
     detail: "There is no such file in the ring",
   });
   assertEquals(answer.header("x-content-type-options"), "nosniff");
-  const page = await site.ask({
-    target: "/nothing",
-    headers: { Accept: "text/html,application/xhtml+xml,*/*;q=0.8" },
-  });
+  const page = await site.ask({ target: "/nothing", headers: { Accept: "text/html,application/xhtml+xml,*/*;q=0.8" } });
   assertEquals([page.status, page.header("content-type")], [404, "text/html; charset=utf-8"]);
   assertStringIncludes(page.text, "<h1>404 Not Found</h1>");
   // Visitors of a site do not know what a ring is.
@@ -243,10 +226,7 @@ testWithNet("a browser that opens a folder without a page learns where its files
   assertStringIncludes((await site.ask({ target: "/none/", headers })).text, "page does not exist");
   const domains = [{ name: "ring.test", folder: "" }];
   await using open = await openSite({ domains, secret: new Secret(Secret.generate()) }, files);
-  assertStringIncludes(
-    (await open.ask({ target: "/photos/", headers })).text,
-    "page does not exist",
-  );
+  assertStringIncludes((await open.ask({ target: "/photos/", headers })).text, "page does not exist");
   await using elsewhere = await openSite({ ringHttpPort: 0 }, files);
   const other = await elsewhere.ask({ target: "/photos/", headers });
   assertStringIncludes(other.text, "page does not exist");
@@ -266,26 +246,23 @@ testWithNet("a missing file returns the site's 404.html, if there is one", async
   assertEquals((await site.ask("/404.html")).status, 200);
 });
 
-testWithNet(
-  "the address of a page can leave out .html if no other file has that name",
-  async () => {
-    const files = { "about.html": "page", "a": "file", "a.html": "other", "docs.html": "no" };
-    const cacheControl = "public, max-age=31536000";
-    await using site = await openSite({ cacheControl }, { ...files, "docs/index.html": "folder" });
-    const page = await site.ask("/about");
-    assertEquals([page.status, page.text], [200, "page"]);
-    // Caches have to ask again, because a file of that name may be put later.
-    assertEquals(page.header("cache-control"), "no-cache");
-    assertEquals((await site.ask("/a")).text, "file");
-    assertEquals((await site.ask("/docs")).text, "no");
-    assertEquals((await site.ask("/docs/")).text, "folder");
-    const slash = await site.ask("/about/?a=\u00fc");
-    assertEquals([slash.status, slash.header("location")], [308, "../about?a=%C3%BC"]);
-    assertEquals((await site.ask("/none")).status, 404);
-    await using plain = await openSite({ cleanUrls: false }, files);
-    assertEquals((await plain.ask("/about")).status, 404);
-  },
-);
+testWithNet("the address of a page can leave out .html if no other file has that name", async () => {
+  const files = { "about.html": "page", "a": "file", "a.html": "other", "docs.html": "no" };
+  const cacheControl = "public, max-age=31536000";
+  await using site = await openSite({ cacheControl }, { ...files, "docs/index.html": "folder" });
+  const page = await site.ask("/about");
+  assertEquals([page.status, page.text], [200, "page"]);
+  // Caches have to ask again, because a file of that name may be put later.
+  assertEquals(page.header("cache-control"), "no-cache");
+  assertEquals((await site.ask("/a")).text, "file");
+  assertEquals((await site.ask("/docs")).text, "no");
+  assertEquals((await site.ask("/docs/")).text, "folder");
+  const slash = await site.ask("/about/?a=\u00fc");
+  assertEquals([slash.status, slash.header("location")], [308, "../about?a=%C3%BC"]);
+  assertEquals((await site.ask("/none")).status, 404);
+  await using plain = await openSite({ cleanUrls: false }, files);
+  assertEquals((await plain.ask("/about")).status, 404);
+});
 
 testWithNet("with --spa, missing pages return the index.html", async () => {
   await using site = await openSite({ spa: true }, { "index.html": "app", "a": "abc" });
@@ -300,28 +277,25 @@ testWithNet("with --spa, missing pages return the index.html", async () => {
   assertEquals((await site.ask("/users/7")).status, 404);
 });
 
-testWithNet(
-  "with --spa, a missing script is a 404, and no cache keeps the index.html under other names",
-  async () => {
-    for (
-      const [options, expected] of [
-        [{ cacheControl: "public, max-age=31536000" }, "no-cache"],
-        [{ cacheControl: "no-store" }, "no-store"],
-        [{ cacheControl: "max-age=60", isPrivate: true }, "private, no-cache"],
-      ] as const
-    ) {
-      await using site = await openSiteAsOwner({ ...options, spa: true }, { "index.html": "app" });
-      const page = await site.ask({ target: "/users/7", headers: { "Accept": "text/html" } });
-      assertEquals([page.text, page.header("cache-control")], ["app", expected]);
-      const headers = { "If-None-Match": page.header("etag") ?? "" };
-      const same = await site.ask({ target: "/users/7", headers });
-      assertEquals([same.status, same.header("cache-control")], [304, expected]);
-      const script = await site.ask({ target: "/app.js", headers: { "Sec-Fetch-Dest": "script" } });
-      assertEquals([script.status, script.header("cache-control")], [404, "no-store"]);
-      assertEquals((await site.ask("/logo.png")).status, 404);
-    }
-  },
-);
+testWithNet("with --spa, a missing script is a 404, and no cache keeps the index.html under other names", async () => {
+  for (
+    const [options, expected] of [
+      [{ cacheControl: "public, max-age=31536000" }, "no-cache"],
+      [{ cacheControl: "no-store" }, "no-store"],
+      [{ cacheControl: "max-age=60", isPrivate: true }, "private, no-cache"],
+    ] as const
+  ) {
+    await using site = await openSiteAsOwner({ ...options, spa: true }, { "index.html": "app" });
+    const page = await site.ask({ target: "/users/7", headers: { "Accept": "text/html" } });
+    assertEquals([page.text, page.header("cache-control")], ["app", expected]);
+    const headers = { "If-None-Match": page.header("etag") ?? "" };
+    const same = await site.ask({ target: "/users/7", headers });
+    assertEquals([same.status, same.header("cache-control")], [304, expected]);
+    const script = await site.ask({ target: "/app.js", headers: { "Sec-Fetch-Dest": "script" } });
+    assertEquals([script.status, script.header("cache-control")], [404, "no-store"]);
+    assertEquals((await site.ask("/logo.png")).status, 404);
+  }
+});
 
 testWithNet("a GET always returns the newest version", async () => {
   await using site = await openSite({}, { "a": "one" });
@@ -344,8 +318,7 @@ testWithNet("a small file is read from the disk twice, and then only after a cha
   const look = site.backend.look.bind(site.backend);
   site.backend.look = (name) => (looks.push(name), look(name));
   // Identical requests in the same second share one answer, so each request here is different.
-  const askAnew = (n: number) =>
-    site.ask({ target: "/a", headers: { "Accept-Language": `en;q=0.${n}` } });
+  const askAnew = (n: number) => site.ask({ target: "/a", headers: { "Accept-Language": `en;q=0.${n}` } });
   for (let i = 0; i < 4; i++) await askAnew(i);
   assertEquals(site.backend.bodiesOpened, 2);
   // The rules of the site are looked up only once.
@@ -365,8 +338,7 @@ testWithNet("a body that is lost here comes from another server", async () => {
     const body = site.backend.bodies.get(sha256 ?? "");
     site.backend.bodies.delete(sha256 ?? "");
     assertEquals((await site.ask(`/${name}`)).status, 503);
-    site.backend.beforeAnswer = () =>
-      site.backend.bodies.set(sha256 ?? "", body ?? encoder.encode(""));
+    site.backend.beforeAnswer = () => site.backend.bodies.set(sha256 ?? "", body ?? encoder.encode(""));
     assertEquals((await site.ask(`/${name}`)).text, content);
     assertEquals(site.backend.asked.at(-1), { type: "GET", item: name, bodyLost: true });
     site.backend.beforeAnswer = undefined;
@@ -386,17 +358,7 @@ testWithNet("if the ring cannot tell, the reply is a 503 with Retry-After, or a 
 
 testWithNet("an invalid name is a 400", async () => {
   await using site = await openSite({}, { "a": "abc" });
-  const targets = [
-    "/..",
-    "/%2e%2e/a",
-    "/a%2f..",
-    "/..%2fa",
-    "/a%00",
-    "/a%5Cb",
-    "/%0a",
-    "/%zz",
-    "//..//a",
-  ];
+  const targets = ["/..", "/%2e%2e/a", "/a%2f..", "/..%2fa", "/a%00", "/a%5Cb", "/%0a", "/%zz", "//..//a"];
   for (const method of ["GET", "HEAD", "PUT", "DELETE"]) {
     for (const target of targets) {
       const answer = await site.ask({ method, target });
@@ -572,19 +534,16 @@ testWithNet("a client that requires another version gets a 412", async () => {
   }
 });
 
-testWithNet(
-  "conditions are checked before ranges, and ignored if the file is missing",
-  async () => {
-    await using site = await openSite({}, { "a.html": "abc" });
-    const etag = (await site.ask("/a.html")).header("etag") ?? "";
-    const headers = { "If-None-Match": etag, "Range": "bytes=0-0" };
-    assertEquals((await site.ask({ target: "/a.html", headers })).status, 304);
-    for (const name of ["If-Match", "If-None-Match"]) {
-      const answer = await site.ask({ target: "/nothing", headers: { [name]: "*" } });
-      assertEquals(answer.status, 404);
-    }
-  },
-);
+testWithNet("conditions are checked before ranges, and ignored if the file is missing", async () => {
+  await using site = await openSite({}, { "a.html": "abc" });
+  const etag = (await site.ask("/a.html")).header("etag") ?? "";
+  const headers = { "If-None-Match": etag, "Range": "bytes=0-0" };
+  assertEquals((await site.ask({ target: "/a.html", headers })).status, 304);
+  for (const name of ["If-Match", "If-None-Match"]) {
+    const answer = await site.ask({ target: "/nothing", headers: { [name]: "*" } });
+    assertEquals(answer.status, 404);
+  }
+});
 
 testWithNet("a 304 for a large file does not open it", async () => {
   await using site = await openSite({}, { "a": new Uint8Array(100_000) });

@@ -9,36 +9,33 @@
 import fc from "../../property.ts";
 
 const version = "0.13.189";
-const { generateHandler } = await import(
-  `npm:@cloudflare/pages-shared@${version}/dist/asset-server/handler.js`
-);
+const { generateHandler } = await import(`npm:@cloudflare/pages-shared@${version}/dist/asset-server/handler.js`);
 
 /** The same folders each time. */
 const seed = 43;
 const sitesCount = 60;
 
 /** A name cannot be a file and a folder at the same time, so `a` is one of the two. */
-const names = [
-  ...["index.html", "404.html", "a.html", "b.html", "a/index.html", "a/404.html", "a/b.html"],
-  ...["a/b/index.html", "a/b/404.html", "a/b/c.txt", "b", "a.txt"],
-];
+const names = [...["index.html", "404.html", "a.html", "b.html", "a/index.html", "a/404.html", "a/b.html"], ...[
+  "a/b/index.html",
+  "a/b/404.html",
+  "a/b/c.txt",
+  "b",
+  "a.txt",
+]];
 
-const paths = [
-  ...["", "index", "index/", "index.html", "a", "a/", "a.html", "a/index", "a/index/", "b", "b/"],
-  ...[
-    "b.html",
-    "a/b",
-    "a/b/",
-    "a/b.html",
-    "a/b/index",
-    "a/b/c",
-    "a/b/c/",
-    "a/b/c.txt",
-    "a/c",
-    "c/",
-  ],
-  ...["a.txt", "a.txt/"],
-];
+const paths = [...["", "index", "index/", "index.html", "a", "a/", "a.html", "a/index", "a/index/", "b", "b/"], ...[
+  "b.html",
+  "a/b",
+  "a/b/",
+  "a/b.html",
+  "a/b/index",
+  "a/b/c",
+  "a/b/c/",
+  "a/b/c.txt",
+  "a/c",
+  "c/",
+], ...["a.txt", "a.txt/"]];
 
 /** The status, the file that the visitor gets, or `-`, and its address after all redirects: `200 a/index.html /a/`. */
 async function answerOf(files: ReadonlySet<string>, path: string): Promise<string> {
@@ -49,12 +46,10 @@ async function answerOf(files: ReadonlySet<string>, path: string): Promise<strin
       logError: (error: Error) => {
         throw error;
       },
-      findAssetEntryForPath: (path: string) =>
-        Promise.resolve(files.has(path.slice(1)) ? path.slice(1) : null),
+      findAssetEntryForPath: (path: string) => Promise.resolve(files.has(path.slice(1)) ? path.slice(1) : null),
       getAssetKey: (name: string) => name,
       negotiateContent: () => ({ encoding: null }),
-      fetchAsset: (name: string) =>
-        Promise.resolve({ body: new Response(name).body, contentType: "text/plain" }),
+      fetchAsset: (name: string) => Promise.resolve({ body: new Response(name).body, contentType: "text/plain" }),
       // Without this, each site without a 404.html would be a single-page application.
       generateNotFoundResponse: () => Promise.resolve(new Response(null, { status: 404 })),
     });
@@ -66,10 +61,7 @@ async function answerOf(files: ReadonlySet<string>, path: string): Promise<strin
 }
 
 const sites = [];
-const samples = fc.sample(fc.uniqueArray(fc.constantFrom(...names), { minLength: 1 }), {
-  seed,
-  numRuns: sitesCount,
-});
+const samples = fc.sample(fc.uniqueArray(fc.constantFrom(...names), { minLength: 1 }), { seed, numRuns: sitesCount });
 for (const sample of samples) {
   const files = new Set(sample.toSorted());
   const answers: Record<string, string> = {};

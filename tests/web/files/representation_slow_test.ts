@@ -70,10 +70,8 @@ testWithNet("a client that has the same bytes with another type gets them again"
 const drawing = `<svg xmlns="http://www.w3.org/2000/svg">${"<g/>".repeat(1000)}</svg>`;
 
 /** Random text, so that the file is still large when it is compressed. */
-const noise = Array.from(
-  { length: 5000 },
-  () => `<text>${crypto.getRandomValues(new Uint8Array(30)).toHex()}</text>`,
-).join("");
+const noise = Array.from({ length: 5000 }, () => `<text>${crypto.getRandomValues(new Uint8Array(30)).toHex()}</text>`)
+  .join("");
 
 for (const [size, svg] of [["small", drawing], ["large", drawing + noise]] as const) {
   testWithNet(`a ${size} drawing that was put compressed has Content-Encoding`, async () => {
@@ -140,92 +138,75 @@ testWithNet("a program for WebDAV gets the bytes that were put, and parts of the
   assertEquals(plain.header("content-encoding"), "gzip");
 });
 
-testWithNet(
-  "an uncompressed drawing with the ending .svgz is sent as it is",
-  async () => {
-    await using site = await openSite({}, { "a.svgz": drawing });
-    const answer = await site.ask("/a.svgz");
-    assertEquals([answer.text, answer.header("content-encoding")], [drawing, undefined]);
-    assertMatch(answer.header("etag") ?? "", /^"[0-9a-f]{64}"$/);
-  },
-);
+testWithNet("an uncompressed drawing with the ending .svgz is sent as it is", async () => {
+  await using site = await openSite({}, { "a.svgz": drawing });
+  const answer = await site.ask("/a.svgz");
+  assertEquals([answer.text, answer.header("content-encoding")], [drawing, undefined]);
+  assertMatch(answer.header("etag") ?? "", /^"[0-9a-f]{64}"$/);
+});
 
 const text = "All work and no play. ".repeat(200);
 const large = text.repeat(40);
 const files = { "a.txt": text, "large.txt": large, "image.png": text, "short.txt": "a" };
 const bothCodings = "gzip, deflate, br, zstd";
 
-testWithNet(
-  "a compressible file is compressed once for all clients that accept it",
-  async () => {
-    await using site = await openSite({}, files);
-    for (const [name, content] of [["a.txt", text], ["large.txt", large]] as const) {
-      const plain = await site.ask(`/${name}`);
-      for (
-        const [coding, decode] of [["br", brotliDecompressSync], ["gzip", gunzipSync]] as const
-      ) {
-        const answer = await askUntilCoded(site, `/${name}`, coding);
-        assertEquals(decode(answer.body).toString(), content);
-        assertEquals(answer.header("content-encoding"), coding);
-        assertEquals(answer.header("etag"), plain.header("etag")?.replace(/"$/, `-${coding}"`));
-        assertEquals(answer.header("vary"), "Accept-Encoding");
-        assertEquals(answer.header("repr-digest"), undefined);
-        assertEquals(answer.header("content-length"), String(answer.body.length));
-        for (const field of ["content-type", "last-modified", "cache-control"]) {
-          assertEquals(answer.header(field), plain.header(field), field);
-        }
+testWithNet("a compressible file is compressed once for all clients that accept it", async () => {
+  await using site = await openSite({}, files);
+  for (const [name, content] of [["a.txt", text], ["large.txt", large]] as const) {
+    const plain = await site.ask(`/${name}`);
+    for (const [coding, decode] of [["br", brotliDecompressSync], ["gzip", gunzipSync]] as const) {
+      const answer = await askUntilCoded(site, `/${name}`, coding);
+      assertEquals(decode(answer.body).toString(), content);
+      assertEquals(answer.header("content-encoding"), coding);
+      assertEquals(answer.header("etag"), plain.header("etag")?.replace(/"$/, `-${coding}"`));
+      assertEquals(answer.header("vary"), "Accept-Encoding");
+      assertEquals(answer.header("repr-digest"), undefined);
+      assertEquals(answer.header("content-length"), String(answer.body.length));
+      for (const field of ["content-type", "last-modified", "cache-control"]) {
+        assertEquals(answer.header(field), plain.header(field), field);
       }
     }
-    const { bodiesOpened } = site.backend;
-    await site.ask({ target: "/large.txt", headers: { "Accept-Encoding": "gzip" } });
-    assertEquals([site.backend.bodiesOpened, site.backend.openBodies], [bodiesOpened, 0]);
-  },
-);
+  }
+  const { bodiesOpened } = site.backend;
+  await site.ask({ target: "/large.txt", headers: { "Accept-Encoding": "gzip" } });
+  assertEquals([site.backend.bodiesOpened, site.backend.openBodies], [bodiesOpened, 0]);
+});
 
-testWithNet(
-  "the first client gets text compressed, and the second one if it is large",
-  async () => {
-    const scripts = Array.from(
-      { length: 6 },
-      (_, i) => [`${i}.js`, `${i};\n`.repeat(60_000)] as const,
-    );
-    const log = large.repeat(4);
-    await using site = await openSite({}, { "log.txt": log, ...Object.fromEntries(scripts) });
-    const headers = { "Accept-Encoding": bothCodings };
-    // A browser opens six connections.
-    await Promise.all(scripts.map(async ([name, content]) => {
-      const answer = await site.ask({ target: `/${name}`, headers });
-      assertEquals(answer.header("content-encoding"), "br");
-      assertEquals(brotliDecompressSync(answer.body).toString(), content);
-    }));
-    const first = await site.ask({ target: "/log.txt", headers });
-    assertEquals([first.header("content-encoding"), first.text.length], [undefined, log.length]);
-    assertEquals(first.header("vary"), "Accept-Encoding");
-    await askUntilCoded(site, "/log.txt", "br");
-  },
-);
+testWithNet("the first client gets text compressed, and the second one if it is large", async () => {
+  const scripts = Array.from({ length: 6 }, (_, i) => [`${i}.js`, `${i};\n`.repeat(60_000)] as const);
+  const log = large.repeat(4);
+  await using site = await openSite({}, { "log.txt": log, ...Object.fromEntries(scripts) });
+  const headers = { "Accept-Encoding": bothCodings };
+  // A browser opens six connections.
+  await Promise.all(scripts.map(async ([name, content]) => {
+    const answer = await site.ask({ target: `/${name}`, headers });
+    assertEquals(answer.header("content-encoding"), "br");
+    assertEquals(brotliDecompressSync(answer.body).toString(), content);
+  }));
+  const first = await site.ask({ target: "/log.txt", headers });
+  assertEquals([first.header("content-encoding"), first.text.length], [undefined, log.length]);
+  assertEquals(first.header("vary"), "Accept-Encoding");
+  await askUntilCoded(site, "/log.txt", "br");
+});
 
-testWithNet(
-  "the client's preferred coding is used, and br before gzip without a preference",
-  async () => {
-    await using site = await openSite({}, files);
-    await askUntilCoded(site, "/a.txt", "gzip");
-    await askUntilCoded(site, "/a.txt", "br");
-    const wishes = [
-      [bothCodings, "br"],
-      ["*", "br"],
-      ["br;q=0.5, gzip;q=0.6", "gzip"],
-      ["br;q=0, *", "gzip"],
-      ["identity, br;q=0.5", undefined],
-      ["deflate", undefined],
-      ["gzip;q=0, br;q=0", undefined],
-    ] as const;
-    for (const [wish, coding] of wishes) {
-      const answer = await site.ask({ target: "/a.txt", headers: { "Accept-Encoding": wish } });
-      assertEquals(answer.header("content-encoding"), coding, wish);
-    }
-  },
-);
+testWithNet("the client's preferred coding is used, and br before gzip without a preference", async () => {
+  await using site = await openSite({}, files);
+  await askUntilCoded(site, "/a.txt", "gzip");
+  await askUntilCoded(site, "/a.txt", "br");
+  const wishes = [
+    [bothCodings, "br"],
+    ["*", "br"],
+    ["br;q=0.5, gzip;q=0.6", "gzip"],
+    ["br;q=0, *", "gzip"],
+    ["identity, br;q=0.5", undefined],
+    ["deflate", undefined],
+    ["gzip;q=0, br;q=0", undefined],
+  ] as const;
+  for (const [wish, coding] of wishes) {
+    const answer = await site.ask({ target: "/a.txt", headers: { "Accept-Encoding": wish } });
+    assertEquals(answer.header("content-encoding"), coding, wish);
+  }
+});
 
 testWithNet("small files, and types that do not shrink, are not compressed", async () => {
   await using site = await openSite({}, files);
@@ -239,22 +220,16 @@ testWithNet("small files, and types that do not shrink, are not compressed", asy
   }
 });
 
-testWithNet(
-  "a client that refuses the uncompressed file waits for the compression, or gets a 406",
-  async () => {
-    await using site = await openSite({}, files);
-    const ask = (target: string, wish: string) =>
-      site.ask({ target, headers: { "Accept-Encoding": wish } });
-    assertEquals((await ask("/a.txt", "gzip, identity;q=0")).header("content-encoding"), "gzip");
-    assertEquals((await ask("/large.txt", "br, *;q=0")).header("content-encoding"), "br");
-    for (
-      const [target, wish] of [["/a.txt", "*;q=0"], ["/image.png", "br, identity;q=0"]] as const
-    ) {
-      const answer = await ask(target, wish);
-      assertEquals(answer.status, 406);
-    }
-  },
-);
+testWithNet("a client that refuses the uncompressed file waits for the compression, or gets a 406", async () => {
+  await using site = await openSite({}, files);
+  const ask = (target: string, wish: string) => site.ask({ target, headers: { "Accept-Encoding": wish } });
+  assertEquals((await ask("/a.txt", "gzip, identity;q=0")).header("content-encoding"), "gzip");
+  assertEquals((await ask("/large.txt", "br, *;q=0")).header("content-encoding"), "br");
+  for (const [target, wish] of [["/a.txt", "*;q=0"], ["/image.png", "br, identity;q=0"]] as const) {
+    const answer = await ask(target, wish);
+    assertEquals(answer.status, 406);
+  }
+});
 
 testWithNet("a file is compressed once for many requests at the same time", async () => {
   await using site = await openSite({}, files);
@@ -262,9 +237,7 @@ testWithNet("a file is compressed once for many requests at the same time", asyn
   // The server inspects the first bytes of the file, and caches the result from the second request on.
   for (let i = 0; i < 2; i++) await site.ask({ method: "HEAD", target: "/large.txt" });
   const { bodiesOpened } = site.backend;
-  const answers = await Promise.all(
-    Array.from({ length: 20 }, () => site.ask({ target: "/large.txt", headers })),
-  );
+  const answers = await Promise.all(Array.from({ length: 20 }, () => site.ask({ target: "/large.txt", headers })));
   assertEquals(new Set(answers.map((answer) => answer.header("content-encoding"))).size, 1);
   assertEquals(site.backend.bodiesOpened - bodiesOpened, 1);
 });
@@ -303,10 +276,7 @@ testWithNet("a 304 has no entity tag of a form that the client refuses", async (
 testWithNet("a 304 for a date has the entity tag of the form that would be sent", async () => {
   await using site = await openSite({}, files);
   const { header } = await askUntilCoded(site, "/a.txt", "br");
-  const headers = {
-    "Accept-Encoding": "br",
-    "If-Modified-Since": header("last-modified") ?? "",
-  };
+  const headers = { "Accept-Encoding": "br", "If-Modified-Since": header("last-modified") ?? "" };
   const answer = await site.ask({ target: "/a.txt", headers });
   assertEquals([answer.status, answer.header("etag")], [304, header("etag")]);
 });
@@ -326,11 +296,7 @@ const table = "day,total\n1,new\n";
 const backup = gzipSync("day,total\n1,old\n");
 
 /** Asks until the file comes in this coding. */
-async function askUntilSidecar(
-  site: OpenSite,
-  target: string,
-  coding: "br" | "gzip",
-): Promise<HttpAnswer> {
+async function askUntilSidecar(site: OpenSite, target: string, coding: "br" | "gzip"): Promise<HttpAnswer> {
   let answer: HttpAnswer | undefined;
   await eventually(async () => {
     answer = await site.ask({ target, headers: { "Accept-Encoding": coding } });
@@ -345,21 +311,14 @@ async function askWhenChecked(site: OpenSite): Promise<HttpAnswer> {
   const headers = { "Accept-Encoding": "gzip, br" };
   const { bodiesOpened } = site.backend;
   await site.ask({ target: "/a.csv", headers });
-  await eventually(
-    () => site.backend.bodiesOpened > bodiesOpened && site.backend.openBodies === 0,
-    {
-      what: "the sidecar to be checked",
-    },
-  );
+  await eventually(() => site.backend.bodiesOpened > bodiesOpened && site.backend.openBodies === 0, {
+    what: "the sidecar to be checked",
+  });
   return await site.ask({ target: "/a.csv", headers });
 }
 
 testWithNet("a sidecar with the same bytes is sent instead of the file", async () => {
-  const files = {
-    "a.csv": table,
-    "a.csv.br": brotliCompressSync(table),
-    "a.csv.gz": gzipSync(table),
-  };
+  const files = { "a.csv": table, "a.csv.br": brotliCompressSync(table), "a.csv.gz": gzipSync(table) };
   await using site = await openSite({}, files);
   const plain = await site.ask("/a.csv");
   for (const [coding, unpack] of [["br", brotliDecompressSync], ["gzip", gunzipSync]] as const) {
@@ -376,13 +335,7 @@ testWithNet("a sidecar with the same bytes is sent instead of the file", async (
 });
 
 testWithNet("a compressed file with other bytes is not a sidecar", async () => {
-  const others = [
-    backup,
-    gzipSync(""),
-    "no gzip",
-    gzipSync(table).subarray(0, -9),
-    new Uint8Array(0),
-  ];
+  const others = [backup, gzipSync(""), "no gzip", gzipSync(table).subarray(0, -9), new Uint8Array(0)];
   for (const other of others) {
     await using site = await openSite({}, { "a.csv": table, "a.csv.gz": other });
     const answer = await askWhenChecked(site);

@@ -27,10 +27,7 @@ for (const [size, body] of [["small", small], ["large", large], ["empty", bytesO
       const record = site.backend.look("a b.txt");
       assertEquals(record?.size, body.length);
       // The bytes of the body are not valid UTF-8, unless the body is empty.
-      assertEquals(
-        record?.contentType,
-        size === "empty" ? "text/plain; charset=utf-8" : "text/plain",
-      );
+      assertEquals(record?.contentType, size === "empty" ? "text/plain; charset=utf-8" : "text/plain");
       const answer = await site.ask("/a%20b.txt");
       assertEquals([answer.body, answer.header("etag")], [body, first.header("etag")]);
     },
@@ -44,9 +41,7 @@ Deno.test({
     await using site = await openSite();
     for (const body of [small, large]) {
       using connection = await site.connect();
-      await connection.send(
-        "PUT /chunked HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n",
-      );
+      await connection.send("PUT /chunked HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n");
       for (let at = 0; at < body.length; at += 30_000) {
         const chunk = body.subarray(at, at + 30_000);
         await connection.send(`${chunk.length.toString(16)}\r\n`);
@@ -97,9 +92,7 @@ Deno.test({
     for (const [length, sent] of [[1000, 999], [200_000, 150_000], [200_000, 10]] as const) {
       {
         using connection = await site.connect();
-        await connection.send(
-          `PUT /broken HTTP/1.1\r\nHost: a\r\nContent-Length: ${length}\r\n\r\n`,
-        );
+        await connection.send(`PUT /broken HTTP/1.1\r\nHost: a\r\nContent-Length: ${length}\r\n\r\n`);
         await connection.send(large.subarray(0, sent));
         await eventually(() => site.underWay === 1, { what: "the request to be under way" });
       }
@@ -117,9 +110,7 @@ Deno.test({
     await using site = await openSite({}, { "a": "abc" });
     for (const before of ["", "GET /a HTTP/1.1\r\nHost: a\r\n\r\n"]) {
       using connection = await site.connect();
-      await connection.send(
-        `${before}PUT /b HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nab`,
-      );
+      await connection.send(`${before}PUT /b HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nab`);
       await connection.endSending();
       if (before !== "") assertEquals((await connection.receive()).text, "abc");
       assertEquals((await connection.receive()).status, 400);
@@ -149,9 +140,7 @@ Deno.test({
     await using site = await openSite({ fileBytesMax: 1000 });
     for (const expect of ["", "Expect: 100-continue\r\n"]) {
       using connection = await site.connect();
-      await connection.send(
-        `PUT /a HTTP/1.1\r\nHost: a\r\n${expect}Content-Length: 1001\r\n\r\n`,
-      );
+      await connection.send(`PUT /a HTTP/1.1\r\nHost: a\r\n${expect}Content-Length: 1001\r\n\r\n`);
       const answer = await connection.receive("PUT");
       assertEquals([answer.status, answer.interim], [413, []]);
       assertStringIncludes(answer.text, "1000 bytes");
@@ -293,9 +282,7 @@ for (const [status, error] of [[503, "2 servers of 3"], [507, "No room"]] as con
   });
 }
 
-for (
-  const [status, error] of [[503, "too few"], [504, "unknown outcome"], [507, "full"]] as const
-) {
+for (const [status, error] of [[503, "too few"], [504, "unknown outcome"], [507, "full"]] as const) {
   Deno.test({
     name: `a write that the ring refuses with ${status} returns that status`,
     ...needs("net"),
@@ -390,24 +377,21 @@ for (const [size, length] of [["small", 100], ["large", 200_000]] as const) {
   });
 }
 
-testWithNet(
-  "of several conditional writes of one name one succeeds, and other names are independent",
-  async () => {
-    await using site = await openSite({}, { "a": "old", "b": "old" });
-    const [a, b] = await Promise.all(["/a", "/b"].map(async (target) => {
-      return (await site.ask(target)).header("etag") ?? "";
-    }));
-    const ask = (method: string, target: string, etag = "") =>
-      site.ask({ method, target, headers: { "If-Match": etag }, body: "new" });
-    const answers = await Promise.all([
-      ...[ask("PUT", "/a", a), ask("PUT", "/a", a), ask("DELETE", "/a", a)],
-      ask("PUT", "/b", b),
-    ]);
-    const statuses = answers.map(({ status }) => status);
-    assertEquals(statuses.slice(0, 3).toSorted(), [204, 412, 412]);
-    assertEquals(statuses[3], 204);
-  },
-);
+testWithNet("of several conditional writes of one name one succeeds, and other names are independent", async () => {
+  await using site = await openSite({}, { "a": "old", "b": "old" });
+  const [a, b] = await Promise.all(["/a", "/b"].map(async (target) => {
+    return (await site.ask(target)).header("etag") ?? "";
+  }));
+  const ask = (method: string, target: string, etag = "") =>
+    site.ask({ method, target, headers: { "If-Match": etag }, body: "new" });
+  const answers = await Promise.all([
+    ...[ask("PUT", "/a", a), ask("PUT", "/a", a), ask("DELETE", "/a", a)],
+    ask("PUT", "/b", b),
+  ]);
+  const statuses = answers.map(({ status }) => status);
+  assertEquals(statuses.slice(0, 3).toSorted(), [204, 412, 412]);
+  assertEquals(statuses[3], 204);
+});
 
 testWithNet("a conditional write accepts the entity tag of any form of the file", async () => {
   const html = `<p>${"text ".repeat(1000)}</p>`;
@@ -417,8 +401,7 @@ testWithNet("a conditional write accepts the entity tag of any form of the file"
   for (const name of ["a.html", "b.html"]) {
     const target = `/${name}`;
     const headers = { "Accept-Encoding": "gzip, identity;q=0" };
-    const put = (match: string) =>
-      site.ask({ method: "PUT", target, headers: { "If-Match": match }, body: "new" });
+    const put = (match: string) => site.ask({ method: "PUT", target, headers: { "If-Match": match }, body: "new" });
     // The server checks the sidecar in the background before it uses it.
     let etag = "";
     await eventually(async () => {
@@ -452,8 +435,7 @@ Deno.test({
   fn: async () => {
     await using site = await openSite({}, { a: "x" });
     const etag = `"${site.backend.look("a")?.sha256}"`;
-    const ask = (ifMatch: string) =>
-      site.ask({ method: "DELETE", target: "/a", headers: { "If-Match": ifMatch } });
+    const ask = (ifMatch: string) => site.ask({ method: "DELETE", target: "/a", headers: { "If-Match": ifMatch } });
     assertEquals((await ask('"other"')).status, 412);
     assertEquals((await ask(`"other", ${etag}`)).status, 204);
     assertEquals((await ask("*")).status, 412);
@@ -513,10 +495,7 @@ Deno.test({
     const headers = { "x-amz-content-sha256": "UNSIGNED-PAYLOAD" };
     for (const query of ["?x-id=PutObject", "?v=3", "?tagging=blue", "?X-Amz-Signature=00"]) {
       const answer = await site.ask({ method: "PUT", target: `/a${query}`, headers, body: query });
-      assertEquals([answer.status, (await site.ask("/a")).text], [
-        query === "?x-id=PutObject" ? 201 : 204,
-        query,
-      ]);
+      assertEquals([answer.status, (await site.ask("/a")).text], [query === "?x-id=PutObject" ? 201 : 204, query]);
     }
     assertEquals((await site.ask({ method: "DELETE", target: "/a?v=3" })).status, 204);
   },

@@ -20,13 +20,8 @@ Deno.test({
         log.add({ host: "::1", line: "", status: 400, bytes: 0 });
       }
       const time = /\[\d\d\/\w{3}\/\d{4}:\d\d:\d\d:\d\d \+0000\]/g;
-      const read = async (path: string) =>
-        (await Deno.readTextFile(path)).replaceAll(time, "[time]").split("\n");
-      assertEquals(await read(`${path}.1`), [
-        "before",
-        '10.0.0.1 - - [time] "GET / HTTP/1.1" 200 5',
-        "",
-      ]);
+      const read = async (path: string) => (await Deno.readTextFile(path)).replaceAll(time, "[time]").split("\n");
+      assertEquals(await read(`${path}.1`), ["before", '10.0.0.1 - - [time] "GET / HTTP/1.1" 200 5', ""]);
       assertEquals(await read(path), [
         String.raw`::1 - - [time] "GET /\"\\\x1b[2J\x0a\xe9 HTTP/1.1" 200 -`,
         '::1 - - [time] "-" 400 -',

@@ -140,9 +140,7 @@ Deno.test({
     await begun.send(new Uint8Array([0x16, 0x03, 0x01, 0x02, 0x00, 0x01]));
     await eventually(() => fixture.traffic.connections === 1);
     // Waits for the server to close the connection first: the timeout of `receive` could be too short.
-    await eventually(() => fixture.traffic.connections === 0, {
-      what: "the slow client to be closed",
-    });
+    await eventually(() => fixture.traffic.connections === 0, { what: "the slow client to be closed" });
     assertEquals((await slow.receive()).status, 408);
     assert(await begun.isEnded());
     assertEquals(fixture.traffic.refusals.counts.get("silence"), 1);
@@ -164,21 +162,14 @@ Deno.test({
   fn: async () => {
     const text = Secret.generate();
     const site = new Site(new FakeBackend(), { secret: new Secret(text) });
-    await using fixture = await Fixture.open(
-      (...exchange) => site.handle(...exchange, "whole"),
-      { isEncrypted: true },
-    );
+    await using fixture = await Fixture.open((...exchange) => site.handle(...exchange, "whole"), { isEncrypted: true });
     using connection = await fixture.connect();
     const host = "ring.example";
     const login = (origin: string) =>
       connection.ask({
         method: "POST",
         target: "/_ring/login",
-        headers: {
-          "Host": host,
-          "Origin": origin,
-          "Content-Type": "application/x-www-form-urlencoded",
-        },
+        headers: { "Host": host, "Origin": origin, "Content-Type": "application/x-www-form-urlencoded" },
         body: `secret=${text}`,
       });
     assertEquals((await login(`http://${host}`)).status, 403);

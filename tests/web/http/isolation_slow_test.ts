@@ -75,10 +75,7 @@ for (const ending of endings) {
   });
 }
 
-async function testEnding(
-  { bytes, options, isOver }: Ending,
-  isEncrypted = false,
-): Promise<void> {
+async function testEnding({ bytes, options, isOver }: Ending, isEncrypted = false): Promise<void> {
   const answered: string[] = [];
   await using fixture = await Fixture.open(answerAndNote(answered), { ...options, isEncrypted });
   using ended = await fixture.connect();

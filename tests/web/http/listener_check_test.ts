@@ -149,11 +149,7 @@ Deno.test({
       close: () => {},
       listen: () => listened++,
     });
-    const check = new ListenerCheck({
-      server: server as unknown as Server,
-      isFull: () => false,
-      onShortage: () => {},
-    });
+    const check = new ListenerCheck({ server: server as unknown as Server, isFull: () => false, onShortage: () => {} });
     check.doubt();
     using _ = await listener.accept();
     // The check waits by the time that this begins, and for less than it lasts.

@@ -61,8 +61,7 @@ function askBoth(request: string, pieceBytes = Infinity): Promise<string[]> {
 
 const requests = Object.entries(requestKinds).map(([kind, text]) => ({
   kind,
-  request: text.replace("{host}", "Host: ring.example\r\n")
-    .replace("{etag}", sha256Of(encoder.encode(page))),
+  request: text.replace("{host}", "Host: ring.example\r\n").replace("{etag}", sha256Of(encoder.encode(page))),
 }));
 
 /**
@@ -85,16 +84,13 @@ for (const pieceBytes of [Infinity, 37, 5]) {
   });
 }
 
-testWithNet(
-  "a client that sends nothing after its request gets a reply that takes time",
-  async () => {
-    const { request = "" } = requests.find(({ kind }) => kind === "browser") ?? {};
-    const ask = () => answersTo(request, { isQuick: true, pieceBytes: Infinity });
-    const answers = new Set(await Promise.all(Array.from({ length: 20 }, ask)));
-    assertEquals(answers.size, 1);
-    for (const answer of answers) assertMatch(answer, /^HTTP\/1.1 200 [^]*Content-Encoding: br/);
-  },
-);
+testWithNet("a client that sends nothing after its request gets a reply that takes time", async () => {
+  const { request = "" } = requests.find(({ kind }) => kind === "browser") ?? {};
+  const ask = () => answersTo(request, { isQuick: true, pieceBytes: Infinity });
+  const answers = new Set(await Promise.all(Array.from({ length: 20 }, ask)));
+  assertEquals(answers.size, 1);
+  for (const answer of answers) assertMatch(answer, /^HTTP\/1.1 200 [^]*Content-Encoding: br/);
+});
 
 testWithNet("QuickReader answers damaged requests as node:http does", async () => {
   const damaged = fc.record({
@@ -102,9 +98,7 @@ testWithNet("QuickReader answers damaged requests as node:http does", async () =
     at: fc.nat(300),
     removed: fc.nat(3),
     added: fc.stringMatching(/^[ -~\t\r\n]{0,3}$/),
-  }).map(({ request, at, removed, added }) =>
-    request.slice(0, at) + added + request.slice(at + removed)
-  );
+  }).map(({ request, at, removed, added }) => request.slice(0, at) + added + request.slice(at + removed));
   await fc.assert(
     fc.asyncProperty(fc.array(damaged, { minLength: 30, maxLength: 30 }), async (batch) => {
       await Promise.all(batch.map(async (request) => {
@@ -153,8 +147,7 @@ testWithNet("QuickReader answers the most common requests without node:http", as
 testWithNet("QuickReader reads the requests after a PUT when that is answered", async () => {
   await using site = await openSite();
   using connection = await site.connect();
-  const put = (text: string) =>
-    `PUT /a.txt HTTP/1.1\r\nHost: a\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
+  const put = (text: string) => `PUT /a.txt HTTP/1.1\r\nHost: a\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
   const get = "GET /a.txt HTTP/1.1\r\nHost: a\r\n\r\n";
   await connection.send(put("GET /") + get + put("") + get + put("new") + get);
   const replies = [];
@@ -181,27 +174,19 @@ testWithNet("QuickReader frees a reply whose client has gone, and counts the req
   assertEquals([await ended.promise, isReleased], [undefined, true]);
 });
 
-testWithNet(
-  "QuickReader sends replies in the order of their requests, whatever their size",
-  async () => {
-    const large = bytesOf(1_500_000);
-    await using site = await openSite({}, { "large.bin": large, "f.html": page });
-    await site.ask("/large.bin");
-    using connection = await site.connect();
-    const get = (name: string, field = "") => `GET /${name} HTTP/1.1\r\nHost: a\r\n${field}\r\n`;
-    const asked = ["large.bin", "f.html", "large.bin", "f.html"];
-    await connection.send(
-      `${asked.map((name) => get(name)).join("\r\n")}${get("f.html", "X-A: a\r\n")}`,
-    );
-    for (const name of [...asked, "f.html"]) {
-      const { status, body } = await connection.receive();
-      assertEquals([status, sha256Of(body)], [
-        200,
-        sha256Of(name === "f.html" ? encoder.encode(page) : large),
-      ]);
-    }
-  },
-);
+testWithNet("QuickReader sends replies in the order of their requests, whatever their size", async () => {
+  const large = bytesOf(1_500_000);
+  await using site = await openSite({}, { "large.bin": large, "f.html": page });
+  await site.ask("/large.bin");
+  using connection = await site.connect();
+  const get = (name: string, field = "") => `GET /${name} HTTP/1.1\r\nHost: a\r\n${field}\r\n`;
+  const asked = ["large.bin", "f.html", "large.bin", "f.html"];
+  await connection.send(`${asked.map((name) => get(name)).join("\r\n")}${get("f.html", "X-A: a\r\n")}`);
+  for (const name of [...asked, "f.html"]) {
+    const { status, body } = await connection.receive();
+    assertEquals([status, sha256Of(body)], [200, sha256Of(name === "f.html" ? encoder.encode(page) : large)]);
+  }
+});
 
 Deno.test("QuickReader answers nothing after the end of a connection", async () => {
   const socket = new Duplex({ read: () => {}, write: (_chunk, _encoding, done) => done() });

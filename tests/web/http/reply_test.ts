@@ -18,9 +18,7 @@ function fieldsOf(method: string, reply: Reply): Record<string, string> {
 const common = { "X-Content-Type-Options": "nosniff" };
 const contents: [string, string, Reply, Record<string, string>][] = [
   ["text, its length in bytes", "GET", { body: "ü" }, { "Content-Length": "2" }],
-  ["HEAD, the length of the body that GET returns", "HEAD", { body: "ü" }, {
-    "Content-Length": "2",
-  }],
+  ["HEAD, the length of the body that GET returns", "HEAD", { body: "ü" }, { "Content-Length": "2" }],
   ["a reply without a body, the length 0", "PUT", { status: 201 }, { "Content-Length": "0" }],
   ["HEAD without a body, no length", "HEAD", {}, {}],
   ["a 204, no length", "DELETE", { status: 204 }, {}],
@@ -125,23 +123,20 @@ testWithNet("a file is closed if the client disconnects", async () => {
   assert(body.read < chunksTotal);
 });
 
-testWithNet(
-  "a file that cannot be read to its end does not look complete to the client",
-  async () => {
-    const body = new LongBody();
-    body.failsAt = 2;
-    await using site = await openLongFile(body);
-    using connection = await site.connect();
-    await connection.send("GET /long HTTP/1.1\r\nHost: a\r\n\r\n");
-    await connection.receiveHead();
-    let bytes = 0;
-    for (let chunk = await connection.read(); chunk; chunk = await connection.read()) {
-      bytes += chunk.length;
-    }
-    assert(bytes < body.size);
-    await until(() => body.isClosed && site.underWay === 0);
-  },
-);
+testWithNet("a file that cannot be read to its end does not look complete to the client", async () => {
+  const body = new LongBody();
+  body.failsAt = 2;
+  await using site = await openLongFile(body);
+  using connection = await site.connect();
+  await connection.send("GET /long HTTP/1.1\r\nHost: a\r\n\r\n");
+  await connection.receiveHead();
+  let bytes = 0;
+  for (let chunk = await connection.read(); chunk; chunk = await connection.read()) {
+    bytes += chunk.length;
+  }
+  assert(bytes < body.size);
+  await until(() => body.isClosed && site.underWay === 0);
+});
 
 /** Waits for a condition. */
 async function until(isTrue: () => boolean): Promise<void> {

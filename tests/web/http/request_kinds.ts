@@ -19,15 +19,13 @@ export const requestKinds: Readonly<Record<string, string>> = {
   inmBad: "GET /f.html HTTP/1.1\r\n{host}If-None-Match: x\r\n\r\n",
   inmTwice: 'GET /f.html HTTP/1.1\r\n{host}If-None-Match: "x"\r\nIf-None-Match: "{etag}"\r\n\r\n',
   inmEmpty: "GET /f.html HTTP/1.1\r\n{host}If-None-Match:\r\n\r\n",
-  inmGzip:
-    'GET /f.html HTTP/1.1\r\n{host}If-None-Match: "{etag}-gzip"\r\nAccept-Encoding: gzip\r\n\r\n',
+  inmGzip: 'GET /f.html HTTP/1.1\r\n{host}If-None-Match: "{etag}-gzip"\r\nAccept-Encoding: gzip\r\n\r\n',
   match: 'GET /f.html HTTP/1.1\r\n{host}If-Match: "x"\r\n\r\n',
   range: "GET /f.html HTTP/1.1\r\n{host}Range: bytes=1-3\r\n\r\n",
   ae0: "GET /f.html HTTP/1.1\r\n{host}Accept-Encoding: identity;q=0\r\n\r\n",
   aeStar: "GET /s.bin HTTP/1.1\r\n{host}Accept-Encoding: *;q=0\r\n\r\n",
   aeEmpty: "GET /f.html HTTP/1.1\r\n{host}Accept-Encoding:\r\n\r\n",
-  aeTwice:
-    "GET /f.html HTTP/1.1\r\n{host}Accept-Encoding: gzip\r\nAccept-Encoding: identity;q=0\r\n\r\n",
+  aeTwice: "GET /f.html HTTP/1.1\r\n{host}Accept-Encoding: gzip\r\nAccept-Encoding: identity;q=0\r\n\r\n",
   length0: "GET /f.html HTTP/1.1\r\n{host}Content-Length: 0\r\n\r\n",
   getBody: "GET /f.html HTTP/1.1\r\n{host}Content-Length: 3\r\n\r\nabc",
   v10: "GET /f.html HTTP/1.0\r\n{host}\r\n",
@@ -59,16 +57,12 @@ export const requestKinds: Readonly<Record<string, string>> = {
   putTwice: "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nContent-Length: 3\r\n\r\nabc",
   putList: "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3, 3\r\n\r\nabc",
   putNone: "PUT /p.bin HTTP/1.1\r\n{host}\r\n",
-  putChunked:
-    "PUT /p.bin HTTP/1.1\r\n{host}Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n",
-  putBoth:
-    "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n",
+  putChunked: "PUT /p.bin HTTP/1.1\r\n{host}Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n",
+  putBoth: "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n",
   putExpect: "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nExpect: 100-continue\r\n\r\nabc",
-  putOrigin:
-    "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nOrigin: http://other.example\r\n\r\nabc",
+  putOrigin: "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nOrigin: http://other.example\r\n\r\nabc",
   putInm: "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nIf-None-Match: *\r\n\r\nabc",
-  putPart:
-    "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nContent-Range: bytes 0-2/9\r\n\r\nabc",
+  putPart: "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nContent-Range: bytes 0-2/9\r\n\r\nabc",
   putCoded: "PUT /p.bin HTTP/1.1\r\n{host}Content-Length: 3\r\nContent-Encoding: gzip\r\n\r\nabc",
   putFolder: "PUT /p/ HTTP/1.1\r\n{host}Content-Length: 3\r\n\r\nabc",
   putRing: "PUT /_ring/x HTTP/1.1\r\n{host}Content-Length: 3\r\n\r\nabc",

@@ -72,29 +72,11 @@ Deno.test("parseTarget() decodes a name once", () => {
 
 Deno.test("parseTarget() refuses invalid names", () => {
   const targets = [
-    ...[
-      "/..",
-      "/../a",
-      "/a/..",
-      "/a/../b",
-      "/a/../",
-      "//..",
-      "/./../a",
-    ],
+    ...["/..", "/../a", "/a/..", "/a/../b", "/a/../", "//..", "/./../a"],
     ...["/%2e%2e", "/%2e%2e/a", "/a%2f..", "/a/%2e%2e%2fb", "/..%2f", "/%2F.."],
     ...["/a%00", "/%00", "/a\\b", "/a%5Cb", "/a%0a", "/%7f", "/a%C2%80"],
     ...["/%", "/%2", "/%zz", "/%c3", "/%c0%ae", "/%ed%a0%80", "/%ff"],
-    ...[
-      "/a#b",
-      "/a b",
-      "",
-      "a",
-      "a/b",
-      "ring.test:80",
-      "ftp://ring.test/a",
-      "http://",
-      "http:///a",
-    ],
+    ...["/a#b", "/a b", "", "a", "a/b", "ring.test:80", "ftp://ring.test/a", "http://", "http:///a"],
     `/${"a".repeat(1025)}`,
     `/${"%C3%A9".repeat(513)}`,
   ];

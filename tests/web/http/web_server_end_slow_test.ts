@@ -11,8 +11,7 @@ import { encodeRequest, HttpConnection } from "../exchange.ts";
 import { echo, echoAfter, Fixture } from "../web_server_fixture.ts";
 
 Deno.test({
-  name:
-    "a head that takes too long is answered with 408 if it has begun, and delays no other client",
+  name: "a head that takes too long is answered with 408 if it has begun, and delays no other client",
   ...needs("net"),
   fn: async () => {
     const { promise: gate, resolve: open } = Promise.withResolvers<void>();
@@ -28,9 +27,7 @@ Deno.test({
     using other = await fixture.connect();
     assertEquals((await other.ask({ target: "/" })).status, 200);
     // Waits for the server to close the connection first: the timeout of `receive` could be too short.
-    await eventually(() => fixture.traffic.connections === 2, {
-      what: "the slow client to be closed",
-    });
+    await eventually(() => fixture.traffic.connections === 2, { what: "the slow client to be closed" });
     assertEquals((await slow.receive()).status, 408);
     assert(await unused.isEnded(), "an unused connection is closed without an answer");
     open();
@@ -156,15 +153,11 @@ Deno.test({
     const admission = new Admission({ connectionsMax: 1, perAddressMax: 0 });
     await using fixture = await Fixture.open(echoAfter(gate), { admission });
     let listened = 0;
-    using _ = replaceMethod(
-      Server.prototype,
-      "listen",
-      (listen) =>
-        function (this: Server, ...where: unknown[]) {
-          listened++;
-          return Reflect.apply(listen, this, where);
-        },
-    );
+    using _ = replaceMethod(Server.prototype, "listen", (listen) =>
+      function (this: Server, ...where: unknown[]) {
+        listened++;
+        return Reflect.apply(listen, this, where);
+      });
     using busy = await fixture.connect();
     await busy.send(encodeRequest({ target: "/busy" }));
     await eventually(() => fixture.web.underWay === 1, { what: "the request" });
@@ -181,14 +174,14 @@ Deno.test({
 });
 
 Deno.test({
-  name:
-    `${connectionsDefault} connections are served at a time, and another one replaces an idle one`,
+  name: `${connectionsDefault} connections are served at a time, and another one replaces an idle one`,
   ignore: needs("net").ignore || Deno.build.os !== "linux",
   fn: async () => {
     await using fixture = await Fixture.open(echo, {
       admission: new Admission({ perAddressMax: 0 }),
       // On a slow machine, the first connections wait long for the last one.
-      ...{ headMs: 3_600_000, idleMs: 3_600_000 },
+      headMs: 3_600_000,
+      idleMs: 3_600_000,
     });
     const connections: HttpConnection[] = [];
     try {
@@ -252,10 +245,7 @@ for (const parser of ["QuickReader", "node:http"]) {
       const options = { browserIdleMs: 1000, isQuick: parser === "QuickReader" };
       await using fixture = await Fixture.open(() => ({ body: "a page" }), options);
       using visitor = await fixture.connect();
-      assertEquals(
-        (await visitor.ask({ target: "/", headers: browser })).header("keep-alive"),
-        "timeout=1",
-      );
+      assertEquals((await visitor.ask({ target: "/", headers: browser })).header("keep-alive"), "timeout=1");
       using kept = new DisposableStack();
       const connections = await Promise.all(
         Object.entries(others).map(async ([name, headers]) => {
@@ -346,12 +336,7 @@ Deno.test({
       socket.resetAndDestroy();
     }
     await eventually(() => traffic.connections === 0, { what: "the connections to end" });
-    assertEquals(Object.fromEntries(traffic.answered), {
-      "PUT 200": 1,
-      "GET 200": 1,
-      "GET 499": 1,
-      "OTHER 405": 1,
-    });
+    assertEquals(Object.fromEntries(traffic.answered), { "PUT 200": 1, "GET 200": 1, "GET 499": 1, "OTHER 405": 1 });
     assertEquals([traffic.requests, traffic.puts, traffic.gets], [4, 1, 2]);
     assert(traffic.bytesReceived > 1000 && traffic.bytesSent > 200);
   },

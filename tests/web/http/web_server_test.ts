@@ -69,11 +69,7 @@ Deno.test({
 const invalidRequests: [string, string, number][] = [
   ["garbage", "hello\r\n\r\n", 400],
   ["a header field without a colon", "GET / HTTP/1.1\r\nHost: a\r\nx y\r\n\r\n", 400],
-  [
-    "two lengths",
-    "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nContent-Length: 4\r\n\r\n",
-    400,
-  ],
+  ["two lengths", "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nContent-Length: 4\r\n\r\n", 400],
   [
     "Content-Length and Transfer-Encoding",
     "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n",
@@ -90,11 +86,7 @@ const invalidRequests: [string, string, number][] = [
     "PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
     501,
   ],
-  [
-    "a Transfer-Encoding without an end",
-    "PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: identity\r\n\r\nabc",
-    501,
-  ],
+  ["a Transfer-Encoding without an end", "PUT / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: identity\r\n\r\nabc", 501],
   ["another version of HTTP", "GET / HTTP/2.0\r\nHost: a\r\n\r\n", 505],
   ["the method CONNECT", "CONNECT a:443 HTTP/1.1\r\nHost: a:443\r\n\r\n", 405],
   ["a long header", `GET / HTTP/1.1\r\nHost: a\r\nX: ${"x".repeat(17_000)}\r\n\r\n`, 431],
@@ -168,9 +160,7 @@ const rawTargets: [string, string, string][] = [
 for (const isEncrypted of [false, true]) {
   for (const [what, bytes, text] of rawTargets) {
     Deno.test({
-      name: `a target with ${what} is taken as if it were encoded${
-        isEncrypted ? ", over TLS" : ""
-      }`,
+      name: `a target with ${what} is taken as if it were encoded${isEncrypted ? ", over TLS" : ""}`,
       ...(isEncrypted ? needsOpenssl : needs("net")),
       fn: async () => {
         await using fixture = await Fixture.open(echo, { isEncrypted });
@@ -294,13 +284,10 @@ Deno.test({
     await using fixture = await Fixture.open(echoAfter(gate));
     using connection = await fixture.connect();
     await connection.send(
-      "GET /a HTTP/1.1\r\nHost: a\r\n\r\n" +
-        "PUT /b HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
+      "GET /a HTTP/1.1\r\nHost: a\r\n\r\n" + "PUT /b HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
     );
     using tunnel = await fixture.connect();
-    await tunnel.send(
-      "GET /a HTTP/1.1\r\nHost: a\r\n\r\nCONNECT a:443 HTTP/1.1\r\nHost: a:443\r\n\r\n",
-    );
+    await tunnel.send("GET /a HTTP/1.1\r\nHost: a\r\n\r\nCONNECT a:443 HTTP/1.1\r\nHost: a:443\r\n\r\n");
     setTimeout(open, 20);
     for (const [refused, status] of [[connection, 400], [tunnel, 405]] as const) {
       assertEquals((await refused.receive()).text, "/a 0");

@@ -56,10 +56,12 @@ function formOf(
   ];
   const lines = parts.map((part) => `--${boundary}\r\nContent-Disposition: form-data; ${part}\r\n`);
   return {
-    ...{ method: "POST", target: "/photos" },
+    method: "POST",
+    target: "/photos",
     headers: {
       "Content-Type": `multipart/form-data; boundary=${boundary}`,
-      ...{ "Origin": "https://app.example", "Sec-Fetch-Site": "cross-site" },
+      "Origin": "https://app.example",
+      "Sec-Fetch-Site": "cross-site",
     },
     body: `${lines.join("")}--${boundary}--\r\n`,
   };
@@ -76,10 +78,7 @@ testWithNet("a web page uploads a file that a signed policy allows", async () =>
   for (const version of [2, 4] as const) {
     const policy = policyOf([free, { "Content-Type": "image/png" }, credential]);
     const fields = { "key": "anna/${filename}", "Content-Type": "image/png" };
-    const form = formOf(sign(fields, { policy, version }), {
-      content,
-      fileName: "C:\\ü\\ö $& 1.png",
-    });
+    const form = formOf(sign(fields, { policy, version }), { content, fileName: "C:\\ü\\ö $& 1.png" });
     const done = await ask(portOf(ring), form);
     assertEquals([done.status, done.text], [204, ""]);
     const found = await s3("/photos/anna/%C3%B6%20%24%26%201.png");
@@ -100,8 +99,7 @@ testWithNet("a form may have names without quotes, as .NET sends them", async ()
     [`filename="=?utf-8?B?w7YudHh0?="; filename*=utf-8''%C3%B6.txt`, "%C3%B6.txt"],
   ] as const;
   for (const [parameters, stored] of names) {
-    const body = form.body.replace('filename="a.png"', parameters)
-      .replace(/ name="([^"]*)"/g, " name=$1");
+    const body = form.body.replace('filename="a.png"', parameters).replace(/ name="([^"]*)"/g, " name=$1");
     assertEquals((await ask(portOf(ring), { ...form, body })).status, 204);
     assertEquals((await s3(`/photos/anna/${stored}`)).text, "content");
   }
@@ -110,10 +108,11 @@ testWithNet("a form may have names without quotes, as .NET sends them", async ()
 testWithNet("the answer to a form is a status, XML, or another page", async () => {
   await using ring = await startS3Ring();
   await clientOf(ring)({ method: "PUT", target: "/photos" });
-  const policy = policyOf([
-    ...[free, credential, ["starts-with", "$success_action_status", ""]],
-    ["starts-with", "$success_action_redirect", ""],
-  ]);
+  const policy = policyOf([...[free, credential, ["starts-with", "$success_action_status", ""]], [
+    "starts-with",
+    "$success_action_redirect",
+    "",
+  ]]);
   const send = (fields: Readonly<Record<string, string>>) =>
     ask(portOf(ring), formOf(sign({ key: "anna/a", ...fields }, { policy })));
   const created = await send({ success_action_status: "201" });
@@ -122,9 +121,10 @@ testWithNet("the answer to a form is a status, XML, or another page", async () =
   assertEquals((await send({ success_action_status: "500" })).status, 204);
   const moved = await send({ success_action_redirect: "https://app.example/done?a=1" });
   const etag = encodeURIComponent(created.header("etag") ?? "");
-  assertEquals([moved.status, moved.header("location")], [
-    ...[303, `https://app.example/done?a=1&bucket=photos&key=anna%2Fa&etag=${etag}`],
-  ]);
+  assertEquals(
+    [moved.status, moved.header("location")],
+    [...[303, `https://app.example/done?a=1&bucket=photos&key=anna%2Fa&etag=${etag}`]],
+  );
   assertEquals((await send({ success_action_redirect: "javascript:alert(1)" })).status, 204);
 });
 
@@ -150,16 +150,10 @@ testWithNet("a form is refused like any other upload, and the connection goes on
       [formOf(signed, { content: "1" }), "EntityTooSmall"],
       [formOf(signed, { content: "123456789" }), "EntityTooLarge"],
       [formOf(sign(fields, { policy: loose }), { content: "12345678901" }), "EntityTooLarge"],
-      [
-        formOf(sign({ ...fields, "x-amz-copy-source": "b/a" }, { policy: copying })),
-        "NotImplemented",
-      ],
+      [formOf(sign({ ...fields, "x-amz-copy-source": "b/a" }, { policy: copying })), "NotImplemented"],
       [{ ...formOf(signed), target: "/other" }, "AccessDenied"],
       [{ ...formOf(signed), body: "none" }, "MalformedPOSTRequest"],
-      [
-        { ...formOf(signed), headers: { "Content-Type": "multipart/form-data" } },
-        "MalformedPOSTRequest",
-      ],
+      [{ ...formOf(signed), headers: { "Content-Type": "multipart/form-data" } }, "MalformedPOSTRequest"],
     ] as const
   ) {
     assertEquals(textsIn(await connection.ask(form), "Code"), [code]);

@@ -6,11 +6,21 @@ import type { HttpAnswer } from "../exchange.ts";
 import { clientOf, startS3Ring, textsIn } from "./s3_ring.ts";
 
 /** Keys that are also names of files, and keys that only S3 allows. */
-const keys = [
-  ...["a", "a/", "a/b", "a/b/c", "a//b", "a b+c", "a%20", "b-1", "b/", "b/../c", "b/x", "b/y/1"],
-  ...["b/y/2", "b0", "B", "è", "e\u0301", "z/1", "z/2", "z/3", "😀", "\uffee", "\\", "..", "/"],
-  ...["／", "＼", "a//c/d", "b\x01", "b␁", "//a", "z/e\u0301/1", "z/e\u0301//2", "‛", "‛‛＼"],
-];
+const keys = [...["a", "a/", "a/b", "a/b/c", "a//b", "a b+c", "a%20", "b-1", "b/", "b/../c", "b/x", "b/y/1"], ...[
+  "b/y/2",
+  "b0",
+  "B",
+  "è",
+  "e\u0301",
+  "z/1",
+  "z/2",
+  "z/3",
+  "😀",
+  "\uffee",
+  "\\",
+  "..",
+  "/",
+], ...["／", "＼", "a//c/d", "b\x01", "b␁", "//a", "z/e\u0301/1", "z/e\u0301//2", "‛", "‛‛＼"]];
 
 function compareBytes(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
@@ -28,8 +38,9 @@ function expectedList(prefix: string, delimiter: string): string[] {
 /** The keys and the common prefixes in a list. */
 function entriesIn(page: HttpAnswer) {
   const listed = textsIn(page, "Key").map(decodeURIComponent);
-  const groups = [...page.text.matchAll(/<CommonPrefixes><Prefix>([^<]*)/g)]
-    .map(([, text = ""]) => decodeURIComponent(text));
+  const groups = [...page.text.matchAll(/<CommonPrefixes><Prefix>([^<]*)/g)].map(([, text = ""]) =>
+    decodeURIComponent(text)
+  );
   const entries = [...listed, ...groups.map((group) => `${group}*`)].sort(compareBytes);
   return { listed, groups, entries };
 }
@@ -53,12 +64,14 @@ testWithNet("a list in pages of any length has each key and prefix once, in orde
           const found: string[] = [];
           for (let next: string | undefined = ""; next !== undefined;) {
             const query: Record<string, string> = {
-              ...{ "encoding-type": "url", "max-keys": String(max), prefix, delimiter },
+              "encoding-type": "url",
+              "max-keys": String(max),
+              prefix,
+              delimiter,
               ...(version === 2 && { "list-type": "2" }),
               ...(next !== "" && { [version === 2 ? "continuation-token" : "marker"]: next }),
             };
-            const parameters = Object.entries(query)
-              .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
+            const parameters = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
             const page = await s3(`/b01?${parameters.join("&")}`);
             const { listed, groups, entries } = entriesIn(page);
             assertEquals(entries.length <= max, true);

@@ -28,12 +28,14 @@ function targetOf(key: string, bucket = "data"): string {
 
 /** Starts a ring with all these objects. */
 async function withObjects(
-  act: (parts: {
-    readonly ring: Ring;
-    readonly client: RingClient;
-    readonly s3: ReturnType<typeof clientOf>;
-    readonly list: (query?: string) => Promise<string[]>;
-  }) => Promise<void>,
+  act: (
+    parts: {
+      readonly ring: Ring;
+      readonly client: RingClient;
+      readonly s3: ReturnType<typeof clientOf>;
+      readonly list: (query?: string) => Promise<string[]>;
+    },
+  ) => Promise<void>,
 ): Promise<void> {
   await using ring = await startS3Ring({ size: 2, web: { listing: true } });
   const s3 = clientOf(ring);
@@ -94,21 +96,22 @@ testWithNet(
     }),
 );
 
-testWithNet(
-  "a change of many files, and its undo, keep the keys",
-  () =>
-    withObjects(async ({ client, list }) => {
-      const records = await Array.fromAsync(client.list("data/"));
-      await client.change(records.map(({ name, stamp }) => ({ name, replaces: stamp })));
-      assertEquals(await list(), []);
-      const deleted = records.map(({ name, sha256, size, contentType, more }) => ({
-        ...{ name, sha256, size, contentType, replaces: "" as const },
-        ...(more !== undefined && { more }),
-      }));
-      await client.change(deleted);
-      assertEquals(await list(), keys);
-    }),
-);
+testWithNet("a change of many files, and its undo, keep the keys", () =>
+  withObjects(async ({ client, list }) => {
+    const records = await Array.fromAsync(client.list("data/"));
+    await client.change(records.map(({ name, stamp }) => ({ name, replaces: stamp })));
+    assertEquals(await list(), []);
+    const deleted = records.map(({ name, sha256, size, contentType, more }) => ({
+      name,
+      sha256,
+      size,
+      contentType,
+      replaces: "" as const,
+      ...(more !== undefined && { more }),
+    }));
+    await client.change(deleted);
+    assertEquals(await list(), keys);
+  }));
 
 testWithNet(
   "versions, copies and deletions of many objects have the same keys",
@@ -123,8 +126,9 @@ testWithNet(
       }
       assertEquals(await list("&prefix=copy%2F"), keys.map((key) => `copy/${key}`));
       const escape = (key: string) => key.replace("\x07", "&#7;");
-      const objects = keys.filter((key) => !key.includes("\x07"))
-        .map((key) => `<Object><Key>${escape(key)}</Key></Object>`);
+      const objects = keys.filter((key) => !key.includes("\x07")).map((key) =>
+        `<Object><Key>${escape(key)}</Key></Object>`
+      );
       const body = `<Delete>${objects.join("")}</Delete>`;
       assertEquals((await s3({ method: "POST", target: "/data?delete", body })).status, 200);
       await s3({ method: "DELETE", target: targetOf("bell\x07") });
@@ -153,46 +157,37 @@ testWithNet(
     }),
 );
 
-testWithNet(
-  "an object without content whose key ends with a slash is a folder for WebDAV",
-  async () => {
-    await using ring = await startS3Ring({ web: { listing: true } });
-    const s3 = clientOf(ring);
-    await s3({ method: "PUT", target: "/data" });
-    const dav = async (method: string, path: string) => {
-      const url = new URL(path, ring.server().web);
-      const answer = await fetch(url, {
-        method,
-        headers: { "Authorization": `Bearer ${secretKey}`, "Depth": "1" },
-      });
-      return { status: answer.status, text: await answer.text() };
-    };
-    const meta = { "x-amz-meta-mode": "0755" };
-    assertEquals(
-      (await s3({ method: "PUT", target: "/data/s3%20b/", headers: meta, body: "" })).status,
-      200,
-    );
-    const found = await s3({ method: "HEAD", target: "/data/s3%20b/" });
-    assertEquals([found.status, found.header("x-amz-meta-mode")], [200, "0755"]);
-    assertEquals((await dav("PROPFIND", "data/s3%20b/")).status, 207);
-    assertEquals((await dav("MKCOL", "data/s3%20b/")).status, 405);
-    assertEquals((await dav("MKCOL", "data/dav")).status, 201);
-    await s3({ method: "PUT", target: "/data/dav-2/", body: "" });
-    const list = async () => textsIn(await s3("/data"), "Key");
-    assertEquals(await list(), ["dav-2/", "dav/", "s3 b/"]);
-    assertEquals((await s3({ method: "DELETE", target: "/data" })).status, 409);
-    assertEquals((await s3({ method: "DELETE", target: "/data/dav/" })).status, 204);
-    assertEquals((await dav("PROPFIND", "data/dav")).status, 404);
-    // With content it is a file, and without it a folder again.
-    await s3({ method: "PUT", target: "/data/s3%20b/", body: "text" });
-    assertEquals((await s3("/data/s3%20b/")).text, "text");
-    await s3({ method: "PUT", target: "/data/s3%20b/", body: "" });
-    assertEquals((await s3("/data/s3%20b/")).text, "");
-    assertEquals(await list(), ["dav-2/", "s3 b/"]);
-    for (const key of await list()) await s3({ method: "DELETE", target: targetOf(key) });
-    assertEquals((await s3({ method: "DELETE", target: "/data" })).status, 204);
-  },
-);
+testWithNet("an object without content whose key ends with a slash is a folder for WebDAV", async () => {
+  await using ring = await startS3Ring({ web: { listing: true } });
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/data" });
+  const dav = async (method: string, path: string) => {
+    const url = new URL(path, ring.server().web);
+    const answer = await fetch(url, { method, headers: { "Authorization": `Bearer ${secretKey}`, "Depth": "1" } });
+    return { status: answer.status, text: await answer.text() };
+  };
+  const meta = { "x-amz-meta-mode": "0755" };
+  assertEquals((await s3({ method: "PUT", target: "/data/s3%20b/", headers: meta, body: "" })).status, 200);
+  const found = await s3({ method: "HEAD", target: "/data/s3%20b/" });
+  assertEquals([found.status, found.header("x-amz-meta-mode")], [200, "0755"]);
+  assertEquals((await dav("PROPFIND", "data/s3%20b/")).status, 207);
+  assertEquals((await dav("MKCOL", "data/s3%20b/")).status, 405);
+  assertEquals((await dav("MKCOL", "data/dav")).status, 201);
+  await s3({ method: "PUT", target: "/data/dav-2/", body: "" });
+  const list = async () => textsIn(await s3("/data"), "Key");
+  assertEquals(await list(), ["dav-2/", "dav/", "s3 b/"]);
+  assertEquals((await s3({ method: "DELETE", target: "/data" })).status, 409);
+  assertEquals((await s3({ method: "DELETE", target: "/data/dav/" })).status, 204);
+  assertEquals((await dav("PROPFIND", "data/dav")).status, 404);
+  // With content it is a file, and without it a folder again.
+  await s3({ method: "PUT", target: "/data/s3%20b/", body: "text" });
+  assertEquals((await s3("/data/s3%20b/")).text, "text");
+  await s3({ method: "PUT", target: "/data/s3%20b/", body: "" });
+  assertEquals((await s3("/data/s3%20b/")).text, "");
+  assertEquals(await list(), ["dav-2/", "s3 b/"]);
+  for (const key of await list()) await s3({ method: "DELETE", target: targetOf(key) });
+  assertEquals((await s3({ method: "DELETE", target: "/data" })).status, 204);
+});
 
 testWithNet("a key that is too long is refused before its content is sent", async () => {
   await using ring = await startS3Ring();
@@ -212,8 +207,7 @@ testWithNet(
   () =>
     withObjects(async ({ client, s3, list }) => {
       const body = new TextEncoder().encode("old");
-      const hide = (key: string) =>
-        client.put(hiddenNameOf({ bucket: "data", key }), { size: body.length, body });
+      const hide = (key: string) => client.put(hiddenNameOf({ bucket: "data", key }), { size: body.length, body });
       for (const key of ["2026//old", "dir/", "2026//b.txt"]) await hide(key);
       const all = [...keys, "2026//old", "dir/"].sort();
       assertEquals(await list(), all);

@@ -26,10 +26,7 @@ testWithNet("an object is a file for HTTP, at every server, with its header fiel
   const etag = `"${createHash("md5").update("héllo").digest("hex")}"`;
   assertEquals([put.status, put.header("etag")], [200, etag]);
   const overHttp = await ask(portOf(ring, 1), "/photos/a.html");
-  assertEquals([overHttp.text, overHttp.header("content-type")], [
-    "héllo",
-    "text/html; charset=utf-8",
-  ]);
+  assertEquals([overHttp.text, overHttp.header("content-type")], ["héllo", "text/html; charset=utf-8"]);
   assertEquals(overHttp.header("cache-control"), "max-age=60");
   assertEquals(overHttp.header("content-disposition"), headers["content-disposition"]);
   assertEquals(overHttp.header("last-modified"), "Tue, 14 Nov 2023 22:13:20 GMT");
@@ -52,9 +49,11 @@ testWithNet("a file that HTTP has put is an object with its date", async () => {
   const md5 = createHash("md5").update("text").digest("base64");
   assertEquals(described.header("x-amz-meta-md5chksum"), md5);
   const dated = await s3({
-    ...{ method: "PUT", target: "/docs/%C3%A9.txt" },
+    method: "PUT",
+    target: "/docs/%C3%A9.txt",
     headers: {
-      ...{ "x-amz-copy-source": "docs/%C3%A9.txt", "x-amz-metadata-directive": "REPLACE" },
+      "x-amz-copy-source": "docs/%C3%A9.txt",
+      "x-amz-metadata-directive": "REPLACE",
       "x-amz-meta-mtime": "1700000000.000123456",
     },
   });
@@ -74,12 +73,9 @@ testWithNet("ranges, conditions and overridden fields are as for Amazon", async 
   const s3 = clientOf(ring);
   await s3({ method: "PUT", target: "/b01" });
   const etag = (await s3({ method: "PUT", target: "/b01/a", body: "0123456789" })).header("etag");
-  const get = (headers: Record<string, string>, query = "") =>
-    s3({ target: `/b01/a${query}`, headers });
+  const get = (headers: Record<string, string>, query = "") => s3({ target: `/b01/a${query}`, headers });
   const part = await get({ range: "bytes=2-4" });
-  assertEquals([part.status, part.text, part.header("content-range")], [
-    ...[206, "234", "bytes 2-4/10"],
-  ]);
+  assertEquals([part.status, part.text, part.header("content-range")], [...[206, "234", "bytes 2-4/10"]]);
   assertEquals((await get({ range: "bytes=20-" })).status, 416);
   assertEquals((await get({ "if-none-match": etag ?? "" })).status, 304);
   assertEquals((await get({ "if-match": '"00"' })).status, 412);
@@ -94,47 +90,38 @@ testWithNet("ranges, conditions and overridden fields are as for Amazon", async 
   assertEquals((await s3("/b01/a")).text, "new");
 });
 
-testWithNet(
-  "header fields with umlauts are signed, stored, and sent again as they were",
-  async () => {
-    await using ring = await startS3Ring();
-    const s3 = clientOf(ring);
-    await s3({ method: "PUT", target: "/mail", headers: { "x-amz-acl": "public-read" } });
-    // The UTF-8 of "à" ends with a byte that is a space in Latin-1.
-    const headers = {
-      "content-disposition": 'attachment; filename="Müller Łódź 🎉.pdf"',
-      "x-amz-meta-name": "voilà",
-    };
-    const at = { method: "PUT", target: "/mail/1", body: "x" };
-    assertEquals((await s3({ ...at, headers })).status, 200);
-    const copied = { "x-amz-copy-source": "mail/1" };
-    assertEquals(
-      (await s3({ method: "PUT", target: "/mail/%C3%BC", headers: copied })).status,
-      200,
-    );
-    const again = { "x-amz-copy-source": "mail/ü" };
-    assertEquals((await s3({ method: "PUT", target: "/mail/2", headers: again })).status, 200);
-    for (const name of ["1", "2"]) {
-      const answers = [await s3(`/mail/${name}`), await ask(portOf(ring), `/mail/${name}`)];
-      for (const answer of answers) {
-        const disposition = answer.header("content-disposition");
-        assertEquals([answer.status, disposition], [200, headers["content-disposition"]]);
-      }
-      assertEquals(answers[0]?.header("x-amz-meta-name"), headers["x-amz-meta-name"]);
+testWithNet("header fields with umlauts are signed, stored, and sent again as they were", async () => {
+  await using ring = await startS3Ring();
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/mail", headers: { "x-amz-acl": "public-read" } });
+  // The UTF-8 of "à" ends with a byte that is a space in Latin-1.
+  const headers = { "content-disposition": 'attachment; filename="Müller Łódź 🎉.pdf"', "x-amz-meta-name": "voilà" };
+  const at = { method: "PUT", target: "/mail/1", body: "x" };
+  assertEquals((await s3({ ...at, headers })).status, 200);
+  const copied = { "x-amz-copy-source": "mail/1" };
+  assertEquals((await s3({ method: "PUT", target: "/mail/%C3%BC", headers: copied })).status, 200);
+  const again = { "x-amz-copy-source": "mail/ü" };
+  assertEquals((await s3({ method: "PUT", target: "/mail/2", headers: again })).status, 200);
+  for (const name of ["1", "2"]) {
+    const answers = [await s3(`/mail/${name}`), await ask(portOf(ring), `/mail/${name}`)];
+    for (const answer of answers) {
+      const disposition = answer.header("content-disposition");
+      assertEquals([answer.status, disposition], [200, headers["content-disposition"]]);
     }
-    const v2 = signedFieldsV2({ ...at, headers }, { secretKey });
-    assertEquals((await ask(portOf(ring), { ...at, headers: v2 })).status, 200);
+    assertEquals(answers[0]?.header("x-amz-meta-name"), headers["x-amz-meta-name"]);
+  }
+  const v2 = signedFieldsV2({ ...at, headers }, { secretKey });
+  assertEquals((await ask(portOf(ring), { ...at, headers: v2 })).status, 200);
 
-    const link = (name: string) => {
-      const query = `response-content-disposition=${encodeURIComponent(name)}`;
-      return signedLink({ path: "/mail/1", query, seconds: 60 }, { secretKey });
-    };
-    const named = await ask(portOf(ring), link('inline; filename="Ünal.pdf"'));
-    assertEquals(named.header("content-disposition"), 'inline; filename="Ünal.pdf"');
-    const split = await ask(portOf(ring), link("inline\r\nSet-Cookie: a=b"));
-    assertEquals([split.status, textsIn(split, "Code")], [400, ["InvalidArgument"]]);
-  },
-);
+  const link = (name: string) => {
+    const query = `response-content-disposition=${encodeURIComponent(name)}`;
+    return signedLink({ path: "/mail/1", query, seconds: 60 }, { secretKey });
+  };
+  const named = await ask(portOf(ring), link('inline; filename="Ünal.pdf"'));
+  assertEquals(named.header("content-disposition"), 'inline; filename="Ünal.pdf"');
+  const split = await ask(portOf(ring), link("inline\r\nSet-Cookie: a=b"));
+  assertEquals([split.status, textsIn(split, "Code")], [400, ["InvalidArgument"]]);
+});
 
 testWithNet("a copy keeps the metadata, or gets new ones", async () => {
   await using ring = await startS3Ring();
@@ -210,26 +197,23 @@ testWithNet("objects of one request are deleted at one moment", async () => {
   assertEquals(textsIn(await s3("/b01"), "Key"), ["changed"]);
 });
 
-testWithNet(
-  "what others write while objects are deleted stays, if the client expects the old",
-  async () => {
-    await using ring = await startS3Ring({ size: 3 });
-    const [s3, other] = [clientOf(ring), clientOf(ring, 1)];
-    await s3({ method: "PUT", target: "/b01" });
-    for (let round = 0; round < 8; round++) {
-      const old = await s3({ method: "PUT", target: "/b01/a", body: `old ${round}` });
-      await s3({ method: "PUT", target: "/b01/b", body: "" });
-      const body = listOf([`<Key>a</Key><ETag>${old.header("etag")}</ETag>`, "<Key>b</Key>"]);
-      const [deleted, put] = await Promise.all([
-        s3({ method: "POST", target: "/b01?delete", body }),
-        other({ method: "PUT", target: "/b01/a", body: `new ${round}` }),
-      ]);
-      assertEquals([deleted.status, put.status], [200, 200]);
-      assertEquals((await other("/b01/a")).text, `new ${round}`);
-      assertEquals((await other("/b01/b")).status, 404);
-    }
-  },
-);
+testWithNet("what others write while objects are deleted stays, if the client expects the old", async () => {
+  await using ring = await startS3Ring({ size: 3 });
+  const [s3, other] = [clientOf(ring), clientOf(ring, 1)];
+  await s3({ method: "PUT", target: "/b01" });
+  for (let round = 0; round < 8; round++) {
+    const old = await s3({ method: "PUT", target: "/b01/a", body: `old ${round}` });
+    await s3({ method: "PUT", target: "/b01/b", body: "" });
+    const body = listOf([`<Key>a</Key><ETag>${old.header("etag")}</ETag>`, "<Key>b</Key>"]);
+    const [deleted, put] = await Promise.all([
+      s3({ method: "POST", target: "/b01?delete", body }),
+      other({ method: "PUT", target: "/b01/a", body: `new ${round}` }),
+    ]);
+    assertEquals([deleted.status, put.status], [200, 200]);
+    assertEquals((await other("/b01/a")).text, `new ${round}`);
+    assertEquals((await other("/b01/b")).status, 404);
+  }
+});
 
 testWithNet("a request that fails gets Amazon's code, and changes nothing", async () => {
   await using ring = await startS3Ring();
@@ -307,10 +291,8 @@ testWithNet("a link does what its header fields say, though they are in its quer
   const [port, s3] = [portOf(ring), clientOf(ring)];
   await s3({ method: "PUT", target: "/b01" });
   await s3({ method: "PUT", target: "/b01/a", body: "text" });
-  const linkTo = (path: string, query = "") =>
-    signedLink({ method: "PUT", path, seconds: 60, query }, { secretKey });
-  const put = async (target: string, body = "") =>
-    (await ask(port, { method: "PUT", target, body })).status;
+  const linkTo = (path: string, query = "") => signedLink({ method: "PUT", path, seconds: 60, query }, { secretKey });
+  const put = async (target: string, body = "") => (await ask(port, { method: "PUT", target, body })).status;
   // As the AWS SDK for JavaScript makes them.
   const sum = "x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-sdk-checksum-algorithm=CRC32";
   const fields = `${sum}&x-amz-acl=public-read&x-amz-meta-color=blue&x-id=PutObject`;
@@ -321,8 +303,7 @@ testWithNet("a link does what its header fields say, though they are in its quer
   assertEquals((await s3("/b01/copy")).text, "text");
   assertEquals(await put(linkTo("/b01/a", "x-amz-tagging=a%3Db"), "new"), 501);
   // Others cannot add fields to a link, or make it one of version 4.
-  const sign = (text: string) =>
-    encodeURIComponent(createHmac("sha1", secretKey).update(text).digest("base64"));
+  const sign = (text: string) => encodeURIComponent(createHmac("sha1", secretKey).update(text).digest("base64"));
   const expires = Math.floor(Date.now() / 1000) + 60;
   const old = `/b01/closed?AWSAccessKeyId=ring&Expires=${expires}&Signature=` +
     sign(`PUT\n\n\n${expires}\n/b01/closed`);
@@ -357,14 +338,13 @@ testWithNet("WebDAV copies an object with its metadata", async () => {
   const headers = { "x-amz-meta-color": "blue" };
   const put = await s3({ method: "PUT", target: "/b01/a", headers, body: "text" });
   const copied = await ask(portOf(ring), {
-    ...{ method: "COPY", target: "/b01/a" },
+    method: "COPY",
+    target: "/b01/a",
     headers: { ...basic, "Destination": "/b01/b" },
   });
   assertEquals(copied.status, 201);
   const copy = await s3("/b01/b");
-  assertEquals([copy.header("etag"), copy.header("x-amz-meta-color")], [
-    ...[put.header("etag"), "blue"],
-  ]);
+  assertEquals([copy.header("etag"), copy.header("x-amz-meta-color")], [...[put.header("etag"), "blue"]]);
 });
 
 testWithNet("nothing is stored while an older server would lose its metadata", async () => {
@@ -387,12 +367,12 @@ testWithNet("the ring's own files are in no bucket", async () => {
     const targets = [`/${own}`, `/_ring%2Fcertificates/example.com`, "/_ring?list-type=2"];
     const calls = [
       ...targets.map((target) => ({ target })),
-      ...["/..?uploadId=0", "/../a", "/%2F/a", "/a%5C/b", "/_ring/uploads"].map((target) => ({
-        target,
+      ...["/..?uploadId=0", "/../a", "/%2F/a", "/a%5C/b", "/_ring/uploads"].map((target) => ({ target })),
+      ...[own, `/${own}`, "_ring%2Fcertificates/example.com", "../a"].map((source) => ({
+        method: "PUT",
+        target: "/b01/copy",
+        headers: headers(source),
       })),
-      ...[own, `/${own}`, "_ring%2Fcertificates/example.com", "../a"].map((source) => (
-        { method: "PUT", target: "/b01/copy", headers: headers(source) }
-      )),
       { method: "PUT", target: `/${own}`, body: "" },
       { method: "DELETE", target: `/${own}` },
     ];

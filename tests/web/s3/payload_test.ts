@@ -9,14 +9,13 @@ import { S3Error } from "../../../lib/web/s3/s3_error.ts";
 const encoder = new TextEncoder();
 
 /** Reads a body that has come with these header fields. */
-async function read(
-  text: string,
-  headers: IncomingHttpHeaders,
-  options: Partial<PayloadOptions> = {},
-) {
+async function read(text: string, headers: IncomingHttpHeaders, options: Partial<PayloadOptions> = {}) {
   const body = encoder.encode(text);
   const request = {
-    ...{ method: "PUT", url: "/a/b", socket: new Socket(), body },
+    method: "PUT",
+    url: "/a/b",
+    socket: new Socket(),
+    body,
     headers: { "content-length": String(body.length), ...headers },
   };
   const payload = new Payload(request, { bytesMax: 100_000, ...options });

@@ -9,9 +9,7 @@ const withSecret = { "Authorization": `Bearer ${secretKey}` };
 
 /** The statuses of a GET without the secret, at each server. */
 function statuses(ring: Ring, target: string): Promise<number[]> {
-  return Promise.all(
-    ring.servers.map(async (_, index) => (await ask(portOf(ring, index), target)).status),
-  );
+  return Promise.all(ring.servers.map(async (_, index) => (await ask(portOf(ring, index), target)).status));
 }
 
 testWithNet("a bucket that S3 makes is private at every server until it is opened", async () => {
@@ -24,24 +22,17 @@ testWithNet("a bucket that S3 makes is private at every server until it is opene
     assertEquals(await statuses(ring, target), [401, 401], target);
   }
   const propfind = (headers = {}) =>
-    ask(portOf(ring, 1), {
-      method: "PROPFIND",
-      target: "/",
-      headers: { "Depth": "1", ...headers },
-    });
+    ask(portOf(ring, 1), { method: "PROPFIND", target: "/", headers: { "Depth": "1", ...headers } });
   assertEquals((await propfind()).text.includes("b01"), false);
   assertEquals((await propfind(withSecret)).text.includes("b01"), true);
   assertEquals((await ask(portOf(ring, 1), "/")).text.includes("b01"), false);
   const found = await ask(portOf(ring, 1), { target: "/b01/a", headers: withSecret });
   assertEquals([found.text, found.header("cache-control")], ["text", "private, no-cache"]);
   assertEquals(textsIn(await s3("/b01?acl"), "Permission"), ["FULL_CONTROL"]);
-  const setAcl = (acl: string, target = "/b01?acl") =>
-    s3({ method: "PUT", target, headers: { "x-amz-acl": acl } });
+  const setAcl = (acl: string, target = "/b01?acl") => s3({ method: "PUT", target, headers: { "x-amz-acl": acl } });
   // One object can be open in a private bucket.
   assertEquals((await setAcl("public-read", "/b01/a?acl")).status, 200);
-  assertEquals([await statuses(ring, "/b01/a"), await statuses(ring, "/b01/c/d.html")], [
-    ...[[200, 200], [401, 401]],
-  ]);
+  assertEquals([await statuses(ring, "/b01/a"), await statuses(ring, "/b01/c/d.html")], [...[[200, 200], [401, 401]]]);
   assertEquals(textsIn(await s3("/b01/a?acl"), "Permission"), ["READ", "FULL_CONTROL"]);
   assertEquals((await setAcl("private", "/b01/a?acl")).status, 200);
   assertEquals(await statuses(ring, "/b01/a"), [401, 401]);
@@ -167,9 +158,7 @@ testWithNet("an object with any key can be opened for clients without a signatur
 });
 
 testWithNet("an ACL that the ring cannot keep is refused", async () => {
-  for (
-    const [web, acl] of [[{ isPrivate: true }, "public-read"], [{}, "public-read-write"]] as const
-  ) {
+  for (const [web, acl] of [[{ isPrivate: true }, "public-read"], [{}, "public-read-write"]] as const) {
     await using ring = await startS3Ring({ web });
     const headers = { "x-amz-acl": acl };
     const made = await clientOf(ring)({ method: "PUT", target: "/b01", headers });
@@ -178,20 +167,17 @@ testWithNet("an ACL that the ring cannot keep is refused", async () => {
   }
 });
 
-testWithNet(
-  "scripts of a deleted private bucket are not sent to pages that are still open",
-  async () => {
-    await using ring = await startS3Ring();
-    const s3 = clientOf(ring);
-    const [script, target] = ["/b01/app.3f2a9c1d.js", "/b01"];
-    await s3({ method: "PUT", target });
-    await s3({ method: "PUT", target: script, body: "secret()" });
-    await s3({ method: "DELETE", target: script });
-    assertEquals(await statuses(ring, script), [401]);
-    assertEquals((await s3({ method: "DELETE", target })).status, 204);
-    assertEquals(await statuses(ring, script), [401]);
-  },
-);
+testWithNet("scripts of a deleted private bucket are not sent to pages that are still open", async () => {
+  await using ring = await startS3Ring();
+  const s3 = clientOf(ring);
+  const [script, target] = ["/b01/app.3f2a9c1d.js", "/b01"];
+  await s3({ method: "PUT", target });
+  await s3({ method: "PUT", target: script, body: "secret()" });
+  await s3({ method: "DELETE", target: script });
+  assertEquals(await statuses(ring, script), [401]);
+  assertEquals((await s3({ method: "DELETE", target })).status, 204);
+  assertEquals(await statuses(ring, script), [401]);
+});
 
 testWithNet("a private bucket stays private when WebDAV copies or renames it", async () => {
   await using ring = await startS3Ring();
@@ -215,8 +201,7 @@ testWithNet("an open bucket is listed without a signature, and a private one is 
   for (const target of ["/open/a", "/open/b/c", "/b01/a"]) {
     await s3({ method: "PUT", target, body: "text" });
   }
-  const list = (bucket: string) =>
-    ask(portOf(ring), `/${bucket}?list-type=2&prefix=&delimiter=%2F&encoding-type=url`);
+  const list = (bucket: string) => ask(portOf(ring), `/${bucket}?list-type=2&prefix=&delimiter=%2F&encoding-type=url`);
   const found = await list("open");
   assertEquals([textsIn(found, "Key"), textsIn(found, "Prefix")], [["a"], ["", "b/"]]);
   // rclone asks in version 1.

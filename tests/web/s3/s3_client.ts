@@ -36,21 +36,25 @@ export function signedRequest(call: S3Call, by: Signer) {
   const date = dateOf(signer);
   const sha256 = createHash("sha256").update(body ?? "").digest("hex");
   const headers: Record<string, string> = {
-    ...{ "host": host, "x-amz-content-sha256": sha256, "x-amz-date": date },
+    "host": host,
+    "x-amz-content-sha256": sha256,
+    "x-amz-date": date,
     ...call.headers,
   };
   const names = Object.keys(headers).sort();
   const [path = "", query = ""] = target.split("?");
-  const canonical = [
-    ...[method, path, canonicalQuery(query)],
-    ...names.map((name) => `${name}:${headers[name]}`),
-    ...["", names.join(";"), headers["x-amz-content-sha256"]],
-  ].join("\n");
+  const canonical = [...[method, path, canonicalQuery(query)], ...names.map((name) => `${name}:${headers[name]}`), ...[
+    "",
+    names.join(";"),
+    headers["x-amz-content-sha256"],
+  ]].join("\n");
   const { accessKey = "ring" } = signer;
   const signature = sign(canonical, signer);
   const { host: _, ...others } = headers;
   return {
-    ...{ method, target, ...(body === undefined ? {} : { body }) },
+    method,
+    target,
+    ...(body === undefined ? {} : { body }),
     headers: {
       "Host": host,
       ...others,
@@ -108,17 +112,17 @@ export function signedLink(
 ): string {
   const signer = { at: Date.now(), ...by };
   const date = dateOf(signer);
-  const query = canonicalQuery([
-    ...(parameters === "" ? [] : [parameters]),
-    "X-Amz-Algorithm=AWS4-HMAC-SHA256",
-    `X-Amz-Credential=${encodeURIComponent(`${signer.accessKey ?? "ring"}/${scopeOf(date)}`)}`,
-    `X-Amz-Date=${date}`,
-    `X-Amz-Expires=${seconds}`,
-    "X-Amz-SignedHeaders=host",
-  ].join("&"));
-  const canonical = [method, path, query, `host:${host}`, "", "host", "UNSIGNED-PAYLOAD"].join(
-    "\n",
+  const query = canonicalQuery(
+    [
+      ...(parameters === "" ? [] : [parameters]),
+      "X-Amz-Algorithm=AWS4-HMAC-SHA256",
+      `X-Amz-Credential=${encodeURIComponent(`${signer.accessKey ?? "ring"}/${scopeOf(date)}`)}`,
+      `X-Amz-Date=${date}`,
+      `X-Amz-Expires=${seconds}`,
+      "X-Amz-SignedHeaders=host",
+    ].join("&"),
   );
+  const canonical = [method, path, query, `host:${host}`, "", "host", "UNSIGNED-PAYLOAD"].join("\n");
   return `${path}?${query}&X-Amz-Signature=${sign(canonical, signer)}`;
 }
 
@@ -137,10 +141,8 @@ function canonicalQuery(query: string): string {
 
 function sign(canonical: string, signer: Signer): string {
   const date = dateOf(signer);
-  const text = [
-    ...["AWS4-HMAC-SHA256", date, scopeOf(date)],
-    createHash("sha256").update(canonical).digest("hex"),
-  ].join("\n");
+  const text = [...["AWS4-HMAC-SHA256", date, scopeOf(date)], createHash("sha256").update(canonical).digest("hex")]
+    .join("\n");
   let key: Uint8Array | string = `AWS4${signer.secretKey}`;
   for (const part of scopeOf(date).split("/")) {
     key = createHmac("sha256", key).update(part).digest();

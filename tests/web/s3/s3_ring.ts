@@ -10,10 +10,7 @@ export const secretKey: string = Secret.generate();
 /** Starts servers with a secret. */
 export function startS3Ring({ size = 1, web = {} }: { size?: number; web?: WebOptions } = {}) {
   const secret = new Secret(secretKey);
-  return Ring.start({
-    size,
-    server: { secret, web: { ip: "127.0.0.1", port: 0, secret, ...web } },
-  });
+  return Ring.start({ size, server: { secret, web: { ip: "127.0.0.1", port: 0, secret, ...web } } });
 }
 
 /** The HTTP port of a server. */

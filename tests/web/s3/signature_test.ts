@@ -2,12 +2,7 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import { createHmac } from "node:crypto";
 import { isSigned } from "../../../lib/web/http/request.ts";
 import { S3Error } from "../../../lib/web/s3/s3_error.ts";
-import {
-  checkFields,
-  checkTime,
-  isSignedWith,
-  readSignature,
-} from "../../../lib/web/s3/signature.ts";
+import { checkFields, checkTime, isSignedWith, readSignature } from "../../../lib/web/s3/signature.ts";
 import recorded from "./recorded_requests.json" with { type: "json" };
 import { signedLink, signedRequest } from "./s3_client.ts";
 
@@ -108,7 +103,8 @@ Deno.test("a header field that makes an upload a copy has to be signed", () => {
 
 Deno.test("a body whose hash the client has not signed is refused", () => {
   const { headers: { "x-amz-content-sha256": _, ...headers }, ...request } = requestFrom({
-    ...{ method: "PUT", target: "/a/b" },
+    method: "PUT",
+    target: "/a/b",
   });
   const check = (more: Record<string, string>) => () =>
     checkFields(readSignature({ ...request, headers }), { ...headers, ...more });
@@ -129,10 +125,7 @@ Deno.test("malformed signatures are refused with the reason", () => {
     [read("AWS"), "AuthorizationHeaderMalformed"],
     [read("", "/?X-Amz-Algorithm=AWS4-HMAC-SHA256"), "AuthorizationQueryParametersError"],
     [read("", "/?X-Amz-Algorithm=%ff"), "InvalidURI"],
-    [
-      read(`AWS4-HMAC-SHA256 ${credential.replace("s3", "iam")}, SignedHeaders=a, Signature=b`),
-      "NotImplemented",
-    ],
+    [read(`AWS4-HMAC-SHA256 ${credential.replace("s3", "iam")}, SignedHeaders=a, Signature=b`), "NotImplemented"],
   ] as const;
   for (const [act, code = "AuthorizationHeaderMalformed"] of cases) assertEquals(codeOf(act), code);
 });

@@ -42,10 +42,7 @@ testWithNet("a body that is not the signed one is refused, for every operation",
     [{ ...listed, body: "" }, listOf("a"), "XAmzContentSHA256Mismatch"],
     [{ ...listed, body: listOf("b") }, "", "XAmzContentSHA256Mismatch"],
     [{ ...listed, headers: unsigned }, listOf("a"), "InvalidRequest"],
-    [
-      { ...listed, headers: { ...unsigned, "content-md5": md5(listOf("b")) } },
-      ...[listOf("a"), "BadDigest"] as const,
-    ],
+    [{ ...listed, headers: { ...unsigned, "content-md5": md5(listOf("b")) } }, ...[listOf("a"), "BadDigest"] as const],
     [
       { ...listed, headers: { ...unsigned, "x-amz-checksum-crc32": "AAAAAA==" } },
       ...[listOf("a"), "BadDigest"] as const,
@@ -58,10 +55,7 @@ testWithNet("a body that is not the signed one is refused, for every operation",
       { method: "PUT", target: "/b01/a?acl", body: aclWith("") },
       ...[aclWith(grantToAll), "XAmzContentSHA256Mismatch"] as const,
     ],
-    [
-      { method: "PUT", target: "/b01?acl", headers: unsigned },
-      ...[aclWith(grantToAll), "InvalidRequest"] as const,
-    ],
+    [{ method: "PUT", target: "/b01?acl", headers: unsigned }, ...[aclWith(grantToAll), "InvalidRequest"] as const],
     [
       { method: "POST", target: `/b01/c?uploadId=${id}`, body: partsWith("0") },
       ...[partsWith(etag), "XAmzContentSHA256Mismatch"] as const,

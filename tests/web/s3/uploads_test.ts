@@ -22,69 +22,55 @@ function partList(etags: readonly string[]): string {
   return `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`;
 }
 
-testWithNet(
-  "an upload begins at one server, goes on at a second, and ends at a third",
-  async () => {
-    await using ring = await startS3Ring({ size: 3 });
-    const [a, b, c] = [clientOf(ring, 0), clientOf(ring, 1), clientOf(ring, 2)];
-    await a({ method: "PUT", target: "/b01", headers: { "x-amz-acl": "public-read" } });
-    const headers = { "x-amz-meta-color": "blue", "content-type": "video/mp4" };
-    const begun = await a({ method: "POST", target: "/b01/film?uploads", headers });
-    const [id = ""] = textsIn(begun, "UploadId");
-    const target = `/b01/film?uploadId=${id}`;
-    const parts = [new Uint8Array(partBytes).fill(1), new Uint8Array(partBytes).fill(2), "end"];
-    const clients = [a, b, b];
-    for (const [index, body] of parts.entries()) {
-      const part = `${target}&partNumber=${index + 1}`;
-      const put = await clients[index]?.({ method: "PUT", target: part, body });
-      assertEquals([put?.status, put?.header("etag")], [200, `"${md5(body)}"`]);
-    }
-    assertEquals(textsIn(await c(target), "PartNumber"), ["1", "2", "3"]);
-    assertEquals(textsIn(await c("/b01?uploads"), "UploadId"), [id]);
-    // Parts are hidden files.
-    assertEquals(textsIn(await c("/b01"), "Key"), []);
-    const body = partList(parts.map((part) => md5(part)));
-    const done = await c({ method: "POST", target, body });
-    const etag = `${
-      md5(...parts.map((part) => new Uint8Array(createHash("md5").update(part).digest())))
-    }-3`;
-    assertEquals(textsIn(done, "ETag"), [`"${etag}"`]);
-    // A client that has received no answer repeats the request.
-    assertEquals(textsIn(await a({ method: "POST", target, body }), "ETag"), [`"${etag}"`]);
-    const film = await ask(portOf(ring, 1), "/b01/film");
-    assertEquals([md5(film.body), film.header("content-type")], [md5(...parts), "video/mp4"]);
-    const second = await a("/b01/film?partNumber=2");
-    assertEquals([md5(second.body), second.header("x-amz-mp-parts-count")], [
-      ...[md5(parts[1] ?? ""), "3"],
-    ]);
-    assertEquals(second.header("x-amz-meta-color"), "blue");
-    for (
-      const [number, code] of [["1.5", "InvalidArgument"], ["0", "InvalidPart"], [
-        "4",
-        "InvalidPart",
-      ]]
-    ) {
-      assertEquals(textsIn(await a(`/b01/film?partNumber=${number}`), "Code"), [code]);
-    }
-    const attributes = (names: string) =>
-      c({
-        target: "/b01/film?attributes",
-        headers: {
-          "x-amz-object-attributes": names,
-          ...{ "x-amz-max-parts": "1", "x-amz-part-number-marker": "1" },
-        },
-      });
-    const known = await attributes("ETag,ObjectParts, ObjectSize");
-    assertEquals([textsIn(known, "ETag"), textsIn(known, "PartsCount")], [[etag], ["3"]]);
-    assertEquals([textsIn(known, "Size"), textsIn(known, "PartNumber")], [[`${partBytes}`], ["2"]]);
-    assertEquals([textsIn(known, "IsTruncated"), textsIn(known, "ObjectSize")], [
-      ...[["true"], [`${2 * partBytes + 3}`]],
-    ]);
-    assertEquals(textsIn(await attributes("Color"), "Code"), ["InvalidArgument"]);
-    assertEquals(textsIn(await c("/b01?uploads"), "UploadId"), []);
-    assertEquals((await c({ method: "DELETE", target })).status, 404);
-  },
-);
+testWithNet("an upload begins at one server, goes on at a second, and ends at a third", async () => {
+  await using ring = await startS3Ring({ size: 3 });
+  const [a, b, c] = [clientOf(ring, 0), clientOf(ring, 1), clientOf(ring, 2)];
+  await a({ method: "PUT", target: "/b01", headers: { "x-amz-acl": "public-read" } });
+  const headers = { "x-amz-meta-color": "blue", "content-type": "video/mp4" };
+  const begun = await a({ method: "POST", target: "/b01/film?uploads", headers });
+  const [id = ""] = textsIn(begun, "UploadId");
+  const target = `/b01/film?uploadId=${id}`;
+  const parts = [new Uint8Array(partBytes).fill(1), new Uint8Array(partBytes).fill(2), "end"];
+  const clients = [a, b, b];
+  for (const [index, body] of parts.entries()) {
+    const part = `${target}&partNumber=${index + 1}`;
+    const put = await clients[index]?.({ method: "PUT", target: part, body });
+    assertEquals([put?.status, put?.header("etag")], [200, `"${md5(body)}"`]);
+  }
+  assertEquals(textsIn(await c(target), "PartNumber"), ["1", "2", "3"]);
+  assertEquals(textsIn(await c("/b01?uploads"), "UploadId"), [id]);
+  // Parts are hidden files.
+  assertEquals(textsIn(await c("/b01"), "Key"), []);
+  const body = partList(parts.map((part) => md5(part)));
+  const done = await c({ method: "POST", target, body });
+  const etag = `${md5(...parts.map((part) => new Uint8Array(createHash("md5").update(part).digest())))}-3`;
+  assertEquals(textsIn(done, "ETag"), [`"${etag}"`]);
+  // A client that has received no answer repeats the request.
+  assertEquals(textsIn(await a({ method: "POST", target, body }), "ETag"), [`"${etag}"`]);
+  const film = await ask(portOf(ring, 1), "/b01/film");
+  assertEquals([md5(film.body), film.header("content-type")], [md5(...parts), "video/mp4"]);
+  const second = await a("/b01/film?partNumber=2");
+  assertEquals([md5(second.body), second.header("x-amz-mp-parts-count")], [...[md5(parts[1] ?? ""), "3"]]);
+  assertEquals(second.header("x-amz-meta-color"), "blue");
+  for (const [number, code] of [["1.5", "InvalidArgument"], ["0", "InvalidPart"], ["4", "InvalidPart"]]) {
+    assertEquals(textsIn(await a(`/b01/film?partNumber=${number}`), "Code"), [code]);
+  }
+  const attributes = (names: string) =>
+    c({
+      target: "/b01/film?attributes",
+      headers: { "x-amz-object-attributes": names, "x-amz-max-parts": "1", "x-amz-part-number-marker": "1" },
+    });
+  const known = await attributes("ETag,ObjectParts, ObjectSize");
+  assertEquals([textsIn(known, "ETag"), textsIn(known, "PartsCount")], [[etag], ["3"]]);
+  assertEquals([textsIn(known, "Size"), textsIn(known, "PartNumber")], [[`${partBytes}`], ["2"]]);
+  assertEquals(
+    [textsIn(known, "IsTruncated"), textsIn(known, "ObjectSize")],
+    [...[["true"], [`${2 * partBytes + 3}`]]],
+  );
+  assertEquals(textsIn(await attributes("Color"), "Code"), ["InvalidArgument"]);
+  assertEquals(textsIn(await c("/b01?uploads"), "UploadId"), []);
+  assertEquals((await c({ method: "DELETE", target })).status, 404);
+});
 
 testWithNet("parts that are missing, changed or too small are refused", async () => {
   await using ring = await startS3Ring();
@@ -96,8 +82,7 @@ testWithNet("parts that are missing, changed or too small are refused", async ()
     await s3({ method: "PUT", target: `${target}&partNumber=${number}`, body: "small" });
   }
   const small = md5("small");
-  const complete = async (body: string) =>
-    textsIn(await s3({ method: "POST", target, body }), "Code");
+  const complete = async (body: string) => textsIn(await s3({ method: "POST", target, body }), "Code");
   assertEquals(await complete(partList([small, small])), ["EntityTooSmall"]);
   assertEquals(await complete(partList([md5("other")])), ["InvalidPart"]);
   assertEquals(await complete(partList([small, small]).replace("1", "3")), ["InvalidPart"]);
@@ -111,34 +96,27 @@ testWithNet("parts that are missing, changed or too small are refused", async ()
   assertEquals((await s3("/b01/a")).status, 404);
 });
 
-testWithNet(
-  "the first part with which an upload gets too large is refused, at every server",
-  async () => {
-    await using ring = await startS3Ring({ size: 2, web: { fileBytesMax: 10 } });
-    const [a, b] = [clientOf(ring, 0), clientOf(ring, 1)];
-    await a({ method: "PUT", target: "/b01" });
-    await a({ method: "PUT", target: "/b01/source", body: "12345" });
-    const [id = ""] = textsIn(await a({ method: "POST", target: "/b01/a?uploads" }), "UploadId");
-    const send = async (
-      s3: typeof a,
-      number: number,
-      { body, ...headers }: Record<string, string>,
-    ) => {
-      const target = `/b01/a?uploadId=${id}&partNumber=${number}`;
-      const answer = await s3({ method: "PUT", target, headers, ...(body && { body }) });
-      return textsIn(answer, "Code")[0] ?? answer.status;
-    };
-    assertEquals(await send(a, 3, { body: "1234" }), 200);
-    assertEquals(await send(b, 1, { body: "1234" }), 200);
-    assertEquals(await send(a, 2, { body: "123" }), "EntityTooLarge");
-    assertEquals(await send(b, 2, { "x-amz-copy-source": "b01/source" }), "EntityTooLarge");
-    // A part that is sent again replaces the older one.
-    assertEquals(await send(b, 3, { body: "123456" }), 200);
-    assertEquals(await send(a, 3, { body: "1234567" }), "EntityTooLarge");
-    const sizes = textsIn(await a(`/b01/a?uploadId=${id}`), "Size");
-    assertEquals(sizes, ["4", "6"]);
-  },
-);
+testWithNet("the first part with which an upload gets too large is refused, at every server", async () => {
+  await using ring = await startS3Ring({ size: 2, web: { fileBytesMax: 10 } });
+  const [a, b] = [clientOf(ring, 0), clientOf(ring, 1)];
+  await a({ method: "PUT", target: "/b01" });
+  await a({ method: "PUT", target: "/b01/source", body: "12345" });
+  const [id = ""] = textsIn(await a({ method: "POST", target: "/b01/a?uploads" }), "UploadId");
+  const send = async (s3: typeof a, number: number, { body, ...headers }: Record<string, string>) => {
+    const target = `/b01/a?uploadId=${id}&partNumber=${number}`;
+    const answer = await s3({ method: "PUT", target, headers, ...(body && { body }) });
+    return textsIn(answer, "Code")[0] ?? answer.status;
+  };
+  assertEquals(await send(a, 3, { body: "1234" }), 200);
+  assertEquals(await send(b, 1, { body: "1234" }), 200);
+  assertEquals(await send(a, 2, { body: "123" }), "EntityTooLarge");
+  assertEquals(await send(b, 2, { "x-amz-copy-source": "b01/source" }), "EntityTooLarge");
+  // A part that is sent again replaces the older one.
+  assertEquals(await send(b, 3, { body: "123456" }), 200);
+  assertEquals(await send(a, 3, { body: "1234567" }), "EntityTooLarge");
+  const sizes = textsIn(await a(`/b01/a?uploadId=${id}`), "Size");
+  assertEquals(sizes, ["4", "6"]);
+});
 
 testWithNet("a part is copied from another object, with a checksum of the whole", async () => {
   await using ring = await startS3Ring();
@@ -150,7 +128,8 @@ testWithNet("a part is copied from another object, with a checksum of the whole"
   const target = `/b01/a?uploadId=${textsIn(begun, "UploadId")}`;
   const copy = (range: string) =>
     s3({
-      ...{ method: "PUT", target: `${target}&partNumber=1` },
+      method: "PUT",
+      target: `${target}&partNumber=1`,
       headers: { "x-amz-copy-source": "/b01/source", "x-amz-copy-source-range": range },
     });
   assertEquals(textsIn(await copy("bytes=0-10"), "Code"), ["InvalidRange"]);
@@ -176,9 +155,7 @@ testWithNet("a part is copied from another object, with a checksum of the whole"
   const done = await s3({ method: "POST", target, body });
   assertEquals(textsIn(done, "ChecksumCRC64NVME"), ["rosUhgp5mIg="]);
   const found = await s3({ target: "/b01/a", headers: { "x-amz-checksum-mode": "ENABLED" } });
-  assertEquals([found.text, found.header("x-amz-checksum-crc64nvme")], [
-    ...["123456789", "rosUhgp5mIg="],
-  ]);
+  assertEquals([found.text, found.header("x-amz-checksum-crc64nvme")], [...["123456789", "rosUhgp5mIg="]]);
 });
 
 Deno.test("an error after the answer has begun has the same code as one before", async () => {
@@ -201,12 +178,7 @@ testWithNet("the checksum of the parts' checksums may lack the number of parts",
     const target = `/b01/a?uploadId=${textsIn(begun, "UploadId")}`;
     await s3({ method: "PUT", target: `${target}&partNumber=1`, body: "dump" });
     const body = partList([md5("dump")]);
-    const done = await s3({
-      method: "POST",
-      target,
-      body,
-      headers: { "x-amz-checksum-sha256": sum },
-    });
+    const done = await s3({ method: "POST", target, body, headers: { "x-amz-checksum-sha256": sum } });
     assertEquals(done.status, status, sum);
   }
 });

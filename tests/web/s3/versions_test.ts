@@ -39,9 +39,7 @@ testWithNet("older versions are listed, read and brought back", async () => {
 });
 
 testWithNet("a list of versions skips the files with a common prefix", async () => {
-  const names = ["a", "b"].flatMap((folder) =>
-    Array.from({ length: 1000 }, (_, i) => `b01/${folder}/${i}`)
-  );
+  const names = ["a", "b"].flatMap((folder) => Array.from({ length: 1000 }, (_, i) => `b01/${folder}/${i}`));
   await using site = await openSite({}, Object.fromEntries(names.map((name) => [name, ""])));
   let pages = 0;
   countCalls(site.backend.past, "filesAfter", () => pages++);
@@ -55,8 +53,7 @@ testWithNet("deleting the newest version by its ID uncovers the one before", asy
   await using ring = await startS3Ring();
   const s3 = clientOf(ring);
   const ids = async () => textsIn(await s3("/b01?versions"), "VersionId");
-  const remove = async (id = "") =>
-    (await s3({ method: "DELETE", target: `/b01/a?versionId=${id}` })).status;
+  const remove = async (id = "") => (await s3({ method: "DELETE", target: `/b01/a?versionId=${id}` })).status;
   const shown = async () => {
     const { status, text } = await s3("/b01/a");
     return status === 200 ? text : status;
@@ -66,10 +63,7 @@ testWithNet("deleting the newest version by its ID uncovers the one before", asy
   await s3({ method: "DELETE", target: "/b01/a" });
   const [marker, second, first] = await ids();
   assertEquals([await remove(second), await shown()], [501, 404]);
-  assertEquals([await remove(marker), await shown(), await ids()], [204, "second", [
-    second,
-    first,
-  ]]);
+  assertEquals([await remove(marker), await shown(), await ids()], [204, "second", [second, first]]);
   assertEquals([await remove(second), await shown(), await ids()], [204, "first", [first]]);
   assertEquals([await remove(second), await shown()], [204, "first"], "a repeated request");
   assertEquals((await s3(`/b01/a?versionId=${second}`)).status, 404);
@@ -99,9 +93,7 @@ for (const size of [1, 2, 1000]) {
       const body = `<Delete>${objects.join("")}</Delete>`;
       const deleted = await s3({ method: "POST", target: "/b01?delete", body });
       assertEquals([deleted.status, textsIn(deleted, "Code")], [200, []]);
-      query = `&key-marker=${encodeURIComponent(keys.at(-1) ?? "")}&version-id-marker=${
-        ids.at(-1)
-      }`;
+      query = `&key-marker=${encodeURIComponent(keys.at(-1) ?? "")}&version-id-marker=${ids.at(-1)}`;
       isTruncated = textsIn(page, "IsTruncated")[0] === "true";
     }
     assertEquals((await s3({ method: "DELETE", target: "/b01" })).status, 204);

@@ -15,40 +15,30 @@ async function write(
   [method, target, body]: readonly [method: string, target: string, body?: string],
 ): Promise<number> {
   const headers = { "Ring-Command": `${command} ${encodeURIComponent("delete ä/")}` };
-  const { status } = await site.ask({
-    method,
-    target,
-    headers,
-    ...(body === undefined ? {} : { body }),
-  });
+  const { status } = await site.ask({ method, target, headers, ...(body === undefined ? {} : { body }) });
   return status;
 }
 
-testWithNet(
-  "POST /_ring/undo takes back a command of the page, and can be taken back itself",
-  async () => {
-    await using site = await openSite({}, { "a/1.txt": "1", "a/2.txt": "2", "b.txt": "b" });
-    const [first, second] = [commandId(firstPutMillis), commandId(firstPutMillis + 10)];
-    await write(site, first, ["DELETE", "/a/1.txt"]);
-    await write(site, first, ["DELETE", "/a/2.txt"]);
-    await write(site, first, ["PUT", "/new.txt", "new"]);
-    const { commands: [logged] } = JSON.parse((await site.ask("/_ring/log.json")).text);
-    assertEquals([logged.id, logged.what, logged.put, logged.deleted], [first, "delete ä/", 1, 2]);
-    const undo = async (id: string, command: string) => {
-      const headers = { "Ring-Command": `${command} undo` };
-      const target = `/_ring/undo?id=${id}`;
-      return JSON.parse((await site.ask({ method: "POST", target, headers })).text);
-    };
-    assertEquals(await undo(first, second), { restored: 2, deleted: 1, kept: 0, names: [] });
-    assertEquals((await site.ask("/a/1.txt")).text, "1");
-    assertEquals((await site.ask("/new.txt")).status, 404);
-    assertEquals(await undo(second, commandId(firstPutMillis + 20)), {
-      ...{ restored: 1, deleted: 2, kept: 0, names: [] },
-    });
-    assertEquals((await site.ask("/a/1.txt")).status, 404);
-    assertEquals((await site.ask("/new.txt")).text, "new");
-  },
-);
+testWithNet("POST /_ring/undo takes back a command of the page, and can be taken back itself", async () => {
+  await using site = await openSite({}, { "a/1.txt": "1", "a/2.txt": "2", "b.txt": "b" });
+  const [first, second] = [commandId(firstPutMillis), commandId(firstPutMillis + 10)];
+  await write(site, first, ["DELETE", "/a/1.txt"]);
+  await write(site, first, ["DELETE", "/a/2.txt"]);
+  await write(site, first, ["PUT", "/new.txt", "new"]);
+  const { commands: [logged] } = JSON.parse((await site.ask("/_ring/log.json")).text);
+  assertEquals([logged.id, logged.what, logged.put, logged.deleted], [first, "delete ä/", 1, 2]);
+  const undo = async (id: string, command: string) => {
+    const headers = { "Ring-Command": `${command} undo` };
+    const target = `/_ring/undo?id=${id}`;
+    return JSON.parse((await site.ask({ method: "POST", target, headers })).text);
+  };
+  assertEquals(await undo(first, second), { restored: 2, deleted: 1, kept: 0, names: [] });
+  assertEquals((await site.ask("/a/1.txt")).text, "1");
+  assertEquals((await site.ask("/new.txt")).status, 404);
+  assertEquals(await undo(second, commandId(firstPutMillis + 20)), { restored: 1, deleted: 2, kept: 0, names: [] });
+  assertEquals((await site.ask("/a/1.txt")).status, 404);
+  assertEquals((await site.ask("/new.txt")).text, "new");
+});
 
 testWithNet("POST /_ring/undo goes on after the part that was undone before", async () => {
   await using site = await openSite({}, { "a.txt": "1", "b.txt": "1" });
@@ -57,42 +47,33 @@ testWithNet("POST /_ring/undo goes on after the part that was undone before", as
   const { steps: [first] } = await site.backend.past.planUndo({ undo: command, after: "" }, "");
   assertEquals(first?.item, "b.txt");
   const { stamp = "" } = site.backend.look("b.txt") ?? {};
-  const query = new URLSearchParams({
-    id: command,
-    after: formatLogCursor({ stamp, name: "b.txt" }),
-  });
+  const query = new URLSearchParams({ id: command, after: formatLogCursor({ stamp, name: "b.txt" }) });
   const answer = await site.ask({ method: "POST", target: `/_ring/undo?${query}` });
   assertEquals(JSON.parse(answer.text), { restored: 1, deleted: 0, kept: 0, names: [] });
   assertEquals((await site.ask("/a.txt")).text, "1");
   assertEquals((await site.ask("/b.txt")).status, 404);
 });
 
-testWithNet(
-  "POST /_ring/undo leaves files alone that were changed again, and names them",
-  async () => {
-    await using site = await openSite({}, { "a.txt": "1", "b.txt": "1" });
-    const command = commandId(firstPutMillis);
-    await write(site, command, ["PUT", "/a.txt", "2"]);
-    await write(site, command, ["PUT", "/b.txt", "2"]);
-    site.backend.put("a.txt", "3");
-    const answer = await site.ask({ method: "POST", target: `/_ring/undo?id=${command}` });
-    assertEquals(JSON.parse(answer.text), { restored: 1, deleted: 0, kept: 1, names: ["a.txt"] });
-    assertEquals((await site.ask("/a.txt")).text, "3");
-  },
-);
+testWithNet("POST /_ring/undo leaves files alone that were changed again, and names them", async () => {
+  await using site = await openSite({}, { "a.txt": "1", "b.txt": "1" });
+  const command = commandId(firstPutMillis);
+  await write(site, command, ["PUT", "/a.txt", "2"]);
+  await write(site, command, ["PUT", "/b.txt", "2"]);
+  site.backend.put("a.txt", "3");
+  const answer = await site.ask({ method: "POST", target: `/_ring/undo?id=${command}` });
+  assertEquals(JSON.parse(answer.text), { restored: 1, deleted: 0, kept: 1, names: ["a.txt"] });
+  assertEquals((await site.ask("/a.txt")).text, "3");
+});
 
-testWithNet(
-  "POST /_ring/undo brings back the other files if a name has become a folder",
-  async () => {
-    await using site = await openSite({}, { "a.txt": "1", "latest": "1", "new.txt": "1" });
-    const command = commandId(firstPutMillis);
-    for (const name of ["a.txt", "latest"]) await write(site, command, ["DELETE", `/${name}`]);
-    site.backend.put("latest/notes.txt", "other");
-    const answer = await site.ask({ method: "POST", target: `/_ring/undo?id=${command}` });
-    assertEquals(JSON.parse(answer.text), { restored: 1, deleted: 0, kept: 1, names: ["latest"] });
-    assertEquals((await site.ask("/a.txt")).text, "1");
-  },
-);
+testWithNet("POST /_ring/undo brings back the other files if a name has become a folder", async () => {
+  await using site = await openSite({}, { "a.txt": "1", "latest": "1", "new.txt": "1" });
+  const command = commandId(firstPutMillis);
+  for (const name of ["a.txt", "latest"]) await write(site, command, ["DELETE", `/${name}`]);
+  site.backend.put("latest/notes.txt", "other");
+  const answer = await site.ask({ method: "POST", target: `/_ring/undo?id=${command}` });
+  assertEquals(JSON.parse(answer.text), { restored: 1, deleted: 0, kept: 1, names: ["latest"] });
+  assertEquals((await site.ask("/a.txt")).text, "1");
+});
 
 testWithNet("POST /_ring/restore brings back one version of a file", async () => {
   await using site = await openSite({}, { "a.txt": "1" });
@@ -106,20 +87,17 @@ testWithNet("POST /_ring/restore brings back one version of a file", async () =>
   assertStringIncludes(wrong.text, "versions.json");
 });
 
-testWithNet(
-  "actions need the right to write, and are refused where files cannot change",
-  async () => {
-    const text = Secret.generate();
-    const target = `/_ring/undo?id=${commandId(0)}`;
-    await using site = await openSite({ secret: new Secret(text) });
-    assertEquals((await site.ask({ method: "POST", target })).status, 401);
-    const other = { "Authorization": `Bearer ${text}`, "Sec-Fetch-Site": "cross-site" };
-    assertEquals((await site.ask({ method: "POST", target, headers: other })).status, 403);
-    assertEquals((await site.ask(target)).status, 405);
-    await using appending = await openSite({ isAppendOnly: true });
-    assertEquals((await appending.ask({ method: "POST", target })).status, 403);
-  },
-);
+testWithNet("actions need the right to write, and are refused where files cannot change", async () => {
+  const text = Secret.generate();
+  const target = `/_ring/undo?id=${commandId(0)}`;
+  await using site = await openSite({ secret: new Secret(text) });
+  assertEquals((await site.ask({ method: "POST", target })).status, 401);
+  const other = { "Authorization": `Bearer ${text}`, "Sec-Fetch-Site": "cross-site" };
+  assertEquals((await site.ask({ method: "POST", target, headers: other })).status, 403);
+  assertEquals((await site.ask(target)).status, 405);
+  await using appending = await openSite({ isAppendOnly: true });
+  assertEquals((await appending.ask({ method: "POST", target })).status, 403);
+});
 
 testWithNet("POST /_ring/restore brings everything back to a time, and has a dry run", async () => {
   await using site = await openSite({}, { "a.txt": "1", "b.txt": "1" });
@@ -128,9 +106,7 @@ testWithNet("POST /_ring/restore brings everything back to a time, and has a dry
   site.backend.delete("b.txt");
   site.backend.put("new.txt", "new");
   const post = async (query: string) =>
-    JSON.parse(
-      (await site.ask({ method: "POST", target: `/_ring/restore?at=${at}${query}` })).text,
-    );
+    JSON.parse((await site.ask({ method: "POST", target: `/_ring/restore?at=${at}${query}` })).text);
   const expected = { restored: 2, deleted: 1, kept: 0, names: [] };
   assertEquals(await post("&dry-run"), expected);
   assertEquals((await site.ask("/a.txt")).text, "2");
@@ -148,9 +124,7 @@ testWithNet("POST /_ring/forget and /_ring/leave remove a server from the ring",
   assertEquals((await post("/_ring/forget?member=10.0.0.9:4043")).status, 200);
   assertEquals((await post("/_ring/forget?member=10.0.0.8:4043")).status, 404);
   assertEquals((await post("/_ring/leave?member=10.0.0.7:4043")).status, 200);
-  assertEquals(site.backend.dismissed, [
-    ...["forget 10.0.0.9:4043", "forget 10.0.0.8:4043", "leave 10.0.0.7:4043"],
-  ]);
+  assertEquals(site.backend.dismissed, [...["forget 10.0.0.9:4043", "forget 10.0.0.8:4043", "leave 10.0.0.7:4043"]]);
 });
 
 testWithNet("POST /_ring/invite makes an invitation that is valid for an hour", async () => {

@@ -104,8 +104,7 @@ Deno.test({
   fn: async () => {
     await using site = await openSite({}, { "a": "1", "b/1": "22", "b/2": "3", "c": "4" });
     site.backend.delete("c");
-    const ask = async (query: string) =>
-      JSON.parse((await site.ask(`/_ring/files.json${query}`)).text);
+    const ask = async (query: string) => JSON.parse((await site.ask(`/_ring/files.json${query}`)).text);
     const { files, next } = await ask("");
     assertEquals(files.map(({ name }: { name: string }) => name), ["a", "b/1", "b/2"]);
     assertEquals(next, undefined);
@@ -198,8 +197,11 @@ Deno.test({
     site.backend.put("_ring/locks/old.txt", JSON.stringify([{ ...lock, until: 1 }]));
     const { locks } = JSON.parse((await site.ask("/_ring/locks.json")).text);
     assertEquals(locks, [{
-      ...{ name: "a.txt", owner: "ada", until: new Date(until).toISOString() },
-      ...{ isShared: false, isDeep: false },
+      name: "a.txt",
+      owner: "ada",
+      until: new Date(until).toISOString(),
+      isShared: false,
+      isDeep: false,
     }]);
     site.backend.isCurrent = false;
     assertEquals((await site.ask("/_ring/locks.json")).status, 503);

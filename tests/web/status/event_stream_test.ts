@@ -42,27 +42,21 @@ class Listener implements Disposable {
 
   async #read(): Promise<void> {
     const decoder = new TextDecoder();
-    for (
-      let bytes = await this.#connection.read();
-      bytes !== undefined;
-      bytes = await this.#connection.read()
-    ) this.text += decoder.decode(bytes);
+    for (let bytes = await this.#connection.read(); bytes !== undefined; bytes = await this.#connection.read()) {
+      this.text += decoder.decode(bytes);
+    }
     this.isEnded = true;
   }
 }
 
 Deno.test({
-  name:
-    "a listener receives the list and numbers at once, then each event, and numbers every second",
+  name: "a listener receives the list and numbers at once, then each event, and numbers every second",
   ...needs("net"),
   fn: async () => {
     await using site = await openSite({}, { a: "1" });
     using listener = await Listener.open(site);
     await eventually(() => listener.text.includes("event: list"), { what: "the list" });
-    assertMatch(
-      listener.text,
-      /event: list\ndata: \{"type":"list","members":\[\]\}\n\nevent: numbers\n/,
-    );
+    assertMatch(listener.text, /event: list\ndata: \{"type":"list","members":\[\]\}\n\nevent: numbers\n/);
     site.backend.activity.note(note);
     site.backend.put("b", "2");
     await eventually(() => /event: file\n/.test(listener.text), { what: "the file" });
@@ -70,8 +64,9 @@ Deno.test({
     await site.ask({ method: "PUT", target: "/c", body: "3" });
     const told = await eventually(
       () =>
-        [...listener.text.matchAll(/event: numbers\ndata: (.*)\n\n/g)]
-          .map(([, data = ""]) => JSON.parse(data)).find(({ puts }) => puts === 1),
+        [...listener.text.matchAll(/event: numbers\ndata: (.*)\n\n/g)].map(([, data = ""]) => JSON.parse(data)).find((
+          { puts },
+        ) => puts === 1),
       { what: "numbers with the PUT" },
     );
     assertEquals([told.requests, told.gets, told.files], [1, 0, 3]);
@@ -88,9 +83,7 @@ Deno.test({
     using listener = await Listener.open(site);
     site.backend.isStopping = true;
     site.backend.activity.note(note);
-    await eventually(() => listener.isEnded || listener.text.includes("0\r\n\r\n"), {
-      what: "the end",
-    });
+    await eventually(() => listener.isEnded || listener.text.includes("0\r\n\r\n"), { what: "the end" });
     // The stream ends at once, not when the next numbers are sent.
     const told = [...listener.text.matchAll(/^event: (.*)$/gm)].map(([, type]) => type);
     assertEquals(told, ["list", "numbers", "note"]);
@@ -148,9 +141,7 @@ Deno.test({
       for (let i = 0; i < 4; i++, told++) site.backend.activity.note({ ...note, text });
       return site.backend.activity.traffic.connections === 1;
     }, { what: "the deaf listener to be dropped" });
-    await eventually(() => listener.text.split("event: note").length - 1 === told, {
-      what: "all notes",
-    });
+    await eventually(() => listener.text.split("event: note").length - 1 === told, { what: "all notes" });
   },
 });
 

@@ -7,8 +7,7 @@ import { openSite } from "../open_site.ts";
 function entriesOf(text: string): string[] {
   const { entries } = JSON.parse(text);
   return entries.map((entry: Record<string, unknown>) =>
-    [entry.name, entry.files, entry.bytes, entry.isMore].filter((value) => value !== undefined)
-      .join(" ")
+    [entry.name, entry.files, entry.bytes, entry.isMore].filter((value) => value !== undefined).join(" ")
   );
 }
 
@@ -33,9 +32,7 @@ Deno.test({
   name: "/_ring/folder.json counts only as many files as it can at once",
   ...needs("net"),
   fn: async () => {
-    const files = Object.fromEntries(
-      Array.from({ length: 20_001 }, (_, index) => [`many/${index}`, "1"]),
-    );
+    const files = Object.fromEntries(Array.from({ length: 20_001 }, (_, index) => [`many/${index}`, "1"]));
     await using site = await openSite({}, files);
     const count = async () => entriesOf((await site.ask("/_ring/folder.json")).text)[0];
     assertEquals(await count(), "many/ 20000 20000 true");
@@ -49,9 +46,7 @@ Deno.test({
   name: "other requests are answered while the files of many small folders are counted",
   ...needs("net"),
   fn: async () => {
-    const files = Object.fromEntries(
-      Array.from({ length: 10_000 }, (_, index) => [`${index % 50}/${index}`, "1"]),
-    );
+    const files = Object.fromEntries(Array.from({ length: 10_000 }, (_, index) => [`${index % 50}/${index}`, "1"]));
     await using site = await openSite({}, files);
     const list = site.backend.list.bind(site.backend);
     let [inTurn, most] = [0, 0];
@@ -92,13 +87,7 @@ Deno.test({
   ...needs("net"),
   fn: async () => {
     const headers = "/hidden/*\n  Basic-Auth: ann:secret\n/b.txt\n  Basic-Auth: ann:secret\n";
-    const files = {
-      "_headers": headers,
-      "a.txt": "",
-      "b.txt": "",
-      "hidden/c.txt": "",
-      "d/e.txt": "",
-    };
+    const files = { "_headers": headers, "a.txt": "", "b.txt": "", "hidden/c.txt": "", "d/e.txt": "" };
     await using site = await openSite({}, files);
     const { backend } = site;
     let searches = 0;

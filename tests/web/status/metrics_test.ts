@@ -52,8 +52,7 @@ function parseFamilies(text: string): ReadonlyMap<string, Family> {
 function addSample(families: ReadonlyMap<string, Family>, name: string, line: string): void {
   const family = families.get(name);
   const [, key = "", value = ""] =
-    /^([a-z_]+(?:\{[a-z]+="(?:[^"\\\n]|\\["\\n])*"(?:,[a-z]+="(?:[^"\\\n]|\\["\\n])*")*\})?) (\S+)$/
-      .exec(line) ?? [];
+    /^([a-z_]+(?:\{[a-z]+="(?:[^"\\\n]|\\["\\n])*"(?:,[a-z]+="(?:[^"\\\n]|\\["\\n])*")*\})?) (\S+)$/.exec(line) ?? [];
   const base = key.replace(/\{.*/, "");
   const endings = family?.type === "histogram" ? ["_bucket", "_sum", "_count"] : [""];
   assert(endings.some((ending) => base === name + ending), `"${line}" is no sample of ${name}`);

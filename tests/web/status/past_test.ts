@@ -50,15 +50,7 @@ testWithNet("/_ring/at/ returns a large file, and reads a time without a zone as
 
 testWithNet("invalid times and names get 400, the ring's own files 404", async () => {
   await using site = await openPast();
-  for (
-    const path of [
-      "12/a",
-      "yesterday/a",
-      "2026-12-19",
-      "2026-13-19/a",
-      "2026-12-19T10:00",
-    ]
-  ) {
+  for (const path of ["12/a", "yesterday/a", "2026-12-19", "2026-13-19/a", "2026-12-19T10:00"]) {
     assertEquals((await site.ask(`/_ring/at/${path}`)).status, 400, path);
   }
   const key = "_ring/certificates/a.example/key";
@@ -82,12 +74,11 @@ testWithNet("/_ring/log.json and versions.json say what was done", async () => {
   assertMatch(keptFrom, /^2023-11-14T22:13:\d\d/);
   const name = encodeURIComponent("page/ä.html");
   const { versions } = JSON.parse((await site.ask(`/_ring/versions.json?name=${name}`)).text);
-  assertEquals(
-    versions.map(({ size, deleted }: { size?: number; deleted?: true }) => deleted ?? size),
-    [
-      ...[true, 6, 6],
-    ],
-  );
+  assertEquals(versions.map(({ size, deleted }: { size?: number; deleted?: true }) => deleted ?? size), [...[
+    true,
+    6,
+    6,
+  ]]);
 });
 
 testWithNet("older versions are only for clients that may write", async () => {
@@ -103,33 +94,26 @@ testWithNet("older versions are only for clients that may write", async () => {
   assertEquals((await open.ask("/_ring/log.json")).status, 503);
 });
 
-testWithNet(
-  "/_ring/at/TIME/FOLDER/ lists a folder as it was, and what has changed since",
-  async () => {
-    await using site = await openPast();
-    for (const name of ["page/a", "page/b", "page/in/1", "page/in/2", "other"]) {
-      site.backend.put(name, "one");
-    }
-    site.backend.put("page/b", "three");
-    site.backend.delete("page/in/1");
-    const list = async (ms: number, folder: string) => {
-      const { status, text } = await site.ask(`/_ring/at/${timeAfter(ms)}/${folder}`);
-      assertEquals(status, 200, text);
-      return JSON.parse(text).entries.map((
-        { name, size, files, bytes, since }: Record<string, unknown>,
-      ) => [name, size ?? bytes, files ?? since]);
-    };
-    assertEquals(await list(1500, "page/"), [["ä.html", 6, "deleted"]]);
-    assertEquals(await list(7500, "page/"), [["a", 3, undefined], ["b", 3, "changed"], [
-      "in/",
-      6,
-      2,
-    ]]);
-    assertEquals(await list(9500, ""), [["other", 3, undefined], ["page/", 11, 3]]);
-    assertEquals((await site.ask(`/_ring/at/${timeAfter(-1)}/page/`)).status, 410);
-    assertEquals((await site.ask("/_ring/at/yesterday/page/")).status, 400);
-  },
-);
+testWithNet("/_ring/at/TIME/FOLDER/ lists a folder as it was, and what has changed since", async () => {
+  await using site = await openPast();
+  for (const name of ["page/a", "page/b", "page/in/1", "page/in/2", "other"]) {
+    site.backend.put(name, "one");
+  }
+  site.backend.put("page/b", "three");
+  site.backend.delete("page/in/1");
+  const list = async (ms: number, folder: string) => {
+    const { status, text } = await site.ask(`/_ring/at/${timeAfter(ms)}/${folder}`);
+    assertEquals(status, 200, text);
+    return JSON.parse(text).entries.map((
+      { name, size, files, bytes, since }: Record<string, unknown>,
+    ) => [name, size ?? bytes, files ?? since]);
+  };
+  assertEquals(await list(1500, "page/"), [["ä.html", 6, "deleted"]]);
+  assertEquals(await list(7500, "page/"), [["a", 3, undefined], ["b", 3, "changed"], ["in/", 6, 2]]);
+  assertEquals(await list(9500, ""), [["other", 3, undefined], ["page/", 11, 3]]);
+  assertEquals((await site.ask(`/_ring/at/${timeAfter(-1)}/page/`)).status, 410);
+  assertEquals((await site.ask("/_ring/at/yesterday/page/")).status, 400);
+});
 
 testWithNet("/_ring/at/TIME/FOLDER/ counts up to 1,000 files in each folder", async () => {
   const names = Array.from({ length: 1001 }, (_, index) => `many/${index}`);
