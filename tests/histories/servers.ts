@@ -10,6 +10,7 @@ import { signatureDate, signContent } from "../../lib/protocol/s3/aws_signature.
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { standInsOf } from "../../lib/protocol/wire/stand_ins.ts";
 import { isLive } from "../../lib/ring/membership/member.ts";
+import type { StatusAnswer } from "../../lib/ring/status_answer.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { DiskStore } from "../../lib/storage/disk_store.ts";
@@ -372,7 +373,9 @@ export class Ring implements AsyncDisposable {
     for (const server of live) {
       await waitUntil(`${server.name} has caught up`, async () => {
         const { text } = await server.get(server.owner, "_ring/status.json");
-        const { members, isReady }: { members: { status: string }[]; isReady: boolean } = JSON.parse(text);
+        const { members, isReady, outerPage }: StatusAnswer & { isReady: boolean } = JSON.parse(text);
+        // A hidden server learns the page of a new server when it opens its line, a moment after the join.
+        if (server.isHidden && outerPage === undefined && live.some(({ isHidden }) => !isHidden)) return false;
         if (this.#setup.hasSeparatePage && !server.hasSeparatePage) return false;
         return isReady && members.filter(({ status }) => status === "alive").length === live.length;
       });

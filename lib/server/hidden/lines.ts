@@ -90,7 +90,9 @@ export class Lines {
 
   /** The URL of a page that people in other networks can open, if one is known. */
   get outerPage(): string | undefined {
-    const listed = this.#options.members().flatMap(({ address }) => this.#lines.get(address) ?? []);
+    // The machine of a forgotten server may be somebody else's by now.
+    const members = this.#options.members().filter(({ status }) => status !== "forgotten");
+    const listed = members.flatMap(({ address }) => this.#lines.get(address) ?? []);
     const pages = listed.filter(({ page }) => page !== undefined);
     return (pages.find(({ isOpen }) => isOpen) ?? pages[0])?.page;
   }
