@@ -92,6 +92,10 @@ export class Bookkeeping {
     this.#held.delete(name);
   }
 
+  heldNames(): Iterable<string> {
+    return this.#held.keys();
+  }
+
   isHeld(name: string): boolean {
     return this.#held.has(name);
   }

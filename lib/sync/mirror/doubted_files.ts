@@ -12,7 +12,7 @@ import { ifFound } from "../../storage/data_directory.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { LocalError } from "../local_error.ts";
 import { contentOf } from "../receive_pieces.ts";
-import type { Content, Contents, MirrorParts } from "./bookkeeping.ts";
+import type { Bookkeeping, Content, Contents, MirrorParts } from "./bookkeeping.ts";
 import { doubtFolders } from "./empty_folders.ts";
 import { MirroredFolder } from "./mirrored_folder.ts";
 import type { Entry } from "./plan.ts";
@@ -35,11 +35,13 @@ export class DoubtedFiles {
    */
   readonly names = new Set<string>();
   readonly #parts: MirrorParts;
+  readonly #books: Bookkeeping;
   readonly #stateFile: string;
   /** The circumstances at the last call of {@linkcode collect}. */
   #seen: Circumstances;
 
-  constructor(parts: MirrorParts) {
+  constructor(parts: MirrorParts, books: Bookkeeping) {
+    this.#books = books;
     const { tree, state } = this.#parts = parts;
     // A dry run may have no state on the disk.
     const { ino, birthtime } = ifFound(() => Deno.statSync(MirroredFolder.statePath(tree.root))) ?? {};
@@ -87,6 +89,12 @@ export class DoubtedFiles {
       if (synced === undefined) continue;
       const size = tree.findFacts(name)?.size;
       if (size === undefined || (isCopy && size < synced.facts.size)) this.names.add(name);
+    }
+    // A file that is being sent gets into the state only when its transfer ends.
+    for (const name of isDoubted ? this.#books.heldNames() : []) {
+      if (tree.findFacts(name) !== undefined) continue;
+      this.names.add(name);
+      this.#books.planAgain(name);
     }
     this.#seen = { stateFile: this.#stateFile, rules, hasIgnoreFile };
   }

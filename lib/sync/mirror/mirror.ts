@@ -86,7 +86,7 @@ export class Mirror {
     this.#transfers = new Transfers(parts, this.#books);
     const shared = { books: this.#books, transfers: this.#transfers };
     this.#names = new DueNames(parts, shared);
-    this.#doubted = new DoubtedFiles(parts);
+    this.#doubted = new DoubtedFiles(parts, this.#books);
     this.#lasting = new LastingDeletions(parts, this.#books);
     this.#ringChanges = new RingChanges(parts, shared);
     this.#folderChanges = new FolderChanges(parts, shared);
