@@ -183,7 +183,7 @@ export class Compaction {
     this.#soon = undefined;
     const { bodies: { uncompacted }, onSized } = this.#options;
     const sized = [...uncompacted.keys()];
-    for (const sha256 of sized) this.#due.add(sha256);
+    for (const sha256 of sized) this.#noteWithPrevious(sha256);
     const turns = new Turns();
     for (const sha256 of this.#due) {
       if (this.#isClosed) return;
@@ -224,6 +224,15 @@ export class Compaction {
   #noteOlder({ name }: FileRecord): void {
     const older = this.#largeRecordsOf(name).find(({ sha256 }) => !this.#isCurrent(sha256));
     if (older !== undefined) this.#due.add(older.sha256);
+  }
+
+  /** Notes a new version and the one before it. If the new one has come from another server, the older one is whole. */
+  #noteWithPrevious(sha256: string): void {
+    this.#due.add(sha256);
+    for (const { record: { name, stamp } } of this.#options.versions.withBody(sha256)) {
+      const previous = this.#largeRecordsOf(name).find((older) => older.stamp < stamp);
+      if (previous !== undefined) this.#due.add(previous.sha256);
+    }
   }
 
   /** The large versions of a file and its record, the newest first. */
