@@ -338,8 +338,11 @@ export class Model {
       if (isGuarded || mayBePublishing) this.guarded.add(name);
     }
     for (const name of changed) this.#end(name);
+    const isUndo = writes.some(({ isRestored }) => isRestored);
     for (const name of this.#tombstones.keys()) {
-      if (!after.tombstones.has(name)) this.#tombstones.delete(name);
+      // An undo that opens a folder again also ends what its deleted files had from that folder.
+      const isReopened = isUndo && !earlier.readersAt(name).has("stranger") && rules.readersAt(name).has("stranger");
+      if (!after.tombstones.has(name) || isReopened) this.#tombstones.delete(name);
     }
     [this.files, this.rules, this.privacy] = [files, rules, privacy];
     if (intent.opens !== undefined) this.#open(intent.opens);

@@ -178,6 +178,8 @@ export class Machine implements Host {
       const [content, file] = [here.get(name), there.get(name)];
       if (content === file?.content || this.folder.isIgnored(name) || isUnfinished(name)) continue;
       if (name.endsWith(".DS_Store")) continue;
+      // A hidden file takes part only while the ring or the state has it.
+      if (file === undefined && this.output.includes(`not meant for the web: "${name}"`)) continue;
       const isUntold = this.#untold.has(name.normalize()) || this.#heard.get(name)?.stamp !== file?.stamp;
       if (isUntold && !hasRested) continue;
       const isLocalCopy = file === undefined && isConflictCopy(name) && !this.#ring.flags.includes("--private");

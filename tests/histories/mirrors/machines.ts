@@ -156,6 +156,14 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.#released.add(content);
   }
 
+  /** Releases the older versions in a folder. A mirror that has lost its state gives such files their newer contents. */
+  releaseVersions({ folder }: Machine): void {
+    for (const [name, content] of folder.files) {
+      const isVersion = this.#everInRing.has(`${content} ${name}`) && this.files.get(name)?.content !== content;
+      if (isVersion && this.#saved.get(content)?.startsWith("backup on")) this.release(content);
+    }
+  }
+
   /** Notes that a person has saved a new content. */
   noteSaved(content: Content, place: string): void {
     this.#saved.set(content, place);

@@ -398,6 +398,7 @@ const dropState: MachineKind = {
     locally(() => {
       say(scene, step, `rm -rf ${step.on}/${stateFolder}`);
       const act = () => scene.machine.folder.remove(stateFolder);
+      scene.machines.releaseVersions(scene.machine);
       scene.machines.change(scene.machine, { act, events: step.events });
     }),
 };
