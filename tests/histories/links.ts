@@ -128,7 +128,8 @@ async function findUnnamed({ server, after }: Played, { place }: Grant): Promise
 function* findUnreachable({ step, ring }: Played, { name, link = "" }: Person): Generator<string> {
   const reachable = ring.live.find(({ isHidden }) => !isHidden);
   if (reachable === undefined || !ring.at(step.at ?? 0).isHidden) return;
-  if (URL.parse(link)?.port !== reachable.pageUrl.port) {
+  // A new server may have had no page of its own when the hidden one asked. Its site redirects browsers to the page.
+  if (![reachable.pageUrl.port, reachable.url.port].includes(URL.parse(link)?.port ?? "")) {
     yield `${name} does not lead to ${reachable.name}, which guests can reach`;
   }
 }

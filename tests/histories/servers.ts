@@ -329,6 +329,13 @@ export class Ring implements AsyncDisposable {
     first.crashes.push(...server.crashes);
     // Otherwise the ring would keep all tombstones for it.
     await first.send(first.owner, { method: "POST", path: `_ring/forget?member=${server.address}` });
+    // A PROPFIND is refused with 503 if the list of members changes while it is answered.
+    for (const other of this.live) {
+      await waitUntil(`${other.name} has forgotten ${server.name}`, async () => {
+        const { members = [] } = await other.ask(other.owner, (client) => client.status()) ?? {};
+        return members.every(({ address, status }) => address !== server.address || status === "forgotten");
+      });
+    }
   }
 
   async #startServer(

@@ -209,7 +209,9 @@ async function damageAndRepair(
   if (step.finder === "verify") {
     const { isOk, text } = await hurry("verify ends", actor.ring("verify"));
     // The server may have been quicker: it looks for missing small bodies at its start, and then scrubs.
-    const isFound = text.includes("repaired") || isRestarted || await countDamaged(server) > countBefore;
+    // A server that fetches the versions of a new member also gets a body back that was removed.
+    const isBack = step.harm === "remove" && !isCurrent && server.store.hasBody(hashOf(step.content));
+    const isFound = text.includes("repaired") || isRestarted || isBack || await countDamaged(server) > countBefore;
     return { isOk: isOk && isFound, text };
   }
   actor.say(`# ${file.name} is read${step.finder === "ranges" ? " in ranges" : ""}`);
