@@ -20,10 +20,11 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["log.ts", []],
   ["shared_timer.ts", []],
   ["turn.ts", []],
+  ["clock.ts", ["shared_timer.ts"]],
   ["page", ["protocol"]],
   ["files", ["turn.ts", "bucket", "load", "storage", "protocol", "ring"]],
   ["photos", ["log.ts", "turn.ts", "files", "storage", "protocol", "ring"]],
-  ["sync", ["log.ts", "turn.ts", "system", "client", "files", "storage", "protocol", "ring"]],
+  ["sync", ["clock.ts", "log.ts", "turn.ts", "system", "client", "files", "storage", "protocol", "ring"]],
   ["load", ["protocol", "ring"]],
   ["web", [
     "log.ts",
@@ -39,6 +40,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "ring",
   ]],
   ["server", [
+    "clock.ts",
     "log.ts",
     "shared_timer.ts",
     "turn.ts",
@@ -55,6 +57,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ]],
   ["client", ["log.ts", "protocol", "ring"]],
   ["cli", [
+    "clock.ts",
     "log.ts",
     "turn.ts",
     "system",

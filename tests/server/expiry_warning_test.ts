@@ -12,7 +12,6 @@ function warningOf(life: number, left: number): string | undefined {
   const credentials = { validFrom, validTo } as Credentials;
   const warning = new ExpiryWarning(() => credentials, (text) => texts.push(text));
   warning.look(now);
-  warning.close();
   return texts[0];
 }
 

@@ -5,10 +5,11 @@ import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/a
 import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
-import { sweepMs } from "../../lib/server/access/link_ends.ts";
+import { LinkEnds } from "../../lib/server/access/link_ends.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { eventually } from "../eventually.ts";
 import { testWithNet } from "../permission.ts";
+import { replaceMethod } from "./double.ts";
 import { ip, Ring } from "./ring.ts";
 
 type Fields = Readonly<Record<string, string>>;
@@ -153,16 +154,14 @@ testWithNet("a folder that is only emptied keeps its links, unless it goes with 
 });
 
 testWithNet("a link ends if a server that did not know it has removed its folder", async () => {
-  const [original, timers] = [setInterval, [] as (() => unknown)[]];
-  const setTimer = (act: () => unknown, ms: number) => {
-    if (ms === sweepMs) timers.push(act);
-    return original(act, ms);
-  };
-  Object.assign(globalThis, { setInterval: setTimer });
-  await using home = await Home.start(["new/for-oma"]).finally(() =>
-    Object.assign(globalThis, { setInterval: original })
-  );
-  const sweep = () => Promise.all(timers.map((act) => act()));
+  const sweeps = new Map<LinkEnds, () => Promise<void>>();
+  using _ = replaceMethod(LinkEnds.prototype, "run", (run) =>
+    function (this: LinkEnds) {
+      sweeps.set(this, () => run.call(this));
+      return Promise.resolve();
+    });
+  await using home = await Home.start(["new/for-oma"]);
+  const sweep = () => Promise.all(sweeps.values().map((act) => act()));
   const met = home.stores[0]?.look("new/for-oma")?.stamp ?? "";
   await home.ask((client) => client.delete("new/for-oma"));
   await home.do("PUT new/other");

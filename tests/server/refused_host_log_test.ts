@@ -1,11 +1,11 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { configureLog } from "../../lib/log.ts";
 import { encodeFrame } from "../../lib/protocol/wire/frame.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
 import { RefusedHostLog } from "../../lib/server/port/ring_port.ts";
 import { needs } from "../permission.ts";
 import { bytesOf } from "../storage/sample.ts";
+import { recordLog } from "./recorded_log.ts";
 import { Ring } from "./ring.ts";
 import { Wire } from "./wire.ts";
 
@@ -14,18 +14,6 @@ function logged(act: (log: RefusedHostLog) => void): string[] {
   using recorded = recordLog();
   act(new RefusedHostLog());
   return recorded.lines;
-}
-
-/** Records the log until it is disposed of. */
-function recordLog(): { lines: string[] } & Disposable {
-  const lines: string[] = [];
-  const original = console.error;
-  configureLog({ verbose: false, format: "json" });
-  console.error = (line: string) => lines.push(JSON.parse(line).message);
-  const stop = () => {
-    console.error = original;
-  };
-  return { lines, [Symbol.dispose]: stop };
 }
 
 Deno.test("a refused host is logged again after an hour, or after a minute for another reason", () => {

@@ -7,7 +7,7 @@ import { ConnectionError } from "../../protocol/wire/byte_stream.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
-import { type Clock, systemClock } from "../../sync/clock.ts";
+import { type Clock, systemClock } from "../../clock.ts";
 import type { WatchFs } from "../../sync/folder/folder_events.ts";
 import { watchInThread } from "../../sync/folder/watcher_thread.ts";
 import { exists } from "../../sync/folder/write_file.ts";

@@ -32,9 +32,10 @@ import { higherStamp } from "../../storage/store_rules.ts";
 import { keepMsDefault } from "../../storage/version_rules.ts";
 import { nextTurn } from "../../turn.ts";
 import type { Driver } from "../driver.ts";
+import type { Job } from "../jobs.ts";
 
 /** How often all links are checked, in milliseconds. */
-export const sweepMs = 60_000;
+const sweepMs = 60_000;
 
 /** How many keys or files are read at a time. */
 const pageRecords = 1000;
@@ -50,12 +51,15 @@ interface Link extends KnownPlace {
   noted?: { readonly stamp: Stamp; readonly note: LinkNote | undefined };
   /** The last result of `findEnd`, with the `filesVersion` and the number of repaired records at that time. */
   found?: ReturnType<typeof findEnd> & { readonly version: number; readonly repaired: number };
-  /** The end that the last sweep has found. */
+  /** The stamp of the deletion that has ended the link, as the last run of the job has found it. */
   swept?: Stamp | undefined;
 }
 
 /** The links of a ring, as one server knows them. */
-export class LinkEnds {
+export class LinkEnds implements Job {
+  readonly purpose = "check the links";
+  readonly pauseMs = sweepMs;
+  readonly retryMs = sweepMs;
   readonly #backend: Backend;
   readonly #driver: Driver;
   /** By the names of their files. Other keys, and links to all files, have no `link`. */
@@ -64,18 +68,10 @@ export class LinkEnds {
   #all: { readonly version: number; readonly links: readonly Link[] } = { version: -1, links: [] };
   /** Links of older releases do not say which folder they have met. Earlier deletions do not end them. */
   readonly #startedAt = stampAt(Date.now());
-  readonly #timer: ReturnType<typeof setInterval>;
 
   constructor(backend: Backend, driver: Driver) {
     this.#backend = backend;
     this.#driver = driver;
-    const sweep = () => this.#sweep().catch((error) => log.warn(() => `Cannot check the links: ${String(error)}`));
-    this.#timer = setInterval(sweep, sweepMs);
-    Deno.unrefTimer(this.#timer);
-  }
-
-  close(): void {
-    clearInterval(this.#timer);
   }
 
   /** The state of the key with this record. */
@@ -118,7 +114,7 @@ export class LinkEnds {
    * Stores the ends that it has found twice in a row. Removes the links that no undo can bring back, and the unfinished
    * uploads that have ended.
    */
-  async #sweep(): Promise<void> {
+  async run(): Promise<void> {
     const backend = this.#backend;
     for (const link of backend.isCurrent && !backend.isStopping ? this.#links : []) {
       const ended = this.#endOf(link);

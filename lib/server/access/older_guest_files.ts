@@ -15,14 +15,10 @@ import { accessFolder, folderAbove, isHeadersFile, isOwnFile, quoteText } from "
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
-import { every } from "../../shared_timer.ts";
-import { nextTurn } from "../../turn.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Driver } from "../driver.ts";
-
-/** How often it checks whether it can begin, and the pause after a failure, in milliseconds. */
-const lookMs = 100;
-const retryMs = 60_000;
+import type { Job } from "../jobs.ts";
+import { pagesIn } from "../record_pages.ts";
 
 /** How many records are read, and marked, at once. */
 const pageRecords = 1000;
@@ -30,53 +26,35 @@ const pageRecords = 1000;
 const log = logger("web");
 
 /** Marks the files of older links, once. */
-export class OlderGuestFiles {
+export class OlderGuestFiles implements Job {
+  readonly purpose = "mark the files of older links";
+  readonly retryMs = 60_000;
   readonly #backend: ServerBackend;
   readonly #driver: Pick<Driver, "read">;
-  #stop: (() => void) | undefined;
-  #working: Promise<void> | undefined;
-  #failedAt = -Infinity;
-  #isClosed = false;
+  #isDone = false;
 
   constructor(backend: ServerBackend, driver: Pick<Driver, "read">) {
     this.#backend = backend;
     this.#driver = driver;
   }
 
-  start(): void {
-    this.#stop = every(lookMs, () => this.#look());
-    this.#look();
+  isDue(): boolean {
+    return !this.#isDone && this.#backend.isWorking && this.#backend.keepsMore;
   }
 
-  /** Stops; resolves when the store is not used any more. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#stop?.();
-    await this.#working;
-  }
-
-  #look(): void {
-    const { isCurrent, keepsMore, isStopping } = this.#backend;
-    const isDue = this.#working === undefined && performance.now() - this.#failedAt > retryMs;
-    if (!isDue || !isCurrent || !keepsMore || isStopping) return;
-    this.#working = this.#markAll().then(() => this.#stop?.(), (error) => {
-      log.debug(() => `Cannot mark the files of older links: ${String(error)}`);
-      [this.#failedAt, this.#working] = [performance.now(), undefined];
-    });
-  }
-
-  async #markAll(): Promise<void> {
-    for await (const keys of this.#pagesIn(accessFolder)) {
-      for (const { name } of keys) await this.#markOf(name.slice(accessFolder.length));
+  async run(signal: AbortSignal): Promise<void> {
+    for await (const keys of pagesIn(this.#driver, { prefix: accessFolder, limit: pageRecords, signal })) {
+      for (const { name } of keys) await this.#markOf(name.slice(accessFolder.length), signal);
     }
+    this.#isDone = true;
   }
 
   /** Marks the files of the key with this name, if it is a link. */
-  async #markOf(by: string): Promise<void> {
+  async #markOf(by: string, signal: AbortSignal): Promise<void> {
     const link = findLink(this.#backend, by);
     if (link === undefined) return;
     for (const folder of [...link.write, ...link.add ?? []]) {
-      for await (const records of this.#pagesIn(folder.normalize())) {
+      for await (const records of pagesIn(this.#driver, { prefix: folder.normalize(), limit: pageRecords, signal })) {
         const files = records.filter((record) =>
           record.stamp > link.since && originOf(record).by === by &&
           factOf(record, "guest") === undefined &&
@@ -116,15 +94,5 @@ export class OlderGuestFiles {
     const [rules, folder] = [new SiteRules(this.#backend), folderAbove(name)];
     const { headers } = await rules.rulesOf(folder);
     return headers?.hasPasswords !== false && await rules.guardOf(folder, { outside: folder }) === undefined;
-  }
-
-  async *#pagesIn(prefix: string): AsyncGenerator<readonly FileRecord[]> {
-    for (let after = ""; !this.#isClosed;) {
-      const page = this.#driver.read((store) => store.scan({ prefix, after, limit: pageRecords, tombstones: false }));
-      yield page;
-      if (page.length < pageRecords) return;
-      after = page.at(-1)?.name ?? "";
-      await nextTurn();
-    }
   }
 }

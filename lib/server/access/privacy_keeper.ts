@@ -25,21 +25,18 @@ import type { Address } from "../../ring/address.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { ListedFile, StatusAnswer } from "../../ring/request.ts";
-import { nextTurn } from "../../turn.ts";
 import type { ServerBackendOptions } from "../backend.ts";
+import type { Job } from "../jobs.ts";
 
 /** How long to wait for the answer of another server, in milliseconds. */
 const answerMsMax = 3000;
-
-/** The pause before work that has failed is tried again, in milliseconds. */
-const retryMs = 1000;
 
 const log = logger("server");
 
 /** The parts and settings of a server that {@linkcode PrivacyKeeper} uses. */
 type KeeperOptions = Pick<
   ServerBackendOptions,
-  "address" | "driver" | "dialler" | "secret" | "hasPrivateFlag" | "domains"
+  "address" | "jobs" | "driver" | "dialler" | "secret" | "hasPrivateFlag" | "domains"
 >;
 
 /** How another server decides about privacy. */
@@ -52,7 +49,8 @@ interface Other {
 }
 
 /** Keeps the privacy of one server's ring. */
-export class PrivacyKeeper {
+export class PrivacyKeeper implements Job {
+  readonly purpose = "keep the privacy of the ring";
   readonly #backend: Backend;
   readonly #options: KeeperOptions;
   readonly #others = new Map<MemberId, Other>();
@@ -61,9 +59,6 @@ export class PrivacyKeeper {
   /** Whether the other servers were asked since the circle has changed. That happens only in a private ring. */
   #hasAsked = false;
   #isDue = false;
-  #working: Promise<void> | undefined;
-  #retry: ReturnType<typeof setTimeout> | undefined;
-  #isClosed = false;
 
   constructor(backend: Backend, options: KeeperOptions) {
     this.#backend = backend;
@@ -78,7 +73,7 @@ export class PrivacyKeeper {
     const own = hasPrivateFlag ? [address] : [];
     if (!privacy.isPrivate) return { withPrivateFlag: own };
     // Another server may have made the ring private since the circle has changed.
-    if (!this.#hasAsked) this.refresh();
+    if (!this.#hasAsked && !this.#isDue) void this.refresh();
     const known = driver.node.members.filter(({ status }) => status !== "forgotten").flatMap(({ id }) =>
       this.#others.get(id) ?? []
     );
@@ -90,18 +85,32 @@ export class PrivacyKeeper {
     };
   }
 
-  /** Does the work that is due. Call this whenever the circle changes. */
-  refresh(): void {
-    if (this.#isClosed || this.#options.secret === undefined) return;
-    this.#isDue = true;
-    this.#working ??= this.#work();
+  /** Does the work again. Call this whenever the circle changes. */
+  refresh(): Promise<void> {
+    this.#isDue = this.#options.secret !== undefined;
+    return this.#options.jobs.wake(this);
   }
 
-  /** Stops; resolves when no request is under way. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    clearTimeout(this.#retry);
-    await this.#working;
+  isDue(): boolean {
+    // A server that lacks files must not replace a record that it has not seen: that would end the publications.
+    return this.#isDue && this.#backend.isCurrent;
+  }
+
+  async run(): Promise<void> {
+    const { privacy } = this.#backend;
+    this.#isDue = false;
+    try {
+      if (privacy.isRequested && !privacy.stored.isPrivate) await this.#store();
+      privacy.isRequested = false;
+      if (!this.#hasReported) this.#report();
+      this.#hasReported = true;
+      this.#hasAsked = privacy.now.isPrivate === true;
+      const [failure] = this.#hasAsked ? await this.#askOthers() : [];
+      if (failure !== undefined) throw new Error(failure);
+    } catch (error) {
+      this.#isDue = true;
+      throw error;
+    }
   }
 
   /**
@@ -128,8 +137,7 @@ export class PrivacyKeeper {
 
   /** Waits until `--private` is stored, which would take back an earlier change. Returns a refusal if it is not. */
   async #awaitFlag(): Promise<Refused | undefined> {
-    this.refresh();
-    await this.#working;
+    await this.refresh();
     if (!this.#backend.privacy.isRequested) return undefined;
     const error = "This server has not stored its --private in the ring yet; try again, or ask another";
     return { status: 503, error };
@@ -153,36 +161,11 @@ export class PrivacyKeeper {
     return open && { status: 409, error: `Cannot make the ring private: ${openText(open)}` };
   }
 
-  async #work(): Promise<void> {
-    // Lets the core finish the step in which the circle has changed.
-    await nextTurn();
-    while (this.#isDue && !this.#isClosed) {
-      this.#isDue = false;
-      const isDone = await this.#workOnce().catch((error) => {
-        log.debug(() => `Cannot keep the privacy of the ring: ${String(error)}`);
-        return false;
-      });
-      clearTimeout(this.#retry);
-      if (!isDone && !this.#isClosed) this.#retry = setTimeout(() => this.refresh(), retryMs);
-    }
-    this.#working = undefined;
-  }
-
-  /** Returns whether nothing is left to do. */
-  async #workOnce(): Promise<boolean> {
-    const { privacy, isCurrent } = this.#backend;
-    // A server that lacks files must not replace a record that it has not seen: that would end the publications.
-    if (!isCurrent) return false;
-    if (privacy.isRequested && !privacy.stored.isPrivate && !await this.#store()) return false;
-    privacy.isRequested = false;
-    if (!this.#hasReported) this.#report();
-    this.#hasReported = true;
-    this.#hasAsked = privacy.now.isPrivate === true;
-    return !this.#hasAsked || await this.#askOthers();
-  }
-
-  /** Stores `--private`. Returns whether it is stored. */
-  async #store(): Promise<boolean> {
+  /**
+   * Stores `--private`.
+   * @throws {Error} If the ring refuses that.
+   */
+  async #store(): Promise<void> {
     const { answer: { status, error = String(status) } } = await this.#backend.request({
       type: "PUT",
       item: privateRingName,
@@ -198,7 +181,7 @@ export class PrivacyKeeper {
       this.#hasWarned = true;
       log.warn(`Only this server is private, as it cannot store --private in the ring: ${error}`);
     }
-    return status < 300;
+    if (status >= 300) throw new Error(`--private is not stored: ${error}`);
   }
 
   #report(): void {
@@ -222,8 +205,8 @@ export class PrivacyKeeper {
     );
   }
 
-  /** Asks each live server once in each of its incarnations. Returns whether all have answered. */
-  async #askOthers(): Promise<boolean> {
+  /** Asks each live server once in each of its incarnations. Returns why some have not answered. */
+  async #askOthers(): Promise<readonly string[]> {
     const { driver, dialler } = this.#options;
     const ids = new Set(driver.node.members.map(({ id }) => id));
     for (const id of this.#others.keys()) if (!ids.has(id)) this.#others.delete(id);
@@ -240,7 +223,9 @@ export class PrivacyKeeper {
         log.warn(`The ring is private, but ${openText(other)}`);
       }
     }));
-    return results.every(({ status }) => status === "fulfilled");
+    return results.flatMap((result, index) =>
+      result.status === "rejected" ? `${live[index]?.address} does not answer: ${String(result.reason)}` : []
+    );
   }
 }
 

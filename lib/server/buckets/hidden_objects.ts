@@ -15,16 +15,15 @@ import { indexNameOf, objectAbout, type ObjectName } from "../../protocol/s3/obj
 import type { Address } from "../../ring/address.ts";
 import { type FileRecord, nameBytesMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { every } from "../../shared_timer.ts";
-import { nextTurn } from "../../turn.ts";
 import { namesIn } from "../../web/s3/object_name.ts";
 import type { ServerBackend } from "../backend.ts";
 import type { Driver } from "../driver.ts";
+import type { Job } from "../jobs.ts";
 import type { Dialler } from "../peers/dialler.ts";
+import { pagesIn } from "../record_pages.ts";
 
-/** How often it looks for hidden objects, in milliseconds: if files of the ring's own have changed, or at the latest. */
-const lookMs = 1000;
-const lookMsMax = 60_000;
+/** The job runs whenever files of the ring's own have changed, and at the latest after this time, in milliseconds. */
+const repeatMs = 60_000;
 
 /** How many records are read at once. */
 const pageRecords = 100;
@@ -37,16 +36,14 @@ const log = logger("web");
 /** Dependencies of {@linkcode HiddenObjects}. */
 export interface HiddenObjectsOptions {
   readonly backend: ServerBackend;
-  readonly driver: Pick<Driver, "isCurrent" | "node" | "read">;
+  readonly driver: Pick<Driver, "node" | "read">;
   readonly dialler: Pick<Dialler, "ask">;
 }
 
 /** Moves the hidden objects of one ring. */
-export class HiddenObjects {
+export class HiddenObjects implements Job {
+  readonly purpose = "move the objects of S3 that older servers have stored";
   readonly #options: HiddenObjectsOptions;
-  #stop: (() => void) | undefined;
-  #working: Promise<void> | undefined;
-  #isClosed = false;
   #lookedAt = -Infinity;
   /** `activity.ownFiles` when it has last looked. */
   #version = -1;
@@ -57,35 +54,20 @@ export class HiddenObjects {
     this.#options = options;
   }
 
-  start(): void {
-    this.#stop = every(lookMs, () => this.#look());
+  isDue(): boolean {
+    const { activity, isWorking } = this.#options.backend;
+    return isWorking && (activity.ownFiles !== this.#version || performance.now() - this.#lookedAt > repeatMs);
   }
 
-  /** Stops; resolves when the store is not used any more. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#stop?.();
-    await this.#working;
-  }
-
-  #look(): void {
-    const { backend, driver } = this.#options;
-    const { ownFiles } = backend.activity;
-    const isDue = ownFiles !== this.#version || performance.now() - this.#lookedAt > lookMsMax;
-    if (!isDue || this.#working !== undefined || !driver.isCurrent || backend.isStopping) return;
-    [this.#version, this.#lookedAt] = [ownFiles, performance.now()];
-    this.#working = this.#work().catch((error) => log.debug(() => `Cannot move the objects of S3: ${String(error)}`))
-      .finally(() => this.#working = undefined);
-  }
-
-  async #work(): Promise<void> {
+  async run(signal: AbortSignal): Promise<void> {
     const { backend } = this.#options;
+    [this.#version, this.#lookedAt] = [backend.activity.ownFiles, performance.now()];
     if (!this.#hasFolders) {
-      for await (const record of this.#filesIn(markerFolder)) await backend.objects.note(record);
+      for await (const record of this.#filesIn(markerFolder, signal)) await backend.objects.note(record);
       this.#hasFolders = true;
     }
     let isReady = false;
-    for await (const record of this.#filesIn(keyFolder)) {
+    for await (const record of this.#filesIn(keyFolder, signal)) {
       const object = objectAbout(record.name);
       if (object === undefined) continue;
       isReady ||= await this.#areAllNew();
@@ -94,17 +76,8 @@ export class HiddenObjects {
     }
   }
 
-  async *#filesIn(prefix: string): AsyncGenerator<FileRecord> {
-    for (let after = ""; !this.#isClosed;) {
-      const page = this.#options.driver.read((store) =>
-        store.scan({ prefix, after, limit: pageRecords, tombstones: false })
-      );
-      yield* page;
-      const last = page.at(-1);
-      if (last === undefined || page.length < pageRecords) return;
-      after = last.name;
-      await nextTurn();
-    }
+  async *#filesIn(prefix: string, signal: AbortSignal): AsyncGenerator<FileRecord> {
+    for await (const page of pagesIn(this.#options.driver, { prefix, limit: pageRecords, signal })) yield* page;
   }
 
   /** Whether all other servers find objects in ordinary files. */

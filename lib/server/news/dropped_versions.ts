@@ -8,12 +8,9 @@ import type { State } from "../../page/state.js";
 import { formatSize } from "../../page/units.js";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import type { DroppedEarly } from "../../ring/status_answer.ts";
-import { every } from "../../shared_timer.ts";
 import type { Store } from "../../storage/store.ts";
+import type { Job } from "../jobs.ts";
 import type { Dialler } from "../peers/dialler.ts";
-
-/** How often the store is looked at, in milliseconds. */
-const lookMs = 1000;
 
 /** The shortest pause between two lines in the log, and between two messages about one server, in milliseconds. */
 const logPauseMs = 60_000;
@@ -31,30 +28,26 @@ export function droppedEarlyIn({ removals }: Pick<Store, "removals">): DroppedEa
 }
 
 /** Logs the versions that one store drops for room. */
-export class DroppedLog {
+export class DroppedLog implements Job {
+  readonly purpose = "log the dropped versions";
+  readonly pauseMs = logPauseMs;
   readonly #store: Pick<Store, "removals">;
-  readonly #stop: () => void;
   #logged = { versions: 0, bytes: 0 };
-  #loggedAt = -Infinity;
 
   constructor(store: Pick<Store, "removals">) {
     this.#store = store;
-    this.#stop = every(lookMs, () => {
-      if (performance.now() - this.#loggedAt >= logPauseMs) this.#flush();
-    });
   }
 
-  /** Logs the rest, and stops. */
-  close(): void {
-    this.#stop();
-    this.#flush();
+  isDue(): boolean {
+    return this.#store.removals.countOf("room").versions > this.#logged.versions;
   }
 
-  #flush(): void {
+  /** Logs the versions that were dropped since the last call, if there are any. */
+  run(): void {
     const count = this.#store.removals.countOf("room");
     const [versions, bytes] = [count.versions - this.#logged.versions, count.bytes - this.#logged.bytes];
     if (versions === 0) return;
-    [this.#logged, this.#loggedAt] = [count, performance.now()];
+    this.#logged = count;
     log.warn(
       `Dropped ${versionsText(versions)} of files early ` +
         `(${formatSize(bytes)}) to make room: give this server more room to keep them`,

@@ -4,7 +4,6 @@
  * It compares them with the list each second, and writes only if they differ. So the list becomes right again after a
  * restart, and after servers were apart.
  */
-import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
 import { withReport } from "../../protocol/own_files/backup_states.ts";
@@ -20,17 +19,12 @@ import {
 } from "../../protocol/own_files/mirror_list.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { BackupReport, MirrorReport } from "../../ring/request.ts";
-import { every } from "../../shared_timer.ts";
 import { MirrorFile } from "../../web/status/mirror_file.ts";
+import type { ServerBackend } from "../backend.ts";
+import type { Job, Jobs } from "../jobs.ts";
 
-/** How often to compare, in milliseconds. */
-const lookMs = 1000;
-
-/** The most writes between two looks: mirrors cannot keep the ring busy. */
+/** The most writes in a second: mirrors cannot keep the ring busy. */
 const writesMax = 3;
-
-/** How many looks are skipped after a write has failed, as on a full disk. */
-const skippedLooks = 30;
 
 /** The date of a mirror that runs is renewed after this time, in milliseconds. It counts if its server dies. */
 const renewMs = 3_600_000;
@@ -48,36 +42,28 @@ export interface Reporter {
 }
 
 /** The mirrors of one server. */
-export class MirrorKeeper {
-  readonly #backend: Backend;
+export class MirrorKeeper implements Job {
+  readonly purpose = "store the list of mirrors";
+  /** A full disk would refuse every attempt. */
+  readonly retryMs = 30_000;
+  readonly #backend: ServerBackend;
+  readonly #jobs: Jobs;
   readonly #self: MemberId;
   readonly #file: MirrorFile;
   readonly #connected = new Map<object, ListedMirror>();
   /** The mirrors that have left, and the events, until they are stored. The newest are the first. */
   #left: readonly ListedMirror[] = [];
   #events: readonly ListedEvent[] = [];
-  #writesLeft = writesMax;
-  #looksToSkip = 0;
-  #working: Promise<void> | undefined;
-  #hasChanged = false;
+  /** The times of the last `writesMax` writes, in milliseconds of `performance.now()`. The newest is the first. */
+  #writtenAt: readonly number[] = [];
   /** The count of changes of the ring's own files when the list had no mirror of this server. */
   #cleanAt: number | undefined;
-  #stop: (() => void) | undefined;
 
-  constructor(backend: Backend, self: MemberId) {
+  constructor(backend: ServerBackend, { self, jobs }: { readonly self: MemberId; readonly jobs: Jobs }) {
     this.#backend = backend;
     this.#self = self;
+    this.#jobs = jobs;
     this.#file = new MirrorFile(backend);
-  }
-
-  start(): void {
-    this.#stop = every(lookMs, () => this.#look());
-  }
-
-  async close(): Promise<void> {
-    this.#stop?.();
-    this.#stop = undefined;
-    await this.#working;
   }
 
   /** Whether a connection is that of a mirror. */
@@ -92,7 +78,7 @@ export class MirrorKeeper {
     this.#connected.set(session, { ...mirror, server: this.#self });
     const fresh = events.map((event) => ({ ...event, ...source, at: now })).reverse();
     this.#events = withEvents(this.#events, fresh).slice(0, mirrorEventsMax);
-    this.#save();
+    void this.#jobs.wake(this);
   }
 
   /** Stores the result of a backup. `client` is the IP address of its machine. The backup is valid even if this fails. */
@@ -115,43 +101,27 @@ export class MirrorKeeper {
     if (mirror === undefined) return;
     this.#connected.delete(session);
     this.#left = [asAway({ ...mirror, seenAt: Date.now() }), ...this.#left].slice(0, mirrorsMax);
-    this.#save();
+    void this.#jobs.wake(this);
   }
 
-  #look(): void {
-    if (this.#looksToSkip > 0) return void this.#looksToSkip--;
-    this.#writesLeft = writesMax;
+  isDue(): boolean {
+    const isLimited = performance.now() - (this.#writtenAt[writesMax - 1] ?? -Infinity) < 1000;
+    const hasNone = this.#connected.size + this.#left.length + this.#events.length === 0;
+    return !(hasNone && this.#backend.activity.ownFiles === this.#cleanAt) && !isLimited && this.#backend.isWorking;
+  }
+
+  async run(): Promise<void> {
     const now = Date.now();
     for (const [session, mirror] of this.#connected) {
-      if (Math.abs(now - mirror.seenAt) < renewMs) continue;
-      this.#connected.set(session, { ...mirror, seenAt: now });
+      if (Math.abs(now - mirror.seenAt) >= renewMs) this.#connected.set(session, { ...mirror, seenAt: now });
     }
-    this.#save();
-  }
-
-  #save(): void {
-    const { isCurrent, isStopping } = this.#backend;
-    if (this.#stop === undefined || !isCurrent || isStopping || this.#writesLeft === 0) return;
-    this.#hasChanged = this.#working !== undefined;
-    this.#working ??= this.#write().catch((error) => {
-      log.debug(() => `Cannot store the list of mirrors: ${String(error)}`);
-      [this.#writesLeft, this.#looksToSkip] = [0, skippedLooks];
-    }).finally(() => {
-      this.#working = undefined;
-      if (this.#hasChanged) this.#save();
-    });
-  }
-
-  async #write(): Promise<void> {
     const isOwn = ({ server }: ListedMirror) => server === this.#self;
     const { ownFiles } = this.#backend.activity;
-    const hasNone = this.#connected.size + this.#left.length + this.#events.length === 0;
-    if (hasNone && ownFiles === this.#cleanAt) return;
     const listed = (await this.#file.read()).mirrors.filter(isOwn);
     this.#cleanAt = listed.length === 0 ? ownFiles : undefined;
     const [connected, left, events] = [[...this.#connected.values()], this.#left, this.#events];
     if (left.length + events.length === 0 && summaryOf(listed) === summaryOf(connected)) return;
-    this.#writesLeft--;
+    this.#writtenAt = [performance.now(), ...this.#writtenAt].slice(0, writesMax);
     await this.#file.change((list) => {
       const others = list.mirrors.map((mirror) => isOwn(mirror) ? asAway(mirror) : mirror);
       const mirrors = [...connected, ...left, ...others];

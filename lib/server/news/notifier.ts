@@ -26,9 +26,9 @@ import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { comparePlace, isLive, type MemberId } from "../../ring/membership/member.ts";
 import type { ListedMember } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
-import { every } from "../../shared_timer.ts";
 import { Resources } from "../../web/dav/resources.ts";
 import { MirrorFile } from "../../web/status/mirror_file.ts";
+import type { Job } from "../jobs.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import { askForDropped, DroppedNews, type DroppingServer } from "./dropped_versions.ts";
 import { postMessage } from "./webhook.ts";
@@ -38,7 +38,7 @@ export interface NotifyOptions {
   readonly url: string;
   /** The certificate of the webhook's authority, in PEM, if that is no public one. */
   readonly authority?: string;
-  /** How often to look, in milliseconds; a second if absent. */
+  /** How often the server looks at its jobs, and so for news, in milliseconds; a second if absent. */
   readonly lookMs?: number;
   /** How long a change must last to be news, in milliseconds; 30 s if absent. */
   readonly settleMs?: number;
@@ -47,8 +47,6 @@ export interface NotifyOptions {
   /** The clock for these times, in milliseconds; `performance.now()` if absent. */
   readonly now?: () => number;
 }
-
-const lookMsDefault = 1000;
 
 const pausesMsDefault: readonly number[] = [5_000, 20_000, 60_000];
 
@@ -111,10 +109,11 @@ export class Notifier {
   readonly #resources: Resources;
   readonly #mirrors: MirrorFile;
   readonly #watch: NewsWatch;
-  readonly #abort = new AbortController();
+  /** Aborts when the server stops. */
+  #signal = new AbortController().signal;
   readonly #begunAt: number;
-  #stop: (() => void) | undefined;
-  #working: Promise<void> | undefined;
+  /** Whether this server has no flag, and the file says so: then nothing is left to do. */
+  #isOver = false;
   #read: { readonly stamp: Stamp | undefined; readonly notices: Notices } | undefined;
   /** News that this server has sent, and that the ring has not stored yet. */
   #unsaved: Partial<Notices> | undefined;
@@ -145,35 +144,26 @@ export class Notifier {
     return this.#options.notify?.now?.() ?? performance.now();
   }
 
-  start(): void {
-    const { lookMs = lookMsDefault } = this.#options.notify ?? {};
-    this.#stop = every(lookMs, () => this.#look());
-  }
+  /** Two jobs: the members are also watched while a message is being sent. */
+  readonly jobs: readonly Job[] = [{
+    purpose: "watch the members for --notify",
+    isDue: () => !this.#isOver,
+    run: () => this.#watch.observe(this.#options.members().map((one) => ({ ...one, name: nameOf(one) })), this.#now()),
+  }, {
+    purpose: "look for news for --notify",
+    isDue: () => !this.#isOver && this.#options.backend.isCurrent && !this.#options.backend.isStopping,
+    run: (signal) => this.#work(signal),
+  }];
 
-  /** Stops looking, and ends a message that is being sent. */
-  async close(): Promise<void> {
-    this.#stop?.();
-    this.#abort.abort();
-    await this.#working;
-  }
-
-  #look(): void {
-    const { members, backend } = this.#options;
-    this.#watch.observe(members().map((member) => ({ ...member, name: nameOf(member) })), this.#now());
-    if (this.#working !== undefined || !backend.isCurrent || backend.isStopping) return;
-    this.#working = this.#work().catch((error) => {
-      if (!this.#abort.signal.aborted) log.debug(() => `Cannot look for news: ${String(error)}`);
-    }).finally(() => this.#working = undefined);
-  }
-
-  async #work(): Promise<void> {
+  async #work(signal: AbortSignal): Promise<void> {
+    this.#signal = signal;
     const { self, notify } = this.#options;
     const stored = await this.#readNotices();
     const isListed = stored.senders.includes(self);
     const isDue = this.#now() >= this.#saveAt;
     if (isListed !== (notify !== undefined) && isDue) return await this.#save(this.#unsaved ?? {});
     if (notify === undefined) {
-      if (!isListed) this.#stop?.();
+      this.#isOver = !isListed;
       return;
     }
     if (this.#unsaved !== undefined && isDue) return await this.#save(this.#unsaved);
@@ -303,12 +293,12 @@ export class Notifier {
     const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" });
     const signature = `Sent by ${address} on ${date.format(Date.now())}`;
     try {
-      await postMessage(url, { states, page, signature }, { authority, signal: this.#abort.signal });
+      await postMessage(url, { states, page, signature }, { authority, signal: this.#signal });
       log.info(`Sent to ${url.host}: ${what}`);
       this.#failures = 0;
       return "sent";
     } catch (error) {
-      if (this.#abort.signal.aborted) return "later";
+      if (this.#signal.aborted) return "later";
       const pauseMs = pausesMs[this.#failures++];
       const reason = error instanceof Error ? error.message : "";
       if (pauseMs !== undefined) {

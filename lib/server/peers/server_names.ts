@@ -5,25 +5,20 @@
  * for its STATUS, once in each incarnation of that member. The answer has the member's name, and the names that it has
  * learned: so a server that starts learns the names of servers that are down. Older servers answer without names.
  */
-import { logger } from "../../log.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { ListedMember } from "../../ring/request.ts";
-import { nextTurn } from "../../turn.ts";
+import type { Job, Jobs } from "../jobs.ts";
 import type { Dialler } from "./dialler.ts";
 
 /** How long to wait for an answer, in milliseconds. */
 const answerMsMax = 3000;
-
-/** How long to wait before a server that did not answer is asked again, in milliseconds. */
-const retryMs = 10_000;
-
-const log = logger("server");
 
 /** Dependencies and settings of {@linkcode ServerNames}. */
 export interface ServerNamesOptions {
   readonly self: MemberId;
   /** The name of this server. Without one, it asks for no names. */
   readonly name: string | undefined;
+  readonly jobs: Jobs;
   readonly dialler: Pick<Dialler, "ask">;
   /** All members, including those that are down. */
   readonly members: () => readonly Member[];
@@ -37,14 +32,13 @@ interface Known {
 }
 
 /** The names of the servers of one ring, as one server knows them. */
-export class ServerNames {
+export class ServerNames implements Job {
+  readonly purpose = "learn the names of the other servers";
+  readonly retryMs = 10_000;
   readonly #options: ServerNamesOptions;
   readonly #known = new Map<MemberId, Known>();
-  /** Whether the circle has changed since the members were read. */
+  /** Whether the circle has changed since the members were read, or one of them has not answered. */
   #isDue = false;
-  #working: Promise<void> | undefined;
-  #retry: ReturnType<typeof setTimeout> | undefined;
-  #isClosed = false;
 
   constructor(options: ServerNamesOptions) {
     this.#options = options;
@@ -59,48 +53,36 @@ export class ServerNames {
 
   /** Asks the live members whose names may have changed. Call this whenever the circle changes. */
   refresh(): void {
-    if (this.#options.name === undefined || this.#isClosed) return;
-    this.#isDue = true;
-    this.#working ??= this.#work();
+    this.#isDue = this.#options.name !== undefined;
+    void this.#options.jobs.wakeEarly(this);
   }
 
-  /** Stops asking; resolves when no request is under way. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    clearTimeout(this.#retry);
-    await this.#working;
+  isDue(): boolean {
+    return this.#isDue;
   }
 
-  async #work(): Promise<void> {
-    // Lets the core finish the step in which the circle has changed.
-    await nextTurn();
-    while (this.#isDue && !this.#isClosed) {
-      this.#isDue = false;
-      const members = this.#options.members();
-      const ids = new Set(members.map(({ id }) => id));
-      for (const id of this.#known.keys()) if (!ids.has(id)) this.#known.delete(id);
-      for (const member of members) {
-        if (this.#isClosed) break;
-        const isKnown = this.#known.get(member.id)?.incarnation === member.incarnation;
-        if (member.id !== this.#options.self && isLive(member) && !isKnown) await this.#ask(member);
-      }
+  async run(signal: AbortSignal): Promise<void> {
+    this.#isDue = false;
+    const members = this.#options.members();
+    const ids = new Set(members.map(({ id }) => id));
+    for (const id of this.#known.keys()) if (!ids.has(id)) this.#known.delete(id);
+    const failures: string[] = [];
+    for (const member of members) {
+      const isKnown = this.#known.get(member.id)?.incarnation === member.incarnation;
+      if (signal.aborted || member.id === this.#options.self || !isLive(member) || isKnown) continue;
+      await this.#ask(member).catch((error) => failures.push(`${member.address} does not answer: ${String(error)}`));
     }
-    this.#working = undefined;
+    if (failures.length === 0) return;
+    this.#isDue = true;
+    throw new Error(failures.join("; "));
   }
 
   async #ask({ id, address, incarnation }: Member): Promise<void> {
-    try {
-      const { dialler } = this.#options;
-      const answer = await dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax });
-      if (answer?.type !== "STATUS") throw new Error("It has sent no status");
-      for (const { id: other, name } of answer.members) {
-        if (other === id && answer.id === id) this.#known.set(id, { name, incarnation });
-        else if (name !== undefined && !this.#known.has(other)) this.#known.set(other, { name });
-      }
-    } catch (error) {
-      log.debug(() => `Cannot ask ${address} for its name: ${String(error)}`);
-      clearTimeout(this.#retry);
-      if (!this.#isClosed) this.#retry = setTimeout(() => this.refresh(), retryMs);
+    const answer = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax });
+    if (answer?.type !== "STATUS") throw new Error("It has sent no status");
+    for (const { id: other, name } of answer.members) {
+      if (other === id && answer.id === id) this.#known.set(id, { name, incarnation });
+      else if (name !== undefined && !this.#known.has(other)) this.#known.set(other, { name });
     }
   }
 }

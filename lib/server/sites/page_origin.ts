@@ -9,15 +9,12 @@ import type { Activity } from "../../load/activity.ts";
 import { logger } from "../../log.ts";
 import { separatePageFile } from "../../protocol/own_files/login_files.ts";
 import { StampClock } from "../../ring/stamp.ts";
-import { every } from "../../shared_timer.ts";
 import { sha256Of } from "../../storage/body.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Driver } from "../driver.ts";
+import type { Job } from "../jobs.ts";
 import { ServerError, type ServerOptions } from "../options.ts";
 import type { WebFront } from "../web_front.ts";
-
-/** How often it looks whether the ring has changed its choice, in milliseconds. Requests look at once. */
-const lookMs = 1000;
 
 const log = logger("server");
 
@@ -41,7 +38,8 @@ export interface PageOriginOptions extends Pick<ServerOptions, "onPage" | "onSha
 }
 
 /** Follows the choice of a ring with a secret. */
-export class PageOrigin {
+export class PageOrigin implements Job {
+  readonly purpose = "follow the origin of the page";
   readonly #options: PageOriginOptions;
   /** `activity.ownFiles` when the file was last read. */
   #version = -1;
@@ -50,7 +48,7 @@ export class PageOrigin {
   #isHintDue = true;
   #opening: Promise<void> | undefined;
   #url: string | undefined;
-  #stop: (() => void) | undefined;
+  #isFollowing = false;
 
   constructor(options: PageOriginOptions) {
     this.#options = options;
@@ -58,26 +56,26 @@ export class PageOrigin {
 
   /** The URL of the page's origin; `undefined` while the page shares that of the site. */
   get url(): string | undefined {
-    this.#look();
+    this.run();
     return this.#isSeparate ? this.#url : undefined;
   }
 
   /** Opens the page's origin if the ring has one, and follows the ring from now on. */
   async start(): Promise<void> {
-    this.#stop = every(lookMs, () => this.#look());
-    this.#look();
+    this.#isFollowing = true;
+    this.run();
     await this.#opening;
   }
 
   /** Stops; resolves when no port is being opened. */
   async close(): Promise<void> {
-    this.#stop?.();
-    this.#stop = undefined;
+    this.#isFollowing = false;
     await this.#opening;
   }
 
-  #look(): void {
-    if (this.#stop === undefined) return;
+  /** Looks whether the ring has changed its choice. Requests do that at once. */
+  run(): void {
+    if (!this.#isFollowing) return;
     const { driver, activity, onSharedOrigin } = this.#options;
     if (this.#version !== activity.ownFiles) {
       this.#version = activity.ownFiles;

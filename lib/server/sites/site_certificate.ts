@@ -26,6 +26,7 @@ import type { BodyReader } from "../../storage/store.ts";
 import type { Reply } from "../../web/http/reply.ts";
 import { challengeFolder } from "../../web/web_options.ts";
 import type { Driver } from "../driver.ts";
+import type { Job } from "../jobs.ts";
 
 /** How often to check whether the ring has a new certificate, or needs one, in milliseconds. */
 const lookMsDefault = 1_000;
@@ -408,18 +409,20 @@ const repeatMs = 86_400_000;
 const warnedLife = 1 / 4;
 
 /** Warns every day of a certificate that is about to expire. */
-export class ExpiryWarning {
+export class ExpiryWarning implements Job {
+  readonly purpose = "check the expiry of the certificate";
+  readonly pauseMs = repeatMs;
   readonly #credentials: () => Credentials | undefined;
   readonly #warn: (text: string) => void;
-  readonly #timer: ReturnType<typeof setInterval>;
 
   /** `credentials` returns the ones that are in use. */
   constructor(credentials: () => Credentials | undefined, warn: (text: string) => void) {
     this.#credentials = credentials;
     this.#warn = warn;
-    this.#timer = setInterval(() => this.look(Date.now()), repeatMs);
-    // Waits until the constructor of the server has ended.
-    queueMicrotask(() => this.look(Date.now()));
+  }
+
+  run(): void {
+    this.look(Date.now());
   }
 
   /** Warns if the certificate expires soon, at `now`, in milliseconds since 1970. */
@@ -430,9 +433,5 @@ export class ExpiryWarning {
     const leftMs = validTo.getTime() - now;
     if (leftMs > Math.min(warnedMsMax, life * warnedLife)) return;
     this.#warn(`The certificate of HTTPS ${leftMs > 0 ? "expires" : "expired"} on ${dayOf(validTo)}`);
-  }
-
-  close(): void {
-    clearInterval(this.#timer);
   }
 }

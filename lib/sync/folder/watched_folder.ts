@@ -4,7 +4,7 @@
  */
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { realPath } from "../../system/files.ts";
-import { type Clock, systemClock } from "../clock.ts";
+import { type Clock, systemClock } from "../../clock.ts";
 import { LocalError } from "../local_error.ts";
 import { ignoreFileName } from "./excluded_files.ts";
 import type { FolderEvent, WatchFs } from "./folder_events.ts";

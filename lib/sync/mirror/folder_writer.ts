@@ -11,7 +11,7 @@ import { foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { assertSyncUnsupported, isSystemError, readableNames, syncPath } from "../../system/files.ts";
 import { system } from "../../system/system.ts";
-import type { Clock } from "../clock.ts";
+import type { Clock } from "../../clock.ts";
 import { isPartName, keptPathIn, removePartsIn } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";

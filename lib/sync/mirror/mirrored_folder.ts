@@ -7,7 +7,7 @@ import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { system } from "../../system/system.ts";
 import { Turns } from "../../turn.ts";
-import type { Clock } from "../clock.ts";
+import type { Clock } from "../../clock.ts";
 import type { FolderEvent, WatchFs } from "../folder/folder_events.ts";
 import { FolderWatcher } from "../folder/folder_watcher.ts";
 import type { Reason } from "../folder/selection.ts";

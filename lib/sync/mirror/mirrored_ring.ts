@@ -12,7 +12,7 @@ import { markerFolder, nameError } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { type Stamp, stampOwner } from "../../ring/stamp.ts";
-import type { Clock } from "../clock.ts";
+import type { Clock } from "../../clock.ts";
 import { areInBucket } from "../places.ts";
 import { countText, namesText } from "../words.ts";
 import type { Alarm } from "./alarm.ts";

@@ -1,7 +1,7 @@
 /** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
 import { basename } from "node:path";
 import type { MirrorEvent } from "../../ring/request.ts";
-import type { Clock } from "../clock.ts";
+import type { Clock } from "../../clock.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import type { Reason } from "../folder/selection.ts";
 import { localFailure } from "../local_error.ts";

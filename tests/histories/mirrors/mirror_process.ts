@@ -18,7 +18,7 @@ import { RingError } from "../../../lib/client/ring_error.ts";
 import type { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ClientRequest, MirrorReport } from "../../../lib/ring/request.ts";
 import { ChangeFeed } from "../../../lib/server/port/change_feed.ts";
-import type { Clock } from "../../../lib/sync/clock.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
 import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 import { MirroredRing } from "../../../lib/sync/mirror/mirrored_ring.ts";
 import { type Batch, Transfers } from "../../../lib/sync/mirror/transfers.ts";
@@ -130,6 +130,7 @@ export class MirrorProcess {
     if (command.type !== "ask" || command.action.type !== "mirror") throw new TypeError(`${words}`);
     const { action } = command;
     const clock: Clock = {
+      ...systemClock,
       now: () => this.#host.now,
       // No file is younger than a second, however fast the steps follow each other.
       date: () => Date.now() + 1000 + this.#host.now,

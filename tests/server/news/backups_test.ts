@@ -7,6 +7,7 @@ import {
   troubleOf,
   withReport,
 } from "../../../lib/protocol/own_files/backup_states.ts";
+import { Jobs } from "../../../lib/server/jobs.ts";
 import { Notifier } from "../../../lib/server/news/notifier.ts";
 import { MirrorFile } from "../../../lib/web/status/mirror_file.ts";
 import { testAsOwner } from "../../cli/owner.ts";
@@ -83,10 +84,11 @@ testWithNet("each trouble of a backup is sent once, without its folder", async (
       members: () => [{ id: "a", incarnation: 1, status: "alive", address: "a:4043", position: "a" }],
       dialler: { ask: () => Promise.resolve(undefined) },
       dropped: () => undefined,
-      notify: { url: webhook.url, lookMs: 2, settleMs: 1 },
+      notify: { url: webhook.url, settleMs: 1 },
     });
-    notifier.start();
-    return { [Symbol.asyncDispose]: () => notifier.close() };
+    const jobs = new Jobs({ lookMs: 2 });
+    jobs.start(notifier.jobs);
+    return { [Symbol.asyncDispose]: () => jobs.close() };
   };
   const tell = async (report: { triedAt: number; failure?: string }, told: string) => {
     await using _ = start();

@@ -3,6 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { configureLog } from "../../../lib/log.ts";
 import type { Credentials } from "../../../lib/protocol/wire/credentials.ts";
 import type { ListedMember } from "../../../lib/ring/request.ts";
+import { Jobs } from "../../../lib/server/jobs.ts";
 import { Notifier } from "../../../lib/server/news/notifier.ts";
 import { eventually } from "../../eventually.ts";
 import { freePort } from "../../free_port.ts";
@@ -18,7 +19,7 @@ const timing = { lookMs: 2, settleMs: 10, pausesMs: [1, 1] };
 class Servers implements AsyncDisposable {
   readonly webhook = new FakeWebhook();
   readonly backend = new FakeBackend();
-  readonly #notifiers = new Map<string, Notifier>();
+  readonly #notifiers = new Map<string, Jobs>();
   members: readonly ListedMember[] = ["a", "b", "c", "d"].map((id) => ({
     id,
     incarnation: 1,
@@ -47,8 +48,9 @@ class Servers implements AsyncDisposable {
       credentials: () => credentials,
       notify: hasFlag ? { url, ...timing } : undefined,
     });
-    notifier.start();
-    this.#notifiers.set(self, notifier);
+    const jobs = new Jobs({ lookMs: hasFlag ? timing.lookMs : undefined });
+    jobs.start(notifier.jobs);
+    this.#notifiers.set(self, jobs);
   }
 
   /** Stops the notifier of one server, and starts it again. */
@@ -151,7 +153,7 @@ testWithNet("the log says that a message was not sent, without the address, whic
     configureLog({ verbose: false, format: "text", quiet: true });
   }
   const log = lines.join("\n");
-  assertMatch(log, /Cannot send to 127\.0\.0\.1:\d+ \(--notify\): .*d:4043 does not answer/);
+  assertMatch(log, /Cannot send to 127\.0\.0\.1:\d+ \(--notify\): .*d:4043 has not answered since/);
   assertEquals(log.includes("token"), false, log);
 });
 

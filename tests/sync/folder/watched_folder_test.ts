@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { systemClock } from "../../../lib/clock.ts";
 import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
 import { WatchedFolder } from "../../../lib/sync/folder/watched_folder.ts";
 import { needs } from "../../permission.ts";
@@ -23,6 +24,7 @@ Deno.test("a synced folder finds changes without events, unless they are ignored
   let slept = Promise.withResolvers<void>();
   let wake = () => {};
   const clock = {
+    ...systemClock,
     now: () => now,
     date: () => now,
     sleep: () => new Promise<void>((resolve) => (wake = resolve, slept.resolve())),

@@ -1,11 +1,12 @@
 /** Nothing stays behind in silence. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { type Clock, systemClock } from "../../../lib/sync/clock.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../eventually.ts";
 
 /** A clock that runs twenty times as fast. */
 const fast: Clock = {
+  ...systemClock,
   now: () => 20 * performance.now(),
   date: () => Date.now(),
   sleep: (ms, signal) => systemClock.sleep(ms / 20, signal),

@@ -1,4 +1,6 @@
-/** The time of a mirror. It is a parameter, so that tests decide when time passes, and never wait. */
+import { every } from "./shared_timer.ts";
+
+/** The time of a mirror, and of the jobs of a server. It is a parameter, so that tests decide when time passes. */
 export interface Clock {
   /** The monotonic time, in milliseconds. */
   now(): number;
@@ -6,12 +8,15 @@ export interface Clock {
   date(): number;
   /** Resolves after `ms` milliseconds, or as soon as `signal` is aborted. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
+  /** Calls `check` every `ms` milliseconds. Returns a function that ends this. */
+  every(ms: number, check: () => void): () => void;
 }
 
 /** The clock of this machine. */
 export const systemClock: Clock = {
   now: () => performance.now(),
   date: () => Date.now(),
+  every,
   async sleep(ms, signal) {
     if (signal?.aborted) return;
     const { promise, resolve } = Promise.withResolvers<unknown>();
