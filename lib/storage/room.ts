@@ -8,7 +8,7 @@
  *
  * Only a write drops anything. A question whether there is room does not, and neither does a disk that others have filled.
  */
-import { partFolder } from "../protocol/records/name.ts";
+import { ownNames } from "../protocol/own_files/own_files.ts";
 import type { BodyCleaner } from "./body.ts";
 import type { BodyFiles } from "./differences/body_files.ts";
 import type { DiskSpace } from "./disk_space.ts";
@@ -105,7 +105,7 @@ export class Room {
     const { space, bodies, cleaner, pictures, records, versions, quotaBytes } = this.#options;
     const totals = this.#options.totals();
     if (exactly) {
-      this.#unfinished ??= { staged: versions.countStaged(), parts: records.count(partFolder).bytes };
+      this.#unfinished ??= { staged: versions.countStaged(), parts: records.count(ownNames.parts).bytes };
     }
     const { staged = 0, parts = 0 } = this.#unfinished ?? {};
     const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));

@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { RingClient } from "../client/client.ts";
 import { RingError } from "../client/ring_error.ts";
-import { keyFolder } from "../protocol/records/name.ts";
+import { ownNames } from "../protocol/own_files/own_files.ts";
 import { hiddenNameOf, objectAbout } from "../protocol/s3/object_key.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 
@@ -47,7 +47,9 @@ export async function countHidden(client: RingClient, names: readonly string[]):
   for (const name of names) {
     if (!name.endsWith("/") || client.closed) continue;
     const end = name.indexOf("/");
-    const prefix = end === 0 ? keyFolder : hiddenNameOf({ bucket: name.slice(0, end), key: name.slice(end + 1) });
+    const prefix = end === 0
+      ? ownNames.objects
+      : hiddenNameOf({ bucket: name.slice(0, end), key: name.slice(end + 1) });
     for await (const { name } of client.list(prefix)) if (objectAbout(name) !== undefined) count++;
   }
   return count;

@@ -5,7 +5,7 @@
  * The model follows who has put each file. Where the manual leaves open whether a place is such a one, a deploy may
  * delete the file or spare it.
  */
-import { markerFolder } from "../../lib/protocol/records/name.ts";
+import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import type { Model, Version, Write } from "./model.ts";
 import { foldersOf, isWithin, mountedFolder } from "./names.ts";
 import { isWriterOf, type Person } from "./people.ts";
@@ -94,7 +94,7 @@ function mayBeClaimed(name: string, { model, actor: { server: { store } } }: Sce
     isWithin(other, folders[0] ?? name) &&
     (putBy === "person" || putBy === "either" || store.look(other)?.more?.includes('"etag"'));
   return model.guarded.has(name) || model.files.values().some(isMade) ||
-    folders.some((folder) => store.look(markerFolder + folder.slice(0, -1)) !== undefined);
+    folders.some((folder) => store.look(ownNames.markers + folder.slice(0, -1)) !== undefined);
 }
 
 /** The spared files that a deploy has deleted, or does not mention. */

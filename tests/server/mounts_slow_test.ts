@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { mountFileOf } from "../../lib/protocol/own_files/mount.ts";
-import { markerFolder } from "../../lib/protocol/records/name.ts";
+import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { Driver } from "../../lib/server/driver.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { eventually } from "../eventually.ts";
@@ -205,7 +205,7 @@ testWithNet(
       for (const [name, body] of Object.entries(files)) await ask(name, { method: "PUT", body });
       // The marker of a folder has the destination of a MOVE that has begun.
       const body = new TextEncoder().encode("films/new");
-      await client.put(`${markerFolder}films/old`, { size: body.length, body });
+      await client.put(`${ownNames.markers}films/old`, { size: body.length, body });
       const headers = { "Destination": new URL("films/new", ring.server().web).href, Overwrite: "F" };
       assertEquals(await statusOf(ask("films/old/", { method: "MOVE", headers })), 412);
       for (const [name, text] of Object.entries(files)) assertEquals((await ask(name)).text, text);

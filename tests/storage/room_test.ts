@@ -1,7 +1,7 @@
 /** A store on a full disk gives up leftovers first, and versions only for a write that then fits. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";
-import { partFolder } from "../../lib/protocol/records/name.ts";
+import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { besideFolder } from "../../lib/ring/file_record.ts";
 import { type DiskStore, openDiskStore } from "../../lib/storage/disk_store.ts";
 import { type NewBody, StoreFullError } from "../../lib/storage/store.ts";
@@ -120,7 +120,7 @@ testInDirectory(
 const unfinished: Record<string, (store: DiskStore) => Promise<unknown>> = {
   "an upload that is under way": (store) => store.createBody({}).write(randomBytes(1900 * kB)),
   "the staged file of a deploy": (store) => put(store, `${besideFolder}1`, randomBytes(1900 * kB)),
-  "the part of an upload of S3": (store) => put(store, `${partFolder}1/1`, randomBytes(1900 * kB)),
+  "the part of an upload of S3": (store) => put(store, `${ownNames.parts}1/1`, randomBytes(1900 * kB)),
 };
 
 for (const [what, begin] of Object.entries(unfinished)) {

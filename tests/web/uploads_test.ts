@@ -6,7 +6,7 @@ import { visibleFiles } from "../../lib/files/access/visible_files.ts";
 import { openUploadsMax, partsMax, sweepUploads } from "../../lib/files/uploads/resumable.ts";
 import { makeUploadId } from "../../lib/files/uploads/parts.ts";
 import { createKey, keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
-import { partFolder } from "../../lib/protocol/records/name.ts";
+import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../permission.ts";
 import { FakeBackend } from "./fake_backend.ts";
@@ -18,24 +18,24 @@ Deno.test("a sweep deletes the uploads that are a day old or have lost their lin
     const rights = { name, read: [], write: ["a/"], isLink: true, ...(until && { until }) } as const;
     const { stamp } = backend.put(keyFileOf(name), createKey(rights).body);
     const upload = { name: "a/film", size: 9, key: { name, stamp } };
-    backend.put(`${partFolder}open/${name}/1`, JSON.stringify(upload));
-    backend.put(`${partFolder}bytes/${name}/1/0`, "part");
+    backend.put(`${ownNames.parts}open/${name}/1`, JSON.stringify(upload));
+    backend.put(`${ownNames.parts}bytes/${name}/1/0`, "part");
   };
   for (const name of ["idle", "slow"]) begin(name);
-  backend.put(`${partFolder}done/idle/2`, "{}");
+  backend.put(`${ownNames.parts}done/idle/2`, "{}");
   // Moves the clock of the backend from 2023 to the present.
   backend.delete("other", { at: Date.now() });
-  backend.put(`${partFolder}bytes/slow/1/4`, "part");
-  backend.put(`${partFolder}bytes/cancelled/1/0`, "part");
-  backend.put(`${partFolder}done/slow/2`, "{}");
+  backend.put(`${ownNames.parts}bytes/slow/1/4`, "part");
+  backend.put(`${ownNames.parts}bytes/cancelled/1/0`, "part");
+  backend.put(`${ownNames.parts}done/slow/2`, "{}");
   const multipart = `${makeUploadId()}/00001`;
-  for (const name of [multipart, `${"0".repeat(29)}/00001`]) backend.put(partFolder + name, "part");
+  for (const name of [multipart, `${"0".repeat(29)}/00001`]) backend.put(ownNames.parts + name, "part");
   begin("expired", 1);
   begin("ended");
   backend.delete(keyFileOf("ended"));
   await sweepUploads(backend);
-  const left = await backend.list({ prefix: partFolder, limit: 100 }) ?? [];
-  assertEquals(left.map(({ name }) => name.slice(partFolder.length)), [multipart, ...[
+  const left = await backend.list({ prefix: ownNames.parts, limit: 100 }) ?? [];
+  assertEquals(left.map(({ name }) => name.slice(ownNames.parts.length)), [multipart, ...[
     "bytes/slow/1/0",
     "bytes/slow/1/4",
     "done/slow/2",
@@ -45,7 +45,7 @@ Deno.test("a sweep deletes the uploads that are a day old or have lost their lin
 
 Deno.test("only a client that knows the ID of an upload of S3 lists its parts", async () => {
   const backend = new FakeBackend();
-  const folder = `${partFolder}${makeUploadId()}/`;
+  const folder = `${ownNames.parts}${makeUploadId()}/`;
   backend.put(`${folder}00001`, "private");
   const { key, body } = createKey({ name: "ada", read: [], write: ["a/"] });
   const [record, secret] = [backend.put(keyFileOf("ada"), body), new Secret(Secret.generate())];
@@ -53,7 +53,7 @@ Deno.test("only a client that knows the ID of an upload of S3 lists its parts", 
   for (const files of views) {
     const count = async (prefix: string) =>
       (await files.list({ prefix, limit: 9 }))?.filter(({ name }) => name.startsWith(folder)).length;
-    const prefixes = ["_ring/", partFolder, folder.slice(0, -2), folder];
+    const prefixes = ["_ring/", ownNames.parts, folder.slice(0, -2), folder];
     assertEquals(await Promise.all(prefixes.map(count)), [0, 0, 0, 1]);
   }
 });
@@ -69,7 +69,7 @@ testWithNet("a client has a limited number of unfinished uploads, and each of pa
     });
   const id = (await begin()).header("location");
   for (let offset = 0; offset < partsMax; offset++) {
-    site.backend.put(`${partFolder}bytes/ring/${id}/${`${offset}`.padStart(16, "0")}`, "x");
+    site.backend.put(`${ownNames.parts}bytes/ring/${id}/${`${offset}`.padStart(16, "0")}`, "x");
   }
   const patch = await site.ask({
     method: "PATCH",
@@ -79,7 +79,7 @@ testWithNet("a client has a limited number of unfinished uploads, and each of pa
   });
   assertEquals(patch.status, 413);
   for (let count = 2; count < openUploadsMax; count++) {
-    site.backend.put(`${partFolder}open/ring/${count}`, "{}");
+    site.backend.put(`${ownNames.parts}open/ring/${count}`, "{}");
   }
   assertEquals([(await begin()).status, (await begin()).status], [201, 429]);
 });

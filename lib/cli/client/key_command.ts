@@ -11,7 +11,8 @@ import {
 } from "../../protocol/own_files/access_key.ts";
 import { decodeLinkNote, linkNoteOf } from "../../protocol/own_files/link_note.ts";
 import { decodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
-import { accessFolder, quoteText } from "../../protocol/records/name.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { isHidden } from "../../ring/address.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
@@ -190,10 +191,10 @@ async function addKey(client: RingClient, context: ClientContext, given: GivenFl
 }
 
 async function listKeys(client: RingClient, context: ClientContext): Promise<RingResult> {
-  const records = await Array.fromAsync(client.list(accessFolder));
+  const records = await Array.fromAsync(client.list(ownNames.keys));
   const keys = [];
   for (const record of records) {
-    const name = record.name.slice(accessFolder.length);
+    const name = record.name.slice(ownNames.keys.length);
     const made = new Date(modifiedAt(record, Date.now()));
     const rights = await describeRights(client, record);
     context.print([dateText(made), name, ...rights].join("  "));
@@ -204,7 +205,7 @@ async function listKeys(client: RingClient, context: ClientContext): Promise<Rin
 }
 
 async function describeRights(client: RingClient, record: FileRecord): Promise<readonly string[]> {
-  const name = record.name.slice(accessFolder.length);
+  const name = record.name.slice(ownNames.keys.length);
   const key = decodeKey(name, await readText(client, record.name));
   const { until: first = Infinity } = key ?? {};
   const until = first < Infinity && await findRecord(client, linkTimeOf(name)) !== undefined

@@ -3,8 +3,9 @@ import type { RingClient } from "../../client/client.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
-import { foldersAbove, isFolderName, isWithin, lockFolder, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import type { Privacy } from "../../ring/request.ts";
 import { isProtected } from "../../sync/public_places.ts";
@@ -56,7 +57,7 @@ function recordJson(record: FileRecord): Record<string, unknown> {
 export function listLocks(context: ClientContext, { prefix }: ClientAction & { type: "list" }): Promise<Outcome> {
   return context.ask(async (client) => {
     const locks: Record<string, unknown>[] = [];
-    for await (const { name } of client.list(lockFolder + prefix)) {
+    for await (const { name } of client.list(ownNames.locks + prefix)) {
       for (const lock of await locksIn(client, name)) {
         const { path, isShared, isDeep, until } = lock;
         const owner = ownerText(lock);
@@ -72,7 +73,7 @@ async function locksIn(client: RingClient, name: string): Promise<readonly Place
   const text = await unlessMissing(readText(client, name));
   // The lock has ended in the meantime.
   if (text === undefined) return [];
-  return readLocks(text).map((lock) => ({ ...lock, path: name.slice(lockFolder.length) }));
+  return readLocks(text).map((lock) => ({ ...lock, path: name.slice(ownNames.locks.length) }));
 }
 
 /** A file of the ring. */

@@ -1,15 +1,9 @@
 /** `ring login`: prints a link that logs a browser in, lists and ends logins, and chooses the origin of the page. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import {
-  currentLogins,
-  decodeLogin,
-  isLoginId,
-  loginFolder,
-  separatePageFile,
-  type StoredLogin,
-} from "../../protocol/own_files/login_files.ts";
-import { accessFolder, quoteText } from "../../protocol/records/name.ts";
+import { currentLogins, decodeLogin, isLoginId, type StoredLogin } from "../../protocol/own_files/login_files.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
 import { makeLoginUrl } from "../../protocol/wire/token.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -93,13 +87,13 @@ async function printLink(context: ClientContext): Promise<RingResult> {
 
 async function listLogins(client: RingClient, context: ClientContext): Promise<RingResult> {
   const stored: StoredLogin[] = [];
-  for (const { name } of await Array.fromAsync(client.list(loginFolder))) {
+  for (const { name } of await Array.fromAsync(client.list(ownNames.logins))) {
     const text = await unlessMissing(readText(client, name));
     const login = text === undefined ? undefined : decodeLogin(text);
     if (login !== undefined) stored.push(login);
   }
-  const keys = await Array.fromAsync(client.list(accessFolder), ({ name }) => name);
-  const logins = currentLogins(stored, (name) => keys.includes(accessFolder + name));
+  const keys = await Array.fromAsync(client.list(ownNames.keys), ({ name }) => name);
+  const logins = currentLogins(stored, (name) => keys.includes(ownNames.keys + name));
   for (const { id, since, browser, client, user } of logins) {
     const key = user === undefined ? [] : [`key ${user}`];
     context.print([id, dateText(new Date(since)), client, browser, ...key].join("  "));
@@ -129,7 +123,7 @@ async function endLogin(client: RingClient, context: ClientContext, given: Given
   const id = given.value("end")?.text ?? "";
   const unknown = `There is no login ${quoteText(id)}; \`ring login list\` shows them`;
   if (!isLoginId(id)) throw new UsageError(unknown, "ring login");
-  if (await unlessMissing(client.delete(loginFolder + id)) === undefined) {
+  if (await unlessMissing(client.delete(ownNames.logins + id)) === undefined) {
     throw new RingError("notFound", unknown);
   }
   context.print(`ended ${id}`);
@@ -137,7 +131,7 @@ async function endLogin(client: RingClient, context: ClientContext, given: Given
 }
 
 async function separatePage(client: RingClient, context: ClientContext): Promise<RingResult> {
-  await client.put(separatePageFile, { size: 0, body: new Uint8Array(), modified: Date.now() });
+  await client.put(ownNames.separatePage, { size: 0, body: new Uint8Array(), modified: Date.now() });
   const { page } = await client.status();
   if (page === undefined) {
     context.remark("The ring has stored this, but this server is of an older version, or has no page");
@@ -151,7 +145,7 @@ async function separatePage(client: RingClient, context: ClientContext): Promise
 }
 
 async function sharePage(client: RingClient, context: ClientContext): Promise<RingResult> {
-  await unlessMissing(client.delete(separatePageFile));
+  await unlessMissing(client.delete(ownNames.separatePage));
   context.remark(
     "The page is served with the site, so every script of the site can use your login. " +
       "Log in again with `ring login`; `ring login separate` takes this back",

@@ -12,10 +12,11 @@
  */
 import { currentRequester } from "../../load/client_changes.ts";
 import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { isActiveType, isFromGuest } from "../../protocol/records/guest_files.ts";
-import { isOwnFile, keyFolder, partFolder, quoteText } from "../../protocol/records/name.ts";
+import { isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
@@ -49,7 +50,7 @@ function withGuestMark(
   // Only the owner opens a file or a folder.
   const opens = isGuest && factOf(line, "acl") === "public-read";
   const kept = opens ? { ...line, more: withFacts(line.more, { acl: undefined }) } : line;
-  const hasContent = !isOwnFile(name) || name.startsWith(keyFolder) || name.startsWith(partFolder);
+  const hasContent = !isOwnFile(name) || name.startsWith(ownNames.objects) || name.startsWith(ownNames.parts);
   if (!hasContent || isFromGuest(line)) return kept;
   const guest = needsMark(backend, line, { isGuest, sources });
   return guest || isGuest ? { ...kept, more: withFacts(kept.more, { guest }) } : kept;

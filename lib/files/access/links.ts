@@ -1,7 +1,7 @@
 /** Links: their names, their times, and the list of all. `lib/web/status/shares.ts` has the actions that use these. */
 import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
 import { encodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
-import { accessFolder } from "../../protocol/records/name.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
 import { nextTurn } from "../../turn.ts";
 import { type ClientFile, isInRing, StatusError } from "../backend.ts";
@@ -36,14 +36,14 @@ type Share = Omit<AccessKey, "nonce" | "met" | "until"> & { readonly until: numb
 export async function listKeys(
   backend: Backend,
 ): Promise<Partial<Record<"shares" | "ended" | "expired", readonly Share[]>> | undefined> {
-  const records = await backend.list({ prefix: accessFolder, after: "", limit: sharesMax });
+  const records = await backend.list({ prefix: ownNames.keys, after: "", limit: sharesMax });
   if (records === undefined) return undefined;
   const lists: { shares?: Share[]; ended?: Share[]; expired?: Share[] } = {};
   for (const record of records.filter(isInRing)) {
     const body = backend.openBody(record.sha256);
     const text = new TextDecoder().decode(body?.bytes);
     body?.close();
-    const key = decodeKey(record.name.slice(accessFolder.length), text, record);
+    const key = decodeKey(record.name.slice(ownNames.keys.length), text, record);
     if (key === undefined) continue;
     const { nonce: _nonce, met: _met, ...share } = key;
     const until = untilOf(backend, { ...key, record });

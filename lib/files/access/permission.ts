@@ -13,9 +13,9 @@
  * the file or a folder above it since.
  */
 import { currentRequester } from "../../load/client_changes.ts";
-import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { ownNames, placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, type Facts, factsBytesMax, withFacts } from "../../protocol/records/facts.ts";
-import { foldersOf, isLongerThan, markerFolder } from "../../protocol/records/name.ts";
+import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -139,7 +139,7 @@ function wasOpen(backend: Pick<Backend, "look" | "isCurrent">, name: string): bo
 
 /** The markers of the private folders that a file is in, also of those that are deleted. */
 function markersAbove(backend: Pick<Backend, "look">, name: string): readonly FileRecord[] {
-  return foldersOf(name).flatMap((folder) => backend.look(markerFolder + folder) ?? []).filter((marker) =>
+  return foldersOf(name).flatMap((folder) => backend.look(ownNames.markers + folder) ?? []).filter((marker) =>
     aclOf(marker) === "private"
   );
 }

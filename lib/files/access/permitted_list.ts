@@ -10,9 +10,9 @@
 import { currentRequester } from "../../load/client_changes.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { isClosing, isMade, markerLine, markerNameOf } from "../../protocol/own_files/marker.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, factsOf, withFacts } from "../../protocol/records/facts.ts";
-import { folderAbove, foldersAbove, foldersOf, markerFolder } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, foldersOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -237,7 +237,7 @@ export class PermittedList {
   /** The markers that the undone command has written; for a restore, those that are newer than the restored versions. */
   async *#findTakenBack(): AsyncGenerator<FileRecord> {
     if (this.#undoes !== undefined) {
-      for await (const marker of this.#recordsIn(markerFolder, { tombstones: true })) {
+      for await (const marker of this.#recordsIn(ownNames.markers, { tombstones: true })) {
         const isOwn = marker.more?.includes(this.#undoes) && originOf(marker).command === this.#undoes;
         if (isOwn) yield marker;
       }

@@ -14,9 +14,9 @@
  * tombstone.
  */
 import { isClosing, markerNameOf } from "../../protocol/own_files/marker.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { type Acl, factOf, withFacts } from "../../protocol/records/facts.ts";
-import { foldersAbove, foldersOf, markerFolder, nameError } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, nameError } from "../../protocol/records/name.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer, ListedFile, Readers } from "../../ring/request.ts";
 import { receiveFile, sourceOf } from "../file_request.ts";
@@ -143,14 +143,14 @@ export class PrivateFolders {
     const known = privateOf.get(folder);
     if (known !== undefined || privateOf.has(folder)) return known;
     const path = folder.slice(0, -1);
-    const marker = this.#backend.look(markerFolder + path);
+    const marker = this.#backend.look(ownNames.markers + path);
     const found = isClosing(marker) ? folder : this.#privateOf(path.slice(0, path.lastIndexOf("/") + 1));
     privateOf.set(folder, found);
     return found;
   }
 
   async #findElsewhere(name: string): Promise<string | Problem | undefined> {
-    const folders = foldersOf(name).map((folder) => ({ asked: markerFolder + folder, place: `${folder}/` }));
+    const folders = foldersOf(name).map((folder) => ({ asked: ownNames.markers + folder, place: `${folder}/` }));
     const isKnownHere = name.endsWith("/") || !folderOf(this.#backend, name).hasRecords;
     const own = isKnownHere ? [] : [{ asked: name, place: name }];
     for (const { asked, place } of [...own, ...folders.reverse()]) {

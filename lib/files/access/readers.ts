@@ -13,10 +13,10 @@
  */
 import { recordOfListed } from "../../protocol/change_list.ts";
 import { isClosing } from "../../protocol/own_files/marker.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { factOf, type Facts, type PasswordFrom } from "../../protocol/records/facts.ts";
-import { folderAbove, foldersOf, markerFolder } from "../../protocol/records/name.ts";
+import { folderAbove, foldersOf } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile, Readers } from "../../ring/request.ts";
 import { stampLast } from "../../ring/stamp.ts";
@@ -260,7 +260,7 @@ export class ReaderFinder {
     for (const line of lines) {
       if (turns.isOver) await turns.share();
       const { name, sha256 } = line;
-      const isFile = sha256 !== undefined && !name.startsWith(markerFolder);
+      const isFile = sha256 !== undefined && !name.startsWith(ownNames.markers);
       const guard = isFile ? await rules.guardOf(name) : undefined;
       const readers: Readers | undefined = isFile && aclOf(this.#backend.look(name)) === "private"
         ? { users: [], place: name, isPrivate: true }

@@ -4,9 +4,9 @@
  * A server that joins, returns or is full may lack the newest records. It asks all others before it answers a
  * visitor, and answers none while it cannot find out.
  */
-import { privacyFolder, privacyOf, privateRingName } from "../../protocol/own_files/privacy.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { privacyOf, privateRingName } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { markerFolder } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Privacy } from "../../ring/request.ts";
 import type { ScanOptions } from "../../storage/store.ts";
@@ -16,10 +16,10 @@ import { lookUp, type RecordHead } from "./newest_records.ts";
 import { isProblem, RecentAnswers } from "./recent_answers.ts";
 
 /** The records of the privacy. Tombstones count, as they replace the records of another server. */
-export const privacyQuery = { prefix: privacyFolder, limit: 10_000, tombstones: true } as const;
+export const privacyQuery = { prefix: ownNames.privacy, limit: 10_000, tombstones: true } as const;
 
 /** The markers that are searched for a private folder. */
-const markerQuery = { prefix: markerFolder, limit: 10_000, tombstones: false } as const;
+const markerQuery = { prefix: ownNames.markers, limit: 10_000, tombstones: false } as const;
 
 const closed: Privacy = { isPrivate: true, published: [] };
 

@@ -6,7 +6,7 @@
  */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
-import { partFolder, uploadFolder } from "../../protocol/records/name.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { nextTurn } from "../../turn.ts";
 import { askRing, type ClientFile, StatusError } from "../backend.ts";
 import { forEachAtOnce } from "../change.ts";
@@ -31,7 +31,7 @@ export function makeUploadId(): string {
 
 /** Deletes some of the old uploads of S3, with their parts and results. */
 export async function sweepMultipart(backend: Backend): Promise<void> {
-  for (const prefix of [uploadFolder, partFolder]) {
+  for (const prefix of [ownNames.uploads, ownNames.parts]) {
     const files = await backend.list({ prefix, limit: pageRecords }) ?? [];
     await remove(
       backend,

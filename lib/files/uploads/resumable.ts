@@ -10,7 +10,8 @@
  * No door shows these files. An upload belongs to its key, and ends with it, or a day after its last part.
  */
 import { hash, randomBytes } from "node:crypto";
-import { parentOf, partFolder } from "../../protocol/records/name.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { parentOf } from "../../protocol/records/name.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { withMembers } from "../access/visible_files.ts";
@@ -30,10 +31,7 @@ import {
   type Sender,
 } from "./additions.ts";
 import { join, listAll, readJson, remove, sizeOf, store, storeJson, sweepMultipart } from "./parts.ts";
-import { type Claim, claimFolder, hasEnded, ownerOf, type Room } from "./room.ts";
-
-const bytesFolder = `${partFolder}bytes/`;
-const doneFolder = `${partFolder}done/`;
+import { type Claim, hasEnded, ownerOf, type Room } from "./room.ts";
 
 /** The most unfinished uploads of one key or link, and of all clients with the ring's secret. */
 export const openUploadsMax = 4000;
@@ -115,7 +113,7 @@ export class ResumableUploads {
     const id = hash("sha256", sha256 === undefined ? randomBytes(32) : facts, "hex").slice(0, 32);
     const request = { sender, id };
     return await this.#alone(request, async () => {
-      const begun = await this.#read<Upload>(claimFolder, request);
+      const begun = await this.#read<Upload>(ownNames.claims, request);
       if (begun !== undefined) return { ...await this.#advance(request, begun), id };
       const place = await this.#findInBucket(request) ?? await findPlace(this.#backend, { sender, file });
       if (place.isEqual) return { size, offset: size, added: place };
@@ -129,7 +127,7 @@ export class ResumableUploads {
   /** Returns how far an upload is. */
   find(request: UploadRequest): Promise<Progress> {
     return this.#alone(request, async () => {
-      const upload = await this.#read<Upload>(claimFolder, request);
+      const upload = await this.#read<Upload>(ownNames.claims, request);
       return upload === undefined ? this.#resultOf(request) : this.#advance(request, upload);
     });
   }
@@ -137,7 +135,7 @@ export class ResumableUploads {
   /** Stores more bytes of an upload, and the file after the last one. */
   append(request: UploadRequest, patch: Patch): Promise<Progress> {
     return this.#alone(request, async () => {
-      const upload = await this.#read<Upload>(claimFolder, request);
+      const upload = await this.#read<Upload>(ownNames.claims, request);
       if (upload === undefined) return atOffset(await this.#resultOf(request), patch);
       const parts = await this.#partsOf(request);
       const { offset } = atOffset({ size: upload.size, offset: sizeOf(parts) }, patch);
@@ -158,7 +156,7 @@ export class ResumableUploads {
   /** Deletes an unfinished upload. */
   cancel(request: UploadRequest): Promise<void> {
     return this.#alone(request, async () => {
-      if (await this.#read(claimFolder, request) === undefined) await this.#resultOf(request);
+      if (await this.#read(ownNames.claims, request) === undefined) await this.#resultOf(request);
       else await removeUpload(this.#backend, pathOf(request));
     });
   }
@@ -172,7 +170,7 @@ export class ResumableUploads {
     this.#interrupts.get(path)?.();
     this.#interrupts.set(path, interrupt);
     try {
-      return await this.#room.inTurn(claimFolder + path, task);
+      return await this.#room.inTurn(ownNames.claims + path, task);
     } finally {
       if (this.#interrupts.get(path) === interrupt) this.#interrupts.delete(path);
     }
@@ -182,14 +180,14 @@ export class ResumableUploads {
   async #open(request: UploadRequest, file: Addition & { size: number }): Promise<Upload> {
     const [backend, { sender }, { name, size }] = [this.#backend, request, file];
     await checkLimits(backend, { sender, file, room: this.#room });
-    const others = await listAll(backend, claimFolder + pathOf({ sender, id: "" }));
+    const others = await listAll(backend, ownNames.claims + pathOf({ sender, id: "" }));
     if (others.length >= openUploadsMax) {
       throw new StatusError(429, `${openUploadsMax} uploads are unfinished; try again later`);
     }
     const needed = folderOf(backend, name).hasRecords ? 2 * size : size;
-    const isWhole = size > 0 && backend.putRefusal(bytesFolder + pathOf(request), needed) !== undefined;
+    const isWhole = size > 0 && backend.putRefusal(ownNames.uploadedBytes + pathOf(request), needed) !== undefined;
     const value: Upload = { ...file, key: ownerOf(sender.key), isWhole };
-    const claim = { name: claimFolder + pathOf(request), value };
+    const claim = { name: ownNames.claims + pathOf(request), value };
     const limit = sender.key?.limit;
     if (limit === undefined) await storeJson(backend, claim);
     else await this.#room.claim({ ...claim, limit }, async () => {});
@@ -212,7 +210,7 @@ export class ResumableUploads {
     }
     try {
       while (end === undefined) {
-        const name = `${bytesFolder}${pathOf(request)}/${`${offset}`.padStart(offsetDigits, "0")}`;
+        const name = `${ownNames.uploadedBytes}${pathOf(request)}/${`${offset}`.padStart(offsetDigits, "0")}`;
         const source = { chunks: nextPart, whole: () => Promise.reject(new Error("no size")) };
         const put = await receiveFile(this.#backend, { name }, source);
         // Another server may have stored a part at this offset. The client then asks again.
@@ -266,8 +264,8 @@ export class ResumableUploads {
       const value: Result = { key, size, added };
       await Promise.all([
         // A ring that this file has filled refuses the result. The file is stored nevertheless.
-        storeJson(backend, { name: doneFolder + path, value }).catch(leaveToSweep),
-        remove(backend, [{ name: claimFolder + path }]).catch(leaveToSweep),
+        storeJson(backend, { name: ownNames.finishedUploads + path, value }).catch(leaveToSweep),
+        remove(backend, [{ name: ownNames.claims + path }]).catch(leaveToSweep),
       ]);
       return added;
     });
@@ -277,7 +275,7 @@ export class ResumableUploads {
 
   /** Finds the file that an earlier upload has stored in a bucket, where no hash shows that it is equal. */
   async #findInBucket(request: UploadRequest): Promise<Place | undefined> {
-    const { size, added } = await this.#read<Result>(doneFolder, request) ?? {};
+    const { size, added } = await this.#read<Result>(ownNames.finishedUploads, request) ?? {};
     if (added === undefined || folderOf(this.#backend, added.name).hasRecords) return undefined;
     const found = await findRecord(this.#backend, added.name);
     const isEqual = found.outcome === "found" && found.record.size === size && found.record.etag === added.etag;
@@ -285,7 +283,7 @@ export class ResumableUploads {
   }
 
   async #resultOf(request: UploadRequest): Promise<Progress> {
-    const { size, added } = await this.#read<Result>(doneFolder, request) ?? {};
+    const { size, added } = await this.#read<Result>(ownNames.finishedUploads, request) ?? {};
     if (size !== undefined && added !== undefined) return { size, offset: size, added };
     throw new StatusError(404, "There is no such upload: it was cancelled, or is old");
   }
@@ -305,7 +303,7 @@ export class ResumableUploads {
   /** The parts from the first byte on, without a gap. Servers that were apart may have stored others, too. */
   async #partsOf(request: UploadRequest): Promise<readonly ClientFile[]> {
     let offset = 0;
-    return (await listAll(this.#backend, `${bytesFolder}${pathOf(request)}/`)).filter((part) => {
+    return (await listAll(this.#backend, `${ownNames.uploadedBytes}${pathOf(request)}/`)).filter((part) => {
       const isNext = Number(part.name.slice(-offsetDigits)) === offset;
       if (isNext) offset += part.size;
       return isNext;
@@ -319,18 +317,18 @@ export async function sweepUploads(backend: Backend): Promise<void> {
   const isOld = ({ stamp }: ClientFile) => stampMillis(stamp) + uploadIdleMs < Date.now();
   // The parts are listed first: each was stored after its upload.
   const parts = Map.groupBy(
-    await listAll(backend, bytesFolder),
-    ({ name }) => parentOf(name).slice(bytesFolder.length),
+    await listAll(backend, ownNames.uploadedBytes),
+    ({ name }) => parentOf(name).slice(ownNames.uploadedBytes.length),
   );
   const ended: ClientFile[] = [];
-  for (const file of await listAll(backend, claimFolder)) {
-    const path = file.name.slice(claimFolder.length);
+  for (const file of await listAll(backend, ownNames.claims)) {
+    const path = file.name.slice(ownNames.claims.length);
     const claim = await readJson<Claim>(backend, file);
     const isIdle = [file, ...parts.get(path) ?? []].every(isOld);
     if (isIdle || hasEnded(backend, { claim, file })) ended.push(file);
     else parts.delete(path);
   }
-  const results = (await listAll(backend, doneFolder)).filter(isOld);
+  const results = (await listAll(backend, ownNames.finishedUploads)).filter(isOld);
   await remove(backend, [...ended, ...[...parts.values()].flat(), ...results]);
   await sweepMultipart(backend);
 }
@@ -347,12 +345,12 @@ function pathOf({ sender, id }: UploadRequest): string {
 }
 
 async function removeUpload(backend: Backend, path: string): Promise<void> {
-  await remove(backend, [{ name: claimFolder + path }]);
+  await remove(backend, [{ name: ownNames.claims + path }]);
   await removeParts(backend, path);
 }
 
 async function removeParts(backend: Backend, path: string): Promise<void> {
-  await remove(backend, await listAll(backend, `${bytesFolder}${path}/`));
+  await remove(backend, await listAll(backend, `${ownNames.uploadedBytes}${path}/`));
 }
 
 /** Ignores a refusal after the file is stored: {@linkcode sweepUploads} deletes what is left. */

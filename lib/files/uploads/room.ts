@@ -12,7 +12,8 @@
  */
 import { randomBytes } from "node:crypto";
 import { keyFileOf } from "../../protocol/own_files/access_key.ts";
-import { isOwnFile, partFolder } from "../../protocol/records/name.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { isOwnFile } from "../../protocol/records/name.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import { findLink } from "../access/guest_marks.ts";
 import { type Key, type Limit, untilOf } from "../access/key.ts";
@@ -22,9 +23,6 @@ import type { FileChange } from "../change.ts";
 import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
 import { listAll, readJson, remove, sizeOf, storeJson } from "./parts.ts";
-
-/** The folder of all claims. The names in it do not look like uploads of S3, so no server shows them to a key. */
-export const claimFolder = `${partFolder}open/`;
 
 /** How long the claim of a single write counts if its server has failed to delete it, in milliseconds. */
 const briefClaimMs = 10 * 60_000;
@@ -130,7 +128,7 @@ export class Room {
   ): Promise<Result> {
     if (key?.limit === undefined || size <= 0) return await write();
     const { limit } = key;
-    const name = `${claimFolder}${key.name}/${randomBytes(16).toString("hex")}`;
+    const name = `${ownNames.claims}${key.name}/${randomBytes(16).toString("hex")}`;
     const value: Claim = { name: limit.folder, size, key: ownerOf(key), isBrief: true };
     return await this.claim({ name, value, limit }, async () => {
       try {
@@ -172,7 +170,7 @@ export class Room {
     const backend = this.#backend;
     const known = new Map<string | undefined, Claim>();
     let bytes = 0;
-    for (const file of await listAll(backend, claimFolder)) {
+    for (const file of await listAll(backend, ownNames.claims)) {
       if (file.name === name) continue;
       const claim = this.#known.get(file.sha256) ?? await readJson<Claim>(backend, file);
       known.set(file.sha256, claim);

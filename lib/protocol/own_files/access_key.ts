@@ -8,8 +8,9 @@
 import { randomBytes } from "node:crypto";
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
 import { factOf } from "../records/facts.ts";
-import { accessFolder, nameError } from "../records/name.ts";
+import { nameError } from "../records/name.ts";
 import { Secret } from "../wire/secret.ts";
+import { ownNames } from "./own_files.ts";
 
 /** A key, and the folders that it gives access to. */
 export interface AccessKey {
@@ -65,7 +66,7 @@ export function createKey(
 
 /** The file of a key. */
 export function keyFileOf(name: string): string {
-  return accessFolder + name;
+  return ownNames.keys + name;
 }
 
 /** The content of the file. Older servers may ignore `isLink`, `met` and `label`. */

@@ -1,7 +1,7 @@
 /** The note of a link: says that its file or folder is gone, or has come back (`lib/server/access/link_ends.ts`). */
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
-import { noticeFolder } from "../records/name.ts";
 import { isJsonObject } from "../wire/frame.ts";
+import { ownNames } from "./own_files.ts";
 
 /** The content of a note. */
 export interface LinkNote {
@@ -15,9 +15,9 @@ export interface LinkNote {
   readonly resumed?: Stamp | undefined;
 }
 
-/** The file with the note of a link. Clients and servers of older versions hide its folder. */
+/** The file with the note of a link. */
 export function linkNoteOf(name: string): string {
-  return `${noticeFolder}links/${name}`;
+  return ownNames.linkNotes + name;
 }
 
 export function encodeLinkNote(note: LinkNote): Uint8Array<ArrayBuffer> {

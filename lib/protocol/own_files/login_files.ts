@@ -1,15 +1,6 @@
 /**
  * The files in which a ring stores the logins of browsers, and where these count (`lib/web/auth/logins.ts`).
- *
- * They are in the folder of the notices, which servers of older versions accept and hide.
  */
-import { noticeFolder } from "../records/name.ts";
-
-/** This empty file exists if the ring's page has an origin of its own (`lib/server/sites/page_origin.ts`). */
-export const separatePageFile = `${noticeFolder}separate-page`;
-
-/** The folder with a file for each login, named by its ID. To end the login, delete the file. */
-export const loginFolder = `${noticeFolder}logins/`;
 
 /** A browser that has logged in with the ring's secret, or with a key. */
 export interface StoredLogin {

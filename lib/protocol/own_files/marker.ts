@@ -5,11 +5,11 @@
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { type Acl, factOf, withFacts } from "../records/facts.ts";
-import { markerFolder } from "../records/name.ts";
+import { ownNames } from "./own_files.ts";
 
 /** The name of the marker of a folder. */
 export function markerNameOf(folder: string): string {
-  return markerFolder + folder.slice(0, -1);
+  return ownNames.markers + folder.slice(0, -1);
 }
 
 /** The line of a change that asks to make a folder private, or public. */

@@ -11,11 +11,9 @@
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { MirrorEvent, MirrorReport } from "../../ring/request.ts";
 import { listOf, objectOf, oneOf, readCount, readDate, readId, readLabel, readTrue, textUpTo } from "../field.ts";
-import { isLongerThan, noticeFolder } from "../records/name.ts";
+import { isLongerThan } from "../records/name.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import { backupsMax, backupTroubles, currentBackups, type ListedBackup } from "./backup_states.ts";
-
-export const mirrorListName = `${noticeFolder}mirrors.json`;
 
 /** The most mirrors in the list. Those with a key are dropped first, and then those that were seen longest ago. */
 export const mirrorsMax = 100;

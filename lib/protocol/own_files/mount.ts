@@ -8,13 +8,11 @@
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { Buffer } from "node:buffer";
 import type { StoreHabits } from "../../ring/request.ts";
-import { accessFolder, nameError, quoteText } from "../records/name.ts";
+import { nameError, quoteText } from "../records/name.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import type { Secret } from "../wire/secret.ts";
+import { ownNames } from "./own_files.ts";
 import { readHabits } from "./store_habits.ts";
-
-/** The folder of the files with the mounts. The names of access keys have no slash, so no key has a file here. */
-export const mountFolder = `${accessFolder}mounts/`;
 
 /**
  * The size of the parts in which a large file is sent to a bucket, in bytes. The file's entity tag (ETag) depends on
@@ -72,12 +70,12 @@ const tagBytes = 16;
 
 /** The file with the mount of a folder, whose name ends with a slash. */
 export function mountFileOf(folder: string): string {
-  return mountFolder + folder.replace(/\/$/, "");
+  return ownNames.mounts + folder.replace(/\/$/, "");
 }
 
 /** The folder that is mounted by the file with this name. */
 export function mountedFolderOf(name: string): string {
-  return `${name.slice(mountFolder.length)}/`;
+  return `${name.slice(ownNames.mounts.length)}/`;
 }
 
 /** The content of the file with a mount. */

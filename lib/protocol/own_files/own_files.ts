@@ -1,23 +1,14 @@
 /**
- * The kinds of the ring's own files, one for each purpose.
+ * The ring's own files: the table of all kinds. A feature that stores something in the ring adds a row.
  *
  * Every server needs these files, but they are not part of a site. HTTP does not serve them, lists leave them out, and so
  * does a backup. The ring keeps no older versions of them (`hasVersions` in `lib/storage/version_rules.ts`).
+ * `lib/files/own_files.ts` reads and changes them.
+ *
+ * Put a new kind below `_ring/notices/`: servers and clients of all releases accept that folder, and hide it.
  */
 import { Buffer } from "node:buffer";
 import { besideFolder, ownFolder, purgedFolder } from "../../ring/file_record.ts";
-import {
-  accessFolder,
-  certificateFolder,
-  indexFolder,
-  keyFolder,
-  lockFolder,
-  markerFolder,
-  noticeFolder,
-  partFolder,
-  propertyFolder,
-  uploadFolder,
-} from "../records/name.ts";
 
 /** The thing that a file is about. Clients that may use it may use the file, too. */
 export interface Subject {
@@ -36,45 +27,88 @@ export interface Subject {
 
 /** One kind of the ring's own files. */
 interface OwnKind {
-  /** The beginning of their names. */
-  readonly folder: string;
+  /** The beginning of their names, or the name of the only one. It is stored, so it never changes. */
+  readonly prefix: string;
   readonly about: Exclude<Subject["type"], "file">;
-  /** Whether a copy of the file or folder that they are about gets a copy of them. */
-  readonly isCopied: boolean;
+  /** Whether a copy or a backup of the file or folder that they are about has them, too. */
+  readonly isCopied?: true;
   /** Whether no client can put them. */
   readonly isReserved?: true;
 }
 
-/** All kinds. If two folders match a name, the first one counts. */
-const ownKinds: readonly OwnKind[] = [
-  { folder: propertyFolder, about: "path", isCopied: true },
-  { folder: lockFolder, about: "path", isCopied: false },
-  { folder: markerFolder, about: "path", isCopied: true },
-  { folder: indexFolder, about: "object", isCopied: false },
-  // Keys of people and programs, and mounts.
-  { folder: accessFolder, about: "ring", isCopied: false },
-  { folder: keyFolder, about: "object", isCopied: false },
-  { folder: uploadFolder, about: "bucket", isCopied: false },
-  { folder: partFolder, about: "upload", isCopied: false },
-  { folder: certificateFolder, about: "ring", isCopied: false },
-  { folder: noticeFolder, about: "ring", isCopied: false },
-  { folder: purgedFolder, about: "ring", isCopied: false },
-  { folder: besideFolder, about: "ring", isCopied: false },
-  // All others: later versions may have more kinds.
-  { folder: ownFolder, about: "ring", isCopied: false, isReserved: true },
-];
+const table = {
+  /** Folders that may be empty, or are private (`marker.ts`). */
+  markers: { prefix: "_ring/folders/", about: "path", isCopied: true },
+  /** The properties of WebDAV (`lib/web/dav/properties.ts`). */
+  properties: { prefix: "_ring/properties/", about: "path", isCopied: true },
+  /** The locks of files and folders (`lib/web/dav/locks.ts`). */
+  locks: { prefix: "_ring/locks/", about: "path" },
+
+  /** Objects of S3 whose keys no file can have, as older servers store them (`lib/web/s3/object_name.ts`). */
+  objects: { prefix: "_ring/keys/", about: "object" },
+  /** The objects of S3 whose keys are not the names of their files (`lib/protocol/s3/object_key.ts`). */
+  objectIndex: { prefix: "_ring/notices/names/", about: "object" },
+  /** Unfinished uploads to S3 (`lib/web/s3/uploads.ts`), and their parts. */
+  uploads: { prefix: "_ring/uploads/", about: "bucket" },
+  parts: { prefix: "_ring/parts/", about: "upload" },
+  /** Resumable uploads (`lib/files/uploads/`): their claims of room, their bytes, and their results. */
+  claims: { prefix: "_ring/parts/open/", about: "ring" },
+  uploadedBytes: { prefix: "_ring/parts/bytes/", about: "ring" },
+  finishedUploads: { prefix: "_ring/parts/done/", about: "ring" },
+
+  /** The keys of people and programs, and links (`access_key.ts`). No bucket is named `_ring`, so no object is here. */
+  keys: { prefix: "_ring/keys/_ring/", about: "ring" },
+  /** The ends of links (`link_note.ts`), and their extended times (`link_time.ts`). */
+  linkNotes: { prefix: "_ring/notices/links/", about: "ring" },
+  linkTimes: { prefix: "_ring/notices/link-times/", about: "ring" },
+  /** Whether the ring is private, and its public folders (`privacy.ts`). */
+  privacy: { prefix: "_ring/notices/private/", about: "ring" },
+  /** A file for each login, named by its ID (`login_files.ts`). To end the login, delete the file. */
+  logins: { prefix: "_ring/notices/logins/", about: "ring" },
+  /** An empty file for each code that was used, and each session that has ended (`lib/web/auth/logins.ts`). */
+  usedCodes: { prefix: "_ring/notices/used-codes/", about: "ring" },
+  logouts: { prefix: "_ring/notices/logouts/", about: "ring" },
+  /** An empty file that exists if the page has an origin of its own (`lib/server/sites/page_origin.ts`). */
+  separatePage: { prefix: "_ring/notices/separate-page", about: "ring" },
+
+  /** Mounted buckets (`mount.ts`). The names of keys have no slash, so no key has a file here. */
+  mounts: { prefix: "_ring/keys/_ring/mounts/", about: "ring" },
+  /** The certificates of public sites (`lib/server/sites/site_certificate.ts`). */
+  certificates: { prefix: "_ring/certificates/", about: "ring" },
+  /** The last deploys (`lib/server/sites/deploys.ts`). */
+  deploys: { prefix: "_ring/notices/deploys.json", about: "ring" },
+  /** The mirrors and backups (`mirror_list.ts`). */
+  mirrors: { prefix: "_ring/notices/mirrors.json", about: "ring" },
+  /** The news that `--notify` has sent (`lib/server/news/notifier.ts`). */
+  sentNews: { prefix: "_ring/notices/told.json", about: "ring" },
+
+  /** The marks of purges, and staged files. The core and the store know them (`lib/ring/file_record.ts`). */
+  purges: { prefix: purgedFolder, about: "ring" },
+  staged: { prefix: besideFolder, about: "ring" },
+  /** The kinds of later releases. */
+  later: { prefix: "_ring/notices/", about: "ring" },
+  unknown: { prefix: ownFolder, about: "ring", isReserved: true },
+} as const satisfies Record<string, OwnKind>;
+
+/** The `prefix` of each kind. */
+export const ownNames = Object.fromEntries(
+  Object.entries(table).map(([kind, { prefix }]) => [kind, prefix]),
+) as Readonly<Record<keyof typeof table, string>>;
+
+/** The longest prefix comes first, as it counts if several match. */
+const ownKinds: readonly OwnKind[] = Object.values(table).sort((a, b) => b.prefix.length - a.prefix.length);
 
 /** The folders of the files that are about one file or folder, and have its name. */
-export const pathFolders: readonly string[] = ownKinds.filter(({ about }) => about === "path").map(({ folder }) =>
-  folder
+export const pathFolders: readonly string[] = ownKinds.filter(({ about }) => about === "path").map(({ prefix }) =>
+  prefix
 );
 
 /** The folders of the files that belong to a file or a folder, and are in its copies and backups. */
-export const copiedFolders: readonly string[] = ownKinds.filter(({ isCopied }) => isCopied).map(({ folder }) => folder);
+export const copiedFolders: readonly string[] = ownKinds.filter(({ isCopied }) => isCopied).map(({ prefix }) => prefix);
 
 /** The kind of one of the ring's own files; `undefined` for other files. */
 export function kindOf(name: string): OwnKind | undefined {
-  return ownKinds.find(({ folder }) => name.startsWith(folder));
+  return name.startsWith(ownFolder) ? ownKinds.find(({ prefix }) => name.startsWith(prefix)) : undefined;
 }
 
 /**
@@ -82,14 +116,13 @@ export function kindOf(name: string): OwnKind | undefined {
  * marker of one. `undefined` for all others of the ring's own files.
  */
 export function placeOf(name: string): string | undefined {
-  const { folder = "" } = kindOf(name) ?? {};
-  if (folder === "") return name;
-  return folder === markerFolder ? `${name.slice(folder.length)}/` : undefined;
+  if (!name.startsWith(ownFolder)) return name;
+  return name.startsWith(ownNames.markers) ? `${name.slice(ownNames.markers.length)}/` : undefined;
 }
 
 /** Whether a list of the names with `prefix` may have a file. Only a client that names an upload gets its parts. */
 export function isListedUnder(name: string, prefix: string): boolean {
-  return !name.startsWith(partFolder) || subjectOf(prefix).type === "upload";
+  return !name.startsWith(ownNames.parts) || subjectOf(prefix).type === "upload";
 }
 
 const uploadId = /^[0-9a-z]{29}\//;
@@ -99,8 +132,8 @@ export function subjectOf(name: string): Subject {
   const kind = kindOf(name);
   if (kind === undefined) return { type: "file", name };
   const ring: Subject = { type: "ring", name: "" };
-  const { folder, about: type } = kind;
-  const rest = name.slice(folder.length);
+  const { prefix, about: type } = kind;
+  const rest = name.slice(prefix.length);
   const [bucket = ""] = rest.split("/", 1);
   switch (type) {
     case "path":

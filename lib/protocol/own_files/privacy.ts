@@ -12,16 +12,13 @@
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile, Privacy } from "../../ring/request.ts";
 import type { Acl } from "../records/facts.ts";
-import { noticeFolder } from "../records/name.ts";
-
-/** The folder of these files. Older servers pass them on, and never show them. */
-export const privacyFolder = `${noticeFolder}private/`;
+import { ownNames } from "./own_files.ts";
 
 /** The file that makes the ring private. */
-export const privateRingName = `${privacyFolder}all`;
+export const privateRingName = `${ownNames.privacy}all`;
 
-const publishedFolders = `${privacyFolder}folders/`;
-const publishedFiles = `${privacyFolder}files/`;
+const publishedFolders = `${ownNames.privacy}folders/`;
+const publishedFiles = `${ownNames.privacy}files/`;
 
 /** How many folders and files can be published one by one. */
 export const publishedMax = 200;

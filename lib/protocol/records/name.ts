@@ -96,40 +96,6 @@ export function isHeadersFile(name: string): boolean {
   return name.slice(name.lastIndexOf("/") + 1) === headersName && !isOwnFile(name);
 }
 
-// The ring stores some files of its own, which every server needs. HTTP does not serve them, and lists leave them out:
-// otherwise a sync would delete them.
-
-/** Certificates of public sites (`lib/server/sites/site_certificate.ts`). */
-export const certificateFolder = "_ring/certificates/";
-
-/** Folders created by programs, which may be empty; each is an empty file (`lib/web/dav/`). */
-export const markerFolder = "_ring/folders/";
-
-/** Properties that programs store for files and folders (`lib/web/dav/`). */
-export const propertyFolder = "_ring/properties/";
-
-/** The locks of files and folders (`lib/web/dav/locks.ts`). */
-export const lockFolder = "_ring/locks/";
-
-/** Objects of S3 whose keys are not valid as names of files (`lib/web/s3/object_name.ts`). */
-export const keyFolder = "_ring/keys/";
-
-/** Keys of people and programs (`lib/protocol/own_files/access_key.ts`). No bucket has this name, so no object of S3 is here. */
-export const accessFolder = `${keyFolder}_ring/`;
-
-/** Unfinished uploads to S3 (`lib/web/s3/uploads.ts`), and the parts of all uploads (`lib/files/uploads/parts.ts`). */
-export const uploadFolder = "_ring/uploads/";
-export const partFolder = "_ring/parts/";
-
-/** Records of notifications that were sent to the webhook of `--notify` (`lib/server/news/notifier.ts`). */
-export const noticeFolder = "_ring/notices/";
-
-/**
- * The index of the objects of S3 whose keys are not the names of their files (`lib/protocol/s3/object_key.ts`). It can have many files,
- * and so is in a folder that clients and servers of older versions hide, and never list.
- */
-export const indexFolder = `${noticeFolder}names/`;
-
 /**
  * Whether this is the name of one of the ring's own files, or a prefix that only their names have. `lib/protocol/own_files/own_files.ts` has
  * the kinds of them.

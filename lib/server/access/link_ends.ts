@@ -21,9 +21,9 @@ import { sweepUploads } from "../../files/uploads/resumable.ts";
 import { logger } from "../../log.ts";
 import { decodeKey } from "../../protocol/own_files/access_key.ts";
 import { decodeLinkNote, encodeLinkNote, type LinkNote, linkNoteOf } from "../../protocol/own_files/link_note.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { accessFolder, foldersAbove, foldersOf, isOwnFile } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, isOwnFile } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { FileAnswer, ListedFile } from "../../ring/request.ts";
@@ -242,7 +242,7 @@ export class LinkEnds implements Job {
     if (this.#all.version === version) return this.#all.links;
     const records: FileRecord[] = [];
     for (let after: string | undefined = ""; after !== undefined;) {
-      const query = { prefix: accessFolder, after, limit: pageRecords, tombstones: false };
+      const query = { prefix: ownNames.keys, after, limit: pageRecords, tombstones: false };
       const page: readonly FileRecord[] = this.#driver.read((store) => store.scan(query));
       records.push(...page);
       after = page.length < pageRecords ? undefined : page.at(-1)?.name;
@@ -256,7 +256,7 @@ export class LinkEnds implements Job {
   #linkOf(record: FileRecord): Link | undefined {
     const known = this.#keys.get(record.name);
     if (known?.stamp === record.stamp) return known.link;
-    const name = record.name.slice(accessFolder.length);
+    const name = record.name.slice(ownNames.keys.length);
     const key = decodeKey(name, this.#textOf(record), record);
     if (key === undefined) return undefined;
     const { read, write, add = [], files = [], isLink, met } = key;

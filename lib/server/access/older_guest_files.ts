@@ -10,8 +10,9 @@ import { SiteRules } from "../../files/access/site_rules.ts";
 import { handleFor } from "../../load/client_changes.ts";
 import { logger } from "../../log.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { accessFolder, folderAbove, isHeadersFile, isOwnFile, quoteText } from "../../protocol/records/name.ts";
+import { folderAbove, isHeadersFile, isOwnFile, quoteText } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
@@ -43,8 +44,8 @@ export class OlderGuestFiles implements Job {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    for await (const keys of pagesIn(this.#driver, { prefix: accessFolder, limit: pageRecords, signal })) {
-      for (const { name } of keys) await this.#markOf(name.slice(accessFolder.length), signal);
+    for await (const keys of pagesIn(this.#driver, { prefix: ownNames.keys, limit: pageRecords, signal })) {
+      for (const { name } of keys) await this.#markOf(name.slice(ownNames.keys.length), signal);
     }
     this.#isDone = true;
   }

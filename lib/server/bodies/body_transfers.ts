@@ -19,8 +19,8 @@ import type { NewFile, Transfer } from "../../files/file_request.ts";
 import type { Refusals } from "../../load/activity.ts";
 import { logger } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { PatchError } from "../../protocol/pieces.ts";
-import { partFolder } from "../../protocol/records/name.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import { encodeRequest } from "../../protocol/wire/messages.ts";
 import { stallMs } from "../../protocol/wire/stall.ts";
@@ -135,7 +135,7 @@ export class BodyTransfers {
     const { self, boot, store } = this.#options;
     const upload = `${self}-${boot}-${++this.#count}`;
     // A part of an upload of S3 or tus does not say how many will follow.
-    const following = name.startsWith(partFolder) ? Infinity : file.following;
+    const following = name.startsWith(ownNames.parts) ? Infinity : file.following;
     if (size !== undefined) {
       // Refuses before a byte is read, or sent to the next server.
       const rest = size - (transfer?.offset ?? 0);

@@ -11,8 +11,8 @@ import { folderConflict, isAscii, lookForms, type NewFile, requestForms } from "
 import { endOf } from "../../files/folder.ts";
 import type { Backend, ListQuery, WebFolder } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
-import { decodeMount, mountedFolderOf, mountFolder } from "../../protocol/own_files/mount.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { decodeMount, mountedFolderOf } from "../../protocol/own_files/mount.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { isOwnFile } from "../../protocol/records/name.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import { mountsMax } from "../../protocol/wire/messages.ts";
@@ -130,7 +130,7 @@ export class Folders {
     if (ownFiles !== this.#version && (this.#version !== undefined || driver.isCurrent)) {
       this.#version = ownFiles;
       this.#replace(
-        driver.read((store) => store.scan({ prefix: mountFolder, limit: mountsMax, tombstones: false })),
+        driver.read((store) => store.scan({ prefix: ownNames.mounts, limit: mountsMax, tombstones: false })),
         (record) => this.#readText(record),
       );
     }
@@ -139,7 +139,7 @@ export class Folders {
 
   async #learn(): Promise<void> {
     const { driver } = this.#options;
-    const records = await this.ring.listElsewhere({ prefix: mountFolder, limit: mountsMax });
+    const records = await this.ring.listElsewhere({ prefix: ownNames.mounts, limit: mountsMax });
     if (records === undefined || driver.isCurrent) return;
     const texts = new Map<Stamp, string>();
     for (const { name, stamp } of records) {

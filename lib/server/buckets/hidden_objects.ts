@@ -9,8 +9,9 @@
  * Each server does this. The change is conditional, so no server undoes what a client has written meanwhile.
  */
 import { logger } from "../../log.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { isLongerThan, keyFolder, markerFolder, quoteText } from "../../protocol/records/name.ts";
+import { isLongerThan, quoteText } from "../../protocol/records/name.ts";
 import { indexNameOf, objectAbout, type ObjectName } from "../../protocol/s3/object_key.ts";
 import type { Address } from "../../ring/address.ts";
 import { type FileRecord, nameBytesMax } from "../../ring/file_record.ts";
@@ -63,11 +64,11 @@ export class HiddenObjects implements Job {
     const { backend } = this.#options;
     [this.#version, this.#lookedAt] = [backend.activity.ownFiles, performance.now()];
     if (!this.#hasFolders) {
-      for await (const record of this.#filesIn(markerFolder, signal)) await backend.objects.note(record);
+      for await (const record of this.#filesIn(ownNames.markers, signal)) await backend.objects.note(record);
       this.#hasFolders = true;
     }
     let isReady = false;
-    for await (const record of this.#filesIn(keyFolder, signal)) {
+    for await (const record of this.#filesIn(ownNames.objects, signal)) {
       const object = objectAbout(record.name);
       if (object === undefined) continue;
       isReady ||= await this.#areAllNew();

@@ -14,19 +14,19 @@
  * something breaks.
  */
 import { createHash } from "node:crypto";
+import { OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
 import { alertOf, describeForWebhook } from "../../page/mirrors.js";
 import { describeEnding, describeNews, describeTest, isEnding, NewsWatch, type Told } from "../../page/news.js";
 import type { State } from "../../page/state.js";
 import { currentBackups, type ListedBackup, troubleOf } from "../../protocol/own_files/backup_states.ts";
-import { noticeFolder } from "../../protocol/records/name.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { comparePlace, isLive, type MemberId } from "../../ring/membership/member.ts";
 import type { ListedMember } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
-import { Resources } from "../../web/dav/resources.ts";
 import { MirrorFile } from "../../web/status/mirror_file.ts";
 import type { Job } from "../jobs.ts";
 import type { Dialler } from "../peers/dialler.ts";
@@ -71,8 +71,6 @@ const droppedPauses = 10;
 /** How many certificates are remembered. */
 const certificatesMax = 100;
 
-const fileName = `${noticeFolder}told.json`;
-
 const log = logger("server");
 
 /** The content of the file. */
@@ -106,7 +104,7 @@ export interface NotifierOptions {
 /** Sends the news of one ring. */
 export class Notifier {
   readonly #options: NotifierOptions;
-  readonly #resources: Resources;
+  readonly #files: OwnFiles;
   readonly #mirrors: MirrorFile;
   readonly #watch: NewsWatch;
   /** Aborts when the server stops. */
@@ -134,7 +132,7 @@ export class Notifier {
 
   constructor(options: NotifierOptions) {
     this.#options = options;
-    this.#resources = new Resources(options.backend);
+    this.#files = new OwnFiles(options.backend);
     this.#mirrors = new MirrorFile(options.backend);
     this.#watch = new NewsWatch(options.notify);
     this.#begunAt = this.#now();
@@ -316,9 +314,9 @@ export class Notifier {
   }
 
   async #readNotices(): Promise<Notices> {
-    const stamp = this.#options.backend.look(fileName)?.stamp;
+    const stamp = this.#options.backend.look(ownNames.sentNews)?.stamp;
     if (this.#read === undefined || this.#read.stamp !== stamp) {
-      const text = stamp === undefined ? undefined : await this.#resources.text(fileName);
+      const text = stamp === undefined ? undefined : await this.#files.text(ownNames.sentNews);
       this.#read = { stamp, notices: decodeNotices(text) };
     }
     return this.#read.notices;
@@ -331,7 +329,7 @@ export class Notifier {
     const { self, notify, members } = this.#options;
     const known = new Set(members().map(({ id }) => id));
     try {
-      await this.#resources.change(fileName, (text) => {
+      await this.#files.change(ownNames.sentNews, (text) => {
         const before = decodeNotices(text);
         const others = before.senders.filter((id) => id !== self && known.has(id));
         const senders = notify === undefined ? others : [...others, self];

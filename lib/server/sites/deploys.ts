@@ -13,13 +13,10 @@
 import type { Refused } from "../../files/change.ts";
 import { readStamp } from "../../protocol/field.ts";
 import { emptyOr, listOf, objectOf, oneOf, textUpTo } from "../../protocol/field.ts";
-import { noticeFolder, quoteText } from "../../protocol/records/name.ts";
+import { quoteText } from "../../protocol/records/name.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { nameBytesMax } from "../../ring/file_record.ts";
 import type { Deploy, Replaceable } from "../../ring/request.ts";
-
-/** The file with the last deploys. */
-export const deploysName = `${noticeFolder}deploys.json`;
 
 /** How many folders the file has at most. */
 export const foldersMax = 200;

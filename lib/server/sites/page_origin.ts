@@ -7,7 +7,7 @@
  */
 import type { Activity } from "../../load/activity.ts";
 import { logger } from "../../log.ts";
-import { separatePageFile } from "../../protocol/own_files/login_files.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { StampClock } from "../../ring/stamp.ts";
 import { sha256Of } from "../../storage/body.ts";
 import type { Store } from "../../storage/store.ts";
@@ -26,7 +26,7 @@ export async function separatePageIn(store: Store): Promise<void> {
   const [body, modified] = [new Uint8Array(), Date.now()];
   const stamp = new StampClock(store.id, store.load().highestStamp).next(modified);
   const content = { sha256: sha256Of(body), size: 0, contentType: "application/octet-stream" };
-  store.write([{ record: { name: separatePageFile, stamp, modified, ...content }, body }]);
+  store.write([{ record: { name: ownNames.separatePage, stamp, modified, ...content }, body }]);
   await store.sync();
 }
 
@@ -79,7 +79,7 @@ export class PageOrigin implements Job {
     const { driver, activity, onSharedOrigin } = this.#options;
     if (this.#version !== activity.ownFiles) {
       this.#version = activity.ownFiles;
-      const record = driver.read((store) => store.look(separatePageFile));
+      const record = driver.read((store) => store.look(ownNames.separatePage));
       this.#isSeparate = record !== undefined && record.deleted !== true;
       if (record !== undefined) this.#isHintDue = false;
       if (this.#isSeparate) this.#opening ??= this.#open();

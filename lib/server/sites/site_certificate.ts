@@ -17,7 +17,7 @@ import { type DerivedKey, deriveKey, renewalIdOf } from "../../certificate/certi
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { logger } from "../../log.ts";
-import { certificateFolder } from "../../protocol/records/name.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { Credentials, CredentialsError, dayOf } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
@@ -172,7 +172,7 @@ export class SiteCertificate {
 
   /** The name of the file with the certificate for these hosts. */
   get #fileName(): string {
-    return `${certificateFolder}${this.#options.names.toSorted().join("+").slice(0, 200)}.pem`;
+    return `${ownNames.certificates}${this.#options.names.toSorted().join("+").slice(0, 200)}.pem`;
   }
 
   #lookSafely(): void {

@@ -39,6 +39,7 @@ import {
   recordOfListed,
 } from "../../protocol/change_list.ts";
 import { isClosing, markerNameOf } from "../../protocol/own_files/marker.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { isPrivacyLine } from "../../protocol/own_files/privacy.ts";
 import { storedContentType, withoutUtf8 } from "../../protocol/records/content_type.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -71,7 +72,7 @@ import type { Driver } from "../driver.ts";
 import type { Dialler } from "../peers/dialler.ts";
 import type { RefusalToWrite } from "../port/client_access.ts";
 import { type ChangeLists, readBody } from "./change_lists.ts";
-import { addDeploy, decodeDeploys, deployAfter, deploysName } from "./deploys.ts";
+import { addDeploy, decodeDeploys, deployAfter } from "./deploys.ts";
 import { StagedFiles } from "./staged_files.ts";
 
 /**
@@ -308,7 +309,7 @@ export class SiteChanges {
       // Without room for the record, the files may still fit.
       if (hasNote && answer.status === 507) return await send(files);
       if (answer.status !== 412) return answer;
-      const changed = (answer.changed ?? []).filter((name) => name !== deploysName);
+      const changed = (answer.changed ?? []).filter((name) => name !== ownNames.deploys);
       if (changed.length > 0) return { ...answer, changed };
       // Another folder was deployed at this moment, or this server has not received the record of it yet.
       await delay(retryMs);
@@ -336,19 +337,19 @@ export class SiteChanges {
     const text = addDeploy(await this.#readDeploys(), deploy, replaces);
     if (typeof text !== "string") return text;
     const kept = await putBeside(backend, new TextEncoder().encode(text));
-    return "status" in kept ? kept : { name: deploysName, replaces, ...kept, contentType: "" };
+    return "status" in kept ? kept : { name: ownNames.deploys, replaces, ...kept, contentType: "" };
   }
 
   async #readDeploys(): Promise<readonly Required<Deploy>[]> {
     const { driver } = this.#options;
-    const record = driver.look(deploysName);
+    const record = driver.look(ownNames.deploys);
     const bytes = record && await driver.read((store) => readBody(store, record.sha256));
     return decodeDeploys(new TextDecoder().decode(bytes));
   }
 
   /** The stamp of the record of the last deploys; empty if there is none. */
   get deployed(): Replaceable {
-    const record = this.#options.driver.look(deploysName);
+    const record = this.#options.driver.look(ownNames.deploys);
     return record === undefined || record.deleted ? "" : record.stamp;
   }
 

@@ -3,8 +3,8 @@ import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { optional } from "../../protocol/field.ts";
 import { markerLine } from "../../protocol/own_files/marker.ts";
-import { copiedFolders, placeOf } from "../../protocol/own_files/own_files.ts";
-import { accessFolder, foldersAbove, isOwnFile } from "../../protocol/records/name.ts";
+import { copiedFolders, ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
+import { foldersAbove, isOwnFile } from "../../protocol/records/name.ts";
 import { factsBesideOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { type DiskRules, separatePaths } from "../folder/disk_paths.ts";
@@ -44,7 +44,7 @@ export async function listRing(client: RingClient): Promise<RingFiles> {
   const records = await listRecords(client, "", { places });
   const status = await client.status();
   const { mounts = [] } = status;
-  const keys = await Array.fromAsync(client.list(accessFolder));
+  const keys = await Array.fromAsync(client.list(ownNames.keys));
   const hidden = await countHidden(client, ["/"]);
   const missing = [
     ...mounts.map((folder) => `${folder} is not in the backup, as its files are in a bucket`),

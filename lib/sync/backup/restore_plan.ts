@@ -2,8 +2,7 @@
 import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
-import { privacyFolder } from "../../protocol/own_files/privacy.ts";
+import { ownNames, placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -85,7 +84,7 @@ function isAbove(folder: string, name: string): boolean {
 
 /** Whether a file of a backup is the one with this name, is in that folder, or belongs to one of these. */
 function belongsTo(name: string, file: BackedFile): boolean {
-  if (file.name.startsWith(privacyFolder)) return false;
+  if (file.name.startsWith(ownNames.privacy)) return false;
   if (name === "/") return true;
   const place = placeOf(file.name) ?? subjectOf(file.name).name;
   const isOfFolder = file.text !== undefined && `${place}/` === name;

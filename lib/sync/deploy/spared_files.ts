@@ -9,9 +9,9 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { isClaiming, markerNameOf } from "../../protocol/own_files/marker.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersAbove, foldersOf, markerFolder } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf } from "../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
 import { repositoryOf, repositoryParts } from "../../protocol/records/program_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -30,7 +30,7 @@ export interface DeployedFolder {
 
 /** Lists the markers of a folder, of those in it, and of those above it; also the deleted ones. */
 export async function listMarkers(client: RingClient, prefix: string): Promise<readonly FileRecord[]> {
-  const markers = await Array.fromAsync(client.list(markerFolder + prefix, { tombstones: true }));
+  const markers = await Array.fromAsync(client.list(ownNames.markers + prefix, { tombstones: true }));
   for (const name of foldersAbove(prefix.normalize()).map(markerNameOf)) {
     const { value: first } = await client.list(name, { tombstones: true }).next();
     if (first?.name.normalize() === name) markers.push(first);

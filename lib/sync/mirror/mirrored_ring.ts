@@ -7,8 +7,9 @@
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { markerNameOf } from "../../protocol/own_files/marker.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
-import { markerFolder, nameError } from "../../protocol/records/name.ts";
+import { nameError } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { type Stamp, stampOwner } from "../../ring/stamp.ts";
@@ -314,7 +315,7 @@ export class MirroredRing {
     const state = this.#state;
     const lost = new Map(state.folders().map((name) => [name, state.findFolder(name)?.stamp ?? ""]));
     const outdated = new Map(this.markers);
-    const records = await Array.fromAsync(client.list(markerFolder + this.#prefix, { tombstones: true }));
+    const records = await Array.fromAsync(client.list(ownNames.markers + this.#prefix, { tombstones: true }));
     for (const record of records) {
       const name = this.#folderOf(record);
       outdated.delete(name);
@@ -338,7 +339,7 @@ export class MirroredRing {
 
   /** The name of the folder of a marker; empty for the folder of the mirror itself. */
   #folderOf({ name }: Pick<FileRecord, "name">): string {
-    return this.localName({ name: name.slice(markerFolder.length) });
+    return this.localName({ name: name.slice(ownNames.markers.length) });
   }
 
   #noteMarker(record: FileRecord): void {
@@ -378,7 +379,7 @@ export class MirroredRing {
   }
 
   #note(record: FileRecord): void {
-    if (record.name.startsWith(markerFolder)) return this.#noteMarker(record);
+    if (record.name.startsWith(ownNames.markers)) return this.#noteMarker(record);
     const name = this.localName(record);
     if (name === "" || nameError(name) !== undefined) return;
     const known = this.changed.get(name) ?? this.#state.find(name);

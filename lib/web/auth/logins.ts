@@ -24,11 +24,10 @@ import {
   currentLogins,
   decodeLogin,
   encodeLogin,
-  loginFolder,
   loginIdDigits,
   type StoredLogin,
 } from "../../protocol/own_files/login_files.ts";
-import { noticeFolder } from "../../protocol/records/name.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import {
   decodeToken,
@@ -75,8 +74,8 @@ interface SpentFolder {
   readonly keepMs: number;
 }
 
-const usedCodes: SpentFolder = { prefix: `${noticeFolder}used-codes/`, keepMs: 3600_000 };
-const logouts: SpentFolder = { prefix: `${noticeFolder}logouts/`, keepMs: sessionSeconds * 1000 };
+const usedCodes: SpentFolder = { prefix: ownNames.usedCodes, keepMs: 3600_000 };
+const logouts: SpentFolder = { prefix: ownNames.logouts, keepMs: sessionSeconds * 1000 };
 
 /** The most files in such a folder. Further tokens are used up only at the server that has seen them. */
 const spentMax = 1000;
@@ -165,7 +164,7 @@ export class Logins {
     const tickets = texts.flatMap((text) => decodeToken(`${text}`) ?? []);
     const files = [...tickets, this.sessionOf(request) ?? []].flat().map((token) => {
       const id = loginIdOf(token);
-      return id === undefined ? logouts.prefix + token.nonce : loginFolder + id;
+      return id === undefined ? logouts.prefix + token.nonce : ownNames.logins + id;
     });
     const key = this.#keys.of(request) ?? this.#keys.get(tickets[0]?.user ?? "");
     return this.#keys.missedEnds.find(key, files);
@@ -189,7 +188,7 @@ export class Logins {
       since,
       until: since + sessionSeconds * 1000,
     });
-    if (await this.#create(loginFolder + id, body) < 300) return { nonce: makeStoredNonce(id) };
+    if (await this.#create(ownNames.logins + id, body) < 300) return { nonce: makeStoredNonce(id) };
     log.warn(`The ring cannot store the login of ${clientOf(request)}: it lasts an hour, and is not listed`);
     return { nonce: makeNonce(), seconds: unstoredSeconds };
   }
@@ -216,7 +215,7 @@ export class Logins {
 
   /** Ends a login at all servers. Returns why that has failed, if it has. */
   async end(id: string): Promise<Problem | undefined> {
-    const { answer } = await this.#backend.request({ type: "DELETE", item: loginFolder + id });
+    const { answer } = await this.#backend.request({ type: "DELETE", item: ownNames.logins + id });
     // Another client may have ended it already.
     if (answer.status < 300 || answer.status === 404) return undefined;
     return { status: answer.status, detail: answer.error ?? "The login could not be ended" };
@@ -267,7 +266,7 @@ export class Logins {
 
   #hasEnded(token: Token): boolean {
     const id = loginIdOf(token);
-    return id === undefined ? this.#isSpent(logouts, token) : !this.#exists(loginFolder + id);
+    return id === undefined ? this.#isSpent(logouts, token) : !this.#exists(ownNames.logins + id);
   }
 
   #exists(name: string): boolean {
@@ -311,7 +310,7 @@ export class Logins {
   }
 
   async #readAll(): Promise<StoredLogin[] | undefined> {
-    const files = await this.#backend.list({ prefix: loginFolder, after: "", limit: loginsMax });
+    const files = await this.#backend.list({ prefix: ownNames.logins, after: "", limit: loginsMax });
     return files?.flatMap(({ sha256 }) => {
       const body = this.#backend.openBody(sha256);
       try {

@@ -5,13 +5,15 @@
  *
  * The change is no command in the log. Otherwise `ring undo` would take back such a save.
  */
-import type { ClientFile } from "../../files/backend.ts";
+import { type ClientFile, ResourceError } from "../../files/backend.ts";
 import type { FileChange } from "../../files/change.ts";
-import { lockFolder, nameError, propertyFolder } from "../../protocol/records/name.ts";
+import { triesMax } from "../../files/conditional_write.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { nameError } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { contentOf, type Copying } from "./folder_copy.ts";
-import { assertChanged, ResourceError, type Resources, triesMax } from "./resources.ts";
+import { assertChanged, type Resources } from "./resources.ts";
 
 /**
  * Copies or moves a file. If it is replaced meanwhile, takes the newer version, unless `check` throws for that. Returns `false` if it is deleted meanwhile.
@@ -58,10 +60,10 @@ async function listChanges(
   },
 ): Promise<readonly FileChange[]> {
   const [properties, replaced, locks] = await Promise.all([
-    resources.ownFile(propertyFolder + from),
+    resources.own.find(ownNames.properties + from),
     // An earlier try has moved the properties already.
-    copy === undefined ? resources.ownFile(propertyFolder + to) : undefined,
-    isMove ? resources.ownFile(lockFolder + from) : undefined,
+    copy === undefined ? resources.own.find(ownNames.properties + to) : undefined,
+    isMove ? resources.own.find(ownNames.locks + from) : undefined,
   ]);
   const condition = copy ?? replaces;
   const files: FileChange[] = [{
@@ -70,7 +72,7 @@ async function listChanges(
     ...(condition !== undefined && { replaces: condition }),
   }];
   if (properties !== undefined) {
-    const name = propertyFolder + to;
+    const name = ownNames.properties + to;
     const error = nameError(name);
     if (error !== undefined) throw new ResourceError(403, error);
     files.push({ name, ...contentOf(properties, name) });

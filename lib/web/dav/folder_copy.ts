@@ -8,25 +8,17 @@
  * A MOVE that takes several steps first writes the destination into the marker of the source. So if it fails halfway,
  * the client can repeat it, and files that have moved already stay where they are.
  */
-import { type ClientFile, tagOf } from "../../files/backend.ts";
+import { type ClientFile, ResourceError, tagOf } from "../../files/backend.ts";
 import type { ChangeResult, FileChange } from "../../files/change.ts";
 import { searchedForms } from "../../files/file_request.ts";
-import { kindOf } from "../../protocol/own_files/own_files.ts";
+import { kindOf, ownNames } from "../../protocol/own_files/own_files.ts";
 import { commandId } from "../../protocol/records/command_id.ts";
-import { isHeadersFile, isOwnFile, markerFolder, nameError, quoteText } from "../../protocol/records/name.ts";
+import { isHeadersFile, isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
 import { factsBesideOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { forEachInTurns } from "../../turn.ts";
-import {
-  assertChanged,
-  ChangedError,
-  deletionOf,
-  inCommand,
-  ResourceError,
-  type Resources,
-  typeOfCopy,
-} from "./resources.ts";
+import { assertChanged, ChangedError, deletionOf, inCommand, type Resources, typeOfCopy } from "./resources.ts";
 
 /** How many changed files an error names. */
 const namedMax = 20;
@@ -114,7 +106,7 @@ export class FolderCopy {
     const { from, to, isRepeated } = copying;
     if (isRepeated) return;
     await this.#deleteAt(to, await this.#filesAt(copying));
-    await this.#resources.change(markerFolder + from, () => to);
+    await this.#resources.own.change(ownNames.markers + from, () => to);
     // The list of files is outdated now. The next try continues the MOVE.
     throw new ChangedError();
   }
@@ -159,13 +151,13 @@ export class FolderCopy {
       const changes = this.#describeChanges() ?? ", so nothing was changed";
       throw new ResourceError(412, `Somebody else has just written ${quoteText(name)}${changes}`);
     };
-    const marker = await this.#resources.ownFile(markerFolder + from);
-    add(markerFolder + to, { ...marker && contentOf(marker, marker.name), sha256: emptySha256, size: 0 });
+    const marker = await this.#resources.own.find(ownNames.markers + from);
+    add(ownNames.markers + to, { ...marker && contentOf(marker, marker.name), sha256: emptySha256, size: 0 });
     const parts = isDeep ? this.#resources.partsOf(from) : await this.#resources.ownFiles(from);
     const moved: FileChange[] = [];
     for await (const record of parts) {
       const name = nameOfCopy(record.name, copying);
-      const isCopied = kindOf(name)?.isCopied !== false && name !== markerFolder + to;
+      const isCopied = (!isOwnFile(name) || kindOf(name)?.isCopied) && name !== ownNames.markers + to;
       if (isCopied) add(name, contentOf(record, name));
       if (isMove) moved.push({ ...deletionOf(record, from), ...(isCopied && { moved: true }) });
     }
@@ -198,7 +190,7 @@ export class FolderCopy {
  * The new name of a file after its folder was copied. Its properties, locks and markers get new names in the same way.
  */
 function nameOfCopy(name: string, { from, to }: Pick<Copying, "from" | "to">): string {
-  const { folder: own = "" } = kindOf(name) ?? {};
+  const { prefix: own = "" } = kindOf(name) ?? {};
   return own + to + name.slice(own.length + from.length);
 }
 

@@ -1,4 +1,6 @@
 /** Reads and changes the list of mirrors (`lib/protocol/own_files/mirror_list.ts`) at a server. */
+import { ResourceError } from "../../files/backend.ts";
+import { OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { alertOf } from "../../page/mirrors.js";
 import {
@@ -7,10 +9,9 @@ import {
   emptyMirrorList,
   encodeMirrorList,
   type MirrorList,
-  mirrorListName,
 } from "../../protocol/own_files/mirror_list.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import type { Stamp } from "../../ring/stamp.ts";
-import { ResourceError, Resources } from "../dav/resources.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 
 export const mirrorsPath = "_ring/mirrors.json";
@@ -18,27 +19,27 @@ export const mirrorsPath = "_ring/mirrors.json";
 /** The list of one ring. Both methods throw a {@linkcode ResourceError} if the ring cannot read or store it. */
 export class MirrorFile {
   readonly #backend: Backend;
-  readonly #resources: Resources;
+  readonly #files: OwnFiles;
   #read: { readonly stamp: Stamp; readonly list: MirrorList } | undefined;
 
   constructor(backend: Backend) {
     this.#backend = backend;
-    this.#resources = new Resources(backend);
+    this.#files = new OwnFiles(backend);
   }
 
   /** The list as it is stored here. Reads the file only if it has changed. */
   async read(): Promise<MirrorList> {
-    const stamp = this.#backend.look(mirrorListName)?.stamp;
+    const stamp = this.#backend.look(ownNames.mirrors)?.stamp;
     if (stamp === undefined) return emptyMirrorList;
     if (this.#read?.stamp !== stamp) {
-      this.#read = { stamp, list: decodeMirrorList(await this.#resources.text(mirrorListName)) };
+      this.#read = { stamp, list: decodeMirrorList(await this.#files.text(ownNames.mirrors)) };
     }
     return this.#read.list;
   }
 
   /** Changes the list. Calls `change` again if another server has changed it meanwhile. */
   change(change: (list: MirrorList) => MirrorList): Promise<void> {
-    return this.#resources.change(mirrorListName, (text) => encodeMirrorList(change(decodeMirrorList(text))));
+    return this.#files.change(ownNames.mirrors, (text) => encodeMirrorList(change(decodeMirrorList(text))));
   }
 }
 

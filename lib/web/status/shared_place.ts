@@ -2,9 +2,9 @@
 import { PrivateFolders } from "../../files/access/private_folders.ts";
 import type { Backend } from "../../files/server_backend.ts";
 import { isClosing } from "../../protocol/own_files/marker.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
-import { foldersAbove, markerFolder } from "../../protocol/records/name.ts";
+import { foldersAbove } from "../../protocol/records/name.ts";
 
 /** How many markers are searched for private folders at a time, and how many of these folders are named. */
 const pageMarkers = 1000;
@@ -43,7 +43,7 @@ function isPrivatePlace(backend: Backend, place: string): boolean {
 async function findPrivateInside(backend: Backend, folder: string): Promise<readonly string[] | undefined> {
   const found: string[] = [];
   for (let after: string | undefined = ""; after !== undefined && found.length < namedMax;) {
-    const markers = await backend.list({ prefix: markerFolder + folder, after, limit: pageMarkers });
+    const markers = await backend.list({ prefix: ownNames.markers + folder, after, limit: pageMarkers });
     if (markers === undefined) return undefined;
     found.push(...markers.filter(isClosing).flatMap(({ name }) => placeOf(name) ?? []));
     after = markers.length < pageMarkers ? undefined : markers.at(-1)?.name;

@@ -1,15 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { visibleFiles } from "../../../lib/files/access/visible_files.ts";
-import {
-  accessFolder,
-  certificateFolder,
-  keyFolder,
-  lockFolder,
-  markerFolder,
-  noticeFolder,
-  propertyFolder,
-  uploadFolder,
-} from "../../../lib/protocol/records/name.ts";
+import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { hiddenNameOf, indexNameOf } from "../../../lib/protocol/s3/object_key.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
@@ -40,14 +31,17 @@ function odd(bucket: string): string[] {
 Deno.test("the ring's own files are visible to clients that may read what they are about", async () => {
   const backend = new FakeBackend();
   const visible = visibleFiles(backend, (name) => !name.startsWith("secret/"));
-  const shown = [...[markerFolder, lockFolder, propertyFolder].flatMap((own) => [`${own}open`, `${own}open/a`]), ...[
-    ...odd("open"),
-    `${uploadFolder}open/1`,
-  ]];
+  const shown = [
+    ...[ownNames.markers, ownNames.locks, ownNames.properties].flatMap((own) => [`${own}open`, `${own}open/a`]),
+    ...[
+      ...odd("open"),
+      `${ownNames.uploads}open/1`,
+    ],
+  ];
   const hidden = [
-    ...[markerFolder, lockFolder, propertyFolder].flatMap((own) => [`${own}secret`, `${own}secret/a`]),
-    ...[...odd("secret"), hiddenNameOf({ bucket: "secret", key: "a/" }), `${uploadFolder}secret/1`],
-    ...[`${accessFolder}ann`, `${certificateFolder}site`, `${noticeFolder}1`, `${purgedFolder}a`],
+    ...[ownNames.markers, ownNames.locks, ownNames.properties].flatMap((own) => [`${own}secret`, `${own}secret/a`]),
+    ...[...odd("secret"), hiddenNameOf({ bucket: "secret", key: "a/" }), `${ownNames.uploads}secret/1`],
+    ...[`${ownNames.keys}ann`, `${ownNames.certificates}site`, `${ownNames.later}1`, `${purgedFolder}a`],
     "_ring/of-a-later-version/open",
   ];
   for (const name of [...shown, ...hidden]) backend.put(name, "text");
@@ -60,6 +54,6 @@ Deno.test("the ring's own files are visible to clients that may read what they a
     const listed = await visible.list({ prefix: name, limit: 10 });
     assertEquals(listed?.some((record) => record.name === name), isShown, name);
   }
-  const listed = await visible.list({ prefix: keyFolder, limit: 10 });
+  const listed = await visible.list({ prefix: ownNames.objects, limit: 10 });
   assertEquals(listed?.map(({ name }) => name), odd("open").slice(0, 1));
 });

@@ -1,6 +1,6 @@
 /** Steps between a local folder and the ring: deploys, previews, downloads and mirrors. */
 import { dirname } from "node:path";
-import { markerFolder } from "../../../lib/protocol/records/name.ts";
+import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { waitUntil } from "../clock.ts";
 import type { Write } from "../model.ts";
 import { type Content, folders, isWithin, mountedFolder, parentOf, site, usualLeaves } from "../names.ts";
@@ -187,7 +187,7 @@ export const mirror: StepKind<Mirrored> = {
     const copies = to === undefined ? [] : copiesOf(files, { place, to });
     const isTaken = (to: string) =>
       deletionsAt(files, to).length > 0 ||
-      actor.server.store.scan({ prefix: markerFolder + to, limit: 1, tombstones: false }).length > 0;
+      actor.server.store.scan({ prefix: ownNames.markers + to, limit: 1, tombstones: false }).length > 0;
     if (to !== undefined && (copies.length === 0 || isTaken(to))) return undefined;
     const writes: Write[] = content === undefined
       ? [...deletionsAt(files, place), ...copies]

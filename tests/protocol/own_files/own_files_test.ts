@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { kindOf, placeOf, type Subject, subjectOf } from "../../../lib/protocol/own_files/own_files.ts";
+import { kindOf, ownNames, placeOf, type Subject, subjectOf } from "../../../lib/protocol/own_files/own_files.ts";
 
 const id = "0".repeat(29);
 const subjects: readonly (readonly [string, Subject])[] = [
@@ -24,7 +24,7 @@ for (const [name, subject] of subjects) {
 }
 
 Deno.test("a copy of a folder gets its properties and its marker, but not its locks", () => {
-  const isCopied = (name: string) => kindOf(name)?.isCopied;
+  const isCopied = (name: string) => kindOf(name) && kindOf(name)?.isCopied === true;
   assertEquals(["folders", "properties", "locks"].map((folder) => isCopied(`_ring/${folder}/a`)), [...[
     true,
     true,
@@ -40,4 +40,13 @@ Deno.test("clients cannot put files of a kind that only later versions know", ()
 Deno.test("the marker of a folder has the place of the folder, and other own files have none", () => {
   const names = ["a/b", "_ring/folders/a/b", "_ring/locks/a/b", "_ring/of-a-later-version/a"];
   assertEquals(names.map(placeOf), ["a/b", "a/b/", undefined, undefined]);
+});
+
+Deno.test("the names that released servers have stored stay the same", () => {
+  const notices = "names/ links/ link-times/ private/ logins/ used-codes/ logouts/ separate-page deploys.json " +
+    "mirrors.json told.json";
+  const others = "folders/ properties/ locks/ keys/ keys/_ring/ keys/_ring/mounts/ uploads/ parts/ parts/open/ " +
+    "parts/bytes/ parts/done/ certificates/ purged/ beside/";
+  const stored = [...notices.split(" ").map((name) => `notices/${name}`), ...others.split(" ")];
+  assertEquals(stored.filter((name) => !Object.values(ownNames).includes(`_ring/${name}`)), []);
 });

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { encodeMount, mountFileOf } from "../../../lib/protocol/own_files/mount.ts";
-import { markerFolder } from "../../../lib/protocol/records/name.ts";
+import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { StoreHabits } from "../../../lib/ring/request.ts";
 import type { RunningStore, StoreName } from "../../bucket/real_stores.ts";
@@ -107,7 +107,7 @@ export async function mountFolder(
   };
   await save();
   await save(await client.testStore(place.folder));
-  const marker = markerFolder + place.folder.slice(0, -1);
+  const marker = ownNames.markers + place.folder.slice(0, -1);
   await client.put(marker, { size: 0, body: new Uint8Array(0) });
 }
 

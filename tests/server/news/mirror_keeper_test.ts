@@ -5,10 +5,10 @@ import {
   currentList,
   fitText,
   type ListedMirror,
-  mirrorListName,
   mirrorsMax,
   readMirrorReport,
 } from "../../../lib/protocol/own_files/mirror_list.ts";
+import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import type { MirrorReport } from "../../../lib/ring/request.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../eventually.ts";
@@ -75,7 +75,7 @@ testAsOwner("a mirror with a key is listed, and only the secret opens the list",
   assertEquals([(await getList(owner)).status, (await getList(owner, key)).status], [401, 403]);
   owner.logIn(key);
   assert(!(await owner.run("status")).output.includes("laptop"));
-  await assertRejects(() => owner.context().ask((client) => client.get(mirrorListName)), RingError);
+  await assertRejects(() => owner.context().ask((client) => client.get(ownNames.mirrors)), RingError);
 });
 
 testAsOwner("without a secret, the list has no names that need a password", async (owner) => {

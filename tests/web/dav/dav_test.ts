@@ -1,8 +1,9 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { markerFolder } from "../../../lib/protocol/records/name.ts";
+import { ResourceError } from "../../../lib/files/backend.ts";
+import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { FolderCopy } from "../../../lib/web/dav/folder_copy.ts";
-import { ChangedError, ResourceError, Resources } from "../../../lib/web/dav/resources.ts";
+import { ChangedError, Resources } from "../../../lib/web/dav/resources.ts";
 import { needs, testWithNet } from "../../permission.ts";
 import fc from "../../property.ts";
 import { bytesOf } from "../../storage/sample.ts";
@@ -288,7 +289,7 @@ Deno.test("a MOVE of a folder that fails loses nothing, and can be repeated", as
       const resources = new Resources(backend);
       const copying = { from: "old", to: "new", isMove: true, isDeep: true, replaces: undefined };
       const move = async (): Promise<void> => {
-        const isRepeated = await resources.text(`${markerFolder}old`) === "new";
+        const isRepeated = await resources.own.text(`${ownNames.markers}old`) === "new";
         try {
           await new FolderCopy(resources).copy({ ...copying, isRepeated });
         } catch (error) {
@@ -296,7 +297,7 @@ Deno.test("a MOVE of a folder that fails loses nothing, and can be repeated", as
           await move();
         }
       };
-      const textAt = async (path: string) => await resources.text(path);
+      const textAt = async (path: string) => await resources.own.text(path);
       for (const requests of breaks) {
         backend.requestsLeft = requests;
         let isBroken = false;

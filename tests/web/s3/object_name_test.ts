@@ -1,7 +1,7 @@
 /** Objects whose keys no file can have, or that have another form of Unicode, for all programs. */
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { indexFolder } from "../../../lib/protocol/records/name.ts";
+import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { hiddenNameOf, indexNameOf } from "../../../lib/protocol/s3/object_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../../permission.ts";
@@ -82,7 +82,7 @@ testWithNet(
         assertEquals((await s3(targetOf(key))).status, 404, key);
       }
       assertEquals(await list(), []);
-      const index = await Array.fromAsync(client.list(indexFolder));
+      const index = await Array.fromAsync(client.list(ownNames.objectIndex));
       assertEquals(index, []);
       // A backup has no metadata of S3, and so no decomposed names.
       for (const [name, text] of files) {

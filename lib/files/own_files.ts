@@ -1,0 +1,71 @@
+/** Reads and changes the small files that the ring stores for itself. `lib/protocol/own_files/own_files.ts` lists them. */
+import type { Stamp } from "../ring/stamp.ts";
+import type { BodyReader } from "../storage/store.ts";
+import { type ClientFile, findFile, ResourceError } from "./backend.ts";
+import { notWritten, writeIfUnchanged } from "./conditional_write.ts";
+import { receiveFile, sourceOf } from "./file_request.ts";
+import type { Backend } from "./server_backend.ts";
+
+/** The own files of one ring. All methods throw a {@linkcode ResourceError} if the ring cannot read or store a file. */
+export class OwnFiles {
+  readonly #backend: Backend;
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+  }
+
+  /** The record of a file. Most files have no locks or properties, so a list from one server costs least. */
+  async find(name: string): Promise<ClientFile | undefined> {
+    const backend = this.#backend;
+    const listed = backend.isCurrent ? undefined : await backend.list({ prefix: name, limit: 1 });
+    if (listed === undefined) return await findFile(backend, name, { isGuess: true });
+    return listed.find((file) => file.name === name);
+  }
+
+  /** The text of a file, if there is one. */
+  async text(name: string): Promise<string | undefined> {
+    return (await this.#read(name))?.text;
+  }
+
+  /**
+   * Changes a file. No change is lost if other servers change it at the same time. `change` gets the current text, if
+   * there is a file, and returns the new one, or `undefined` to remove the file. It may be called several times.
+   */
+  async change(name: string, change: (text: string | undefined) => string | undefined): Promise<void> {
+    const written = await writeIfUnchanged(this.#backend, {
+      plan: async () => {
+        const { text: before, stamp: replaces = "" } = await this.#read(name) ?? {};
+        const after = change(before);
+        if (after === before) return { result: "unchanged" };
+        if (after === undefined) return { ask: { type: "DELETE", item: name, replaces } };
+        const body = new TextEncoder().encode(after);
+        return { ask: { ...await receiveFile(this.#backend, { name, size: body.length }, sourceOf(body)), replaces } };
+      },
+    });
+    if (written === undefined) throw new ResourceError(503, "Other programs keep changing this; try again");
+    if ("result" in written || written.answer.status < 300) return;
+    throw new ResourceError(written.answer.status, written.answer.error ?? notWritten);
+  }
+
+  async #read(name: string): Promise<{ text: string; stamp: Stamp } | undefined> {
+    const record = await this.find(name);
+    if (record === undefined) return undefined;
+    const reader = this.#backend.openBody(record.sha256);
+    if (reader !== undefined) return { text: await textOf(reader), stamp: record.stamp };
+    // The file was replaced a moment ago, or this server lacks it.
+    const { answer, body } = await this.#backend.request({ type: "GET", item: name });
+    if (answer.status === 404) return undefined;
+    if (body !== undefined && answer.stamp !== undefined) return { text: await textOf(body), stamp: answer.stamp };
+    throw new ResourceError(503, answer.error ?? "The locks or properties of this file cannot be read");
+  }
+}
+
+/** Reads a small body as text, and closes it. */
+async function textOf(body: BodyReader): Promise<string> {
+  try {
+    if (body.bytes !== undefined) return new TextDecoder().decode(body.bytes);
+    return await new Response(ReadableStream.from(body.chunks())).text();
+  } finally {
+    body.close();
+  }
+}

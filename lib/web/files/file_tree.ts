@@ -1,0 +1,86 @@
+/** Shows the names of a ring as a tree of folders, for WebDAV and S3. */
+import { type ClientFile, findFile, type LookOptions, ResourceError } from "../../files/backend.ts";
+import { OwnFiles } from "../../files/own_files.ts";
+import type { Backend } from "../../files/server_backend.ts";
+import { nextTurn } from "../../turn.ts";
+import { lastModifiedOf } from "./conditional.ts";
+import { type Entry, findFolder, incompleteList, listFolder, markedFolders } from "./listing.ts";
+
+/** How many records are read at once. */
+const pageRecords = 1000;
+
+/**
+ * The files and folders of a ring. Paths have no slash at the end; the path of the root is empty. All methods throw a
+ * {@linkcode ResourceError} if no server can answer.
+ */
+export class FileTree {
+  readonly backend: Backend;
+  readonly own: OwnFiles;
+
+  constructor(backend: Backend) {
+    this.backend = backend;
+    this.own = new OwnFiles(backend);
+  }
+
+  /** The file of this name, if there is one. */
+  async file(name: string, options: LookOptions = { isGuess: true }): Promise<ClientFile | undefined> {
+    return name === "" ? undefined : await findFile(this.backend, name, options);
+  }
+
+  /** Whether there is such a folder. */
+  async isFolder(path: string): Promise<boolean> {
+    return path === "" || await this.folderDate(path) !== undefined;
+  }
+
+  /** The date of a folder, in milliseconds since 1970; `undefined` if there is none. */
+  async folderDate(path: string): Promise<number | undefined> {
+    const found = await findFolder(this.backend, path === "" ? "" : `${path}/`);
+    if (found === undefined) throw incompleteListError();
+    return found === "missing" ? undefined : lastModifiedOf(found);
+  }
+
+  /**
+   * The files and folders directly in a folder, in the order of their names. The list begins after the name `start`.
+   */
+  async *childrenOf(path: string, start = ""): AsyncGenerator<Entry, void, void> {
+    const prefix = path === "" ? "" : `${path}/`;
+    const marked = await markedFolders(this.backend, prefix);
+    if (marked === undefined) throw incompleteListError();
+    let after: string | undefined = start;
+    while (after !== undefined) {
+      const listing = await listFolder(this.backend, { prefix, after, marked });
+      if (listing === undefined) throw incompleteListError();
+      yield* listing.entries;
+      after = listing.next;
+    }
+  }
+
+  /** Whether there is any file whose name begins with `prefix`. */
+  async hasFiles(prefix: string): Promise<boolean> {
+    return (await this.#list({ prefix, limit: 1 })).length > 0;
+  }
+
+  /** All files whose names begin with `prefix`. */
+  async *filesIn(prefix: string): AsyncGenerator<ClientFile, void, void> {
+    let after = "";
+    for (;;) {
+      const page = await this.#list({ prefix, after, limit: pageRecords });
+      yield* page;
+      const last = page.at(-1);
+      if (last === undefined || page.length < pageRecords) return;
+      after = last.name;
+      await nextTurn();
+    }
+  }
+
+  async #list(query: { prefix: string; after?: string; limit: number }): Promise<readonly ClientFile[]> {
+    const found = await this.backend.list(query);
+    if (found === undefined) throw incompleteListError();
+    return found;
+  }
+}
+
+/** The error when no server can list all files. */
+export function incompleteListError(): ResourceError {
+  return new ResourceError(incompleteList.status, incompleteList.detail);
+}
