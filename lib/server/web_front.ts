@@ -234,7 +234,7 @@ function isEncrypted({ credentials, web }: ServerOptions): boolean {
   return credentials !== undefined || hasDomains(web);
 }
 
-/** The settings of one port of a web front, except for its number. */
+/** The settings of each port of a web front, except for its number. A header for every reply goes into `fields`. */
 function listenOptions(options: ServerOptions): Omit<WebListenOptions, "firstPort"> {
   const { web, connectionsMax, connectionsPerAddressMax: perAddressMax } = options;
   const { ip = hasDomains(web) ? everywhere : options.ip, hstsSeconds } = web ?? {};

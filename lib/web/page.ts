@@ -109,6 +109,10 @@ export function isPagePath(path: string): boolean {
   return assets.has(path);
 }
 
+/** The paths of the files that the page and the lab load, as `routes.ts` has them: `_ring/page.css`. */
+export const pagePaths: readonly string[] = assets.keys().filter((path) => path !== "/" && path !== "/_ring/")
+  .map((path) => path.slice(1)).toArray();
+
 /**
  * The reply to a request for the file of the page at `path`. If there is no such file, replies with the page at `/`.
  */

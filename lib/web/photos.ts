@@ -10,19 +10,16 @@ import { isOwnFile, nameError } from "../protocol/records/name.ts";
 import { pictureSizes } from "../storage/store.ts";
 import { allowsRange } from "./files/conditional.ts";
 import { formatContentRange, parseRange } from "./files/ranges.ts";
-import { jsonReply, refuseMethod, type Reply } from "./http/reply.ts";
+import { jsonReply, type Reply } from "./http/reply.ts";
 import { queryOf, readText, type WebRequest } from "./http/request.ts";
 import { asData } from "./origins.ts";
 import type { RouteParts } from "./ring_routes.ts";
 import { readTime } from "./status/past.ts";
 import type { Side } from "./web_options.ts";
 
-/** The paths of these routes. */
-export const photoPaths: readonly string[] = ["_ring/picture", "_ring/taken.json", "_ring/zip"];
-
 type Parts = Pick<RouteParts, "authorization" | "passwords" | "handlers" | "pictures">;
 
-/** Answers these routes for one site. */
+/** Answers these routes for one site. Each client gets only the files that it gets with a GET. */
 export class Photos {
   readonly pictures: Pictures;
   readonly #archives = new Archives();
@@ -34,15 +31,9 @@ export class Photos {
     this.#parts = parts;
   }
 
-  /** Answers clients that may see the page. Each gets only the files that it gets with a GET. */
-  async handle(request: WebRequest, path: string, side: Side): Promise<Reply> {
-    const methods = ["GET", "HEAD", ...path === "_ring/zip" ? ["POST"] : []];
-    if (!methods.includes(request.method ?? "")) return refuseMethod(request, methods.join(", "));
-    const refusal = this.#parts.authorization.refusalOf(request, "list", side);
-    if (refusal !== undefined) return refusal;
+  /** Lists when the photos of a folder were taken. */
+  async dates(request: WebRequest): Promise<Reply> {
     const query = new URLSearchParams(queryOf(request.url));
-    if (path === "_ring/picture") return await this.#picture(request, { query, side });
-    if (path === "_ring/zip") return await this.#archive(request, query);
     const [folder, after] = [query.get("folder") ?? "", query.get("after") ?? ""];
     return jsonReply(await this.#dates.pageOf(this.#filesFor(request), { folder, after }));
   }
@@ -54,7 +45,8 @@ export class Photos {
   }
 
   /** Sends a small picture, or 204 if none can be made of the file. */
-  async #picture(request: WebRequest, asked: { query: URLSearchParams; side: Side }) {
+  async picture(request: WebRequest, side: Side): Promise<Reply> {
+    const asked = { query: new URLSearchParams(queryOf(request.url)), side };
     const size = pictureSizes.find((size) => size === asked.query.get("size"));
     if (size === undefined) return { status: 400, detail: "The parameter size is tile or screen" };
     const file = await this.#findPhoto(request, asked);
@@ -91,7 +83,8 @@ export class Photos {
   }
 
   /** Sends the archive of each `name`, or of a `selection`. A POST of names, one in each line, describes it and makes that. */
-  async #archive(request: WebRequest, query: URLSearchParams): Promise<Reply> {
+  async archive(request: WebRequest): Promise<Reply> {
+    const query = new URLSearchParams(queryOf(request.url));
     const { authorization, passwords } = this.#parts;
     const client: Downloader = {
       files: this.#filesFor(request),

@@ -5,16 +5,12 @@ import type { Backend } from "../files/server_backend.ts";
 import type { Sender } from "../files/uploads/additions.ts";
 import { handleFor } from "../load/client_changes.ts";
 import { decodeToken } from "../protocol/wire/token.ts";
-import { callHandler, refuseMethod, type Reply, stopping, withFields } from "./http/reply.ts";
+import { callHandler, type Reply, stopping, withFields } from "./http/reply.ts";
 import type { WebRequest } from "./http/request.ts";
 import type { RouteParts } from "./ring_routes.ts";
+import type { Call } from "./routes.ts";
 import { additionsPath, Tus, tusFields, tusOptions, tusPath } from "./tus.ts";
 import { challengeFolder, fileBytesDefault, type Side } from "./web_options.ts";
-
-/** Whether a path under `/_ring/` is for uploads. */
-export function isUploadPath(path: string): boolean {
-  return path.startsWith(tusPath) || path.startsWith(additionsPath);
-}
 
 /** Answers the requests for uploads of one site. */
 export class UploadRoutes {
@@ -28,27 +24,35 @@ export class UploadRoutes {
     this.#tus = new Tus(backend, { room, isAppendOnly });
   }
 
-  handle(request: WebRequest, path: string, side: Side): Reply | Promise<Reply> {
-    const { authorization, options: { fileBytesMax = fileBytesDefault } } = this.#parts;
-    const answer = (act: (sender: Sender) => Reply | Promise<Reply>) => {
-      if (this.#backend.isStopping) return stopping;
-      const sender = this.#senderOf(request, fileBytesMax);
-      return handleFor(authorization.requesterOf(request), () => act(sender));
-    };
-    if (path.startsWith(additionsPath)) {
-      if (request.method !== "PUT") return refuseMethod(request, "PUT");
-      const given = path.slice(additionsPath.length);
-      return authorization.refusalOf(request, "write", side) ??
-        answer((sender) =>
-          sender.key?.added.length
-            ? this.#tus.add(request, { sender, given })
-            : { status: 404, detail: "Only people who were asked for files add them here" }
-        );
-    }
+  /** Answers the PUT of a guest who adds a file. */
+  add({ request, path }: Call): Reply | Promise<Reply> {
+    return this.#answer(
+      request,
+      (sender) =>
+        sender.key?.added.length
+          ? this.#tus.add(request, { sender, given: path.slice(additionsPath.length) })
+          : { status: 404, detail: "Only people who were asked for files add them here" },
+    );
+  }
+
+  /** Answers a request of the protocol tus. */
+  resume({ request, path, side }: Call): Reply | Promise<Reply> {
     const id = path.slice(tusPath.length);
-    const reply = request.method === "OPTIONS" ? tusOptions : this.#refusalOf(request, side) ??
-      callHandler(() => answer((sender) => this.#tus.handle(request, { sender, id })), request);
-    return andThen(reply, (reply) => withFields(reply, tusFields(fileBytesMax)));
+    const answer = () => this.#answer(request, (sender) => this.#tus.handle(request, { sender, id }));
+    const reply = request.method === "OPTIONS"
+      ? tusOptions
+      : this.#refusalOf(request, side) ?? callHandler(answer, request);
+    return andThen(reply, (reply) => withFields(reply, tusFields(this.#fileBytesMax)));
+  }
+
+  get #fileBytesMax(): number {
+    return this.#parts.options.fileBytesMax ?? fileBytesDefault;
+  }
+
+  #answer(request: WebRequest, act: (sender: Sender) => Reply | Promise<Reply>): Reply | Promise<Reply> {
+    if (this.#backend.isStopping) return stopping;
+    const sender = this.#senderOf(request, this.#fileBytesMax);
+    return handleFor(this.#parts.authorization.requesterOf(request), () => act(sender));
   }
 
   /** Also admits the page of another server, whose own server has stopped: by its ticket, or without a secret by its origin. */

@@ -1,12 +1,12 @@
 /**
  * The features of the product that need a step: its commands, its methods of HTTP and WebDAV, its routes below `/_ring/`,
- * and its operations of S3. They come from its own tables and sources, in the words of `coverage.ts`.
+ * and its operations of S3. They come from its own tables, in the words of `coverage.ts`.
  */
-import { globSync, readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { commands } from "../../lib/cli/commands.ts";
 import { actionFlags } from "../../lib/cli/flags/client_actions.ts";
 import { davAllow } from "../../lib/web/dav/dav.ts";
+import { pagePaths } from "../../lib/web/page.ts";
+import { routes } from "../../lib/web/routes.ts";
 import { operations } from "../../lib/web/s3/operations.ts";
 
 /** The features that need no step, each with the reason. */
@@ -36,9 +36,8 @@ export function listUnused(used: Iterable<string>): string[] {
   return listFeatures().filter((feature) => !known.has(feature));
 }
 
-/** Routes have no single table: each is a string in the file that answers it. */
-function listRoutes(): Set<string> {
-  const cwd = fileURLToPath(new URL("../../lib/web/", import.meta.url));
-  const sources = globSync("**/*.ts", { cwd }).map((path) => readFileSync(cwd + path, "utf8"));
-  return new Set(sources.join().match(/(?<=")_ring\/[\w.-]*\/?(?=")/g));
+/** The files of the page, and the redirects to folders, have no rules of their own. */
+function listRoutes(): string[] {
+  const paths = routes.map(({ path }) => path);
+  return paths.filter((path) => !pagePaths.includes(path) && (path === "_ring/lab" || !paths.includes(`${path}/`)));
 }

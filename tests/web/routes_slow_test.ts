@@ -74,7 +74,9 @@ Deno.test("each route answers each client as recorded", needs("net", "read", "wr
       passwords[client] = passwordOf(secret, key);
     }
     text += `\n# ${name}\n${await describePort(site.ask, passwords)}`;
-    if (site.ringPort !== site.port) text += `\n# ${name}: the page's port\n${await describePort(site.askRing, passwords)}`;
+    if (site.ringPort !== site.port) {
+      text += `\n# ${name}: the page's port\n${await describePort(site.askRing, passwords)}`;
+    }
   }
   const file = new URL("./route_answers.txt", import.meta.url);
   if (Deno.env.get("RECORD") === "1") await Deno.writeTextFile(file, text);

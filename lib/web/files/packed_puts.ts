@@ -14,9 +14,6 @@ import { callHandler, type Handler, type Reply } from "../http/reply.ts";
 import { encodeName, readBody, type WebRequest } from "../http/request.ts";
 import { isConditional } from "./conditional.ts";
 
-/** The path to which such a request is sent. */
-export const packedPutsPath = "_ring/put";
-
 /** The most bytes in the body: the contents, and as many for the list. */
 const bodyBytesMax = 2 * packedBytesMax;
 

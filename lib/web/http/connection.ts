@@ -70,8 +70,9 @@ export interface ConnectionContext {
   accessLog: AccessLog | undefined;
   readonly quickReader: QuickReader;
   readonly idle: IdleLimits;
-  /** Fields of every reply, such as `Strict-Transport-Security`. */
+  /** Fields of every reply; and those for a client that speaks plain HTTP to a port for HTTPS. */
   readonly fields: ReplyFields;
+  readonly plainFields: ReplyFields;
   /** Whether clients have to use TLS. */
   readonly isForTls: boolean;
   /** Lets `node:http` read the requests of a socket. */
@@ -285,15 +286,20 @@ export class Connection {
     // The client has already got an error, because its body is invalid.
     if (this.#bodyStatus !== undefined) return releaseReply(reply);
     this.#isInMemory = "body" in reply && (typeof reply.body === "string" || reply.body instanceof Uint8Array);
-    const { isForTls, fields, idle } = this.#context;
+    const { idle } = this.#context;
     const { request, response } = exchange;
     const idleMs = this.#idleMsAfter(request);
     // Otherwise `node:http` adds this field.
     const isShorter = idleMs < idle.idleMs && response.shouldKeepAlive;
     sendReply(exchange, reply, {
-      ...(isForTls && !isEncrypted(request) ? {} : fields),
+      ...this.#serverFields,
       ...(isShorter ? { "Keep-Alive": `timeout=${Math.floor(idleMs / 1000)}` } : {}),
     });
+  }
+
+  get #serverFields(): ReplyFields {
+    const { isForTls, fields, plainFields } = this.#context;
+    return isForTls && !isEncrypted({ socket: this.#socket }) ? plainFields : fields;
   }
 
   #idleMsAfter(request: IncomingMessage): number {
@@ -387,7 +393,7 @@ export class Connection {
       this.#traffic.count({ method: "", status }, performance.now());
       this.#context.accessLog?.add({ host: this.#client, line: "", status, bytes: 0 });
     }
-    this.#socket.end(encodeProblem(problem), () => {
+    this.#socket.end(encodeProblem(problem, this.#serverFields), () => {
       discard(this.#socket, () => this.#socket.destroy());
     });
     this.#socket.resume();

@@ -7,7 +7,7 @@
  */
 import { Buffer, isUtf8 } from "node:buffer";
 import { METHODS } from "node:http";
-import type { Problem } from "../../files/problem.ts";
+import type { Problem, ReplyFields } from "../../files/problem.ts";
 import { encodeHead, prepareReply } from "./reply.ts";
 import { allow } from "./request.ts";
 
@@ -39,9 +39,9 @@ export function parseProblem(error: Error): Problem {
 }
 
 /** A complete response with `Connection: close`, for a socket to which `node:http` no longer writes. */
-export function encodeProblem(problem: Problem): Uint8Array {
+export function encodeProblem(problem: Problem, serverFields: ReplyFields): Uint8Array {
   const headers = { ...problem.headers, "Date": new Date().toUTCString(), "Connection": "close" };
-  const { status, fields, body } = prepareReply({ headers: {} }, { ...problem, headers });
+  const { status, fields, body } = prepareReply({ headers: {} }, { ...problem, headers }, serverFields);
   const head = Buffer.from(encodeHead(status, fields));
   return body instanceof Uint8Array ? Buffer.concat([head, body]) : head;
 }

@@ -8,6 +8,7 @@ import { createServer, type Server, type ServerOptions } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { createSecureContext, type SecureContext } from "node:tls";
+import type { ReplyFields } from "../../files/problem.ts";
 import { Traffic } from "../../load/activity.ts";
 import { Admission } from "../../load/admission.ts";
 import { logger } from "../../log.ts";
@@ -75,6 +76,8 @@ export interface WebListenOptions extends Partial<IdleLimits> {
   readonly headMs?: number;
   /** The certificate and key for HTTPS; absent for HTTP. */
   readonly credentials?: Credentials;
+  /** Header fields of every reply, also of those to requests that cannot be parsed. */
+  readonly fields?: ReplyFields;
   /** The value of `Strict-Transport-Security` over HTTPS; not sent if absent. */
   readonly hsts?: string | undefined;
   /** Limits the number of connections. */
@@ -112,14 +115,14 @@ export class WebServer {
   private constructor(server: Server, options: WebListenOptions) {
     const { headMs = headMsDefault, stallMs = stallMsDefault, credentials } = options;
     const { idleMs = idleMsDefault, browserIdleMs = browserIdleMsDefault } = options;
-    const { admission = new Admission(), hsts } = options;
+    const { admission = new Admission(), hsts, fields: plainFields = {} } = options;
     const idle = { idleMs, browserIdleMs };
     this.#server = server;
     this.#headMs = headMs;
     this.#stallMs = stallMs;
     this.#admission = admission;
     this.#secureContext = credentials && contextOf(credentials);
-    const fields = credentials === undefined ? {} : { "Strict-Transport-Security": hsts };
+    const fields = credentials === undefined ? plainFields : { ...plainFields, "Strict-Transport-Security": hsts };
     const parsers = server.listeners("connection").map((listener) => listener as SocketListener);
     this.#context = {
       service: undefined,
@@ -128,6 +131,7 @@ export class WebServer {
       quickReader: new QuickReader({ ...idle, fields }),
       idle,
       fields,
+      plainFields,
       isForTls: credentials !== undefined,
       parse: (socket) => {
         for (const parse of parsers) parse.call(server, socket);

@@ -14,8 +14,6 @@ import { ownNames } from "../../protocol/own_files/own_files.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 
-export const mirrorsPath = "_ring/mirrors.json";
-
 /** The list of one ring. Both methods throw a {@linkcode ResourceError} if the ring cannot read or store it. */
 export class MirrorFile {
   readonly #backend: Backend;
@@ -44,7 +42,7 @@ export class MirrorFile {
 }
 
 /**
- * Answers a GET of {@linkcode mirrorsPath}, from a client that may write all files. In a ring without a secret that is
+ * Answers a GET of `/_ring/mirrors.json`, from a client that may write all files. In a ring without a secret that is
  * everybody, and `isHidden` tells which names need a password.
  */
 export async function listMirrors(backend: Backend, isHidden: (name: string) => boolean): Promise<Reply> {

@@ -31,9 +31,6 @@ import { queryOf, type WebRequest } from "../http/request.ts";
 import type { ActionContext } from "./actions.ts";
 import { describePlace, isFolder } from "./shared_place.ts";
 
-/** The path of the list of all shares and other keys. */
-export const sharesPath = "_ring/shares.json";
-
 const noSecret: Problem = {
   status: 409,
   detail: "This ring has no secret, so everybody in your network can use all files",

@@ -199,3 +199,28 @@ Deno.test({
     await there;
   },
 });
+
+Deno.test({
+  name: "the server's header fields are in every reply, and HSTS only over TLS",
+  ...needsOpenssl,
+  fn: async () => {
+    const options = { isEncrypted: true, hsts: "max-age=60", fields: { "X-Robots-Tag": "noindex" } };
+    await using fixture = await Fixture.open(echo, options);
+    const requests = [
+      [200, encodeRequest({ target: "/" })],
+      [400, "hello\r\n\r\n"],
+      [405, "BREW / HTTP/1.1\r\nHost: a\r\n\r\n"],
+      [405, "CONNECT a:1 HTTP/1.1\r\nHost: a\r\n\r\n"],
+      [431, encodeRequest({ target: "/", headers: { "X-Long": "a".repeat(20_000) } })],
+    ] as const;
+    for (const [status, request] of requests) {
+      using connection = await fixture.connect();
+      await connection.send(request);
+      const answer = await connection.receive();
+      const fields = [answer.header("strict-transport-security"), answer.header("x-robots-tag")];
+      assertEquals([answer.status, ...fields], [status, "max-age=60", "noindex"]);
+    }
+    const plain = await ask(fixture.web.port, "/");
+    assertEquals([plain.header("strict-transport-security"), plain.header("x-robots-tag")], [undefined, "noindex"]);
+  },
+});

@@ -1,0 +1,217 @@
+/**
+ * The table of the routes under `/_ring/`, which are about the ring itself: its page, its status, the login, and its
+ * actions. `ring_routes.ts` checks the ports, the keys, the methods and the right of a row, in this order, and then calls
+ * its handler. `tests/web/route_answers.txt` has the result for each kind of client.
+ */
+import type { Key } from "../files/access/key.ts";
+import { redirectToFolder, type Reply } from "./http/reply.ts";
+import { allowReading, queryOf, type WebRequest } from "./http/request.ts";
+import { pagePaths, pageReply } from "./page.ts";
+import type { RingRoutes } from "./ring_routes.ts";
+import * as actions from "./status/actions.ts";
+import type { Control } from "./status/control.ts";
+import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./status/past.ts";
+import { extend, setAccess, share, showLink, unshare } from "./status/shares.ts";
+import { additionsPath, tusPath } from "./tus.ts";
+import type { Side } from "./web_options.ts";
+
+/** A request that has passed the checks of its route. */
+export interface Call {
+  readonly request: WebRequest;
+  /** Without the slash at its beginning: `_ring/health`. */
+  readonly path: string;
+  readonly side: Side;
+  /** The key of the client, if it has one. */
+  readonly key: Key | undefined;
+}
+
+/** One route. The optional fields widen it: without them, only clients without a key reach it, at the page's port. */
+export interface Route {
+  readonly path: string;
+  /** Whether it also has all paths that begin with `path`. */
+  readonly isFolder?: true;
+  /** The value of `Allow`; `any` if the handler decides. */
+  readonly methods: string;
+  /**
+   * - `none`: everybody reaches the handler, which may have checks of its own.
+   * - `list`: clients that may see the page.
+   * - `write`: clients that may write. Only they may see deleted files, links and previews.
+   * - `secret`: like `write`, but no key has this right.
+   */
+  readonly right: "none" | "list" | "write" | "secret";
+  /** Whether keys and links may use it. Its handler must then show only the files of the key. */
+  readonly forKeys?: true | ((key: Key, request: WebRequest) => boolean);
+  /** The ports that have it besides that of the page: a site that has its own login, or every port. */
+  readonly ports?: "site" | "all";
+  /** Whether a ticket in the query replaces the login: browsers send no password with a stream of another origin. */
+  readonly takesTicket?: true;
+  /** Whether only a ring with a secret has it. */
+  readonly needsSecret?: true;
+  /** Whether a server answers it although it has not learned the permissions yet: to all, or to the ring's secret. */
+  readonly whileCatchingUp?: "all" | "secret";
+  readonly handle: (routes: RingRoutes, call: Call) => Reply | Promise<Reply>;
+}
+
+type Handle = Route["handle"];
+type Access = Omit<Route, "path" | "handle">;
+
+const [get, post] = ["GET, HEAD", "POST"];
+
+/** Load balancers need these, even in a private ring. */
+const probe: Access = { methods: allowReading, right: "none", forKeys: true, ports: "all", whileCatchingUp: "all" };
+const pageFile: Access = { methods: allowReading, right: "none", forKeys: true, whileCatchingUp: "all" };
+const forReaders: Access = { methods: allowReading, right: "list", forKeys: true };
+const forWriters: Access = { methods: allowReading, right: "write" };
+const forPhotos: Access = { methods: get, right: "list", forKeys: true };
+const login: Access = { methods: post, right: "none", forKeys: true, needsSecret: true };
+
+/** All routes. */
+export const routes: readonly Route[] = [
+  // The page.
+  { path: "_ring", methods: allowReading, right: "none", forKeys: true, handle: toFolder },
+  { path: "_ring/lab", methods: allowReading, right: "none", forKeys: true, handle: toFolder },
+  { path: "_ring/", ...pageFile, whileCatchingUp: "secret", handle: (routes, call) => routes.showPage(call) },
+  // The form for the login at a site needs the styles.
+  { path: "_ring/page.css", ...pageFile, ports: "site", handle: sendPageFile },
+  ...pagePaths.filter((path) => path !== "_ring/page.css").map((path) => ({ path, ...pageFile, handle: sendPageFile })),
+
+  // The server and its files.
+  { path: "_ring/health", ...probe, handle: report((control) => control.health()) },
+  { path: "_ring/ready", ...probe, handle: report((control) => control.ready()) },
+  // The owner must be able to look at a server that cannot reach the others.
+  {
+    path: "_ring/status.json",
+    ...forReaders,
+    whileCatchingUp: "secret",
+    handle: report((control, request) => control.status(request)),
+  },
+  { path: "_ring/files.json", ...forReaders, handle: report((control, request) => control.files(request)) },
+  { path: "_ring/folder.json", ...forReaders, handle: report((control, request) => control.folder(request)) },
+  { path: "_ring/locks.json", ...forReaders, handle: report((control) => control.listLocks()) },
+  { path: "_ring/events", ...forReaders, takesTicket: true, handle: (routes, call) => routes.listen(call) },
+  { path: "_ring/metrics", ...forReaders, forKeys: writesAll, handle: (routes, call) => routes.metrics(call) },
+
+  // Older versions, previews, links and mirrors.
+  { path: "_ring/log.json", ...forWriters, forKeys: writesAll, handle: past(replyWithLog) },
+  { path: "_ring/versions.json", ...forWriters, forKeys: true, handle: past(replyWithVersions) },
+  { path: atFolder, isFolder: true, ...forWriters, forKeys: true, handle: past(replyAtTime) },
+  { path: "_ring/previews.json", ...forWriters, handle: ({ parts }) => parts.previews.list() },
+  { path: "_ring/shares.json", ...forWriters, handle: (routes, call) => routes.listShares(call) },
+  { path: "_ring/mirrors.json", ...forWriters, handle: (routes, call) => routes.listMirrors(call) },
+  // The address of a preview is its password.
+  ...[{ path: "_ring/preview" }, { path: "_ring/preview/", isFolder: true } as const].map((address): Route => ({
+    ...address,
+    methods: get,
+    right: "none",
+    forKeys: true,
+    ports: "all",
+    handle: (routes, call) => routes.enterPreview(call),
+  })),
+
+  // Logins.
+  {
+    path: "_ring/login",
+    ...login,
+    methods: `${get}, ${post}`,
+    ports: "site",
+    whileCatchingUp: "all",
+    handle: ({ login }, { request, side }) =>
+      request.method === post ? login.logIn(request, side) : login.show(request, side),
+  },
+  { path: "_ring/logout", ...login, ports: "site", handle: ({ login }, { request }) => login.logOut(request) },
+  {
+    path: "_ring/logins.json",
+    ...login,
+    methods: get,
+    right: "secret",
+    handle: ({ login }, { request }) => login.list(request),
+  },
+  { path: "_ring/end-login", ...login, right: "secret", handle: ({ login }, { request }) => login.end(request) },
+
+  // Uploads and photos.
+  { path: "_ring/put", methods: post, right: "write", forKeys: true, handle: (routes, call) => routes.putPacked(call) },
+  {
+    path: additionsPath,
+    isFolder: true,
+    methods: "PUT",
+    right: "write",
+    forKeys: true,
+    handle: ({ uploads }, call) => uploads.add(call),
+  },
+  // Its handler checks the right, as it also admits the pages of other servers.
+  {
+    path: tusPath,
+    isFolder: true,
+    methods: "any",
+    right: "none",
+    forKeys: true,
+    handle: ({ uploads }, call) => uploads.resume(call),
+  },
+  { path: "_ring/picture", ...forPhotos, handle: ({ photos }, { request, side }) => photos.picture(request, side) },
+  { path: "_ring/taken.json", ...forPhotos, handle: ({ photos }, { request }) => photos.dates(request) },
+  {
+    path: "_ring/zip",
+    ...forPhotos,
+    methods: `${get}, ${post}`,
+    handle: ({ photos }, { request }) => photos.archive(request),
+  },
+
+  // Actions.
+  { path: "_ring/undo", ...action(actions.undo) },
+  {
+    path: "_ring/restore",
+    ...action(actions.restore),
+    forKeys: (_, { url }) => !new URLSearchParams(queryOf(url)).has("at"),
+  },
+  { path: "_ring/publish", ...action(actions.publish) },
+  { path: "_ring/forget", ...action(actions.forget) },
+  { path: "_ring/leave", ...action(actions.leave) },
+  { path: "_ring/invite", ...action(actions.invite) },
+  { path: "_ring/pass", ...action(actions.pass) },
+  { path: "_ring/share", ...action(share) },
+  { path: "_ring/link", ...action(showLink) },
+  { path: "_ring/extend", ...action(extend) },
+  { path: "_ring/unshare", ...action(unshare) },
+  { path: "_ring/access", ...action(setAccess) },
+];
+
+/** The route of all other paths. */
+export const missingRoute: Route = {
+  path: "",
+  methods: allowReading,
+  right: "list",
+  handle: () => ({ status: 404, detail: "There is no such page of the ring" }),
+};
+
+const routesByPath = new Map(routes.map((route) => [route.path, route]));
+const folderRoutes = routes.filter(({ isFolder }) => isFolder);
+
+/** The route of a path such as `_ring/health`. */
+export function routeOf(path: string): Route {
+  return routesByPath.get(path) ?? folderRoutes.find((route) => path.startsWith(route.path)) ?? missingRoute;
+}
+
+function toFolder(_: RingRoutes, { request }: Call): Reply {
+  return redirectToFolder(request);
+}
+
+function sendPageFile(_: RingRoutes, { request, path }: Call): Promise<Reply> {
+  return pageReply(request, `/${path}`);
+}
+
+function writesAll(key: Key): boolean {
+  return key.mayWrite("") && !key.isLink;
+}
+
+/** A handler that tells a client about the server, as far as that client may know. */
+function report(reply: (control: Control, request: WebRequest) => Reply | Promise<Reply>): Handle {
+  return (routes, call) => reply(routes.controlFor(call), call.request);
+}
+
+function past(reply: PastHandler): Handle {
+  return (routes, call) => routes.showPast(call, reply);
+}
+
+function action(act: actions.Action): Omit<Route, "path"> {
+  return { methods: post, right: "write", handle: (routes, call) => routes.act(call, act) };
+}
