@@ -5,6 +5,7 @@
  * An entry is valid until the backend reports that its file may have changed. Then the record is read from the disk
  * again.
  */
+import { BoundedMap } from "../bounded_map.ts";
 import { isFromGuest } from "../protocol/records/guest_files.ts";
 import { nameError } from "../protocol/records/name.ts";
 import { type FileRecord, inlineBytesMax } from "../ring/file_record.ts";
@@ -71,9 +72,9 @@ export class FileCache<Form> {
    * Names that were requested once. A file is cached from its second request on, so that a client that reads all files
    * once evicts nothing.
    */
-  readonly #askedOnce = new Set<string>();
+  readonly #askedOnce = new BoundedMap<string, true>(namesMax);
   /** Names that are not on this disk, each with the `filesVersion` at which this was checked. */
-  readonly #absent = new Map<string, number>();
+  readonly #absent = new BoundedMap<string, number>(namesMax);
   /** The last result of {@linkcode recordOf}: the search for the same file follows. */
   #looked: { readonly name: string; readonly version: number; readonly record?: FileRecord } | undefined;
 
@@ -134,7 +135,6 @@ export class FileCache<Form> {
     if (absentAt !== undefined && !this.#backend.hasChanged(name, absentAt)) return undefined;
     const record = this.#backend.look(name);
     if (record !== undefined && record.deleted !== true) return this.#entryOf(name, record);
-    if (this.#absent.size >= namesMax) this.#absent.clear();
     if (filesVersion !== undefined) this.#absent.set(name, filesVersion);
     return undefined;
   }
@@ -208,8 +208,7 @@ export class FileCache<Form> {
 
   #isAskedAgain(name: string): boolean {
     if (this.#askedOnce.delete(name)) return true;
-    if (this.#askedOnce.size >= namesMax) this.#askedOnce.clear();
-    this.#askedOnce.add(name);
+    this.#askedOnce.set(name, true);
     return false;
   }
 

@@ -4,6 +4,7 @@
  * A server sees only the messages that it sends and receives. To follow a message round the ring, listen to all
  * servers.
  */
+import { BoundedMap } from "../bounded_map.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { MemberId } from "../ring/membership/member.ts";
 import type { MemberMessage } from "../ring/message.ts";
@@ -50,7 +51,7 @@ export type Listener = (event: RingEvent) => void;
 /** Counts and reports the events of one server. */
 export class Activity {
   readonly #listeners = new Set<Listener>();
-  readonly #checks = new Map<string, number>();
+  readonly #checks = new BoundedMap<string, number>(checksMax);
   /** How many messages were sent, and received, by type. */
   readonly sent = new Map<string, number>();
   readonly received = new Map<string, number>();
@@ -107,8 +108,6 @@ export class Activity {
   }
 
   #noteCheck(key: string, now: number): void {
-    // CHECKs of dead servers are never answered.
-    if (this.#checks.size >= checksMax) this.#checks.clear();
     this.#checks.set(key, now);
   }
 

@@ -5,6 +5,7 @@
  * client has replaced and deleted.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { BoundedMap } from "../bounded_map.ts";
 import { commandId } from "../protocol/records/command_id.ts";
 import { isOwnFile } from "../protocol/records/name.ts";
 import { type Origin } from "../protocol/records/origin.ts";
@@ -45,7 +46,7 @@ export function currentRequester(): Requester | undefined {
  */
 export class ImpliedCommands {
   /** The current command of each client and program. The one with the latest write is last. */
-  readonly #latest = new Map<string, { readonly id: string; readonly writtenAt: number }>();
+  readonly #latest = new BoundedMap<string, { readonly id: string; readonly writtenAt: number }>(clientsMax);
 
   /** The command ID for a write at the time `now`, in milliseconds since 1970. */
   idFor({ by, what = "" }: Requester, now: number): string {
@@ -53,10 +54,7 @@ export class ImpliedCommands {
     const latest = this.#latest.get(key);
     const isSame = latest !== undefined && Math.abs(now - latest.writtenAt) < commandPauseMs;
     const id = isSame ? latest.id : commandId(now);
-    this.#latest.delete(key);
     this.#latest.set(key, { id, writtenAt: now });
-    const [oldest] = this.#latest.keys();
-    if (this.#latest.size > clientsMax && oldest !== undefined) this.#latest.delete(oldest);
     return id;
   }
 }

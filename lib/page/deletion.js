@@ -1,10 +1,11 @@
 /**
  * Deletes files and folders. Asks for confirmation only if Undo is impossible, as the ring keeps no older versions.
  */
+import { forEachAtOnce } from "../pool.ts";
 import { fileUrl } from "./addresses.js";
 import { beginCommand, send } from "./command.js";
 import { lastPart } from "./names.js";
-import { inParallel } from "./parallel.js";
+import { parallelMax } from "./parallel.js";
 import { ask } from "./question.js";
 import { capitalize, formatCount } from "./units.js";
 
@@ -26,15 +27,18 @@ export async function deleteFiles(names, { loss, onProgress }) {
   /** @type {string[]} */
   const failures = [];
   let [done, reason] = [0, ""];
-  await inParallel(names, async (name) => {
-    const answer = await send(fileUrl(name), { method: "DELETE", headers });
-    // 404: another client has already deleted it.
-    if ("error" in answer && answer.status !== 404) {
-      failures.push(name);
-      reason = answer.error;
-    }
-    done++;
-    if (names.length > 1) onProgress(`Deleted ${done} of ${names.length.toLocaleString("en")}`);
+  await forEachAtOnce(names, {
+    atOnce: parallelMax,
+    async act(name) {
+      const answer = await send(fileUrl(name), { method: "DELETE", headers });
+      // 404: another client has already deleted it.
+      if ("error" in answer && answer.status !== 404) {
+        failures.push(name);
+        reason = answer.error;
+      }
+      done++;
+      if (names.length > 1) onProgress(`Deleted ${done} of ${names.length.toLocaleString("en")}`);
+    },
   });
   const deleted = names.length - failures.length;
   const command = deleted === 0 || loss !== "" ? {} : { command: id };

@@ -1,8 +1,9 @@
 /** Renames, moves and copies files and folders. A name includes the folder. */
+import { forEachAtOnce } from "../pool.ts";
 import { fileUrl } from "./addresses.js";
 import { beginCommand, send } from "./command.js";
 import { lastPart, parentOf } from "./names.js";
-import { inParallel } from "./parallel.js";
+import { parallelMax } from "./parallel.js";
 import { ask, choose } from "./question.js";
 import { formatCount } from "./units.js";
 
@@ -87,7 +88,7 @@ export async function moveTo(folder, names, method = "MOVE") {
   const [first, ...others] = moves;
   // The first one makes the folder if there is none.
   if (first !== undefined) await carryOut(first);
-  await inParallel(others, carryOut);
+  await forEachAtOnce(others, { atOnce: parallelMax, act: carryOut });
   const done = moves.length - errors.length;
   const [error] = errors;
   const past = method === "MOVE" ? "moved" : "copied";

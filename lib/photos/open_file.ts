@@ -1,4 +1,5 @@
 /** Opens the content of a file, wherever it is: on this server's disk, on another server, or in a bucket. */
+import { BoundedMap } from "../bounded_map.ts";
 import { askRing, type ClientFile, StatusError, tagOf } from "../files/backend.ts";
 import type { Backend } from "../files/server_backend.ts";
 import type { BodyReader } from "../storage/store.ts";
@@ -43,9 +44,11 @@ export function contentKeyOf(file: ClientFile): string {
 
 /** Remembers one small fact for each content. It forgets the oldest facts first. */
 export class ContentFacts<Fact> {
-  readonly #facts = new Map<string, Fact>();
+  readonly #facts: BoundedMap<string, Fact>;
 
-  constructor(readonly factsMax: number) {}
+  constructor(factsMax: number) {
+    this.#facts = new BoundedMap(factsMax);
+  }
 
   get(key: string): Fact | undefined {
     return this.#facts.get(key);
@@ -53,8 +56,6 @@ export class ContentFacts<Fact> {
 
   set(key: string, fact: Fact): Fact {
     this.#facts.set(key, fact);
-    const [oldest] = this.#facts.keys();
-    if (this.#facts.size > this.factsMax && oldest !== undefined) this.#facts.delete(oldest);
     return fact;
   }
 }

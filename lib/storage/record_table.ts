@@ -10,6 +10,7 @@
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
 import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
+import { BoundedMap } from "../bounded_map.ts";
 import { assert } from "../ring/assert.ts";
 import { type FileRecord, inlineBytesMax, pageRecordsMax } from "../ring/file_record.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
@@ -225,7 +226,7 @@ export class RecordTable {
   readonly #totals: StatementSync;
   readonly #saveTotals: StatementSync;
   /** The rows of records that were read last: their bodies are often read next. */
-  readonly #bodyRows = new Map<string, bigint>();
+  readonly #bodyRows = new BoundedMap<string, bigint>(bodyRowsMax);
 
   constructor(database: DatabaseSync) {
     this.#find = new RecordQuery(database, `SELECT ${columns} FROM records WHERE name = ?`);
@@ -532,7 +533,6 @@ export class RecordTable {
 
   #rememberBodyRow({ id, record }: StoredRecord): void {
     if (keptBody(record) === undefined) return;
-    if (this.#bodyRows.size >= bodyRowsMax) this.#bodyRows.clear();
     this.#bodyRows.set(record.sha256, id);
   }
 }

@@ -8,7 +8,7 @@ import { Room } from "../files/uploads/room.ts";
 import { Admission } from "../load/admission.ts";
 import type { Authorization } from "./auth/authorization.ts";
 import { Dav } from "./dav/dav.ts";
-import type { EmptiedFolders } from "./dav/resources.ts";
+import { EmptiedFolders } from "./dav/resources.ts";
 import type { Reads } from "./files/reads.ts";
 import { Control, type ControlOptions } from "./status/control.ts";
 import { guestListenersMax, listenersMax } from "./status/event_stream.ts";
@@ -39,7 +39,7 @@ export class HandlersByKey {
   // Limits that hold for all clients together, whatever keys they have.
   readonly #listeners: Admission;
   readonly #guestListeners: Admission;
-  readonly #emptied: EmptiedFolders = new Map();
+  readonly #emptied = new EmptiedFolders();
   /** For clients without a key. */
   readonly #handlers: Handlers;
   readonly #handlersOfKeys = new WeakMap<Key, Handlers>();

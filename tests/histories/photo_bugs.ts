@@ -28,11 +28,11 @@ export const photoBugs: readonly PlantedBug[] = [
     name: "a client can send the small picture of a photo",
     rule: "pictures",
     file: "lib/web/photos.ts",
-    find: "    const methods = [",
+    find: "const asked = {",
     replace: `if (request.method === "PUT") {
       this.sent = new TextEncoder().encode(await readText(request, 1000));
     }
-    const methods = [`,
+    const asked = {`,
     also: [{ find: "await this.pictures.of(", replace: "this.sent ?? await this.pictures.of(" }],
   },
   {

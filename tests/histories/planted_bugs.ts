@@ -120,7 +120,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "a full server lets no other one undo in its place",
     rule: "undo",
     file: "lib/web/ring_routes.ts",
-    find: "const standIn = mayAsk ? this.#parts.findStandIn?.() : undefined;",
+    find: "const standIn = mayUseStandIn ? findStandIn?.() : undefined;",
     replace: "const standIn = undefined;",
   },
   {

@@ -10,26 +10,21 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["ring", []],
   ["certificate", []],
   ["acme", ["certificate"]],
-  ["protocol", ["shared_timer.ts", "ring", "certificate"]],
+  ["protocol", ["ring", "certificate"]],
   ["bucket", ["protocol"]],
   ["system", []],
-  ["storage", ["turn.ts", "system", "protocol", "ring"]],
+  ["storage", ["system", "protocol", "ring"]],
   ["simulator", ["storage", "protocol", "ring"]],
   ["grade", ["system", "simulator"]],
   ["lab", ["grade", "simulator", "storage", "protocol", "ring", "page"]],
   ["log.ts", []],
-  ["shared_timer.ts", []],
-  ["turn.ts", []],
-  ["clock.ts", ["shared_timer.ts"]],
   ["page", ["protocol"]],
-  ["files", ["turn.ts", "bucket", "load", "storage", "protocol", "ring"]],
-  ["photos", ["log.ts", "turn.ts", "files", "storage", "protocol", "ring"]],
-  ["sync", ["clock.ts", "log.ts", "turn.ts", "system", "client", "files", "storage", "protocol", "ring"]],
+  ["files", ["bucket", "load", "storage", "protocol", "ring"]],
+  ["photos", ["log.ts", "files", "storage", "protocol", "ring"]],
+  ["sync", ["log.ts", "system", "client", "files", "storage", "protocol", "ring"]],
   ["load", ["protocol", "ring"]],
   ["web", [
     "log.ts",
-    "shared_timer.ts",
-    "turn.ts",
     "bucket",
     "page",
     "photos",
@@ -40,10 +35,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "ring",
   ]],
   ["server", [
-    "clock.ts",
     "log.ts",
-    "shared_timer.ts",
-    "turn.ts",
     "bucket",
     "page",
     "load",
@@ -57,9 +49,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ]],
   ["client", ["log.ts", "protocol", "ring"]],
   ["cli", [
-    "clock.ts",
     "log.ts",
-    "turn.ts",
     "system",
     "sync",
     "page",
@@ -78,6 +68,9 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["start", ["system", "ring"]],
   ["build", ["cli", "photos", "start", "system"]],
 ]);
+
+/** The small tools at the top of `lib/`. They import only each other, and all but the deterministic layers may use them. */
+const tools: ReadonlySet<string> = new Set(["bounded_map.ts", "clock.ts", "pool.ts", "shared_timer.ts", "turn.ts"]);
 
 /** For each folder of `lib/web/`: the others that it may import. */
 const importableInWeb: ReadonlyMap<string, readonly string[]> = new Map([
@@ -122,7 +115,8 @@ export function findImportFault(file: string, specifier: string): string | undef
   if (target === undefined) {
     return isData(specifier) ? undefined : "lib imports nothing above itself";
   }
-  const allowed = importable.get(layer);
+  if (tools.has(targetLayer ?? "") && !isDeterministic(file)) return undefined;
+  const allowed = tools.has(layer) ? [] : importable.get(layer);
   if (allowed === undefined) {
     return `lib/${layer} is in no layer; name it in tests/purity/layers.ts`;
   }

@@ -4,6 +4,7 @@ import type { Result } from "../../grade/grade.ts";
 import { SetupError } from "../../grade/languages.ts";
 import { tellStory } from "../../grade/story.ts";
 import { gradeSubmission, type Settings, type Submission } from "../../grade/submission.ts";
+import { forEachAtOnce } from "../../pool.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { printLine, widthOf } from "../output.ts";
 import type { LabLinks } from "./lab_links.ts";
@@ -58,17 +59,13 @@ export async function gradeClass(submissions: readonly Submission[], options: Cl
 
   const reports: (Report | undefined)[] = [];
   let printed = 0;
-  const queue = submissions.entries();
-  const work = async () => {
-    for (const [index, submission] of queue) {
+  await forEachAtOnce(submissions.entries(), {
+    atOnce: jobs,
+    async act([index, submission]) {
       reports[index] = await reportOn(submission, options);
       for (let next; (next = reports[printed]) !== undefined; printed++) print(next);
-    }
-  };
-  // Waits for all workers even if one fails, so that each ends its processes.
-  for (const outcome of await Promise.allSettled(Array.from({ length: jobs }, work))) {
-    if (outcome.status === "rejected") throw outcome.reason;
-  }
+    },
+  });
   return reports.every((report) => report?.holds === settings.tasks.length);
 }
 

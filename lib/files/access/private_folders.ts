@@ -13,6 +13,7 @@
  * A folder stays private when it is deleted: the tombstone of its marker keeps the permission, and `ring gc` keeps the
  * tombstone.
  */
+import { BoundedMap } from "../../bounded_map.ts";
 import { isClosing, markerNameOf } from "../../protocol/own_files/marker.ts";
 import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
 import { type Acl, factOf, withFacts } from "../../protocol/records/facts.ts";
@@ -99,7 +100,7 @@ export class PrivateFolders {
   readonly #backend: Backend;
   readonly #recordOf: Backend["look"];
   /** The private folder that each folder is, or is in. It is valid while `activity.ownFiles` is `version`. */
-  readonly #folders = { version: -1, privateOf: new Map<string, string | undefined>() };
+  readonly #folders = { version: -1, privateOf: new BoundedMap<string, string | undefined>(knownMax) };
   readonly #asked: RecentAnswers<Acl | undefined>;
 
   /** `recordOf` returns the record or the tombstone of a file, from a cache if there is one. */
@@ -135,7 +136,7 @@ export class PrivateFolders {
   #privateOf(folder: string): string | undefined {
     if (folder === "") return undefined;
     const { ownFiles } = this.#backend.activity;
-    if (this.#folders.version !== ownFiles || this.#folders.privateOf.size >= knownMax) {
+    if (this.#folders.version !== ownFiles) {
       this.#folders.version = ownFiles;
       this.#folders.privateOf.clear();
     }

@@ -2,6 +2,7 @@
  * Recent answers: a short-lived cache for the answers of other servers. While this server may lack files, it has to ask
  * the others before it answers a request. The cache saves it from asking for every request.
  */
+import { BoundedMap } from "../../bounded_map.ts";
 import type { Problem } from "../problem.ts";
 import type { Backend } from "../server_backend.ts";
 
@@ -16,10 +17,10 @@ type Source = Pick<Backend, "look" | "listVersion" | "unstoredWrites">;
 
 /** Answers about files, by their names. */
 export class RecentAnswers<Answer> {
-  readonly #answers = new Map<
+  readonly #answers = new BoundedMap<
     string,
     { readonly at: number; readonly state: string; readonly answer: Promise<Answer | Problem> }
-  >();
+  >(answersMax);
 
   readonly #backend: Source;
 
@@ -37,7 +38,6 @@ export class RecentAnswers<Answer> {
     const state = `${listVersion} ${unstoredWrites} ${this.#backend.look(name)?.stamp}`;
     const at = performance.now();
     if (last?.state === state && at - last.at < answerMsMax) return last.answer;
-    if (this.#answers.size >= answersMax) this.#answers.clear();
     const answer = ask().then((answer) => {
       if (isProblem(answer)) this.#answers.delete(name);
       return answer;

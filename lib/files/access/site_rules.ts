@@ -6,6 +6,7 @@
  * `--domain`. So passwords apply in every folder, and a server that may lack the newest `_headers` asks the others for
  * it.
  */
+import { BoundedMap } from "../../bounded_map.ts";
 import { factOf, type PasswordFrom } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import {
@@ -72,7 +73,7 @@ export class SiteRules {
   readonly #parseRedirects = parser((text) => new Redirects(text));
   readonly #asked: RecentAnswers<SiteHeaders | undefined>;
   /** The versions of each `_headers`, as a cache until any file changes: an undo asks for them for each of its files. */
-  readonly #past = new Map<string, readonly FileRecord[]>();
+  readonly #past = new BoundedMap<string, readonly FileRecord[]>(pastHeadersMax);
   #pastVersion: number | undefined;
 
   /** `recordOf` returns the record or the tombstone of a file, from a cache if there is one. */
@@ -254,8 +255,7 @@ export class SiteRules {
   /** All versions of the `_headers` in a folder, the newest first. */
   #versionsIn(folder: string): readonly FileRecord[] {
     const { filesVersion, past } = this.#backend;
-    const isFull = this.#past.size >= pastHeadersMax;
-    if (filesVersion === undefined || filesVersion !== this.#pastVersion || isFull) {
+    if (filesVersion === undefined || filesVersion !== this.#pastVersion) {
       this.#past.clear();
     }
     this.#pastVersion = filesVersion;

@@ -19,6 +19,7 @@
  * If a line with passwords belongs to no path, nobody can know which files are protected. Servers refuse such a file
  * ({@linkcode headersProblem}). If the ring has one already, only the ring's secret gives access to its site.
  */
+import { BoundedMap } from "../../bounded_map.ts";
 import { parseUsers, type Protection } from "../access/basic_auth.ts";
 import type { ReplyFields } from "../problem.ts";
 import { decodeRules, fillIn, type LineProblem, notUtf8, PathTable, readLines, utf16Of } from "./path_table.ts";
@@ -60,7 +61,7 @@ export class SiteHeaders {
   /** The rules with passwords. */
   readonly #protected = new PathTable<Rule>();
   /** The last results of `find`, by path. */
-  readonly #found = new Map<string, ReplyFields>();
+  readonly #found = new BoundedMap<string, ReplyFields>(keptMax);
   /** The lines that cannot be used. */
   readonly problems: readonly LineProblem[];
   /** Whether the text may have passwords, also in comments and in lines that cannot be used. */
@@ -110,7 +111,6 @@ export class SiteHeaders {
     if (known !== undefined) return known;
     const fields = this.#find(path);
     if (Object.values(fields).join("").length > keptLengthMax) return fields;
-    if (this.#found.size >= keptMax) this.#found.clear();
     this.#found.set(path, fields);
     return fields;
   }

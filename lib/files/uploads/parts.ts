@@ -9,7 +9,7 @@ import { randomBytes } from "node:crypto";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { nextTurn } from "../../turn.ts";
 import { askRing, type ClientFile, StatusError } from "../backend.ts";
-import { forEachAtOnce } from "../change.ts";
+import { forEachFile } from "../change.ts";
 import { type BodySource, type PutRequest, receiveFile, sourceOf } from "../file_request.ts";
 import type { Backend } from "../server_backend.ts";
 
@@ -95,7 +95,7 @@ export async function readJson<Value>(backend: Backend, file: ClientFile): Promi
  * @throws {StatusError}
  */
 export async function remove(backend: Backend, files: readonly { readonly name: string }[]): Promise<void> {
-  await forEachAtOnce(files, async ({ name }) => {
+  await forEachFile(files, async ({ name }) => {
     const { answer } = await backend.request({ type: "DELETE", item: name });
     if (answer.status < 300 || answer.status === 404) return;
     throw new StatusError(answer.status, answer.error ?? "The ring has not deleted this");

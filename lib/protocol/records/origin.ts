@@ -4,6 +4,7 @@
  * The origin is part of the facts in the file's record (`facts.ts`). The log of commands is derived from the origins,
  * and `ring undo` uses them to find the writes of a command.
  */
+import { BoundedMap } from "../../bounded_map.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { commandKindOf } from "./command_kind.ts";
 import { factOf, type Facts, factsOf, withFacts } from "./facts.ts";
@@ -32,8 +33,7 @@ export function shortenWhat(text: string): string {
 }
 
 /** The origins that were read last, by the field `more`: it is the same in most records of a command. */
-const knownOrigins = new Map<string | undefined, Origin>();
-const knownOriginsMax = 64;
+const knownOrigins = new BoundedMap<string | undefined, Origin>(64);
 
 /** Reads the origin of a write from its record. */
 export function originOf({ more }: Pick<FileRecord, "more">): Origin {
@@ -45,7 +45,6 @@ export function originOf({ more }: Pick<FileRecord, "more">): Origin {
     ...(command !== undefined && { command }),
     ...(what !== undefined && { what }),
   };
-  if (knownOrigins.size === knownOriginsMax) knownOrigins.clear();
   knownOrigins.set(more, origin);
   return origin;
 }

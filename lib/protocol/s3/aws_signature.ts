@@ -4,6 +4,7 @@
  */
 import { Buffer } from "node:buffer";
 import { createHmac, hash } from "node:crypto";
+import { BoundedMap } from "../../bounded_map.ts";
 
 /** The parts of a request that are signed. */
 export interface SignedContent {
@@ -70,8 +71,7 @@ export function signContent(secretKey: string, content: SignedContent): string {
 }
 
 /** Recently used signing keys, by secret key and scope. A client uses the same one for a day. */
-const recentKeys = new Map<string, Uint8Array>();
-const recentKeysMax = 100;
+const recentKeys = new BoundedMap<string, Uint8Array>(100);
 
 /** The key for all signatures of a scope. */
 export function signingKeyOf(secretKey: string, scope: readonly string[]): Uint8Array {
@@ -79,7 +79,6 @@ export function signingKeyOf(secretKey: string, scope: readonly string[]): Uint8
   const recent = recentKeys.get(id);
   if (recent !== undefined) return recent;
   const key = scope.reduce<Uint8Array>(hmac, Buffer.from(`AWS4${secretKey}`));
-  if (recentKeys.size >= recentKeysMax) recentKeys.clear();
   recentKeys.set(id, key);
   return key;
 }

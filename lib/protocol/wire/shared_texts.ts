@@ -1,3 +1,5 @@
+import { BoundedMap } from "../../bounded_map.ts";
+
 /** How many different texts are remembered. */
 const textsMax = 256;
 
@@ -6,13 +8,12 @@ const textsMax = 256;
  * That saves a third of the memory of a long list.
  */
 export class SharedTexts {
-  readonly #texts = new Map<string, string>();
+  readonly #texts = new BoundedMap<string, string>(textsMax);
 
   /** Returns an equal text: an earlier copy, if there is one. */
   share(text: string): string {
     const known = this.#texts.get(text);
     if (known !== undefined) return known;
-    if (this.#texts.size === textsMax) this.#texts.clear();
     this.#texts.set(text, text);
     return text;
   }

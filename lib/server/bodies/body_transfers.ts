@@ -14,6 +14,7 @@
  * A body that a client has sent as a patch does not go round the ring. Each server fetches the pieces that it lacks when
  * the record arrives (`fetch_pieces.ts`).
  */
+import { BoundedMap } from "../../bounded_map.ts";
 import type { ReceivedBody } from "../../files/backend.ts";
 import type { NewFile, Transfer } from "../../files/file_request.ts";
 import type { Refusals } from "../../load/activity.ts";
@@ -106,7 +107,7 @@ export class BodyTransfers {
   readonly #partialBodies: PartialBodies;
   readonly #fetches: BodyFetches;
   readonly #arrivals = new Map<string, Arrival>();
-  readonly #ended = new Set<string>();
+  readonly #ended = new BoundedMap<string, true>(endedMax);
   /** For records that have arrived before their uploads: each resolves when the upload begins. */
   readonly #awaitedUploads = new Map<string, PromiseWithResolvers<void>>();
   #count = 0;
@@ -210,9 +211,7 @@ export class BodyTransfers {
     this.#awaitedUploads.get(name)?.resolve();
     const end = () => {
       if (this.#arrivals.get(name) === arrival) this.#arrivals.delete(name);
-      this.#ended.add(name);
-      const [oldest] = this.#ended;
-      if (oldest !== undefined && this.#ended.size > endedMax) this.#ended.delete(oldest);
+      this.#ended.set(name, true);
     };
     received.then(end, end);
     return received;

@@ -6,6 +6,7 @@
  * The store drops them earlier if a write needs their room (`lib/storage/room.ts`).
  */
 import { hash } from "node:crypto";
+import { BoundedMap } from "../../bounded_map.ts";
 import { logger } from "../../log.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import type { GrowingBody } from "./growing_body.ts";
@@ -51,7 +52,7 @@ export function labelOf({ file, content }: { file: string; content: string }): s
 export class PartialBodies {
   /** In the order in which they were kept. */
   readonly #kept = new Map<string, Kept>();
-  readonly #abandoned = new Set<string>();
+  readonly #abandoned = new BoundedMap<string, true>(abandonedMax);
   readonly #keptMs: number;
   #isClosed = false;
 
@@ -121,9 +122,7 @@ export class PartialBodies {
   /** Deletes the part of an upload that will not be completed, also if more of it is still arriving. */
   abandon(name: string): void {
     this.#drop(name);
-    this.#abandoned.add(name);
-    const [oldest] = this.#abandoned;
-    if (oldest !== undefined && this.#abandoned.size > abandonedMax) this.#abandoned.delete(oldest);
+    this.#abandoned.set(name, true);
   }
 
   /** Deletes the partial bodies that have been kept for too long. */

@@ -1,4 +1,5 @@
 /** The lists of pieces of this server's bodies (`lib/protocol/pieces.ts`). They are computed when they are needed. */
+import { BoundedMap } from "../../bounded_map.ts";
 import { Cutter, pageBytes } from "../../protocol/pieces.ts";
 import type { Piece } from "../../ring/request.ts";
 import type { BodyReader } from "../../storage/store.ts";
@@ -13,8 +14,8 @@ const basesMax = 1024;
 /** Cuts the bodies of one server. */
 export class PieceLists {
   /** By the hash of the body and the first byte, the least recently used first. */
-  readonly #pages = new Map<string, Promise<readonly Piece[]>>();
-  readonly #bases = new Map<string, string>();
+  readonly #pages = new BoundedMap<string, Promise<readonly Piece[]>>(pagesMax);
+  readonly #bases = new BoundedMap<string, string>(basesMax);
 
   /**
    * The next pieces of an open body, from the byte on at which a piece begins.
@@ -27,7 +28,7 @@ export class PieceLists {
     const key = `${sha256} ${start}`;
     const page = this.#pages.get(key) ?? cutPage(body, start);
     page.catch(() => this.#pages.delete(key));
-    remember(this.#pages, { key, value: page, sizeMax: pagesMax });
+    this.#pages.set(key, page);
     return page;
   }
 
@@ -38,7 +39,7 @@ export class PieceLists {
 
   /** Notes the base of a body. */
   noteBase(sha256: string, base: string): void {
-    remember(this.#bases, { key: sha256, value: base, sizeMax: basesMax });
+    this.#bases.set(sha256, base);
   }
 }
 
@@ -52,15 +53,4 @@ async function cutPage(body: BodyReader, start: number): Promise<readonly Piece[
   }
   // A piece that goes on after the page is the first of the next page.
   return range.end === body.size ? cutter.finish() : cutter.pieces;
-}
-
-/** Makes an entry the newest of a map, and drops the oldest if there are too many. */
-function remember<Value>(
-  map: Map<string, Value>,
-  { key, value, sizeMax }: { key: string; value: Value; sizeMax: number },
-): void {
-  map.delete(key);
-  map.set(key, value);
-  const [oldest] = map.keys();
-  if (oldest !== undefined && map.size > sizeMax) map.delete(oldest);
 }

@@ -8,6 +8,7 @@
 import type { FileBackend } from "../../files/backend.ts";
 import { isAscii, nameForms, receiveFile, sourceOf } from "../../files/file_request.ts";
 import { logger } from "../../log.ts";
+import { forEachAtOnce } from "../../pool.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import { hiddenNameOf, indexNameOf, namesOf, type ObjectName, objectToIndex } from "../../protocol/s3/object_key.ts";
 import { type FileRecord, nameBytesMax } from "../../ring/file_record.ts";
@@ -102,10 +103,7 @@ export class ObjectIndex {
     }
   }
 
-  async #forEach<Item>(items: IterableIterator<Item>, act: (item: Item) => Promise<void>): Promise<void> {
-    const actOnNext = async () => {
-      for (const item of items) await act(item);
-    };
-    await Promise.all(Array.from({ length: writesMax }, actOnNext));
+  #forEach<Item>(items: Iterable<Item>, act: (item: Item) => Promise<void>): Promise<void> {
+    return forEachAtOnce(items, { atOnce: writesMax, act });
   }
 }

@@ -4,6 +4,7 @@
  * A list may have 100,000 files and 64 MiB. So it is read in parts, and other work can run in between.
  */
 import { contentFacts } from "../../files/change.ts";
+import { forEachAtOnce } from "../../pool.ts";
 import { hasChanged, ListDecoder, recordOfListed } from "../../protocol/change_list.ts";
 import { optional } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
@@ -151,10 +152,8 @@ export class ChangeLists {
       if (!this.#hasBody(file)) missing.set(sha256, { sha256, size, more: contentFacts });
     });
     let isWhole = isRead;
-    const queue = missing.values();
-    await Promise.all(Array.from({ length: fetchesMax }, async () => {
-      for (const body of queue) isWhole = await this.#fetchBeside(body, sources) && isWhole;
-    }));
+    const act = async (body: Staged) => isWhole = await this.#fetchBeside(body, sources) && isWhole;
+    await forEachAtOnce(missing.values(), { atOnce: fetchesMax, act });
     return { ok: isWhole };
   }
 

@@ -7,6 +7,7 @@
  * The record of a staged content names its first uploader, at every server. Only the server that has got them remembers
  * later uploads.
  */
+import { BoundedMap } from "../../bounded_map.ts";
 import { currentRequester } from "../../load/client_changes.ts";
 import { keyFileOf } from "../../protocol/own_files/access_key.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -25,7 +26,7 @@ type Uploader = Pick<FileRecord, "name" | "stamp">;
 export class StagedFiles {
   readonly #driver: Driver;
   /** The later uploads ({@linkcode uploadOf}), the oldest first. */
-  readonly #uploads = new Set<string>();
+  readonly #uploads = new BoundedMap<string, true>(uploadsMax);
 
   constructor(driver: Driver) {
     this.#driver = driver;
@@ -38,12 +39,7 @@ export class StagedFiles {
     for (const { sha256 } of contents) {
       const record = this.#find(sha256);
       if (record !== undefined && isFirstUploader(key, record)) continue;
-      this.#uploads.delete(uploadOf(key, sha256));
-      this.#uploads.add(uploadOf(key, sha256));
-    }
-    for (const oldest of this.#uploads) {
-      if (this.#uploads.size <= uploadsMax) break;
-      this.#uploads.delete(oldest);
+      this.#uploads.set(uploadOf(key, sha256), true);
     }
   }
 

@@ -1,5 +1,6 @@
 /** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
 import { basename } from "node:path";
+import { BoundedMap } from "../../bounded_map.ts";
 import type { MirrorEvent } from "../../ring/request.ts";
 import type { Clock } from "../../clock.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
@@ -31,7 +32,7 @@ export class Notes {
   readonly #report: Report;
   readonly #clock: Clock;
   /** When each note was printed last. */
-  readonly #noted = new Map<string, number>();
+  readonly #noted = new BoundedMap<string, number>(notedMax);
   readonly #leftOut = new Set<string>();
   /** The reason for all files that are left out. */
   readonly #reason: string;
@@ -54,7 +55,6 @@ export class Notes {
     if (this.#isClosed) return;
     const now = this.#clock.now();
     if (now - (this.#noted.get(text) ?? -Infinity) < againMs) return;
-    if (this.#noted.size === notedMax) this.#noted.clear();
     this.#noted.set(text, now);
     this.#report.note(text);
   }

@@ -16,6 +16,7 @@
  * are treated like those of links. So are those that begin while the ring cannot store files: the owner has to be able
  * to log in to a full ring, to delete something. These last only for an hour.
  */
+import { BoundedMap } from "../../bounded_map.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import type { Problem } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
@@ -93,7 +94,7 @@ export class Logins {
     { readonly sessions: readonly Session[]; readonly chosen: Session | undefined }
   >();
   /** The nonces that this server has used up, the oldest first. The ring may not have stored them. */
-  readonly #spentHere = new Set<string>();
+  readonly #spentHere = new BoundedMap<string, true>(spentMax);
 
   constructor(backend: Backend, { secret, keys }: { secret: Secret; keys: Keys }) {
     this.#backend = backend;
@@ -281,9 +282,7 @@ export class Logins {
   /** Uses up a token. Returns `false` if it was used up before, also at the same moment at another server. */
   async #spend(folder: SpentFolder, token: Token): Promise<boolean> {
     if (this.#isSpent(folder, token)) return false;
-    const [oldest] = this.#spentHere;
-    if (oldest !== undefined && this.#spentHere.size >= spentMax) this.#spentHere.delete(oldest);
-    this.#spentHere.add(token.nonce);
+    this.#spentHere.set(token.nonce, true);
     const { prefix, keepMs } = folder;
     const files = await this.#backend.list({ prefix, after: "", limit: spentMax }) ?? [];
     const expired = files.filter(({ stamp }) => stampMillis(stamp) + keepMs < Date.now());
