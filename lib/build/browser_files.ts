@@ -1,5 +1,5 @@
 /**
- * Makes the files for browsers that have to be built: the bundled scripts of the live page and of the lab, which
+ * Makes the files for browsers: the texts and the bundled scripts of the live page and of the lab, which
  * contains the simulator and the core.
  *
  * `lib/web/page.ts` imports `#browser_files`. From source that is this module, which bundles a script when a browser
@@ -8,13 +8,23 @@
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import config from "../../deno.json" with { type: "json" };
+import pageHtml from "../page/page.html" with { type: "text" };
+import baseCss from "../browser/base.css" with { type: "text" };
+import pageCss from "../page/page.css" with { type: "text" };
+import ringCss from "../page/servers/ring.css" with { type: "text" };
+import filesCss from "../page/files/files.css" with { type: "text" };
+import photosCss from "../page/photos/photos.css" with { type: "text" };
+import historyCss from "../page/history/history.css" with { type: "text" };
+import serversCss from "../page/servers/servers.css" with { type: "text" };
+import narrowCss from "../page/narrow.css" with { type: "text" };
+import onDemandCss from "../page/on_demand.css" with { type: "text" };
 import { BuildError, runDeno } from "./run_deno.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 
 /** The style sheets of the lab, in this order. */
 const labStyles = [
-  "page/base.css",
+  "browser/base.css",
   "lab/page/film.css",
   "lab/page/ring.css",
   "lab/page/lab.css",
@@ -23,16 +33,20 @@ const labStyles = [
 ];
 
 const makers = {
-  "page.js": () => bundleForBrowsers("page/page.js", "esm"),
-  "on_demand.js": () => bundleForBrowsers("page/on_demand.js", "esm"),
-  "thumbnail_worker.js": () => bundleForBrowsers("page/thumbnail_worker.js", "iife"),
-  "inbox_worker.js": () => bundleForBrowsers("page/inbox_worker.js", "iife"),
+  // Without indentation, which is a fifth of the page.
+  "page.html": () => Promise.resolve(pageHtml.replace(/^\s+/gm, "")),
+  "page.css": () => joinStyles([baseCss, pageCss, ringCss, filesCss, photosCss, historyCss, serversCss, narrowCss]),
+  "on_demand.css": () => joinStyles([onDemandCss]),
+  "page.js": () => bundleForBrowsers("page/page.ts", "esm"),
+  "on_demand.js": () => bundleForBrowsers("page/on_demand.ts", "esm"),
+  "thumbnail_worker.js": () => bundleForBrowsers("page/photos/thumbnail_worker.ts", "iife"),
+  "inbox_worker.js": () => bundleForBrowsers("page/uploads/inbox_worker.ts", "iife"),
   "lab/index.html": () => Deno.readTextFile(join(root, "lib/lab/page/lab.html")),
   "lab/lab.css": async () => {
     const sheets = labStyles.map((path) => Deno.readTextFile(join(root, "lib", path)));
     return (await Promise.all(sheets)).join("\n");
   },
-  "lab/lab.js": () => bundleForBrowsers("lab/page/lab.js", "iife"),
+  "lab/lab.js": () => bundleForBrowsers("lab/page/lab.ts", "iife"),
 } as const;
 
 /** A file that is built, by its path below `/_ring/`. */
@@ -71,6 +85,12 @@ export default (name: BrowserFile): string => files[name] ?? "";
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
+}
+
+/** One style sheet, without comments, indentation and most line ends: they are a fifth of it. */
+function joinStyles(sheets: readonly string[]): Promise<string> {
+  const lines = sheets.join("\n").replace(/\/\*[^]*?\*\/|^\s+/gm, "");
+  return Promise.resolve(lines.replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replace(/(?<=[:,]) /g, ""));
 }
 
 /** Bundles a script of `lib/` with everything that it imports. */

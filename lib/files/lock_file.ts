@@ -1,5 +1,4 @@
 /** The locks of a ring. It stores them in files of its own, as JSON (`ownNames.locks`). */
-import { ownNames } from "../protocol/own_files/own_files.ts";
 
 /** A lock. */
 export interface Lock {

@@ -1,10 +1,26 @@
 /** The view: what the picture shows of a run. */
+import type { Member as PageMember } from "../reports/members.ts";
+import type { Equality } from "../reports/state.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { isLive, type Member } from "../ring/membership/member.ts";
 import type { Server } from "../simulator/server.ts";
-import type { ServerView } from "./page/server_mark.js";
 import type { Run } from "./run.ts";
 import { colourOf, lastItem } from "./versions.ts";
+
+/** A server as it is shown. */
+export interface ServerView {
+  member: PageMember;
+  /** The shortest unique name. */
+  name: string;
+  isChosen: boolean;
+  /** In words. */
+  state: string;
+  /** In words; empty if not known. */
+  files: string;
+  equality: Equality;
+  /** Of the last file, by its writer. */
+  version?: { writer: string; colour: string; deleted: boolean };
+}
 
 /** Everything that the picture shows. */
 export interface View {

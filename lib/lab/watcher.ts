@@ -1,12 +1,12 @@
 /** Observes the inputs and effects of each core, and describes them in sentences. */
-import { type Member as PageMember, mergeLists } from "../page/members.js";
+import { type Member as PageMember, mergeLists } from "../reports/members.ts";
 import type { Member, MemberId } from "../ring/membership/member.ts";
 import type { MemberMessage } from "../ring/message.ts";
 import type { FileAnswer } from "../ring/request.ts";
 import type { Effect, Input } from "../ring/step.ts";
 import type { Core } from "../simulator/process.ts";
 import type { World } from "../simulator/world.ts";
-import { describeChange } from "./page/sentences.js";
+import { describeChange } from "./sentences.ts";
 import { describeMessage } from "./words.ts";
 
 /** Something that happened. */

@@ -8,16 +8,6 @@ import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { gzipSync } from "node:zlib";
 import browserFile, { type BrowserFile } from "#browser_files";
-import pageHtml from "../page/page.html" with { type: "text" };
-import baseCss from "../page/base.css" with { type: "text" };
-import pageCss from "../page/page.css" with { type: "text" };
-import ringCss from "../page/ring.css" with { type: "text" };
-import filesCss from "../page/files.css" with { type: "text" };
-import photosCss from "../page/photos.css" with { type: "text" };
-import historyCss from "../page/history.css" with { type: "text" };
-import serversCss from "../page/servers.css" with { type: "text" };
-import narrowCss from "../page/narrow.css" with { type: "text" };
-import onDemandCss from "../page/on_demand.css" with { type: "text" };
 import { drawAppIcon } from "./app_icon.ts";
 import { acceptedCodings } from "./files/content_coding.ts";
 import { type Reply, sendReply } from "./http/reply.ts";
@@ -55,16 +45,13 @@ interface Asset {
   readonly gzip?: () => Uint8Array;
 }
 
-/** Without indentation, which is a fifth of the page. */
-const page = pageHtml.replace(/^\s+/gm, "");
-
 /** The page at `/`, one folder above its files. */
-const home = asset(html, page.replaceAll('="./', '="./_ring/'));
+const home = once(async () => asset(html, (await browserFile("page.html")).replaceAll('="./', '="./_ring/')));
 
 /** The widths of the icons for home screens, in pixels. */
 const iconSizes = [192, 512];
 
-/** Lets phones put the page on their home screen, and into their share menu (`lib/page/inbox.js`). */
+/** Lets phones put the page on their home screen, and into their share menu (`lib/page/uploads/inbox.ts`). */
 const manifest = {
   name: "ring",
   short_name: "ring",
@@ -89,10 +76,10 @@ const manifest = {
 
 /** Every file of the page and of the lab, by its path. Scripts are bundled at the first request. */
 const assets = new Map<string, () => Asset | Promise<Asset>>([
-  ["/", () => home],
-  ["/_ring/", always(asset(html, page))],
-  ["/_ring/page.css", styles([baseCss, pageCss, ringCss, filesCss, photosCss, historyCss, serversCss, narrowCss])],
-  ["/_ring/on_demand.css", styles([onDemandCss])],
+  ["/", home],
+  ["/_ring/", built(html, "page.html")],
+  ["/_ring/page.css", built(css, "page.css")],
+  ["/_ring/on_demand.css", built(css, "on_demand.css")],
   ...iconSizes.map((size) => [`/_ring/icon-${size}.png`, once(() => asset("image/png", drawAppIcon(size)))] as const),
   ["/_ring/manifest.json", always(asset("application/manifest+json", JSON.stringify(manifest)))],
   ["/_ring/page.js", built(javascript, "page.js")],
@@ -121,7 +108,7 @@ export async function pageReply({ method, headers }: WebRequest, path: string): 
     const detail = `${method} is not allowed: the page can only be read`;
     return { status: 405, detail, headers: { "Allow": "GET, HEAD" } };
   }
-  const { contentType, body, etag: plainEtag, gzip } = await (assets.get(path)?.() ?? home);
+  const { contentType, body, etag: plainEtag, gzip } = await (assets.get(path) ?? home)();
   const isCompressed = gzip !== undefined && acceptedCodings(headers["accept-encoding"]).includes("gzip");
   const etag = isCompressed ? plainEtag.replace(/"$/, '-gzip"') : plainEtag;
   const caching = { "Cache-Control": "no-cache", "ETag": etag, "Vary": "Accept-Encoding" };
@@ -151,19 +138,6 @@ function always(file: Asset): () => Asset {
 function once<Value>(make: () => Value): () => Value {
   let value: Value | undefined;
   return () => value ??= make();
-}
-
-/** One style sheet, without comments, indentation and most line ends: they are a fifth of it. */
-function styles(sheets: readonly string[]): () => Asset {
-  return once(() =>
-    asset(
-      css,
-      sheets.join("\n").replace(/\/\*[^]*?\*\/|^\s+/gm, "").replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replaceAll(
-        ": ",
-        ":",
-      ),
-    )
-  );
 }
 
 /** A file that the build makes. If the program runs from source, the first request makes it. */

@@ -100,7 +100,7 @@ testWithNet("Remote: a waiting command learns the server that replaces its own",
     using _timer = replaceMethod(
       globalThis,
       "setInterval",
-      () => (ask: () => unknown) => setTimeout(() => learned.resolve(ask())),
+      (original) => ((ask: () => unknown) => setTimeout(() => learned.resolve(ask()))) as typeof original,
     );
     stack.use(remote.followServers());
   }

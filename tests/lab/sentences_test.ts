@@ -1,7 +1,7 @@
 /** Descriptions of changes in the list of servers. */
 import { assertEquals } from "@std/assert";
-import { describeChange, neighbour } from "../../lib/lab/page/sentences.js";
-import { isLive } from "../../lib/page/members.js";
+import { describeChange, neighbour } from "../../lib/lab/sentences.ts";
+import { isLive } from "../../lib/reports/members.ts";
 import type { Member } from "../../lib/ring/membership/member.ts";
 import type { ListedMember } from "../../lib/ring/request.ts";
 

@@ -1,6 +1,7 @@
+/// <reference lib="dom" />
 /** Files that are dropped on the page, before they are uploaded. */
 import { assertEquals } from "@std/assert";
-import { chooseFiles } from "../../lib/page/dropped.js";
+import { chooseFiles } from "../../lib/page/uploads/dropped.ts";
 
 function filesOf(...names: string[]): { name: string; file: File }[] {
   return names.map((name) => ({ name, file: new File([], name) }));

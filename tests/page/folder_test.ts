@@ -1,7 +1,8 @@
+/// <reference lib="dom" />
 /** The folder that the page shows, while it changes. */
 import { assertEquals } from "@std/assert";
-import type { FirstList } from "../../lib/page/first_list.js";
-import type { Folder } from "../../lib/page/folder.js";
+import type { FirstList } from "../../lib/page/files/first_list.ts";
+import type { Folder } from "../../lib/page/files/folder.ts";
 import { fakeFile } from "../e2e/browser/fake_ring.ts";
 import { eventually } from "../eventually.ts";
 
@@ -38,7 +39,7 @@ async function withFolder(
   act: (folder: Folder, answers: Answers) => Promise<void>,
   firstList?: FirstList,
 ): Promise<void> {
-  const { Folder } = await import("../../lib/page/folder.js");
+  const { Folder } = await import("../../lib/page/files/folder.ts");
   const answers = new Answers();
   const { fetch } = globalThis;
   globalThis.fetch = () => answers.fetch();

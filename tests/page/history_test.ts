@@ -1,7 +1,8 @@
+/// <reference lib="dom" />
 /** The history in words. */
 import { assertEquals } from "@std/assert";
-import { authorOf } from "../../lib/page/authors.js";
-import { describeChanges, describeCommands } from "../../lib/page/history.js";
+import { authorOf } from "../../lib/page/history/authors.ts";
+import { describeChanges, describeCommands } from "../../lib/page/history/history.ts";
 
 type Command = Parameters<typeof describeCommands>[0][number];
 type Change = Parameters<typeof describeChanges>[0][number];

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { parseServerCommand } from "../../lib/cli/flags/server_flags.ts";
-import { joinCommand } from "../../lib/page/join_command.js";
+import { joinCommand } from "../../lib/page/servers/join_command.ts";
 
 Deno.test("joinCommand() gives the flags that another server of the ring takes", () => {
   const commands = [

@@ -16,9 +16,11 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["storage", ["system", "protocol", "ring"]],
   ["simulator", ["storage", "protocol", "ring"]],
   ["grade", ["system", "simulator"]],
-  ["lab", ["grade", "simulator", "storage", "protocol", "ring", "page"]],
+  ["lab", ["grade", "simulator", "storage", "protocol", "ring", "browser", "reports"]],
   ["log.ts", []],
-  ["page", ["protocol"]],
+  ["reports", ["protocol"]],
+  ["browser", []],
+  ["page", ["browser", "reports", "protocol"]],
   ["files", ["bucket", "load", "storage", "protocol", "ring"]],
   ["photos", ["log.ts", "files", "storage", "protocol", "ring"]],
   ["sync", ["log.ts", "system", "client", "files", "storage", "protocol", "ring"]],
@@ -26,7 +28,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["web", [
     "log.ts",
     "bucket",
-    "page",
+    "reports",
     "photos",
     "load",
     "files",
@@ -37,7 +39,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
   ["server", [
     "log.ts",
     "bucket",
-    "page",
+    "reports",
     "load",
     "web",
     "files",
@@ -52,7 +54,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map([
     "log.ts",
     "system",
     "sync",
-    "page",
+    "reports",
     "photos",
     "client",
     "grade",
@@ -115,6 +117,8 @@ export function findImportFault(file: string, specifier: string): string | undef
   if (target === undefined) {
     return isData(specifier) ? undefined : "lib imports nothing above itself";
   }
+  // The build reads the texts of the page. No module imports its code.
+  if (layer === "build" && /\.(html|css)$/.test(specifier)) return undefined;
   if (tools.has(targetLayer ?? "") && !isDeterministic(file)) return undefined;
   const allowed = tools.has(layer) ? [] : importable.get(layer);
   if (allowed === undefined) {

@@ -204,7 +204,7 @@ const cases: readonly Case[] = [
   },
   {
     rule: "import-direction",
-    file: "lib/page/page.js",
+    file: "lib/page/page.ts",
     refused: ['import { x } from "../files/folder.ts";'],
     allowed: ['import { x } from "../protocol/records/command_id.ts";'],
   },

@@ -186,7 +186,7 @@ function keyThatSeemsRight(certificate: string): string {
 }
 
 /** The port on which OpenSSL listens, from its output. */
-async function portOf(output: ReadableStream<Uint8Array>): Promise<number> {
+async function portOf(output: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<number> {
   let text = "";
   for await (const chunk of output.pipeThrough(new TextDecoderStream())) {
     text += chunk;

@@ -1,6 +1,6 @@
 /** `ring status`: shows the servers of the ring, how much the connected server stores, the mirrors and the backups. */
 import type { RingClient } from "../../client/client.ts";
-import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../page/mirrors.js";
+import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../reports/mirrors.ts";
 import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
 import { isFolderName } from "../../protocol/records/name.ts";
 import { repositoryParts } from "../../protocol/records/program_files.ts";

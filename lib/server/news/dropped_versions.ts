@@ -3,9 +3,9 @@
  * A server at its limit drops some again and again, so the reports are summed up.
  */
 import { logger } from "../../log.ts";
-import { describeDropped } from "../../page/news.js";
-import type { State } from "../../page/state.js";
-import { formatSize } from "../../page/units.js";
+import { describeDropped } from "../../reports/news.ts";
+import type { State } from "../../reports/state.ts";
+import { formatSize } from "../../reports/units.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import type { DroppedEarly } from "../../ring/status_answer.ts";
 import type { Store } from "../../storage/store.ts";

@@ -7,7 +7,7 @@
 import { Buffer } from "node:buffer";
 import { unescape } from "node:querystring";
 import { fetchFailureText } from "../../acme/fetch_failure.ts";
-import type { Part, State } from "../../page/state.js";
+import type { Part, State } from "../../reports/state.ts";
 import { printable } from "../../protocol/records/name.ts";
 
 /** How long a webhook may take to answer, in milliseconds. */

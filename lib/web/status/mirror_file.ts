@@ -2,7 +2,7 @@
 import { ResourceError } from "../../files/backend.ts";
 import { OwnFiles } from "../../files/own_files.ts";
 import type { Backend } from "../../files/server_backend.ts";
-import { alertOf } from "../../page/mirrors.js";
+import { alertOf } from "../../reports/mirrors.ts";
 import {
   currentList,
   decodeMirrorList,

@@ -1,7 +1,7 @@
 /** Uploads of many files: their total progress, and the errors. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Buffer } from "node:buffer";
-import { UploadTotal } from "../../../lib/page/upload_total.js";
+import { UploadTotal } from "../../../lib/page/uploads/upload_total.ts";
 import { needsBrowser } from "./browser.ts";
 import { withRefusal, withScene } from "./scene.ts";
 

@@ -1,0 +1,73 @@
+/** Makes and finds elements. All text is set as text, so that the name of a file is never parsed as HTML. */
+
+const svgNamespace = "http://www.w3.org/2000/svg";
+
+/** Makes an HTML element with these attributes (`true` for one without a value, `false` for none). */
+export function element<Tag extends keyof HTMLElementTagNameMap>(
+  tag: Tag,
+  attributes: Record<string, string | number | boolean> = {},
+  ...children: ((Node | string))[]
+): HTMLElementTagNameMap[Tag] {
+  return fill(document.createElement(tag), attributes, children);
+}
+
+/** Makes an SVG element. */
+export function shape<Tag extends keyof SVGElementTagNameMap>(
+  tag: Tag,
+  attributes: Record<string, string | number | boolean> = {},
+  ...children: ((Node | string))[]
+): SVGElementTagNameMap[Tag] {
+  return fill(document.createElementNS(svgNamespace, tag), attributes, children);
+}
+
+/** Sets those attributes of an element that have changed. */
+export function setAttributes(target: Element, attributes: Record<string, string | number | boolean>): void {
+  for (const [name, value] of Object.entries(attributes)) {
+    if (value === false) target.removeAttribute(name);
+    else {
+      const text = value === true ? "" : `${value}`;
+      if (target.getAttribute(name) !== text) target.setAttribute(name, text);
+    }
+  }
+}
+
+/** The element of the page with this id. */
+export function find<Kind extends Element>(id: string, kind: new () => Kind): Kind {
+  const found = document.getElementById(id);
+  if (found instanceof kind) return found;
+  throw new Error(`The page has no ${kind.name} "${id}"`);
+}
+
+/** Sets the text of an element if it has changed. */
+export function setText(target: Element, text: string): void {
+  if (target.textContent !== text) target.textContent = text;
+}
+
+/**
+ * Replaces everything in an element. The focus stays on the same link or button. If that does not exist any more, the
+ * element gets the focus.
+ */
+export function replaceContent(root: HTMLElement, ...children: ((Node | string))[]): void {
+  const focused = root.contains(document.activeElement) ? signOf(document.activeElement) : undefined;
+  root.replaceChildren(...children);
+  if (focused === undefined) return;
+  const same = [...root.querySelectorAll("a, button")].find((control) => signOf(control) === focused);
+  if (same === undefined) setAttributes(root, { tabindex: -1 });
+  const next = same instanceof HTMLElement ? same : root;
+  next.focus({ preventScroll: true });
+}
+
+function signOf(control: Element | null): string {
+  const label = control?.getAttribute("aria-label") ?? control?.textContent;
+  return `${label} ${control?.getAttribute("href")}`;
+}
+
+function fill<Kind extends Element>(
+  made: Kind,
+  attributes: Record<string, string | number | boolean>,
+  children: readonly (Node | string)[],
+): Kind {
+  setAttributes(made, attributes);
+  made.append(...children);
+  return made;
+}

@@ -1,0 +1,82 @@
+/**
+ * Addresses of files and of the servers' pages. All are relative to the URL of this script, because a proxy may serve
+ * the ring below a path.
+ */
+
+import { isIp } from "../reports/members.ts";
+import { encodeName, lastPart } from "./files/names.ts";
+import type { OwnStatus } from "./servers/ring.ts";
+
+/** The URL of the root folder at the server that the page came from, for example `http://127.0.1.1:8043/`. */
+export const home = new URL("../", import.meta.url).href;
+
+/**
+ * The URL of a path below `/_ring/` at a server. Without a path, it is the URL of the server's page.
+ *
+ * @param web the `web` address of the server in the list of members; {@linkcode home} for the server that the page came
+ *   from
+ */
+export function ringUrl(web: string, path: string = ""): string {
+  const url = new URL(`_ring/${path}`, web);
+  const link = web === home && path !== "" ? linkOfPage() : null;
+  if (link !== null) url.searchParams.set("link", link);
+  return url.href;
+}
+
+/** The name of the link that this page uses. The browser may have the cookies of several. */
+function linkOfPage(): string | null {
+  return new URLSearchParams(globalThis.location?.search).get("link");
+}
+
+/** Writes the name of the link into the address of the page, so that the page keeps it when another link is opened. */
+export function keepLink({ isLink, user }: OwnStatus = {}): void {
+  if (!isLink || linkOfPage() !== null) return;
+  history.replaceState(history.state, "", `?link=${user}${location.hash}`);
+}
+
+/**
+ * The address of a file for visitors. If a domain of the server shows the folder of the file, the address is at this
+ * domain, and otherwise at the host where the page was opened.
+ */
+export function publicUrl(name: string, status: OwnStatus = {}): string {
+  const { sites = [] } = status;
+  const path = name.replace(/(^|\/)index\.html$/, "$1");
+  const domain = sites.find(({ url, folder }) => !isIp(new URL(url).hostname) && name.startsWith(folder));
+  if (domain !== undefined) {
+    return domain.url + (domain.path ?? "") + encodeName(path.slice(domain.folder.length));
+  }
+  const [site] = sites;
+  if (site === undefined || (status.page === undefined && !lacksFiles(status))) {
+    return fileUrl(path);
+  }
+  const url = new URL(site.url);
+  url.hostname = location.hostname;
+  return url.href + (site.path ?? "") + encodeName(path);
+}
+
+/**
+ * Whether the page cannot read the files: it has a port of its own (`--ring-http-port`), which redirects to that of the
+ * files, in a ring that shares its logins with the site.
+ */
+export function lacksFiles({ web, page, sites: [site] = [] }: OwnStatus = {}): boolean {
+  return page === undefined && web !== undefined && site !== undefined &&
+    isIp(new URL(site.url).hostname) &&
+    new URL(web).port !== new URL(site.url).port;
+}
+
+/** The URL of a file at the server that the page came from. */
+export function fileUrl(name: string): string {
+  return home + encodeName(name);
+}
+
+/** Attributes of a link that saves a file instead of showing it. */
+export function downloadAttributes(name: string): { href: string; download: string; target: string; rel: string } {
+  return {
+    href: fileUrl(name),
+    download: lastPart(name),
+    // If the files are at another port, the browser ignores `download` and opens the file: in a new tab, not in place
+    // of the page.
+    target: "_blank",
+    rel: "noopener",
+  };
+}

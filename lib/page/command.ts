@@ -1,0 +1,111 @@
+/**
+ * Commands: each action on the page has an ID, and its requests send this ID. So the history shows all changes of an
+ * action as one entry, like a command in the terminal, and can undo them together.
+ */
+import { commandId } from "../protocol/records/command_id.ts";
+import { home, ringUrl } from "./addresses.ts";
+import { logIn } from "./login/log_in.ts";
+
+/**
+ * How far the server's clock is ahead of the browser's, in milliseconds. The ID of a command contains the server's
+ * time.
+ */
+let aheadMs = 0;
+
+/** @param clock the time of the server, in milliseconds since 1970 */
+export function noteClock(clock: number): void {
+  aheadMs = clock - Date.now();
+}
+
+/**
+ * Begins a command.
+ *
+ * @param what the command as users would type it, for example `delete photos/`
+ */
+export function beginCommand(what: string): { id: string; headers: { "Ring-Command": string } } {
+  const id = commandId(Date.now() + aheadMs);
+  const text = encodeURIComponent(what.toWellFormed().slice(0, 300));
+  return { id, headers: { "Ring-Command": `${id} ${text}` } };
+}
+
+type Undone = { restored: number; deleted: number; kept: number; names: string[] };
+
+/**
+ * Undoes a command. Returns the ID of the undo, which can be undone itself, and the number of files; or an error.
+ *
+ * @param options a dry run changes nothing, and returns the same numbers
+ */
+export function undoCommand(
+  id: string,
+  { isDryRun = false }: { isDryRun?: boolean } = {},
+): Promise<{ id: string; done: Undone } | { error: string }> {
+  return changeBack("undo", { id, ...(isDryRun ? { "dry-run": "" } : {}) }, `undo ${id}`);
+}
+
+/**
+ * Restores all files, or those of a folder, as they were at a time.
+ *
+ * @param at in milliseconds since 1970
+ * @param options the folder, empty for all files; a dry run changes nothing, and returns the same numbers
+ */
+export function restoreAll(
+  at: number,
+  { folder, isDryRun }: { folder: string; isDryRun: boolean },
+): Promise<{ id: string; done: Undone } | { error: string }> {
+  const query = { at: new Date(at).toISOString(), ...(folder === "" ? {} : { folder }) };
+  return changeBack("restore", { ...query, ...(isDryRun ? { "dry-run": "" } : {}) }, `restore ${folder || "/"}`);
+}
+
+async function changeBack(
+  action: string,
+  parameters: Record<string, string>,
+  what: string,
+): Promise<{ id: string; done: Undone } | { error: string }> {
+  const { id, headers } = beginCommand(what);
+  const done: Undone = { restored: 0, deleted: 0, kept: 0, names: [] };
+  let after: string | undefined = "";
+  while (after !== undefined) {
+    const query = new URLSearchParams({ ...parameters, ...(after === "" ? {} : { after }) });
+    const answer = await send(ringUrl(home, `${action}?${query}`), { method: "POST", headers });
+    if ("error" in answer) return answer;
+    const part = await answer.reply.json();
+    done.restored += part.restored;
+    done.deleted += part.deleted;
+    done.kept += part.kept;
+    done.names.push(...part.names);
+    after = part.next;
+  }
+  return { id, done };
+}
+
+/**
+ * Sends a request that changes something, and asks the user to log in if the server requires it. Returns the reply, or
+ * an error with the reason that the server gave.
+ */
+export async function send(
+  url: string,
+  init: RequestInit,
+): Promise<{ reply: Response } | { error: string; status?: number }> {
+  try {
+    const reply = await fetch(url, init);
+    if (reply.status === 401) {
+      return await logIn() ? await send(url, init) : { error: "you are not logged in", status: 401 };
+    }
+    if (reply.ok) return { reply };
+    return { error: reasonIn(reply.status, await reply.text()), status: reply.status };
+  } catch (error) {
+    if (error instanceof TypeError) return { error: "the server did not answer" };
+    throw error;
+  }
+}
+
+/** @param text of the answer */
+export function reasonIn(status: number, text: string): string {
+  try {
+    const { detail, title } = JSON.parse(text);
+    return `${detail ?? title ?? status}`;
+  } catch (error) {
+    if (error instanceof SyntaxError) return `the server refused with status ${status}`;
+    throw error;
+  }
+}

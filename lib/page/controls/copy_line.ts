@@ -1,0 +1,33 @@
+/** A line to copy: a command or an address, with a button that puts it on the clipboard. */
+import { announce } from "./announcer.ts";
+import { element, setText } from "../../browser/element.ts";
+
+/** How long the button shows "Copied", in milliseconds. */
+const copiedMs = 1500;
+
+export function copyLine(text: string): HTMLElement {
+  const code = element("code", { title: text }, text);
+  const button = element("button", { type: "button", class: "quiet" }, "Copy");
+  button.addEventListener("click", async () => {
+    if (!await copy(text)) {
+      // Browsers offer `navigator.clipboard` only over HTTPS; the older command works without it.
+      getSelection()?.selectAllChildren(code);
+      document.execCommand("copy");
+    }
+    setText(button, "Copied");
+    announce("Copied");
+    setTimeout(() => setText(button, "Copy"), copiedMs);
+  });
+  return element("div", { class: "line" }, code, button);
+}
+
+/** @returns whether the browser allows it */
+async function copy(text: string): Promise<boolean> {
+  try {
+    await navigator.clipboard.writeText(text);
+    return true;
+  } catch (error) {
+    if (error instanceof TypeError || error instanceof DOMException) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,34 @@
+/** Downloads: one file as it is, several as one archive, which the server makes (`lib/photos/archives.ts`). */
+import { downloadAttributes, home, ringUrl } from "../addresses.ts";
+import { send } from "../command.ts";
+import { element } from "../../browser/element.ts";
+import { formatCount, formatSize } from "../../reports/units.ts";
+
+/** The longest query that names the files itself, in characters. Such a download goes on after a restart of the server. */
+const queryLengthMax = 2000;
+
+/**
+ * Starts a download, which the browser then shows, and goes on with after a break.
+ *
+ * @param names of files, and of folders with a slash at their end; empty for the folder with all files
+ * @returns a sentence for the user
+ */
+export async function startDownload(names: readonly string[]): Promise<string | undefined> {
+  const [first] = names;
+  if (first === undefined) return undefined;
+  if (names.length === 1 && first !== "" && !first.endsWith("/")) {
+    element("a", downloadAttributes(first)).click();
+    return undefined;
+  }
+  // A browser does not say why a download has failed, so the page asks first.
+  const answer = await send(ringUrl(home, "zip"), { method: "POST", body: names.join("\n") });
+  if ("error" in answer) return `Not downloaded: ${answer.error}.`;
+  const { selection, files, refused, bytes } = await answer.reply.json();
+  const named = new URLSearchParams(names.map((name) => ["name", name]));
+  const query = `${named}`.length <= queryLengthMax ? named : new URLSearchParams({ selection });
+  query.set("zone", Intl.DateTimeFormat().resolvedOptions().timeZone);
+  if (files > 0) element("a", { href: ringUrl(home, `zip?${query}`), download: "" }).click();
+  const begun = `Downloading ${formatCount(files, "file")}, ${formatSize(bytes)}.`;
+  const left = `Left out: ${formatCount(refused, "file")} that may say where they were taken.`;
+  return [files > 0 && begun, refused > 0 && left].filter(Boolean).join(" ");
+}

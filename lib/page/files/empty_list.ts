@@ -1,0 +1,43 @@
+/** The texts that the page shows in place of an empty list of files. */
+import type { Folder } from "./folder.ts";
+
+/** Whether users have a mouse to drop files with. */
+const canDrop = matchMedia("(hover: hover)");
+
+/** The text for people who were asked for files. */
+export const forAdders = {
+  title: "Add your files here",
+  text: "They go to the person who has sent you this link. The link does not show what was added.",
+};
+
+/** The text for a folder that may be private. */
+export const forVisitors = {
+  title: "No public files here",
+  text: "If this folder is private, log in, or open your link again.",
+};
+
+/**
+ * The text to show instead of an empty list.
+ *
+ * @param emptied when all files were deleted
+ */
+export function describeEmpty(
+  { name, search, at, problem }: Folder,
+  emptied: string = "",
+): { title: string; text: string } {
+  if (problem !== undefined) return { title: "This folder cannot be shown now", text: problem };
+  if (at !== undefined) return { title: "There was nothing here then", text: "" };
+  if (search !== "") {
+    const text = name === "" ? "Searched in all folders." : `Searched in ${name}`;
+    return { title: `No file has “${search}” in its name`, text };
+  }
+  if (name === "" && emptied !== "") {
+    return { title: `All files were deleted ${emptied}`, text: "" };
+  }
+  const first = canDrop.matches ? "Drop your first files here" : "Add your first files";
+  return {
+    title: name === "" ? first : "This folder is empty",
+    text:
+      "A picture, a folder, a whole website. Everything that you put on one server is on all of them a moment later.",
+  };
+}

@@ -1,0 +1,575 @@
+/** The list of files: a folder, or the results of a search. Photos and films are shown as tiles. */
+import { fileUrl } from "../addresses.ts";
+import { announce } from "../controls/announcer.ts";
+import { startDragging } from "./dragging.ts";
+import { element, find, setAttributes, setText } from "../../browser/element.ts";
+import { describeEmpty, forAdders, forVisitors } from "./empty_list.ts";
+import { isFilm, isFolder, isOfSystem, isPicture } from "./file_kind.ts";
+import { fileRow } from "./file_row.ts";
+import type { FirstList } from "./first_list.ts";
+import { entriesMax, type Entry, Folder } from "./folder.ts";
+import type { Deed } from "../history/history.ts";
+import { ListLayout } from "./list_layout.ts";
+import { loadOnDemand } from "../load_on_demand.ts";
+import { Locks } from "./locks.ts";
+import { parentOf } from "./names.ts";
+import type { Photo } from "../photos/pictures.ts";
+import type { FileChange } from "../servers/ring.ts";
+import { fileRoute } from "../route.ts";
+import type { Selection } from "./selection.ts";
+import { readStored, store } from "../../browser/stored.ts";
+import type { TakenOrder } from "../photos/taken_order.ts";
+import type { Thumbnails } from "../photos/thumbnails.ts";
+import { formatAge, formatCount, formatPast, formatSize } from "../../reports/units.ts";
+import { versionUrl } from "../history/versions.ts";
+import type { Viewer } from "../photos/viewer.ts";
+
+type SortKey = "name" | "size" | "modified";
+
+/**
+ * How long to collect changes before the list is rendered, and typed letters before a search starts, in milliseconds.
+ */
+const renderMs = 100;
+const searchMs = 200;
+
+/** How often ages are rendered again, in milliseconds. */
+const ageMs = 30_000;
+
+/** The stored choice to show photos as rows, too. */
+const tilesKey = "tiles";
+
+/** The fewest photos and films that are shown as tiles. */
+const tilesMin = 4;
+
+const collator = new Intl.Collator("en", { numeric: true });
+
+type Row = { entry: Entry; row: HTMLElement; look: string };
+
+/** Shows the files. Users can move through the list, select files, and open them. */
+export class FileList {
+  #folder;
+  /** The list shows a padlock beside each locked file. */
+  locks = new Locks(() => this.#schedule());
+  #selection;
+  #onDelete;
+  #onBringBack;
+  #onShow;
+  #section = find("files", HTMLElement);
+  #crumbs = find("crumbs", HTMLElement);
+  #search = find("files-search", HTMLInputElement);
+  #table = find("files-table", HTMLTableElement);
+  #body = find("files-body", HTMLTableSectionElement);
+  #loading = find("files-loading", HTMLElement);
+  #empty = find("files-empty", HTMLElement);
+  #undoEmpty = find("files-undo", HTMLButtonElement);
+  #summary = find("files-summary", HTMLElement);
+  /** The deletion after which there are no files. */
+  #emptied: Deed | undefined;
+  /** Sorted. */
+  #shown: Entry[] = [];
+  #layout = new ListLayout(this.#body);
+  /** Loaded for the first tiles, like the next two. */
+  #thumbnails: Thumbnails | undefined;
+  #viewer: Viewer | undefined;
+  #takenOrder: TakenOrder | undefined;
+  #isLoadingPhotos = false;
+  #asTiles = find("files-tiles", HTMLButtonElement);
+  #sortKey: SortKey = "name";
+  #isDescending = false;
+  /** Those in the document. */
+  #rows = new Map<Entry, Row>();
+  /** The index of the row that had the focus before the rows were replaced; absent after the focus was restored. */
+  #lostFocus: number | undefined;
+  /** The folder that the user has left for its parent folder. Its row gets the focus there. */
+  #left = "";
+  /** The announcement about the current search. */
+  #announced = "";
+  /** The file whose panel is open. */
+  #open = "";
+  #rendering: ReturnType<typeof setTimeout> | undefined;
+  #searching: ReturnType<typeof setTimeout> | undefined;
+
+  /** @param options the actions delete files and folders, and restore an older version of a file */
+  constructor(selection: Selection, {
+    onDelete,
+    onBringBack,
+    onUndo,
+    onMove,
+    onShow,
+    firstList,
+  }: {
+    onDelete: (names: readonly string[]) => void;
+    onBringBack: (name: string, version: { stamp: string; written: string }) => void;
+    onUndo: (command: string) => void;
+    onMove: (names: readonly string[], folder: string) => void;
+    onShow: () => void;
+    firstList?: FirstList | undefined;
+  }) {
+    this.#folder = new Folder(() => this.#schedule(), firstList);
+    this.#selection = selection;
+    this.#onDelete = onDelete;
+    this.#onShow = onShow;
+    this.#onBringBack = onBringBack;
+    selection.onChange = () => this.#renderRows();
+    this.#undoEmpty.addEventListener("click", () => onUndo(this.#emptied?.undo ?? ""));
+    this.#search.addEventListener("input", () => {
+      clearTimeout(this.#searching);
+      this.#searching = setTimeout(() => this.#openFolder(this.#folder.name), searchMs);
+    });
+    for (const button of this.#table.querySelectorAll("button[data-sort]")) {
+      button.addEventListener("click", () => this.#handleSort(button));
+    }
+    this.#body.addEventListener("keydown", (event) => this.#handleKey(event));
+    this.#body.addEventListener("click", (event) => this.#handleClick(event));
+    startDragging(find("files", HTMLElement), {
+      namesOf: (name) => selection.has(name) ? selection.names : [name],
+      onMove,
+    });
+    this.#asTiles.addEventListener("click", () => {
+      const isWanted = this.#asTiles.getAttribute("aria-pressed") !== "true";
+      store(tilesKey, isWanted ? undefined : "no");
+      this.#render();
+    });
+    this.#search.addEventListener("keydown", (event) => {
+      if (event.key !== "ArrowDown" || this.#shown.length === 0) return;
+      event.preventDefault();
+      this.#focusFar(0);
+    });
+    addEventListener("scroll", () => this.#handleScroll(), { passive: true });
+    addEventListener("resize", () => this.#renderRows());
+    // A panel can make the list narrower.
+    new ResizeObserver(() => setTimeout(() => this.#renderRows())).observe(find("files-foot", HTMLElement));
+    setInterval(() => this.#renderRows(), ageMs);
+  }
+
+  /** Whether this user was asked for files, and sees none. */
+  isForAdding = false;
+  /** Whether this user is not logged in, and so sees private folders as empty. */
+  needsLogin = false;
+  /** Whether this page can read files. It cannot if they have a port of their own. */
+  areReadable = true;
+
+  /** The folder that is shown: empty, or with a slash at its end. */
+  get folder(): string {
+    return this.#folder.name;
+  }
+
+  /** The files and folders in the list. */
+  get shown(): Entry[] {
+    return this.#shown;
+  }
+
+  /** The names that stand for the whole list: that of the folder, unless the list has one entry, or leaves some out. */
+  get wholeList(): string[] {
+    const { name, search, entries, isPartial } = this.#folder;
+    const isAll = search === "" && (isPartial || this.#shown.length === entries.size);
+    return isAll && entries.size > 1 ? [name] : this.#shown.map(({ name }) => name);
+  }
+
+  /** Whether only people with a login or a link can read the folder that is shown. */
+  get isPrivate(): boolean {
+    return this.#folder.isPrivate;
+  }
+
+  /** The past time and the folder that the list shows; `undefined` if it shows the present. */
+  get past() {
+    const { at, name: folder, entries, isLoaded } = this.#folder;
+    if (at === undefined) return undefined;
+    const files = [...entries.values()].reduce((sum, { files = 1 }) => sum + files, 0);
+    return { at, folder, ...(isLoaded ? { files } : {}) };
+  }
+
+  /** @param at the time to show, in milliseconds since 1970; `undefined` for the present */
+  lookBack(at: number | undefined): void {
+    this.#selection.clear();
+    this.#search.value = "";
+    this.#search.disabled = at !== undefined;
+    this.#section.classList.toggle("then", at !== undefined);
+    this.#folder.lookBack(at);
+  }
+
+  /** Whether the folder that is shown is empty. */
+  get isEmpty(): boolean {
+    return this.#folder.isLoaded && this.#folder.search === "" && this.#folder.entries.size === 0;
+  }
+
+  /** The entry of this name, if it is in the list. */
+  entryOf(name: string): Entry | undefined {
+    return this.#folder.entries.get(name);
+  }
+
+  /** @param name the file or folder in the address of the page */
+  show(name: string): void {
+    const isFolder = name === "" || name.endsWith("/");
+    this.#open = isFolder ? "" : name;
+    // The results of a search stay until the next search.
+    if (!isFolder && this.#folder.search !== "") return this.#renderRows();
+    const folder = isFolder ? name : parentOf(name);
+    const { name: last } = this.#folder;
+    if (folder !== last) {
+      const [part] = last.slice(folder.length).split("/");
+      this.#left = last.startsWith(folder) ? `${folder}${part}/` : "";
+      this.#search.value = "";
+      this.#selection.clear();
+      scrollTo({ top: 0 });
+    }
+    this.#openFolder(folder);
+  }
+
+  /** Notes the last change of files, which explains why there are none. */
+  noteLast(deed: Deed | undefined): void {
+    this.#emptied = deed?.isDeletion ? deed : undefined;
+    this.#showEmpty();
+  }
+
+  /** Reads the folder again. Resolves when that is done. */
+  load(): Promise<void> | undefined {
+    this.locks.load();
+    return this.#folder.reload();
+  }
+
+  /** Stops reading while the server does not answer. */
+  stopLoading(): void {
+    this.#folder.stop();
+  }
+
+  apply(record: FileChange["record"]): void {
+    this.#folder.apply(record);
+    if (record.deleted) this.#selection.forget(record.name);
+  }
+
+  #openFolder(name: string): void {
+    const search = this.#search.value.trim();
+    this.#folder.open(name, search);
+    this.#renderCrumbs();
+    this.#render();
+  }
+
+  /** Renders the list after `renderMs`, once for all changes until then. The first files are rendered at once. */
+  #schedule(): void {
+    if (this.#shown.length === 0 && this.#folder.entries.size > 0) this.#render();
+    this.#rendering ??= setTimeout(() => {
+      this.#rendering = undefined;
+      this.#render();
+    }, renderMs);
+  }
+
+  #render(): void {
+    const sign = this.#isDescending ? -1 : 1;
+    this.#shown = [...this.#folder.entries.values()].filter((entry) => !isOfSystem(entry));
+    this.#chooseLayout();
+    const byTaken = this.#takenOrder?.update(this.#folder, { isTiled: this.#layout.isTiled });
+    this.#shown.sort((a, b) =>
+      Number(isFolder(b)) - Number(isFolder(a)) ||
+      (byTaken?.(a, b) ?? sign * this.#compare(a, b)) || collator.compare(a.name, b.name)
+    );
+    this.#selection.update(this.#folder.at === undefined ? this.#shown : []);
+    this.#showSummary();
+    this.#showEmpty();
+    this.#announceFound();
+    this.#renderRows();
+    this.#onShow();
+  }
+
+  /** Shows tiles if most of the files are photos and films, unless the user prefers rows. */
+  #chooseLayout(): void {
+    const files = this.#shown.filter((entry) => !isFolder(entry));
+    const seen = files.filter((file) => isPicture(file) || isFilm(file)).length;
+    const canBeTiled = this.areReadable && seen >= tilesMin && 2 * seen > files.length;
+    const isTiled = canBeTiled && readStored(tilesKey) !== "no";
+    this.#asTiles.hidden = !canBeTiled;
+    setAttributes(this.#asTiles, { "aria-pressed": `${isTiled}` });
+    this.#table.classList.toggle("tiles", isTiled);
+    this.#layout.isTiled = isTiled;
+    if (isTiled) this.#loadPhotos();
+  }
+
+  /** Loads the scripts for thumbnails and the viewer, once. */
+  async #loadPhotos(): Promise<void> {
+    if (this.#isLoadingPhotos) return;
+    this.#isLoadingPhotos = true;
+    try {
+      const { TakenOrder, Thumbnails, Viewer } = await loadOnDemand();
+      this.#thumbnails = new Thumbnails();
+      this.#viewer = new Viewer({
+        onDetails: (name) => location.replace(fileRoute(name)),
+        onClose: (name) => this.#focusFar(this.#shown.findIndex((entry) => entry.name === name)),
+      });
+      this.#takenOrder = new TakenOrder(() => this.#render());
+      this.#rows.clear();
+      this.#render();
+    } catch (error) {
+      // The server did not answer: tries again with the next list.
+      if (!(error instanceof TypeError)) throw error;
+      this.#isLoadingPhotos = false;
+    }
+  }
+
+  /** Announces the number of search results to screen readers. */
+  #announceFound(): void {
+    const { search, isLoaded } = this.#folder;
+    if (search !== "" && !isLoaded) return;
+    const isNone = this.#shown.length === 0;
+    const found = isNone ? describeEmpty(this.#folder).title : this.#summary.textContent ?? "";
+    const text = search === "" ? "" : found;
+    if (text !== "" && text !== this.#announced) announce(text);
+    this.#announced = text;
+  }
+
+  #compare(a: Entry, b: Entry): number {
+    if (this.#sortKey === "name") return collator.compare(a.name, b.name);
+    return (a[this.#sortKey] ?? 0) - (b[this.#sortKey] ?? 0);
+  }
+
+  #renderCrumbs(): void {
+    const folder = this.#folder.name;
+    const parts = folder.split("/").slice(0, -1);
+    const crumbs = [
+      { text: "All files", name: "" },
+      ...parts.map((text, index) => ({ text, name: `${parts.slice(0, index + 1).join("/")}/` })),
+    ];
+    const items = crumbs.map(({ text, name }) =>
+      element(
+        "li",
+        {},
+        name === folder
+          ? element("span", { "aria-current": "page" }, text)
+          : element("a", { href: fileRoute(name) }, text),
+      )
+    );
+    this.#crumbs.replaceChildren(element("ol", {}, ...items));
+    this.#search.placeholder = folder === "" ? "Search all files" : "Search here";
+  }
+
+  #handleScroll(): void {
+    if (this.#layout.needsOthers(this.#shown.length)) this.#renderRows();
+  }
+
+  #renderRows(): void {
+    const { length } = this.#shown;
+    const { first, end } = this.#layout.choose(length, () => this.#renderRows());
+    const focused = this.#focusedRow();
+    const entries = this.#shown.slice(first, end);
+    const rows = entries.map((entry, index) => this.#rowOf(entry, first + index));
+    // Keeps only these, as each photo has a thumbnail in its row.
+    this.#rows = new Map(rows.map((row) => [row.entry, row]));
+    replaceRows(this.#body, [...this.#gap(0, first), ...rows.map(({ row }) => row), ...this.#gap(end, length)]);
+    setAttributes(this.#table, { "aria-rowcount": `${length + 1}` });
+    if (focused === undefined) this.#regainFocus();
+    else this.#restoreFocus(focused);
+  }
+
+  /** The place of the entries that the table leaves out. */
+  #gap(first: number, end: number): HTMLTableRowElement[] {
+    if (end <= first) return [];
+    const cell = element("td", {});
+    cell.style.height = `${this.#layout.heightOf(end - first)}px`;
+    return [element("tr", { class: "gap", "aria-hidden": "true" }, cell)];
+  }
+
+  /** The row of an entry. Reuses the existing row if nothing in it has changed. */
+  #rowOf(entry: Entry, index: number): Row {
+    const { name, modified } = entry;
+    const until = this.locks.of(name.replace(/\/$/, ""))?.until;
+    const isPicked = this.#selection.has(name);
+    const { at } = this.#folder;
+    const { isTiled } = this.#layout;
+    const age = isTiled ? "tile" : formatAge(modified);
+    const look = [index, age, isPicked, name === this.#open, until, at].join();
+    const known = this.#rows.get(entry);
+    return known?.look === look ? known : { entry, row: this.#row(entry, index), look };
+  }
+
+  #row(entry: Entry, index: number): HTMLTableRowElement {
+    const { name } = entry;
+    const { at, search } = this.#folder;
+    const { isTiled } = this.#layout;
+    const isPicked = this.#selection.has(name);
+    return fileRow(entry, {
+      at,
+      isSearch: search !== "",
+      url: this.#photoOf(entry).url,
+      attributes: {
+        "data-name": name,
+        "data-index": index,
+        "aria-rowindex": index + 2,
+        class: [isPicked && "picked", name === this.#open && "open"].filter(Boolean).join(" "),
+      },
+      pick: at === undefined ? [this.#selection.checkbox(entry)] : [],
+      isTile: isTiled,
+      thumbnail: isTiled && (isPicture(entry) || isFilm(entry)) ? [this.#thumbnail(entry)] : [],
+      lock: this.locks.of(name.replace(/\/$/, "")),
+      onDelete: this.#onDelete,
+      onBringBack: this.#onBringBack,
+    });
+  }
+
+  #thumbnail(entry: Entry): HTMLImageElement {
+    // Without a source it is not visible, and the icon is.
+    const image = element("img", { alt: "" });
+    this.#thumbnails?.show(image, this.#photoOf(entry));
+    return image;
+  }
+
+  /** A file with its URL: that of its older version if the list shows the past. */
+  #photoOf(entry: Entry): Photo {
+    const { at } = this.#folder;
+    if (at === undefined) return { ...entry, url: fileUrl(entry.name) };
+    const written = new Date(at).toISOString();
+    return { ...entry, url: versionUrl(entry.name, { written }), written };
+  }
+
+  #showSummary(): void {
+    const { isLoaded, isPartial, search } = this.#folder;
+    const files = this.#shown.reduce((sum, entry) => sum + (isFolder(entry) ? entry.files ?? 0 : 1), 0);
+    const size = this.#shown.reduce((sum, { size = 0 }) => sum + size, 0);
+    const isMore = this.#shown.some((entry) => isFolder(entry) && (entry.isMore || entry.files === undefined));
+    const count = isPartial
+      ? `The first ${formatCount(entriesMax, "file")}; search for the others`
+      : `${isMore ? "more than " : ""}${formatCount(files, "file")}`;
+    const text = search !== "" ? `${count} found` : isMore ? count : `${count}, ${formatSize(size)}`;
+    setText(this.#summary, !isLoaded || this.#shown.length === 0 ? "" : text);
+  }
+
+  #showEmpty(): void {
+    const isNone = this.#shown.length === 0;
+    const isLoaded = this.#folder.isLoaded || this.#folder.problem !== undefined;
+    this.#table.hidden = isNone;
+    this.#loading.hidden = !isNone || isLoaded;
+    setAttributes(this.#section, { "aria-busy": !isLoaded });
+    this.#empty.hidden = !isNone || !isLoaded;
+    const [title, text] = this.#empty.children;
+    if (title === undefined || text === undefined) return;
+    const { at = 0, undo } = this.#emptied ?? {};
+    const words = this.isForAdding
+      ? forAdders
+      : this.needsLogin && this.isEmpty && this.folder !== ""
+      ? forVisitors
+      : describeEmpty(this.#folder, undo === undefined ? "" : formatPast(at));
+    setText(title, words.title);
+    setText(text, words.text);
+    this.#undoEmpty.hidden = undo === undefined || this.#folder.name !== "" ||
+      this.#folder.search !== "" || this.#folder.at !== undefined;
+  }
+
+  #handleSort(button: Element): void {
+    const key = button.getAttribute("data-sort") as SortKey;
+    this.#isDescending = key === this.#sortKey ? !this.#isDescending : key !== "name";
+    this.#sortKey = key;
+    this.#takenOrder?.turnOff();
+    for (const header of this.#table.querySelectorAll("th")) {
+      const order = this.#isDescending ? "descending" : "ascending";
+      setAttributes(header, { "aria-sort": header.contains(button) && order });
+    }
+    this.#render();
+  }
+
+  /**
+   * Opens a photo or film in full size, if the list has tiles. Other links, and clicks for a new tab, work as usual.
+   */
+  #handleClick(event: MouseEvent): void {
+    const { target, ctrlKey, metaKey, shiftKey } = event;
+    const link = target instanceof Element ? target.closest("td.name a") : null;
+    if (this.#viewer === undefined || !this.#layout.isTiled || link === null || ctrlKey || metaKey || shiftKey) return;
+    const name = link.closest("tr")?.dataset.name ?? "";
+    const files = this.#shown.filter((entry) => isPicture(entry) || isFilm(entry));
+    if (!files.some((file) => file.name === name)) return;
+    event.preventDefault();
+    this.#viewer.open(files.map((file) => this.#photoOf(file)), name);
+  }
+
+  /**
+   * The arrow keys move the focus through the rows, and Home and End move it to the first and the last one. An open
+   * panel then shows the focused file. Space selects, and Delete deletes.
+   */
+  #handleKey(event: KeyboardEvent): void {
+    const { key, target } = event;
+    const row = target instanceof Element ? target.closest("tr") : null;
+    if (row === null) return;
+    const { name = "", index = "" } = row.dataset;
+    const step = this.#layout.stepOf(key);
+    const next = this.#shown[Number(index) + step];
+    if (step !== 0 && next !== undefined) {
+      event.preventDefault();
+      this.#focus(Number(index) + step);
+      if (this.#open !== "" && !isFolder(next)) location.replace(fileRoute(next.name));
+    } else if (key === "Home" || key === "End") {
+      event.preventDefault();
+      this.#focusFar(key === "Home" ? 0 : this.#shown.length - 1);
+    } else if (key === " " && target instanceof HTMLAnchorElement) {
+      event.preventDefault();
+      row.querySelector("input")?.click();
+    } else if (key === "Delete" && this.#folder.at === undefined) {
+      this.#onDelete(this.#selection.has(name) ? this.#selection.names : [name]);
+    }
+  }
+
+  /** Focuses a row that may not be visible. If the table does not have this row yet, scrolls to it first. */
+  #focusFar(index: number): void {
+    const { first, end } = this.#layout.range;
+    if (index < first || index >= end) {
+      const top = this.#body.getBoundingClientRect().top + this.#layout.topOf(index);
+      scrollBy({ top: top - innerHeight / 2, behavior: "instant" });
+      this.#renderRows();
+    }
+    this.#focus(index);
+  }
+
+  #focus(index: number): void {
+    const link = () => {
+      const found = this.#body.querySelector(`tr[data-index="${index}"] a`);
+      return found instanceof HTMLElement ? found : undefined;
+    };
+    link()?.focus({ preventScroll: true });
+    link()?.scrollIntoView({ block: "nearest" });
+  }
+
+  /** Focuses the row at the former index of the focused one, as soon as the folder is loaded. */
+  #regainFocus(): void {
+    if (this.#lostFocus === undefined || !this.#folder.isLoaded) return;
+    const index = Math.min(this.#lostFocus, this.#shown.length - 1);
+    const left = this.#shown.findIndex(({ name }) => name === this.#left);
+    this.#lostFocus = undefined;
+    if (document.activeElement !== document.body) return;
+    if (left >= 0) this.#focusFar(left);
+    else if (index < 0) this.#search.focus({ preventScroll: true });
+    else this.#focus(index);
+  }
+
+  /** Finds the row and the control that have the focus, to restore the focus after rendering. */
+  #focusedRow() {
+    const { activeElement } = document;
+    const row = activeElement?.closest("tr");
+    if (!row || !activeElement || !this.#body.contains(row)) return undefined;
+    const all = [...row.querySelectorAll("a, button, input")];
+    const { name, index } = row.dataset;
+    return { name, index: Number(index), place: all.indexOf(activeElement) };
+  }
+
+  #restoreFocus(focused: { name: string | undefined; index: number; place: number }): void {
+    const row = [...this.#body.rows].find(({ dataset }) => dataset.name === focused.name);
+    const target = row?.querySelectorAll("a, button, input")[focused.place];
+    if (target instanceof HTMLElement) return target.focus({ preventScroll: true });
+    // The row does not exist any more. Focuses the next row. In a folder that was just opened, focuses the first row,
+    // or the subfolder that the user came from.
+    const { isLoaded } = this.#folder;
+    if (isLoaded) this.#left = "";
+    this.#lostFocus = isLoaded ? focused.index : 0;
+    this.#regainFocus();
+  }
+}
+
+/**
+ * Replaces the rows of a table. Rows that stay are never removed from the document: otherwise the browser would lose a
+ * click if the row was removed while the mouse button was down.
+ */
+function replaceRows(body: HTMLTableSectionElement, rows: readonly HTMLElement[]): void {
+  const staying = new Set(rows);
+  for (const row of [...body.rows]) {
+    if (!staying.has(row)) row.remove();
+  }
+  for (const [index, row] of rows.entries()) {
+    const there = body.rows[index] ?? null;
+    if (there !== row) body.insertBefore(row, there);
+  }
+}

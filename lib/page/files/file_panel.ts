@@ -1,0 +1,197 @@
+/** The panel of a file: its preview, its address, and buttons for actions. */
+import { downloadAttributes, fileUrl, lacksFiles, publicUrl } from "../addresses.ts";
+import { copyLine } from "../controls/copy_line.ts";
+import { element } from "../../browser/element.ts";
+import { type Entry, ReadError, readFiles } from "./folder.ts";
+import { icon } from "../controls/icon.ts";
+import { loadOnDemand } from "../load_on_demand.ts";
+import { lastPart, parentOf } from "./names.ts";
+import type { Panel } from "../controls/panel.ts";
+import type { Source } from "../photos/pictures.ts";
+import { mayChange } from "../login/rights.ts";
+import type { Ring } from "../servers/ring.ts";
+import { fileRoute, readRoute } from "../route.ts";
+import { formatMoment, formatSize } from "../../reports/units.ts";
+import { readVersions, type Version, versionList, versionUrl } from "../history/versions.ts";
+
+/** Shows the current or an older version of one file. */
+export class FilePanel {
+  #panel;
+  #ring;
+  #actions;
+  #name = "";
+  /** The current file; absent if it was deleted. */
+  #file: Entry | undefined;
+  /** The newest first. */
+  #versions: readonly Version[] = [];
+  /** The older version that is shown. */
+  #seen: Version | undefined;
+  #versionsPlace = element("div");
+  #shown = "";
+
+  constructor(
+    panel: Panel,
+    ring: Ring,
+    actions: {
+      onRename: (name: string) => void;
+      onShare: (file: Entry) => void;
+      onDelete: (names: readonly string[]) => void;
+      onBringBack: (name: string, version: Version) => void;
+    },
+  ) {
+    this.#panel = panel;
+    this.#ring = ring;
+    this.#actions = actions;
+  }
+
+  /** @param entry the entry of the file in the list; absent if the list does not have it */
+  async show(name: string, entry?: Entry): Promise<void> {
+    // The status has the address of the site, and says whether this user may see older versions.
+    if (this.#ring.status === undefined) await this.#ring.loadStatus();
+    const file = entry ?? await findFile(name);
+    // The user may have chosen another file meanwhile. This also happens when a file is renamed.
+    if (!isChosen(name)) return;
+    const shown = JSON.stringify([name, file]);
+    if (this.#panel.isOpen && shown === this.#shown) return;
+    this.#shown = shown;
+    if (name !== this.#name) this.#versions = [];
+    this.#name = name;
+    this.#file = file;
+    this.#seen = undefined;
+    if (file !== undefined) this.#render();
+    const { status } = this.#ring;
+    const versions = status?.needsLogin || !mayChange(status, name) ? [] : await readVersions(name);
+    if (this.#shown !== shown || !isChosen(name)) return;
+    this.#versions = versions;
+    // Keeps the preview: rendering it again would reload a page in it.
+    if (file === undefined) this.#render();
+    else this.#showVersions();
+  }
+
+  #render(): void {
+    const name = this.#name;
+    const { status } = this.#ring;
+    const title = lastPart(name);
+    this.#panel.open({
+      title,
+      closeTo: fileRoute(parentOf(name)),
+      content: [
+        ...(this.#seen === undefined ? this.#present() : this.#past(this.#seen)),
+        ...(this.#file === undefined ? [] : [copyLine(publicUrl(name, status))]),
+        ...this.#facts(),
+        this.#versionsPlace,
+      ],
+    });
+    this.#showVersions();
+  }
+
+  #showVersions(): void {
+    const [latest] = this.#versions;
+    const list = versionList(this.#versions, {
+      seen: this.#seen?.stamp ?? (this.#file === undefined ? "" : latest?.stamp ?? ""),
+      ring: this.#ring,
+      onView: (version) => {
+        this.#seen = version === latest ? undefined : version;
+        this.#render();
+      },
+    });
+    this.#versionsPlace.replaceChildren(...(latest === undefined ? [] : [list]));
+  }
+
+  /** Renders the current file, with buttons for actions. */
+  #present(): HTMLParagraphElement[] {
+    const name = this.#name;
+    if (this.#file === undefined) {
+      const [{ deleted, written } = { deleted: false, written: "" }] = this.#versions;
+      const text = deleted
+        ? `It was deleted: ${formatMoment(Date.parse(written))}. View a version to bring it back.`
+        : "There is no such file.";
+      return [element("p", { class: "soft" }, text)];
+    }
+    const buttons = this.#buttons(this.#file);
+    if (lacksFiles(this.#ring.status)) return [buttons];
+    return [previewOf({ ...this.#file, name, url: fileUrl(name) }), buttons];
+  }
+
+  /** Renders an older version of the file. */
+  #past(version: Version): HTMLDivElement[] {
+    const back = element("button", { type: "button", class: "primary" }, icon("back"), "Bring this one back");
+    back.addEventListener("click", () => this.#actions.onBringBack(this.#name, version));
+    return [
+      previewOf({ ...version, name: this.#name, url: versionUrl(this.#name, version) }),
+      element("div", { class: "buttons" }, back),
+    ];
+  }
+
+  #facts(): HTMLDListElement[] {
+    const { size, modified, contentType = "" } = this.#seen === undefined
+      ? this.#file ?? { size: undefined, modified: 0 }
+      : { ...this.#seen, modified: Date.parse(this.#seen.written) };
+    if (size === undefined) return [];
+    return [
+      facts([
+        ["Size", formatSize(size)],
+        ["Changed", formatMoment(modified)],
+        ["Type", contentType.replace(/;.*/, "")],
+      ]),
+    ];
+  }
+
+  #buttons(file: Entry): HTMLDivElement {
+    const { name } = file;
+    // At its own origin the page sends files without their scripts, so it opens public ones on the site.
+    const href = fileUrl(name) + (this.#ring.status?.page === undefined ? "" : "?open");
+    const open = { class: "button", href, target: "_blank", rel: "noopener" };
+    return element(
+      "div",
+      { class: "buttons" },
+      element("a", open, icon("out"), "Open"),
+      element("a", { class: "button", ...downloadAttributes(name) }, icon("down"), "Download"),
+      actionButton({ label: "Share this file", name: "share", users: "owners" }, () => this.#actions.onShare(file)),
+      actionButton({ label: "Rename or move", name: "pen" }, () => this.#actions.onRename(name)),
+      actionButton({ label: "Delete", name: "bin" }, () => this.#actions.onDelete([name])),
+    );
+  }
+}
+
+/** @param button it shows the first word of its label; `name` is that of its icon, and `users` are those who see it */
+function actionButton(
+  { label, name, users = "writers" }: { label: string; name: string; users?: "owners" | "writers" },
+  act: () => void,
+): HTMLButtonElement {
+  const attributes = { type: "button", class: users, "aria-label": label };
+  const button = element("button", attributes, icon(name), label.replace(/ .*/, ""));
+  button.addEventListener("click", act);
+  return button;
+}
+
+/** A list of facts, each with a label. */
+function facts(all: readonly (readonly [string, string])[]): HTMLDListElement {
+  const items = all.flatMap(([term, value]) => [element("dt", {}, term), element("dd", {}, value)]);
+  return element("dl", { class: "facts" }, ...items);
+}
+
+/** Whether the route of the page points to this file. */
+function isChosen(name: string): boolean {
+  const { part, rest } = readRoute();
+  return part === "files" && rest === name;
+}
+
+async function findFile(name: string): Promise<Entry | undefined> {
+  try {
+    for await (const file of readFiles({ prefix: name, limit: "1" })) {
+      return file === "pause" || file.name !== name ? undefined : file;
+    }
+  } catch (error) {
+    // Ignores the error, because the top of the page already shows that the server does not answer.
+    if (!(error instanceof ReadError)) throw error;
+  }
+  return undefined;
+}
+
+function previewOf(file: Source): HTMLDivElement {
+  const host = element("div", { class: "preview" });
+  // If the server does not answer, the top of the page says so.
+  loadOnDemand().then(({ showPreview }) => showPreview(host, file), () => {});
+  return host;
+}

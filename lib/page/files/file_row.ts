@@ -1,0 +1,138 @@
+/** One entry of the list of files: a row of the table, or a tile. */
+import { downloadAttributes } from "../addresses.ts";
+import { element } from "../../browser/element.ts";
+import { isFilm, isFolder } from "./file_kind.ts";
+import type { Entry } from "./folder.ts";
+import { fileIcon, icon } from "../controls/icon.ts";
+import type { Lock } from "./locks.ts";
+import { lastPart, parentOf } from "./names.ts";
+import { fileRoute } from "../route.ts";
+import { formatAge, formatCount, formatExactly, formatSize, stampMillis } from "../../reports/units.ts";
+
+/** The rest that a row shows, and its actions. */
+interface RowOptions {
+  /** Of the row. */
+  attributes: Record<string, string | number>;
+  /** The past time that the list shows. */
+  at: number | undefined;
+  /** Whether the list has the results of a search. */
+  isSearch: boolean;
+  /** Whether only its name and its thumbnail are shown. */
+  isTile: boolean;
+  /** Of the file, or of its older version. */
+  url: string;
+  /** The checkbox, if it can be selected. */
+  pick: readonly Node[];
+  thumbnail: readonly Node[];
+  lock: Lock | undefined;
+  onDelete: (names: readonly string[]) => void;
+  onBringBack: (name: string, version: { stamp: string; written: string }) => void;
+}
+
+export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement {
+  const { name, size, modified, contentType = "" } = entry;
+  const { at, isSearch, isTile, url, attributes, pick, thumbnail, lock } = options;
+  const inFolder = parentOf(name);
+  const text = lastPart(name).replace(/\/$/, "");
+  const sizeText = size === undefined ? "" : formatSize(size);
+  const age = isTile ? "" : formatAge(modified);
+  const count = entry.since === undefined ? countOf(entry) : `${entry.since} since`;
+  const what = !isSearch || inFolder === "" ? count : `in ${inFolder}`;
+  const place = [what, entry.isPrivate && "private"].filter(Boolean).join(" · ");
+  // An older version of a file opens in a new tab, not in the panel.
+  const target = at === undefined || isFolder(entry)
+    ? { href: fileRoute(name) }
+    : { href: url, target: "_blank", rel: "noopener" };
+  const link = element(
+    "a",
+    { ...target, title: text, class: isFilm(entry) && "film" },
+    isFolder(entry) ? icon("folder", "folder") : fileIcon(contentType),
+    ...thumbnail,
+    element(
+      "span",
+      { class: "both" },
+      words(text),
+      element(
+        "span",
+        { class: "meta" },
+        [count, sizeText, age, isFolder(entry) && entry.isPrivate && "private"].filter(Boolean).join(" · "),
+      ),
+    ),
+    ...(place === "" ? [] : [element("span", { class: "path" }, place)]),
+  );
+  const cells = [
+    element("td", { class: "pick" }, ...pick),
+    element("td", { class: "name" }, link, ...(lock === undefined ? [] : [padlock(lock)])),
+  ];
+  if (isTile) return element("tr", attributes, ...cells);
+  const actions = at === undefined ? presentActions(entry, text, options) : pastActions(entry, text, options);
+  return element(
+    "tr",
+    attributes,
+    ...cells,
+    element("td", { class: "size" }, sizeText),
+    element("td", { class: "when", title: formatExactly(modified) }, age),
+    element("td", { class: "do" }, element("span", {}, ...actions)),
+  );
+}
+
+/** @param text its name without its folder */
+function presentActions(
+  entry: Entry,
+  text: string,
+  { onDelete }: RowOptions,
+): (HTMLAnchorElement | HTMLButtonElement)[] {
+  const { name } = entry;
+  const remove = element("button", {
+    type: "button",
+    class: "quiet icon",
+    "aria-label": `Delete ${text}`,
+    title: "Delete",
+  }, icon("bin"));
+  remove.addEventListener("click", () => onDelete([name]));
+  if (isFolder(entry)) return [remove];
+  const attributes = { "aria-label": `Download ${text}`, title: "Download" };
+  const download = element(
+    "a",
+    { ...downloadAttributes(name), class: "button quiet icon", ...attributes },
+    icon("down"),
+  );
+  return [download, remove];
+}
+
+/** @param text its name without its folder */
+function pastActions({ name, stamp, since }: Entry, text: string, { onBringBack }: RowOptions): HTMLButtonElement[] {
+  if (stamp === undefined || since === undefined) return [];
+  const written = new Date(stampMillis(stamp)).toISOString();
+  const title = `Bring ${text} back`;
+  const back = element("button", { type: "button", class: "quiet icon", "aria-label": title, title }, icon("back"));
+  back.addEventListener("click", () => onBringBack(name, { stamp, written }));
+  return [back];
+}
+
+/** A padlock for a locked file, with the owner and the end of the lock. */
+function padlock({ owner, until }: Lock): HTMLSpanElement {
+  const time = new Date(until).toLocaleTimeString("en", { timeStyle: "short" });
+  const title = `Locked${owner === "" ? "" : ` by ${owner}`} until ${time}`;
+  return element("span", { class: "lock", role: "img", "aria-label": title, title }, icon("lock"));
+}
+
+/**
+ * The number of files in a folder as a text, for example `12 files`. Empty for a file, or if the files were not
+ * counted.
+ */
+function countOf({ files, isMore }: Entry): string {
+  if (files === undefined) return "";
+  return isMore ? `over ${formatCount(files, "file")}` : formatCount(files, "file");
+}
+
+/** How many letters at the end of a long name are always visible. */
+const endLength = 14;
+
+/** A long name as two parts: the style sheet shortens only the first, so that the end stays visible. */
+export function words(name: string): HTMLSpanElement {
+  const letters = [...name];
+  const start = letters.length > 1.5 * endLength ? letters.length - endLength : letters.length;
+  const parts = [letters.slice(0, start).join(""), letters.slice(start).join("")];
+  return element("span", { class: "words" }, ...parts.map((part) => element("span", {}, part)));
+}

@@ -1,0 +1,319 @@
+/**
+ * The folder that is shown, or the results of a search: read from the server page by page, and updated by its events.
+ * The page keeps only these files in memory, so a ring may have any number of files.
+ */
+import { home, ringUrl } from "../addresses.ts";
+import type { ServerJson } from "../read_json.ts";
+import type { FirstList } from "./first_list.ts";
+import { encodeName } from "./names.ts";
+import type { FileChange } from "../servers/ring.ts";
+import { stampMillis } from "../../reports/units.ts";
+
+/** A file or a folder. */
+export interface Entry {
+  /** The full name; the name of a folder ends with a slash. */
+  name: string;
+  /** In bytes; absent if it is unknown, for example for a large folder. */
+  size?: number;
+  /** Of a file. */
+  contentType?: string;
+  /** In milliseconds since 1970. */
+  modified: number;
+  /** How many files of a folder were counted. */
+  files?: number;
+  /** Whether the folder has more files than `files`. */
+  isMore?: boolean;
+  /** Whether only people with a login or a link can read it. */
+  isPrivate?: boolean;
+  /** Identifies an older version of a file. */
+  stamp?: string;
+  /** Whether the file was changed or deleted after this older version. */
+  since?: "changed" | "deleted";
+}
+
+type Change = FileChange["record"];
+
+/** The most entries that are kept. */
+export const entriesMax = 20_000;
+
+/**
+ * How long to collect changes in subfolders before their files are counted again: at least `recountMsMin`, in
+ * milliseconds, and at least `recountFactor` times as long as the last count has taken.
+ */
+const recountMsMin = 1000;
+const recountFactor = 10;
+
+/** How long to wait before the next request if the server could not list its files, in milliseconds. */
+const retryMs = 2000;
+
+/** How long to wait for a frame, in milliseconds. A hidden tab renders no frames. */
+const hiddenFrameMs = 200;
+
+/** The fields of an entry that the list shows. */
+const shownFields = [...["size", "contentType", "modified", "files", "isMore", "isPrivate", "stamp", "since"]] as const;
+
+/** The entries of one folder, or of one search. */
+export class Folder {
+  name = "";
+  search = "";
+  /** By name. */
+  entries = new Map<string, Entry>();
+  /** Whether all entries were read. */
+  isLoaded = false;
+  /** Why the folder cannot be read now, if its files are in a bucket and the bucket's server does not answer. */
+  problem: string | undefined;
+  /** Whether only people with a login or a link can read it. */
+  isPrivate = false;
+  /** Whether it has more than {@linkcode entriesMax} entries. */
+  isPartial = false;
+  /** The past time that is shown, in milliseconds since 1970; absent for the present. */
+  at: number | undefined;
+  #onChange;
+  /** Until it is shown. */
+  #firstList: FirstList | undefined;
+  #loading = new AbortController();
+  /** Resolves when reading has ended, with or without success. */
+  #loaded: Promise<void> | undefined;
+  /** Changes that arrive while the folder is being read: they may be newer than the entries from the server. */
+  #newer: Change[] | undefined;
+  /** Whether the first entries are being read. After them, all entries are read. */
+  #isStarting = false;
+  #reloading: ReturnType<typeof setTimeout> | undefined;
+  #recountMs = recountMsMin;
+
+  constructor(onChange: () => void, firstList?: FirstList) {
+    this.#onChange = onChange;
+    this.#firstList = firstList;
+  }
+
+  /** Shows another folder, or searches in it and all its folders. */
+  open(name: string, search: string): void {
+    if (name === this.name && search === this.search && this.isLoaded) return;
+    this.name = name;
+    this.search = search;
+    this.entries = new Map();
+    this.isLoaded = false;
+    this.problem = undefined;
+    this.load();
+  }
+
+  /** @param at the time to show; `undefined` for the present */
+  lookBack(at: number | undefined): void {
+    // Clears the entries on a change between the present and the past. Otherwise the page would show the wrong ones
+    // until the new ones are read.
+    if (at === undefined || this.at === undefined) this.entries = new Map();
+    this.at = at;
+    this.search = "";
+    this.isLoaded = false;
+    this.#onChange();
+    this.load();
+  }
+
+  /** Reads the folder again, unless the page is still reading it for the first time. */
+  reload(): Promise<void> | undefined {
+    return this.#isStarting ? this.#loaded : this.load();
+  }
+
+  /** Reads the folder. The page shows the old list until this is done. */
+  load(): Promise<void> {
+    return this.#loaded = this.#read();
+  }
+
+  async #read(): Promise<void> {
+    clearTimeout(this.#reloading);
+    this.#reloading = undefined;
+    this.#loading.abort();
+    this.#loading = new AbortController();
+    const { signal } = this.#loading;
+    this.#newer = [];
+    const found = new Map<string, Entry>();
+    const startedAt = performance.now();
+    try {
+      const isEmpty = !this.isLoaded && this.entries.size === 0;
+      this.#isStarting = isEmpty && this.search === "" && this.at === undefined;
+      if (this.#isStarting) {
+        const { name, answer } = this.#firstList ?? {};
+        this.#firstList = undefined;
+        const asked = name === this.name ? answer : undefined;
+        const first = await readStart(this.name, asked ?? fetchFirstEntries(this.name, signal));
+        signal.throwIfAborted();
+        this.isPrivate = first.isPrivate;
+        this.#show(first.entries);
+        // Shows the first entries before the rest is read, which keeps the browser and the server busy.
+        await nextFrame();
+        signal.throwIfAborted();
+      }
+      this.#isStarting = false;
+      const entries = this.search === ""
+        ? readFolder(this, { signal, onAccess: (isPrivate) => this.isPrivate = isPrivate })
+        : readFiles({ search: this.search, prefix: this.name }, signal);
+      for await (const entry of entries) {
+        if (entry === "pause") {
+          if (!this.isLoaded && found.size > this.entries.size) this.#show(found);
+        } else if (found.size < entriesMax) found.set(entry.name, entry);
+        else break;
+      }
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!(error instanceof ReadError)) throw error;
+      this.#isStarting = false;
+      // If the server is joining or does not answer, the state at the top of the page says so.
+      this.problem = error.detail;
+      if (this.problem !== undefined) this.#onChange();
+      this.#reloading = setTimeout(() => this.load(), retryMs);
+      return;
+    }
+    if (signal.aborted) return;
+    this.#recountMs = Math.max(recountMsMin, recountFactor * (performance.now() - startedAt));
+    this.isLoaded = true;
+    this.problem = undefined;
+    this.isPartial = found.size >= entriesMax;
+    this.#show(found);
+    const newer = this.#newer ?? [];
+    this.#newer = undefined;
+    for (const record of newer) this.apply(record);
+  }
+
+  /** Stops reading while the server does not answer. */
+  stop(): void {
+    this.#isStarting = false;
+    clearTimeout(this.#reloading);
+    this.#loading.abort();
+  }
+
+  /** @param record a file that the server has just stored or deleted */
+  apply(record: Change): void {
+    const { name, deleted } = record;
+    if (this.at !== undefined) return;
+    if (!name.startsWith(this.name)) return;
+    this.#newer?.push(record);
+    const rest = name.slice(this.name.length);
+    if (this.search === "" && rest.includes("/")) {
+      this.#reloading ??= setTimeout(() => this.load(), this.#recountMs);
+      return;
+    }
+    const isFound = rest.toLowerCase().includes(this.search.toLowerCase());
+    if (deleted || !isFound) {
+      if (!this.entries.delete(name)) return;
+    } else if (this.entries.size < entriesMax) {
+      const { size, contentType, stamp, modified = stampMillis(stamp) } = record;
+      // The event does not say who can read the file: new files are as private as their folder.
+      const { isPrivate } = this.entries.get(name) ?? this;
+      this.entries.set(name, { name, size, contentType, modified, ...(isPrivate && { isPrivate }) });
+    }
+    this.#onChange();
+  }
+
+  /** Shows these entries. Keeps the objects of unchanged entries, so that the list reuses their rows. */
+  #show(entries: Map<string, Entry>): void {
+    const shown = this.entries;
+    this.entries = new Map();
+    for (const [name, entry] of entries) {
+      const before = shown.get(name);
+      const isSame = before !== undefined && shownFields.every((key) => before[key] === entry[key]);
+      this.entries.set(name, isSame ? before : entry);
+    }
+    this.#onChange();
+  }
+}
+
+/** Resolves when the browser renders the next frame. */
+function nextFrame(): Promise<unknown> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, hiddenFrameMs);
+    requestAnimationFrame(() => {
+      clearTimeout(timer);
+      resolve(undefined);
+    });
+  });
+}
+
+/** The server did not list its files. */
+export class ReadError extends Error {
+  /** The error message of the bucket, if the folder is mounted. */
+  detail: string | undefined;
+}
+
+/** Requests the first entries of a folder, without the number of files in its subfolders, as counting takes time. */
+export function fetchFirstEntries(name: string, signal?: AbortSignal): Promise<Response> {
+  return request("folder.json", { name, quick: "" }, signal);
+}
+
+/** @param name of the folder */
+async function readStart(
+  name: string,
+  asked: Promise<Response>,
+): Promise<{ entries: Map<string, Entry>; isPrivate: boolean }> {
+  const { entries, isPrivate = false } = await readAnswer(asked);
+  const files = entries.map(({ type: _, modified, ...entry }: ServerJson) => {
+    const file = { ...entry, name: name + entry.name, modified: Date.parse(modified) };
+    return [file.name, file];
+  });
+  return { entries: new Map(files), isPrivate };
+}
+
+/**
+ * Reads the entries of a folder, at present or at a past time. Yields `"pause"` after each page of the list.
+ *
+ * @param options `onAccess` gets who can read the folder at present
+ */
+async function* readFolder(
+  { name: folder, at }: { name: string; at?: number | undefined },
+  { signal, onAccess }: { signal: AbortSignal; onAccess: (isPrivate: boolean) => void },
+): AsyncGenerator<Entry | "pause"> {
+  const path = at === undefined ? "folder.json" : `at/${new Date(at).toISOString()}/${encodeName(folder)}`;
+  const place = at === undefined ? { name: folder } : {};
+  let after: string | undefined = "";
+  while (after !== undefined) {
+    const { entries, next, isPrivate = false } = await read(path, { ...place, after }, signal);
+    if (at === undefined) onAccess(isPrivate);
+    for (const { type: _, name, modified, bytes, isMore, ...entry } of entries) {
+      const size = bytes === undefined || isMore ? {} : { size: bytes };
+      yield { ...size, ...entry, isMore, name: folder + name, modified: Date.parse(modified) };
+    }
+    yield "pause";
+    after = next;
+  }
+}
+
+/** Reads the files of a folder and of all its subfolders. Yields `"pause"` after each page of the list. */
+export async function* readFiles(
+  query: { prefix: string; search?: string; limit?: string },
+  signal?: AbortSignal,
+): AsyncGenerator<Entry | "pause"> {
+  let after: string | undefined = "";
+  while (after !== undefined) {
+    const { files, next } = await read("files.json", { ...query, after }, signal);
+    for (const { name, size, contentType, modified } of files) {
+      yield { name, size, contentType, modified: Date.parse(modified) };
+    }
+    yield "pause";
+    after = next;
+  }
+}
+
+/** @throws {ReadError} if the server did not answer, or could not */
+function read(path: string, query: Record<string, string>, signal?: AbortSignal): Promise<ServerJson> {
+  return readAnswer(request(path, query, signal));
+}
+
+function request(path: string, query: Record<string, string>, signal?: AbortSignal): Promise<Response> {
+  const url = ringUrl(home, `${path}?${new URLSearchParams(query)}`);
+  return fetch(url, signal === undefined ? {} : { signal });
+}
+
+/** @throws {ReadError} if the server did not answer, or could not */
+async function readAnswer(asked: Promise<Response>): Promise<ServerJson> {
+  try {
+    const answer = await asked;
+    if (answer.ok) return await answer.json();
+    const error = new ReadError(`The server answered ${answer.status}`);
+    if (answer.status === 502) error.detail = (await answer.json()).detail;
+    throw error;
+  } catch (cause) {
+    if (cause instanceof TypeError || cause instanceof SyntaxError) {
+      throw new ReadError("The server did not answer", { cause });
+    }
+    throw cause;
+  }
+}

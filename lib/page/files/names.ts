@@ -1,0 +1,23 @@
+/** Names of files and folders. The name of a folder ends with a slash. */
+
+/** The folder that a file or a folder is in: empty, or with a slash at its end. */
+export function parentOf(name: string): string {
+  return name.slice(0, name.lastIndexOf("/", name.length - 2) + 1);
+}
+
+/** The last part of a name: a file or a folder without the folder that it is in. */
+export function lastPart(name: string): string {
+  return name.slice(parentOf(name).length);
+}
+
+/** Whether one of these files and folders is in one of the other folders, or contains one. */
+export function overlap(names: readonly string[], folders: readonly string[]): boolean {
+  return names.some((name) =>
+    folders.some((folder) => name.startsWith(folder) || (name.endsWith("/") && folder.startsWith(name)))
+  );
+}
+
+/** A name as the path of a URL. */
+export function encodeName(name: string): string {
+  return name.split("/").map(encodeURIComponent).join("/");
+}

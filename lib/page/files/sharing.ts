@@ -1,0 +1,387 @@
+/** The dialog in which a folder or a file is shared by links, and a folder is made private or public. */
+import { home, ringUrl } from "../addresses.ts";
+import { send } from "../command.ts";
+import { copyLine } from "../controls/copy_line.ts";
+import { element, setText } from "../../browser/element.ts";
+import { lastPart } from "./names.ts";
+import { reachWarning } from "../login/phone.ts";
+import { ask, choose } from "../controls/question.ts";
+import { readJson } from "../read_json.ts";
+import { formatMoment, formatSize } from "../../reports/units.ts";
+
+/** A share, as `shares.json` has it. */
+interface Share {
+  name: string;
+  /** The name as it was typed. */
+  label?: string;
+  isLink?: boolean;
+  read: readonly string[];
+  write: readonly string[];
+  add?: readonly string[];
+  files?: readonly string[];
+  bytes?: number;
+  until?: number;
+  hidesPlaces?: boolean;
+}
+
+/** The facts about a folder or a file, as `shares.json` has them (`lib/web/status/shared_place.ts`). */
+interface Facts {
+  /** Whether it needs a link or a login. */
+  isPrivate: boolean;
+  privateInside?: readonly string[];
+  /** Whether it is a public web site, or a part of one. */
+  site?: "whole" | "part";
+  /** The size of a folder. */
+  bytes?: number | undefined;
+}
+
+/** The kinds of shares, with what people can do then. */
+const kinds = [
+  ["read", "can look and download"],
+  ["album", "can look and add, but not delete"],
+  ["write", "can also add and delete"],
+  ["add", "can only add files"],
+] as const;
+
+/** The fields of a share that have folders or files, with the verb for the list. */
+const verbs = [
+  ["read", "can look at"],
+  ["files", "can look at"],
+  ["write", "can change"],
+  ["add", "can add to"],
+] as const;
+
+/** How long a share lasts, in days; `""` until it is ended. */
+const times = [["30", "for 30 days"], ["1", "for a day"], ["365", "for a year"], ["", "until you end it"]] as const;
+
+/** The most characters in the name of a share, and the most private folders that are named. */
+const nameLengthMax = 60;
+const namedMax = 3;
+
+/** The effect of making a public place private, by its part in a web site; and of leaving it public. */
+const closingEffects = {
+  none: "Then only people with a link or a login can read it.",
+  part: "Then only people with a link or a login can read it. Visitors of your web site no longer can.",
+  whole: "This is a public web site. It goes offline for everybody who has no link.",
+};
+const publicEffect = "It stays public: everybody can read it without the link, also what is added, and also after End.";
+
+/** By how many days a click extends a link. */
+const extensionDays = 30;
+
+/** How large a link may make a folder, in bytes. The first one that leaves room is the default. */
+const sizes = [10e9, 1e9, 100e9, 1e12, 10e12].map((
+  bytes,
+) => ([`${bytes}`, `until the folder has ${formatSize(bytes)}`] as const));
+
+/**
+ * Shows who can use a folder or a file, or a part of the folder, and shares it with more people.
+ *
+ * @param place a file, a folder with a slash at its end, or empty for all files
+ * @param access `onAccess` is called when the user has changed who can read it
+ */
+export async function openSharing(
+  place: string,
+  { isPrivate, onAccess }: { isPrivate: boolean; onAccess: () => void },
+): Promise<void> {
+  const title = `Share ${lastPart(place).replace(/\/$/, "") || "all files"}`;
+  const list = element("ul", { class: "shares", "aria-label": "Links" });
+  const result = element("div", { role: "status" });
+  const close = element("button", { type: "button", class: "quiet" }, "Close");
+  const placeQuery = { [isFile(place) ? "file" : "folder"]: place };
+  let facts: Facts = { isPrivate };
+  const access = accessLine(place, () => {
+    onAccess();
+    return loading = load();
+  });
+  const { form, show } = shareForm(place, async (choices) => {
+    await loading;
+    const query = new URLSearchParams({ ...placeQuery, ...choices });
+    if (facts.isPrivate) query.delete("private");
+    if (query.has("private") && (facts.site === "whole" || place === "")) {
+      const answer = await askAboutSite(place);
+      if (answer === undefined) return;
+      if (answer.isOther) query.delete("private");
+    }
+    const answer = await send(ringUrl(home, `share?${query}`), { method: "POST" });
+    if ("error" in answer) return result.replaceChildren(`No link was made: ${answer.error}`);
+    const { name, label = name, link, isPrivate } = await answer.reply.json();
+    if (isPrivate !== facts.isPrivate) onAccess();
+    form.querySelector("input")?.setRangeText("", 0, nameLengthMax);
+    showLink(label, link);
+    await (loading = load());
+  });
+  const dialog = element(
+    "dialog",
+    { "aria-labelledby": "sharing-title" },
+    element("h2", { id: "sharing-title" }, title),
+    ...[access.line, form, result, list],
+    element("div", { class: "buttons" }, close),
+  );
+  close.addEventListener("click", () => dialog.close());
+  dialog.addEventListener("close", () => dialog.remove());
+
+  function showLink(label: string, link: string): void {
+    const line = copyLine(new URL(link, home).href);
+    const text = `Send this link to ${label}. It works for everybody who has it.`;
+    result.replaceChildren(element("p", {}, text), line, ...reachWarning());
+    line.querySelector("button")?.focus();
+  }
+
+  async function act({ name, label = name, until = 0 }: Share, action: Action): Promise<void> {
+    const daysLeft = Math.max(0, Math.floor((until - Date.now()) / 86_400_000));
+    const days = action === "extend" ? `&days=${daysLeft + extensionDays}` : "";
+    const answer = await send(ringUrl(home, `${action}?name=${name}${days}`), { method: "POST" });
+    if ("error" in answer) return result.replaceChildren(`That has failed: ${answer.error}`);
+    const done = await answer.reply.json();
+    if (action === "link") return showLink(label, done.link);
+    result.replaceChildren(
+      action === "extend"
+        ? `The link for ${label} now works until ${formatMoment(done.until)}.`
+        : `The share with ${label} has ended.`,
+    );
+    close.focus();
+    await (loading = load());
+  }
+
+  async function load(): Promise<void> {
+    const { shares = [], ended = [], expired = [], place: found = facts, bytes }: {
+      shares?: Share[];
+      ended?: Share[];
+      expired?: Share[];
+      place?: Facts;
+      bytes?: number;
+    } = await readJson(`shares.json?${new URLSearchParams(placeQuery)}`) ?? {};
+    facts = { ...found, bytes };
+    access.show(facts);
+    show(facts);
+    list.replaceChildren(...[...shares, ...expired, ...ended].flatMap((share) => {
+      const hasEnded = ended.includes(share);
+      const rights = describeRights(share, { place, hasEnded });
+      return rights === undefined ? [] : [shareItem(share, { rights, hasEnded, act })];
+    }));
+  }
+
+  access.show(facts);
+  show(facts);
+  document.body.append(dialog);
+  dialog.showModal();
+  form.querySelector("input")?.focus();
+  let loading = load();
+  await loading;
+}
+
+/** Asks before a web site goes offline. The other answer keeps it public. */
+function askAboutSite(place: string): Promise<{ text: string; isOther: boolean } | undefined> {
+  return choose({
+    title: place === "" ? "Make all files private?" : "Take this web site offline?",
+    text: `If ${place || "the whole ring"} is private, visitors can no longer open its pages. ` +
+      "If it stays public, everybody can read it without the link, also the files that people add.",
+    confirm: "Make it private",
+    other: "Keep it public",
+  });
+}
+
+function isFile(place: string): boolean {
+  return place !== "" && !place.endsWith("/");
+}
+
+/**
+ * The choices for a new link. `show` says what these mean for a place with certain facts.
+ *
+ * @param onSubmit gets parameters of the action `share`
+ */
+function shareForm(
+  place: string,
+  onSubmit: (choices: Record<string, string>) => Promise<void>,
+): { form: HTMLFormElement; show: (facts: Facts) => void } {
+  const name = element("input", { id: "sharing-name", autocomplete: "off", maxlength: nameLengthMax });
+  const kind = choice("What they can do", kinds);
+  const days = choice("How long", times);
+  const bytes = choice("How much", sizes);
+  const closes = element("input", { type: "checkbox" });
+  const effect = element("small");
+  const closing = element(
+    "label",
+    { class: "notify" },
+    closes,
+    element("span", {}, "Make it private when the link is made", effect),
+  );
+  const hides = element("input", { type: "checkbox" });
+  const places = element("small", { class: "soft" });
+  const placing = element(
+    "label",
+    { class: "notify" },
+    hides,
+    element("span", {}, "Leave out where photos were taken", places),
+  );
+  const inside = element("small", { class: "bad" });
+  const form = element("form", { class: "sharing" }, element("label", { for: "sharing-name" }, "With whom?"), ...[
+    name,
+    kind,
+    days,
+    bytes,
+    closing,
+    placing,
+    inside,
+  ], element("button", { class: "primary" }, "Make a link"));
+  let shown: Facts = { isPrivate: false };
+  const show = (facts: Facts) => {
+    const { isPrivate, privateInside = [], site } = shown = facts;
+    bytes.hidden = kind.value === "read";
+    for (const option of bytes.options) {
+      option.disabled = Number(option.value) <= (facts.bytes ?? 0);
+    }
+    if (bytes.selectedOptions[0]?.disabled) {
+      bytes.selectedIndex = [...bytes.options].findIndex(({ disabled }) => !disabled);
+    }
+    closing.hidden = isPrivate;
+    setText(effect, closes.checked ? closingEffects[site ?? "none"] : publicEffect);
+    effect.className = closes.checked && site !== "whole" ? "soft" : "bad";
+    placing.hidden = kind.value === "add";
+    hides.disabled = kind.value === "write";
+    if (hides.disabled) hides.checked = false;
+    const isOpen = !isPrivate && !closes.checked;
+    setText(places, describePlaces({ isHidden: hides.checked, isOpen, canHide: !hides.disabled }));
+    inside.hidden = privateInside.length === 0 || kind.value === "add";
+    setText(inside, describeInside(privateInside));
+  };
+  kind.hidden = isFile(place);
+  closes.checked = true;
+  form.addEventListener("change", () => show(shown));
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    onSubmit({
+      name: name.value,
+      kind: kind.value,
+      ...(days.value !== "" && { days: days.value }),
+      ...(!bytes.hidden && bytes.value !== "" && { bytes: bytes.value }),
+      ...(closes.checked && { private: "" }),
+      ...(hides.checked && !placing.hidden && { "hide-places": "" }),
+    });
+  });
+  return { form, show };
+}
+
+/** @param choices `isOpen` if the files stay public */
+function describePlaces({ isHidden, isOpen, canHide }: { isHidden: boolean; isOpen: boolean; canHide: boolean }) {
+  if (isHidden && isOpen) return "The files stay public: without the link, they have their places.";
+  if (isHidden) return "Raw photos and some films are then not sent. Your files stay as they are.";
+  const fact = "Photos and films from a phone have the exact place, such as your home.";
+  return canHide ? fact : `${fact} People who can change files always get it.`;
+}
+
+/** @param folders the private ones in a shared folder */
+function describeInside(folders: readonly string[]): string {
+  const more = folders.length > namedMax ? " and more" : "";
+  const names = folders.slice(0, namedMax).join(", ");
+  return `The link also opens the private folder${folders.length > 1 ? "s" : ""} ${names}${more}.`;
+}
+
+/**
+ * For example `can look at trip/ until 24 Jan`; `undefined` if the share has nothing to do with the place. Shares of the
+ * folders around it, and of what is in it, count, too.
+ */
+function describeRights(share: Share, { place, hasEnded }: { place: string; hasEnded: boolean }): string | undefined {
+  const contains: (outer: string, inner: string) => boolean = (outer, inner) =>
+    isFile(outer) ? outer === inner : inner.startsWith(outer);
+  const rights: { verb: string; name: string }[] = verbs.flatMap(([field, verb]) =>
+    (share[field] ?? []).map((name) => ({ verb, name }))
+  );
+  if (!rights.some(({ name }) => contains(name, place) || contains(place, name))) return undefined;
+  if (hasEnded) return `no longer works, as ${rights[0]?.name} was renamed or deleted`;
+  const { bytes, until } = share;
+  if (until !== undefined && until < Date.now()) return `has expired on ${formatMoment(until)}`;
+  if (share.add !== undefined && share.read.length > 0) {
+    rights.splice(0, 2, { verb: "can look at and add to", name: share.add[0] ?? "" });
+  }
+  return [
+    ...rights.map(({ verb, name }) => `${verb} ${name || "all files"}`),
+    ...(bytes === undefined ? [] : [`up to ${formatSize(bytes)}`]),
+    ...(share.hidesPlaces ? ["without places"] : []),
+    ...(until === undefined ? [] : [`until ${formatMoment(until)}`]),
+  ].join(", ");
+}
+
+/** The path of a request about a share. */
+type Action = "link" | "extend" | "unshare";
+
+function shareItem(
+  share: Share,
+  { rights, hasEnded, act }: { rights: string; hasEnded: boolean; act: (share: Share, action: Action) => void },
+): HTMLLIElement {
+  const { name, label = name, isLink = false, until } = share;
+  const button: (action: Action, text: string, rest: string) => HTMLElement = (action, text, rest) => {
+    const button = element("button", { type: "button", "aria-label": `${text} ${rest}` }, text);
+    button.addEventListener("click", () => act(share, action));
+    return button;
+  };
+  const isUsable = isLink && !hasEnded;
+  const buttons = element(
+    "div",
+    {},
+    ...(isUsable ? [button("link", "Show", `the link for ${label}`)] : []),
+    ...(isUsable && until !== undefined
+      ? [button("extend", "Extend", `the link for ${label} by ${extensionDays} days`)]
+      : []),
+    button("unshare", "End", `the share with ${label}`),
+  );
+  return element("li", {}, element("span", {}, element("b", {}, label), ` ${rights}`), buttons);
+}
+
+/** Says who can read a place without a link. A folder has a switch for that. */
+function accessLine(place: string, onChange: () => Promise<void>) {
+  const said = element("small", { class: "soft" });
+  const input = element("input", { type: "checkbox", role: "switch" });
+  const problem = element("small", { class: "bad", role: "alert" });
+  let isChanging = false;
+  const show = ({ isPrivate }: Facts) => {
+    if (!isChanging) input.checked = isPrivate;
+    setText(
+      said,
+      isPrivate
+        ? "It is private: only people with a link or a login can read it."
+        : "It is public now: everybody who knows the address of a file can read it.",
+    );
+  };
+  if (isFile(place)) return { line: element("p", {}, said), show };
+  input.addEventListener("change", async () => {
+    const query = new URLSearchParams({ folder: place, acl: input.checked ? "private" : "public" });
+    isChanging = true;
+    const answer = place === "" && !await confirmForRing(input.checked)
+      ? { error: "" }
+      : await send(ringUrl(home, `access?${query}`), { method: "POST" });
+    isChanging = false;
+    if ("error" in answer) {
+      input.checked = !input.checked;
+      return setText(problem, answer.error);
+    }
+    const { withPrivateFlag: [server] = [], secrets = [] } = await answer.reply.json();
+    const warning = `${server} was started with --private: its next start makes the ring private again.`;
+    const names = `${secrets.slice(0, 5).join(", ")}${secrets.length > 5 ? " and more" : ""}`;
+    const kept = `These may be secrets, and stay private: ${names}.`;
+    setText(problem, [server && warning, names && kept].filter(Boolean).join(" "));
+    await onChange();
+  });
+  const label = place === "" ? "Keep all files private" : "Keep this folder private";
+  const words = element("span", {}, label, said, problem);
+  return { line: element("label", { class: "notify" }, input, words), show };
+}
+
+/** Asks before the whole ring becomes private or public. */
+async function confirmForRing(isPrivate: boolean): Promise<boolean> {
+  const access = isPrivate ? "private" : "public";
+  const text = isPrivate
+    ? "Visitors can then no longer open the pages of your web site."
+    : "Everybody can then read all files, except those in private folders.";
+  const question = { title: `Make all files ${access}?`, text, confirm: `Make them ${access}` };
+  return await ask(question) !== undefined;
+}
+
+function choice(label: string, options: readonly (readonly [value: string, text: string])[]): HTMLSelectElement {
+  return element(
+    "select",
+    { "aria-label": label },
+    ...options.map(([value, text]) => element("option", { value }, text)),
+  );
+}

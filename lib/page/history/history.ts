@@ -1,0 +1,251 @@
+/**
+ * The history: commands that changed files, and changes of the servers. The server that the page came from stores both,
+ * so the history survives a reload of the page.
+ */
+import { commandKindOf } from "../../protocol/records/command_kind.ts";
+import { authorOf } from "./authors.ts";
+import { isLive, shortNames } from "../../reports/members.ts";
+import { readJson } from "../read_json.ts";
+import { isGuest } from "../login/rights.ts";
+import type { MemberChange, Ring } from "../servers/ring.ts";
+import { serverName } from "../../reports/state.ts";
+import { formatCount } from "../../reports/units.ts";
+
+/** A command as `log.json` has it. */
+interface Command {
+  /** Empty if the writes were sent without an ID. */
+  id: string;
+  /** The IP address of the client. */
+  by?: string;
+  /** The command as users type it, or the name of the program that has written the files. */
+  what?: string;
+  /** When it ended. */
+  until: string;
+  /** How many files the command has uploaded; `deleted` is how many it has deleted. */
+  put: number;
+  deleted: number;
+  /** Of the first files. */
+  names: readonly string[];
+  /** The folder that has all its files; absent if only the root has them all. */
+  folder?: string;
+  /** How many of the uploaded files are pictures. */
+  pictures?: number;
+}
+
+/** One entry of the history: an action of a user, or an event. */
+export interface Deed {
+  /** Milliseconds since 1970. */
+  at: number;
+  kind: "files" | "servers";
+  /** One sentence, without its full stop. */
+  text: string;
+  /** The user or client that has done it. */
+  by?: string;
+  /** Details. */
+  more: string;
+  /** Of the first files that were put or deleted. */
+  names?: readonly string[];
+  tone: "good" | "bad" | "plain";
+  /** Its name. */
+  icon: string;
+  /** The ID of the command, if it can be undone. */
+  undo?: string;
+  isUndone?: boolean;
+  /** Whether files were deleted, and none put. */
+  isDeletion?: boolean;
+  /** Whether a folder was made live as a whole. */
+  isDeploy?: boolean;
+}
+
+/**
+ * How long to collect changes before the history is requested again: at least `collectMsMin`, in milliseconds, and at
+ * least `collectFactor` times as long as the last request has taken.
+ */
+const collectMsMin = 1500;
+const collectFactor = 10;
+
+/** Changes of several servers within this time are one entry, in milliseconds. */
+const togetherMs = 10_000;
+
+/** The most names of files in an entry. */
+const namedMax = 3;
+
+/** The history of one server as sentences. */
+export class History {
+  #ring;
+  #onChange;
+  /** The newest first. */
+  #commands: Command[] = [];
+  /** The cursor for the next page of older commands; empty if there are none. */
+  #next = "";
+  /** The time since which the server has all older versions, in milliseconds since 1970; 0 if it is unknown. */
+  keptFrom = 0;
+  #loading: ReturnType<typeof setTimeout> | undefined;
+  #collectMs = collectMsMin;
+  /** When the request for `#commands` was sent. The answer to an earlier request may arrive later. */
+  #askedAt = 0;
+
+  constructor(ring: Ring, onChange: () => void) {
+    this.#ring = ring;
+    this.#onChange = onChange;
+  }
+
+  /** All entries that were read, the newest first. */
+  get deeds(): Deed[] {
+    const { status, members } = this.#ring;
+    const canUndo = status?.undoBytes !== undefined && !this.isReader;
+    const names = shortNames(members);
+    return [
+      ...describeCommands(this.#commands, canUndo).map((deed) =>
+        deed.by === undefined ? deed : { ...deed, by: authorOf(deed.by, this.#ring) }
+      ),
+      ...describeChanges(status?.changes ?? [], names),
+    ].sort((a, b) => b.at - a.at);
+  }
+
+  /** Whether this user may not read the log of commands. */
+  get isReader(): boolean {
+    const { status } = this.#ring;
+    return status?.needsLogin === true || isGuest(status);
+  }
+
+  /** Whether the server has older commands that were not read yet. */
+  get hasMore(): boolean {
+    return this.#next !== "";
+  }
+
+  /** Requests the newest commands after a delay, once for all changes until then. */
+  refresh(): void {
+    this.#loading ??= setTimeout(() => this.load(), this.#collectMs);
+  }
+
+  async load(): Promise<void> {
+    clearTimeout(this.#loading);
+    this.#loading = undefined;
+    await this.#ring.loadStatus();
+    // The server sends the log only to users who may write.
+    if (this.#ring.status === undefined || this.isReader) return this.#onChange();
+    const startedAt = performance.now();
+    const page = await readLog();
+    this.#collectMs = Math.max(collectMsMin, collectFactor * (performance.now() - startedAt));
+    if (page !== undefined && startedAt >= this.#askedAt) {
+      this.#askedAt = startedAt;
+      this.#commands = page.commands;
+      this.#next = page.next ?? "";
+      this.keptFrom = Date.parse(page.keptFrom);
+    }
+    this.#onChange();
+    await this.#loadLabels();
+  }
+
+  /** Asks for the names of links as they were typed, if the log has a name that is new. */
+  async #loadLabels(): Promise<void> {
+    const { labels, hasSecret, status } = this.#ring;
+    const names = this.#commands.flatMap(({ by = "" }) => labels.has(by) || !/^[a-z][\w-]*$/i.test(by) ? [] : [by]);
+    if (names.length === 0 || !hasSecret || status?.user !== undefined) return;
+    for (const name of names) labels.set(name, name);
+    const { shares = [], ended = [], expired = [] } = await readJson("shares.json") ?? {};
+    for (const { name, label = name } of [...shares, ...ended, ...expired]) labels.set(name, label);
+    this.#onChange();
+  }
+
+  async loadMore(): Promise<void> {
+    const page = await readLog(this.#next);
+    if (page === undefined) return;
+    this.#commands.push(...page.commands);
+    this.#next = page.next ?? "";
+    this.#onChange();
+  }
+}
+
+/** @param before the cursor of a page of older commands; absent for the newest ones */
+function readLog(before?: string): Promise<{ commands: Command[]; next?: string; keptFrom: string } | undefined> {
+  return readJson(before === undefined ? "log.json" : `log.json?before=${before}`);
+}
+
+/** @param commands the newest first */
+export function describeCommands(commands: readonly Command[], canUndo: boolean): Deed[] {
+  const undone = new Set<string>();
+  return commands.map((command) => {
+    const { id, by, until, put, deleted, names } = command;
+    const kind = commandKindOf(command);
+    const target = kind.type === "undo" ? kind.id : "";
+    const isUndone = undone.has(id);
+    // An undo has no effect if it was undone itself.
+    if (target !== "" && !isUndone) undone.add(target);
+    const count = put + deleted;
+    const rest = count > Math.min(names.length, namedMax) ? " …" : "";
+    const isPurge = kind.type === "purge";
+    return {
+      at: Date.parse(until),
+      kind: "files",
+      text: target === "" ? describeDeed(command) : `undid a change: ${describeDeed(command)}`,
+      ...(by === undefined ? {} : { by }),
+      names: [...new Set(names)].slice(0, namedMax),
+      more: rest,
+      tone: "plain",
+      icon: target !== "" ? "back" : put === 0 && deleted > 0 ? "bin" : "up",
+      ...(canUndo && id !== "" && !isUndone && !isPurge ? { undo: id } : {}),
+      isUndone,
+      ...(kind.type === "deploy" ? { isDeploy: true } : {}),
+      ...(put === 0 && deleted > 0 ? { isDeletion: true } : {}),
+    };
+  });
+}
+
+/** For example `added 40 photos to holiday/`. */
+function describeDeed({ put, deleted, names, folder, pictures }: Command): string {
+  const [first = ""] = names;
+  if (put + deleted === 1) return `${put === 1 ? "added" : "deleted"} ${first || "a file"}`;
+  const place = folder === undefined ? "" : ` ${deleted === 0 ? "to" : "in"} ${folder}`;
+  const deeds = [
+    ...(put === 0 ? [] : [`added ${formatCount(put, pictures === put ? "photo" : "file")}`]),
+    ...(deleted === 0 ? [] : [`deleted ${formatCount(deleted, "file")}`]),
+  ];
+  return `${deeds.join(" and ")}${place}`;
+}
+
+/**
+ * @param changes the oldest first
+ * @param names the short names by id
+ */
+export function describeChanges(changes: readonly MemberChange[], names: ReadonlyMap<string, string>): Deed[] {
+  const gone = new Set<string>();
+  const groups: { at: number; what: string; servers: Set<string> }[] = [];
+  for (const { at, id, address, status, full } of changes) {
+    const isBack = gone.has(id);
+    if (isLive({ status })) gone.delete(id);
+    else gone.add(id);
+    const what = full ? "full" : status === "joining" && isBack ? "back" : status;
+    const group = groups.findLast((group) => group.what === what && at - group.at < togetherMs);
+    const name = names.get(id) ?? address;
+    // Adds a server only once, as it may change several times, for example during a restart.
+    if (group !== undefined) group.servers.add(name);
+    else groups.push({ at, what, servers: new Set([name]) });
+  }
+  return groups.flatMap(({ at, what, servers: names }) => {
+    const [text, tone, more] = changeWords[what as keyof typeof changeWords] ?? [];
+    if (text === undefined || tone === undefined) return [];
+    const servers = [...names];
+    const [only = "", ...others] = servers;
+    const who = others.length === 0 ? serverName(only) : `${servers.length} servers`;
+    const all = others.length === 0 ? "" : servers.slice(0, 2 * namedMax).join(", ");
+    return [{
+      at,
+      kind: "servers",
+      text: `${who} ${text}`,
+      tone,
+      icon: tone === "bad" ? "close" : "ring",
+      more: all || more || "",
+    }];
+  });
+}
+
+const changeWords: Record<string, readonly [text: string, tone: Deed["tone"], more: string]> = {
+  joining: ["joined", "good", "and fetches every file"],
+  back: ["came back", "good", "and fetches what was missed"],
+  alive: ["caught up", "good", "with every file"],
+  dead: ["stopped answering", "bad", "the others go on"],
+  left: ["left the ring", "plain", "as somebody has wanted"],
+  full: ["ran out of room", "bad", "and takes no new files"],
+};

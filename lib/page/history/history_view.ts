@@ -1,0 +1,118 @@
+/** The history as a list: day by day, with Undo. */
+import { element, find, replaceContent, setText } from "../../browser/element.ts";
+import type { Deed, History } from "./history.ts";
+import { icon } from "../controls/icon.ts";
+import { logIn } from "../login/log_in.ts";
+import { fileRoute } from "../route.ts";
+import { daysBetween } from "../../reports/units.ts";
+
+type Filter = "all" | Deed["kind"];
+
+/** Shows the entries of the history. */
+export class HistoryView {
+  #history;
+  #onUndo;
+  #list = find("history-list", HTMLElement);
+  #more = find("history-more", HTMLButtonElement);
+  #kept = find("history-kept", HTMLElement);
+  #login = find("history-login", HTMLElement);
+  #filters = find("history-filters", HTMLElement);
+  #lookBack = find("look-back", HTMLFormElement);
+  #filter: Filter = "all";
+
+  /** @param actions undo a command, and restore all files as they were at a time, in milliseconds since 1970 */
+  constructor(
+    history: History,
+    { onUndo, onRestore }: { onUndo: (command: string) => void; onRestore: (at: number) => void },
+  ) {
+    this.#history = history;
+    this.#onUndo = onUndo;
+    this.#more.addEventListener("click", () => history.loadMore());
+    this.#login.querySelector("button")?.addEventListener("click", () => logIn());
+    this.#lookBack.addEventListener("submit", (event) => {
+      event.preventDefault();
+      onRestore(new Date(find("look-back-at", HTMLInputElement).value).getTime());
+    });
+    this.#filters.addEventListener("click", ({ target }) => {
+      const chosen = target instanceof Element && target.closest("button")?.dataset.filter;
+      if (!chosen) return;
+      this.#filter = chosen as Filter;
+      this.show();
+    });
+  }
+
+  show(): void {
+    const { deeds, keptFrom, hasMore, isReader } = this.#history;
+    for (const button of this.#filters.querySelectorAll("button")) {
+      button.setAttribute("aria-pressed", `${button.dataset.filter === this.#filter}`);
+    }
+    const shown = deeds.filter(({ kind }) => this.#filter === "all" || kind === this.#filter);
+    const days = Map.groupBy(shown, ({ at }) => dayOf(at));
+    const items = [...days].flatMap((
+      [day, deeds],
+    ) => [
+      element("h2", { class: "sub" }, day),
+      element("ol", {}, ...deeds.map((deed) => deedItem(deed, { onUndo: this.#onUndo }))),
+    ]);
+    const none = element("p", { class: "soft" }, "Nothing has happened yet.");
+    replaceContent(this.#list, ...(items.length === 0 ? [none] : items));
+    this.#more.hidden = !hasMore;
+    this.#login.hidden = !isReader;
+    this.#lookBack.hidden = isReader || keptFrom === 0;
+    const date = new Date(keptFrom).toLocaleDateString("en-GB", { day: "numeric", month: "long" });
+    setText(this.#kept, keptFrom === 0 ? "" : `Every version of every file is kept since ${date}.`);
+  }
+}
+
+/**
+ * One entry of the history, with a button "Undo" if it can be undone.
+ *
+ * @param options `when` replaces the time of day
+ */
+export function deedItem(
+  deed: Deed,
+  { onUndo, when = clockOf(deed.at) }: { onUndo: (command: string) => void; when?: string },
+): HTMLLIElement {
+  const { at, text, by, more, names = [], undo, isUndone } = deed;
+  const time = element("time", { datetime: new Date(at).toISOString() }, when);
+  const links = names.flatMap((
+    name,
+    index,
+  ) => [
+    ...(index === 0 ? [] : [", "]),
+    element("a", { href: fileRoute(name) }, names.length === 1 ? "See its versions" : name),
+  ]);
+  const words = element(
+    "div",
+    {},
+    element("p", {}, ...(by === undefined ? [] : [element("b", {}, by), " "]), text),
+    element("small", {}, ...(isUndone ? ["undone; "] : []), ...links, more),
+  );
+  const button = element("button", { type: "button", "aria-label": undoLabel(deed) }, "Undo");
+  button.addEventListener("click", () => undo !== undefined && onUndo(undo));
+  return element(
+    "li",
+    { class: isUndone ? "undone" : false },
+    time,
+    element("span", { class: `sym ${deed.tone}` }, icon(deed.icon)),
+    words,
+    ...(undo === undefined ? [] : [button]),
+  );
+}
+
+/** The label of a button "Undo" for screen readers. It names the entry, as there are many such buttons. */
+export function undoLabel({ by, text }: Deed): string {
+  return `Undo: ${by === undefined ? "" : `${by} `}${text}`;
+}
+
+function clockOf(at: number): string {
+  return new Date(at).toTimeString().slice(0, 5);
+}
+
+function dayOf(at: number): string {
+  const date = new Date(at);
+  const days = daysBetween(date, new Date());
+  if (days <= 0) return "Today";
+  if (days === 1) return "Yesterday";
+  return date.toLocaleDateString("en-GB", { weekday: "long", day: "numeric", month: "long" });
+}

@@ -1,0 +1,88 @@
+/** The versions of a file: lists and restores them. */
+import { home, ringUrl } from "../addresses.ts";
+import { authorOf } from "./authors.ts";
+import { beginCommand, send } from "../command.ts";
+import { element } from "../../browser/element.ts";
+import { encodeName } from "../files/names.ts";
+import { readJson } from "../read_json.ts";
+import type { Ring } from "../servers/ring.ts";
+import { daysBetween, formatMoment, formatSize } from "../../reports/units.ts";
+
+/** A version, as `versions.json` has it. */
+export interface Version {
+  /** When the version was written. */
+  written: string;
+  stamp: string;
+  /** Whether this version is a deletion. */
+  deleted?: boolean;
+  size?: number;
+  sha256?: string;
+  contentType?: string;
+  /** The IP address of the client. */
+  by?: string;
+}
+
+/** How many versions are shown. */
+const shownMax = 20;
+
+/** Requests the versions of a file, the newest first. The list is empty if this user may not see them. */
+export async function readVersions(name: string): Promise<Version[]> {
+  return (await readJson(`versions.json?${new URLSearchParams({ name })}`))?.versions ?? [];
+}
+
+/** The URL of an older version of a file. */
+export function versionUrl(name: string, { written }: Pick<Version, "written">): string {
+  return ringUrl(home, `at/${written}/${encodeName(name)}`);
+}
+
+/**
+ * Restores a version.
+ *
+ * @returns what was done, and the ID of the command
+ */
+export async function bringBack(
+  name: string,
+  version: Pick<Version, "written" | "stamp">,
+): Promise<{ text: string; command?: string }> {
+  const { id, headers } = beginCommand(`restore ${name}`);
+  const query = new URLSearchParams({ name, stamp: version.stamp });
+  const answer = await send(ringUrl(home, `restore?${query}`), { method: "POST", headers });
+  if ("error" in answer) return { text: `Not brought back: ${answer.error}` };
+  return { text: `The version of ${momentOf(version)} is on all servers again`, command: id };
+}
+
+/** Formats the time of a version. Versions of today include the seconds, as several may be from the same minute. */
+function momentOf({ written }: Pick<Version, "written">): string {
+  const date = new Date(written);
+  return daysBetween(date, new Date()) === 0 ? date.toTimeString().slice(0, 8) : formatMoment(date.getTime());
+}
+
+/**
+ * The list of versions.
+ *
+ * @param versions the newest first
+ * @param options `seen` is the stamp of the version that is shown
+ */
+export function versionList(
+  versions: readonly Version[],
+  { seen, ring, onView }: { seen: string; ring: Ring; onView: (version: Version) => void },
+): HTMLElement {
+  const items = versions.slice(0, shownMax).map((version, index) => {
+    const { stamp, deleted, size = 0, by } = version;
+    const moment = momentOf(version);
+    const details = [...(by === undefined ? [] : [authorOf(by, ring)]), deleted ? "deleted" : formatSize(size)];
+    const view = element(
+      "button",
+      { type: "button", class: "quiet", "aria-label": `View the version of ${moment}` },
+      "View",
+    );
+    view.addEventListener("click", () => onView(version));
+    const end = deleted ? [] : stamp === seen ? [element("small", {}, "shown")] : [view];
+    const kind = stamp === seen && index > 0 ? "seen" : index === 0 && !deleted ? "now" : "";
+    const words = element("span", {}, moment, element("small", {}, details.join(", ")));
+    return element("li", { class: kind }, words, ...end);
+  });
+  const count = versions.filter(({ deleted }) => !deleted).length;
+  const title = count > 1 ? `${count} versions` : "One version";
+  return element("section", { class: "versions" }, element("h3", {}, title), element("ol", {}, ...items));
+}

@@ -1,0 +1,44 @@
+/** A dialog with a code that opens the page on a phone, logged in. */
+import { renderSVG } from "uqr";
+import { home, ringUrl } from "../addresses.ts";
+import { send } from "../command.ts";
+import { element } from "../../browser/element.ts";
+
+const homeScreenHint = "Then choose “Add to home screen” in the phone’s browser, to open it like an app.";
+
+/** Asks the server for a link that works once, within a minute, and shows it as a QR code. */
+export async function showPhoneCode(): Promise<void> {
+  const answer = await send(ringUrl(home, "pass"), { method: "POST" });
+  const content = "error" in answer
+    ? element("p", {}, `There is no code now: ${answer.error}`)
+    : codeOf(new URL((await answer.reply.json()).link, home).href);
+  const close = element("button", { type: "button" }, "Close");
+  const dialog = element(
+    "dialog",
+    { "aria-labelledby": "phone-title" },
+    element("h2", { id: "phone-title" }, "Use on your phone"),
+    element("p", { class: "soft" }, "Scan this with its camera within a minute. It works once."),
+    content,
+    element("p", { class: "small soft" }, homeScreenHint),
+    ...reachWarning(),
+    element("div", { class: "buttons" }, close),
+  );
+  close.addEventListener("click", () => dialog.close());
+  dialog.addEventListener("close", () => dialog.remove());
+  document.body.append(dialog);
+  dialog.showModal();
+}
+
+/** A warning if links to this page work only on this computer; otherwise nothing. */
+export function reachWarning(): HTMLParagraphElement[] {
+  const { hostname } = location;
+  if (!/^(127\.[\d.]+|\[::1\]|(.+\.)?localhost)$/.test(hostname)) return [];
+  const text = `Other devices cannot reach ${hostname}. ` +
+    "Open the page at an address of this computer in your network: the server needs it as --ip.";
+  return [element("p", { class: "small bad" }, text)];
+}
+
+function codeOf(url: string): HTMLImageElement {
+  const src = `data:image/svg+xml,${encodeURIComponent(renderSVG(url, { border: 2 }))}`;
+  return element("img", { src, alt: "QR code", class: "code" });
+}

@@ -1,0 +1,51 @@
+/** Rights of this user: people with a link or a key see only the controls that they can use. */
+import { home, ringUrl } from "../addresses.ts";
+import { find, setText } from "../../browser/element.ts";
+import type { OwnStatus, Ring } from "../servers/ring.ts";
+
+/** Whether this user can only add files, and sees none. */
+export function isAdder({ rights }: OwnStatus | undefined = {}): boolean {
+  return rights !== undefined && rights.read.length === 0 && rights.add.length > 0;
+}
+
+/** Whether this user has a link, or a key for some folders only, and so cannot undo commands or see the servers. */
+export function isGuest({ rights, isLink = false }: OwnStatus | undefined = {}): boolean {
+  return rights !== undefined && (isLink || !rights.write.includes(""));
+}
+
+/**
+ * Leaves the page, with all that it shows, if the link of this user has ended. Returns whether it has. The server closes
+ * the stream of events then, and answers with status 401.
+ */
+export async function leaveIfEnded(): Promise<boolean> {
+  const { link } = document.body.dataset;
+  if (link === undefined) return false;
+  const answer = await fetch(ringUrl(home, "status.json")).catch(() => undefined);
+  const hasEnded = answer?.status === 401 || (answer?.ok && (await answer.json()).needsLogin);
+  // A ticket that is not valid gets the page that says so.
+  if (hasEnded) location.replace(ringUrl(home, `login?ticket=${link}:`));
+  return hasEnded === true;
+}
+
+/** Whether this user can change a file or a folder, at least after a login. */
+export function mayChange({ rights }: OwnStatus | undefined = {}, name: string = ""): boolean {
+  return rights === undefined || rights.write.some((own) => name.startsWith(own));
+}
+
+/** Shows the controls for a folder that this user can use. */
+export function showRights(
+  { status, hasSecret }: Ring,
+  { folder, isPrivate }: { folder: string; isPrivate: boolean },
+): void {
+  const { rights, needsLogin } = status ?? {};
+  const { classList, dataset } = document.body;
+  // In the document, as the parts that are loaded later have copies of this module. It stays when the link ends.
+  if (status?.isLink) dataset.link = status.user;
+  else if (needsLogin !== true) delete dataset.link;
+  classList.toggle("guest", isGuest(status));
+  classList.toggle("reading", !mayChange(status, folder));
+  classList.toggle("adds", rights?.add.some((own) => folder.startsWith(own)) ?? false);
+  classList.toggle("adding", isAdder(status));
+  classList.toggle("owner", hasSecret === true && needsLogin !== true && rights === undefined);
+  setText(find("access", HTMLElement), isPrivate ? "private" : "public");
+}

@@ -1,0 +1,18 @@
+/**
+ * Parts of the page that only some users need. They are in a script of their own, so that the page opens faster:
+ * {@linkcode loadOnDemand} in `load_on_demand.ts` loads it.
+ */
+export { startDownload } from "./files/download.ts";
+export { takeInbox } from "./uploads/inbox_dialog.ts";
+export { showLogins } from "./login/logins.ts";
+export { MirrorsView } from "./servers/mirrors_view.ts";
+export { Notifications } from "./servers/notifications.ts";
+export { showPhoneCode } from "./login/phone.ts";
+export { withPhotoDate } from "./photos/photo_dates.ts";
+export { showPreview } from "./files/preview.ts";
+export { ServerPanel } from "./servers/server_panel.ts";
+export { openSharing } from "./files/sharing.ts";
+export { TakenOrder } from "./photos/taken_order.ts";
+export { Thumbnails } from "./photos/thumbnails.ts";
+export { Uploads } from "./uploads/uploads.ts";
+export { Viewer } from "./photos/viewer.ts";

@@ -1,0 +1,550 @@
+/**
+ * The entry point of the page: connects the events of the servers and the actions of the user with the parts of the
+ * page.
+ */
+import { firstList } from "./files/first_list.ts"; // first, as it sends a request
+import { home, keepLink, lacksFiles, ringUrl } from "./addresses.ts";
+import { announce } from "./controls/announcer.ts";
+import { Circle, keyOf } from "./servers/circle.ts";
+import { beginCommand, noteClock, restoreAll, undoCommand } from "./command.ts";
+import { deleteFiles } from "./files/deletion.ts";
+import { Deploys } from "./history/deploys.ts";
+import { startDropZone } from "./uploads/drop_zone.ts";
+import { chooseFiles, type NamedFile, placeFiles, withDates } from "./uploads/dropped.ts";
+import { element, find, replaceContent, setAttributes, setText } from "../browser/element.ts";
+import { factsOf } from "./servers/facts.ts";
+import { isFolder } from "./files/file_kind.ts";
+import { FileList } from "./files/file_list.ts";
+import { FilePanel } from "./files/file_panel.ts";
+import { History } from "./history/history.ts";
+import { HistoryView, undoLabel } from "./history/history_view.ts";
+import { Hops } from "./servers/hops.ts";
+import { hasInbox, openInbox } from "./uploads/inbox.ts";
+import { showInvitation } from "./servers/invitation.ts";
+import { loadOnDemand } from "./load_on_demand.ts";
+import { mayWrite } from "./login/log_in.ts";
+import { LoginMenu } from "./login/login_menu.ts";
+import { isIp, type Member, stateOf } from "../reports/members.ts";
+import type { MirrorsView } from "./servers/mirrors_view.ts";
+import { overlap, parentOf } from "./files/names.ts";
+import type { Notifications } from "./servers/notifications.ts";
+import { NumbersPanel } from "./servers/numbers.ts";
+import { Panel } from "./controls/panel.ts";
+import { ask } from "./controls/question.ts";
+import { makeFolder, moveSelected, moveTo, rename } from "./files/renaming.ts";
+import { isAdder, isGuest, leaveIfEnded, showRights } from "./login/rights.ts";
+import { Ring } from "./servers/ring.ts";
+import { fileRoute, parts, readRoute } from "./route.ts";
+import { Selection } from "./files/selection.ts";
+import type { ServerPanel } from "./servers/server_panel.ts";
+import { ServersView } from "./servers/servers_view.ts";
+import { addRoute, describeState } from "../reports/state.ts";
+import { StateView } from "./servers/state_view.ts";
+import { notificationsKey, readStored } from "../browser/stored.ts";
+import { startTheme } from "../browser/theme.ts";
+import { TimeSlider } from "./history/time_slider.ts";
+import { Toast } from "./controls/toast.ts";
+import { formatBriefly, formatCount, formatExactly } from "../reports/units.ts";
+import type { Uploads } from "./uploads/uploads.ts";
+import { bringBack } from "./history/versions.ts";
+
+/** How often parts that depend on the time are refreshed, in milliseconds. */
+const refreshMs = 1000;
+
+/**
+ * How long the picture shows a message on its way from one server to the next, in milliseconds. A file takes `roundMs`
+ * for the whole circle.
+ */
+const checkMs = 800;
+const roundMs = 2600;
+const hopMs = { min: 260, max: 850 };
+
+/**
+ * Servers send CHECKs all the time, and drawing them costs battery power. So they are drawn only for `checksShownMs` in
+ * each period of `checksPauseMs`, in milliseconds.
+ */
+const checksShownMs = 900;
+const checksPauseMs = 12_000;
+
+/** How many entries of the history the right column shows. */
+const latelyMax = 5;
+
+let checksShownFrom = -Infinity;
+
+startTheme(find("theme", HTMLButtonElement));
+const toast = new Toast(announce);
+const selection = new Selection(announce);
+const files = new FileList(selection, {
+  firstList,
+  onDelete: remove,
+  onBringBack: async (name, version) => showDone(await bringBack(name, version)),
+  onUndo: undo,
+  onMove: async (names, folder) => showMoved(await moveTo(folder, names)),
+  onShow: () => showRights(ring, files),
+});
+const timeSlider = new TimeSlider({
+  onLook: (at) => {
+    files.lookBack(at);
+    showRing();
+  },
+  onBringBack: async (at) => {
+    if (await restoreTo(at, files.folder)) timeSlider.close();
+  },
+});
+const ring = new Ring({
+  onMembers: handleMembers,
+  onNumbers: (id, numbers, previous) => {
+    if (id === ring.ownId && numbers.clock !== undefined) noteClock(numbers.clock);
+    numbersPanel.handle(numbers, previous);
+    // Shows the number of files as soon as a server reports it.
+    if (previous === undefined) showRing();
+  },
+  onHop: (hop) => {
+    if (!document.hidden && (hop.message !== "CHECK" || isCheckShown())) hops.handle(hop);
+  },
+  onFile: (id, change) => {
+    uploads?.handleStored(id, change.record.name);
+    if (id !== ring.ownId) return;
+    files.apply(change.record);
+    history.refresh();
+    const { part, rest } = readRoute();
+    if (part === "files" && rest === change.record.name) filePanel.show(rest, files.entryOf(rest));
+  },
+  onLock: () => files.locks.load(),
+  onOwn: handleOwn,
+});
+/** Absent until files are added. */
+let uploads: Uploads | undefined;
+const history = new History(ring, showHistory);
+const historyView = new HistoryView(history, { onUndo: undoFromHistory, onRestore: restoreTo });
+const deploys = new Deploys(ring, history, { onDone: showDone, onUndo: undoFromHistory });
+/** Absent while it is loading, or if it cannot be loaded. */
+let notifications: Notifications | undefined;
+const numbersPanel = new NumbersPanel();
+const panel = new Panel();
+const filePanel = new FilePanel(panel, ring, {
+  onRename: async (name) => {
+    const renamed = await rename(name);
+    if (renamed === undefined) return;
+    if ("error" in renamed) return toast.show(`Not renamed: ${renamed.error}`);
+    location.replace(fileRoute(renamed.name));
+    const { name: to, command } = renamed;
+    showDone({ text: `Renamed to ${to}`, command, names: [name, to] });
+  },
+  onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
+  onDelete: remove,
+  onBringBack: async (name, version) => showDone(await bringBack(name, version)),
+});
+const loginMenu = new LoginMenu(() => {
+  ring.handleLogin();
+  files.load();
+  history.load();
+});
+const state = new StateView(find("state", HTMLElement), { save: () => download([""]) });
+const picture = new Circle(find("picture", HTMLElement), {
+  width: 348,
+  radius: 104,
+  radiusMany: 126,
+  size: 15,
+  labelsMax: 8,
+  isTerse: true,
+});
+const serversView = new ServersView();
+/** Absent until {@linkcode loadServerParts} is done. */
+let serverPanel: ServerPanel | undefined;
+/** The same. */
+let mirrorsView: MirrorsView | undefined;
+const circles = [picture, state.circle, serversView.circle];
+const hops = new Hops((travel) => {
+  for (const circle of circles) circle.add(travel);
+}, (message) => {
+  const share = roundMs / Math.max(1, ring.circle.length);
+  return message === "CHECK" ? checkMs : Math.max(hopMs.min, Math.min(hopMs.max, share));
+});
+
+find("selection-download", HTMLButtonElement).addEventListener("click", () => {
+  download(selection.names);
+});
+find("selection-delete", HTMLButtonElement).addEventListener("click", () => remove(selection.names));
+find("selection-move", HTMLButtonElement).addEventListener("click", async () => {
+  showMoved(await moveSelected(selection.names, files.shown.filter(isFolder).map(({ name }) => name)));
+});
+find("new-folder", HTMLButtonElement).addEventListener("click", async () => {
+  const made = await makeFolder(files.folder);
+  if (made === undefined) return;
+  if ("error" in made) toast.show(`No folder was made: ${made.error}`);
+  else location.hash = fileRoute(made.name);
+});
+find("use-phone", HTMLButtonElement).addEventListener("click", async () => {
+  (await loadOnDemand()).showPhoneCode();
+});
+find("logins", HTMLButtonElement).addEventListener("click", async () => {
+  (await loadOnDemand()).showLogins();
+});
+find("share", HTMLButtonElement).addEventListener("click", () => share({ name: files.folder }));
+find("download-all", HTMLButtonElement).addEventListener("click", () => download(files.wholeList));
+startDropZone((chosen) => addFiles(chosen, files));
+openInbox(ringUrl(home));
+showLegend();
+addEventListener("hashchange", showRoute);
+// The user may come back from a terminal, and have made the first preview there.
+addEventListener("focus", showDeploys);
+find("skip", HTMLElement).addEventListener("click", (event) => {
+  // Sets the focus here, because following the link would replace the route, and leave the folder.
+  event.preventDefault();
+  find("main", HTMLElement).focus();
+});
+document.addEventListener("keydown", (event) => {
+  const { key, ctrlKey, metaKey, shiftKey, target } = event;
+  const search = find("files-search", HTMLInputElement);
+  const field = target instanceof Element ? target.closest("input:not([type=checkbox]), dialog") : null;
+  if (key === "/" && field === null) {
+    event.preventDefault();
+    search.focus();
+  }
+  // Undo also works in an empty search field, which gets the focus after the last file of a folder was deleted.
+  const hasText = field !== null && (field !== search || search.value !== "");
+  if (key === "z" && (ctrlKey || metaKey) && !shiftKey && !hasText) toast.press("Undo");
+});
+setInterval(() => {
+  showRing();
+  notifications?.look(ring);
+  ring.staysAwake = notifications?.isOn ?? false;
+}, refreshMs);
+showRing();
+showRoute();
+ring.start();
+receiveShared();
+if (readStored(notificationsKey) !== undefined) loadServerParts();
+
+/** Loads the panel of a server, the mirrors and the notifications, which people who came for their files do not need. */
+async function loadServerParts(): Promise<void> {
+  try {
+    const { MirrorsView, Notifications, ServerPanel } = await loadOnDemand();
+    mirrorsView ??= new MirrorsView();
+    serverPanel ??= new ServerPanel(panel, (text) => toast.show(text));
+    if (canNotify()) notifications ??= new Notifications((text) => toast.show(text));
+    showRing();
+  } catch (error) {
+    // The server did not answer, which the top of the page says.
+    if (!(error instanceof TypeError)) throw error;
+  }
+}
+
+/** @param names of files and folders; empty for the folder with all files */
+async function download(names: readonly string[]): Promise<void> {
+  const parts = await loadOnDemand().catch(() => undefined);
+  if (parts === undefined) return toast.show("Not downloaded: the server did not answer.");
+  const said = await parts.startDownload(names);
+  if (said !== undefined) toast.show(said);
+}
+
+/** Opens the dialog that shares a folder or a file. */
+async function share(
+  { name, isPrivate = files.isPrivate }: { name: string; isPrivate?: boolean | undefined },
+): Promise<void> {
+  const { openSharing } = await loadOnDemand();
+  await openSharing(name, { isPrivate, onAccess: () => files.load() });
+}
+
+async function addFiles(chosen: readonly NamedFile[], place: { folder: string; isEmpty: boolean }): Promise<void> {
+  const { wanted, note } = chooseFiles(chosen);
+  // Returns to the present, because past files cannot be changed.
+  timeSlider.close();
+  if (wanted.length === 0 && note !== "") toast.show(note);
+  // A browser that is refused during an upload sends the rest of the file before it reads the answer.
+  if (wanted.length === 0 || !await mayWrite()) return;
+  while (uploads === undefined) {
+    const parts = await loadOnDemand().catch(() => undefined);
+    if (parts !== undefined) {
+      uploads ??= new parts.Uploads(ring, { onDone: showDone, beginCommand });
+    } else {
+      toast.show("No connection. The uploads wait, and begin by themselves.");
+      await new Promise((resolve) => setTimeout(resolve, refreshMs));
+    }
+  }
+  await uploads.add(await withDates(placeFiles(wanted, place)), note);
+}
+
+/** Adds the files that another app has sent with the share menu of the phone, if there are any. */
+async function receiveShared(): Promise<void> {
+  if (!await hasInbox() || !await mayWrite()) return;
+  const [{ takeInbox }] = await Promise.all([loadOnDemand(), ring.loadStatus()]);
+  const taken = await takeInbox(ring);
+  if (taken === undefined) return;
+  const { folder } = taken;
+  location.hash = fileRoute(folder);
+  await addFiles(taken.files.map((file) => ({ name: file.name, file })), { folder, isEmpty: false });
+}
+
+/** Whether the browser allows notifications: only over HTTPS, and for pages from the same machine. */
+function canNotify(): boolean {
+  return isSecureContext && "Notification" in globalThis;
+}
+
+/** Whether CHECKs are drawn at the moment. */
+function isCheckShown(): boolean {
+  const now = performance.now();
+  if (now - checksShownFrom > checksPauseMs) checksShownFrom = now;
+  return now - checksShownFrom < checksShownMs;
+}
+
+/** Shows the part of the page, and the file or server, that the route points to. */
+function showRoute(): Promise<void> | undefined {
+  const { part, rest } = readRoute();
+  for (const tab of find("tabs", HTMLElement).querySelectorAll("a")) {
+    setAttributes(tab, { "aria-current": tab.hash === `#/${part}` && "page" });
+  }
+  for (const id of parts) {
+    find(id, HTMLElement).hidden = part !== id;
+  }
+  find("add", HTMLElement).hidden = part !== "servers";
+  document.body.classList.toggle("servers-here", part === "servers");
+  if (part === "files") {
+    files.show(rest);
+    if (rest !== "" && !rest.endsWith("/")) return filePanel.show(rest, files.entryOf(rest));
+  }
+  if (part === "servers") loadServerParts();
+  showHistory();
+  if (rest === "" || part !== "servers") panel.close();
+  showRing();
+  // Scrolls to the command, which is below the servers on narrow screens.
+  if (location.hash === addRoute) find("add", HTMLElement).scrollIntoView({ block: "center" });
+}
+
+/** Shows the servers as they are now. */
+function showRing(): void {
+  if (ring.isAsleep) {
+    document.title = "ring";
+    return;
+  }
+  const past = readRoute().part === "files" ? files.past : undefined;
+  const facts = factsOf(ring, { uploads: uploads?.left ?? 0, ...(past === undefined ? {} : { past }) });
+  const { servers, files: count } = facts;
+  state.show(describeState(facts), servers);
+  // Uploads wait for the line, so people on a train can go on adding files.
+  const isStopped = facts.silentSince !== undefined && !facts.isGuest && !uploads?.left;
+  document.body.classList.toggle("stopped", isStopped);
+  for (const id of ["view", "rail"]) find(id, HTMLElement).inert = isStopped;
+  setText(find("server-count", HTMLElement), formatCount(servers.length, "server"));
+  const { part, rest } = readRoute();
+  if (part === "servers") {
+    serversView.show(servers, rest);
+    mirrorsView?.show(ring);
+    showInvitation(ring);
+    const chosen = servers.find(({ address }) => address === rest);
+    if (chosen !== undefined) serverPanel?.show(chosen);
+    // Closes the panel if the server was forgotten, or is not in the list yet.
+    else if (servers.length > 0) panel.close();
+  }
+  const isEqual = servers.every(({ state, equality }) => state === "alive" && equality === "equal");
+  picture.show(servers, {
+    title: count === undefined ? "" : count.toLocaleString("en"),
+    text: count === undefined ? "" : isEqual && servers.length > 1 ? "files on each" : "files",
+  });
+}
+
+function handleMembers(members: readonly Member[], previous: readonly Member[]): void {
+  const states = [members, previous].map((list) => JSON.stringify(list.map(stateOf)));
+  if (previous.length > 0 && states[0] !== states[1]) history.refresh();
+  showRing();
+  showElsewhere();
+  keepLink(ring.status);
+  files.areReadable = !lacksFiles(ring.status);
+  files.isForAdding = isAdder(ring.status);
+  files.needsLogin = ring.status?.needsLogin === true;
+  showRights(ring, files);
+  loginMenu.show(ring);
+  showWhere();
+}
+
+/** Shows the first domain of the server in the header, or else its address, and when its certificate expires. */
+function showWhere(): void {
+  const { status, members, ownId } = ring;
+  const site = status?.sites?.find(({ url }) => !isIp(new URL(url).hostname));
+  const own = members.find(({ id }) => id === ownId);
+  const name = site === undefined ? own?.name ?? own?.address ?? "" : new URL(site.url).host;
+  const { certifiedUntil } = status ?? {};
+  const until = certifiedUntil === undefined
+    ? ""
+    : `Certificate valid to ${new Date(certifiedUntil).toISOString().slice(0, 10)}`;
+  const where = find("where", HTMLElement);
+  setText(where, name);
+  where.title = until;
+}
+
+/** @param isHeard whether the stream of events from the server that the page came from is open */
+async function handleOwn(isHeard: boolean): Promise<undefined> {
+  // The files are read again when the server answers again, as the page has missed events meanwhile.
+  if (!isHeard) {
+    files.stopLoading();
+    return void await leaveIfEnded();
+  }
+  const loaded = files.load();
+  // Reads the history after the files, because the history of a large ring keeps the server busy for a while.
+  if (readRoute().part === "files") await loaded;
+  await history.load();
+}
+
+/** If the page cannot connect to all servers from its present address, shows a link to the address where it can. */
+function showElsewhere(): void {
+  const { properHref } = ring;
+  const link = find("elsewhere-link", HTMLAnchorElement);
+  find("elsewhere", HTMLElement).hidden = properHref === "";
+  setText(link, properHref);
+  link.href = properHref;
+}
+
+/** @param names of files and folders to delete */
+async function remove(names: readonly string[]): Promise<void> {
+  const { undoBytes, mounts = [] } = ring.status ?? {};
+  const inBucket = overlap(names, mounts) ? "The ring keeps no older versions of files in a bucket" : "";
+  const done = await deleteFiles(names, {
+    loss: undoBytes === undefined ? "The servers keep no older versions" : inBucket,
+    onProgress: (text) => toast.show(text, { isLasting: true }),
+  });
+  if (done === undefined) return;
+  selection.clear();
+  const { part, rest } = readRoute();
+  if (part === "files" && names.includes(rest)) location.replace(fileRoute(parentOf(rest)));
+  showDone(done);
+  // Reloads the history now: an empty list needs it to show the time of the deletion, and Undo.
+  history.load();
+}
+
+function showMoved(moved: Awaited<ReturnType<typeof moveSelected>>): void {
+  if (moved === undefined) return;
+  selection.clear();
+  showDone(moved);
+}
+
+/** @param done what was done, the ID of the command for Undo, and its files */
+function showDone(
+  { text, command, names = [] }: { text: string; command?: string | undefined; names?: readonly string[] },
+): void {
+  const { undoBytes, mounts = [] } = ring.status ?? {};
+  // The ring keeps no older versions of files in a bucket.
+  const canUndo = command !== undefined && undoBytes !== undefined && !overlap(names, mounts) && !isGuest(ring.status);
+  toast.show(text, canUndo ? { action: "Undo", act: () => undo(command) } : {});
+  // Updates the numbers of files in folders at once. The events of the servers only contain single files.
+  files.load();
+}
+
+/** Undoes a command of the history. Asks first if this deletes files. */
+async function undoFromHistory(command: string): Promise<void> {
+  const plan = await undoCommand(command, { isDryRun: true });
+  if ("error" in plan) return showUndone(plan);
+  const { deleted } = plan.done;
+  const { names = [] } = history.deeds.find(({ undo }) => undo === command) ?? {};
+  const more = deleted > names.length ? " …" : "";
+  const answer = deleted === 0 ? "" : await ask({
+    title: `Undo this, and delete ${formatCount(deleted, "file")}?`,
+    text: `${names.join(", ")}${more}. You can bring ${deleted === 1 ? "it" : "them"} back.`,
+    confirm: "Undo",
+  });
+  if (answer !== undefined) await undo(command);
+}
+
+async function undo(command: string): Promise<void> {
+  toast.show("Taking it back…", { isLasting: true });
+  showUndone(await undoCommand(command));
+}
+
+/**
+ * Restores all files, or a folder, as they were at a time. Returns whether this was done.
+ *
+ * @param at in milliseconds since 1970
+ */
+async function restoreTo(at: number, folder: string = ""): Promise<boolean> {
+  const plan = await restoreAll(at, { folder, isDryRun: true });
+  if ("error" in plan || plan.done.restored + plan.done.deleted === 0) {
+    showUndone(plan);
+    return false;
+  }
+  const { restored, deleted } = plan.done;
+  const answer = await ask({
+    title: `Bring ${folder || "everything"} back to ${formatExactly(at)}?`,
+    text: `This ${
+      [
+        ...(restored === 0 ? [] : [`brings back ${formatCount(restored, "file")}`]),
+        ...(deleted === 0 ? [] : [`deletes ${formatCount(deleted, "file")} that did not exist then`]),
+      ].join(", and ")
+    }. You can undo it.`,
+    confirm: "Bring it back",
+  });
+  if (answer === undefined) return false;
+  const restoredAll = await restoreAll(at, { folder, isDryRun: false });
+  showUndone(restoredAll);
+  return !("error" in restoredAll);
+}
+
+function showUndone(undone: Awaited<ReturnType<typeof undoCommand>>): void {
+  if ("error" in undone) return toast.show(`Not taken back: ${undone.error}`);
+  const { restored, deleted, kept, names } = undone.done;
+  const parts = [
+    ...(restored === 0 ? [] : [`${formatCount(restored, "file")} restored`]),
+    ...(deleted === 0 ? [] : [`${formatCount(deleted, "file")} deleted`]),
+    ...(kept === 0 ? [] : [
+      `${
+        kept === 1 ? `${names[0]} was` : `${formatCount(kept, "file")} were`
+      } kept: changed since then, or the old version is gone`,
+    ]),
+  ];
+  showDone({
+    text: parts.join(", ") || "Nothing has changed since",
+    ...(restored + deleted === 0 ? {} : { command: undone.id }),
+  });
+  history.refresh();
+}
+
+function showHistory(): void {
+  const canLookBack = ring.status?.undoBytes !== undefined && !history.isReader;
+  timeSlider.offer(canLookBack ? history.keptFrom : 0);
+  if (readRoute().part === "history") historyView.show();
+  showDeploys();
+  const deeds = history.deeds.slice(0, latelyMax);
+  files.noteLast(history.deeds.find(({ kind }) => kind === "files"));
+  const items = deeds.map((deed) => {
+    const { at, by, text, tone, isUndone, undo: id } = deed;
+    const words = element("p", {}, `${by === undefined ? "" : `${by} `}${text} `);
+    if (isUndone) words.append(element("span", { class: "soft" }, "(undone)"));
+    if (id !== undefined) {
+      const attributes = { type: "button", class: "link", "aria-label": undoLabel(deed) };
+      const button = element("button", attributes, "Undo");
+      button.addEventListener("click", () => undoFromHistory(id));
+      words.append(button);
+    }
+    const time = element("time", { datetime: new Date(at).toISOString() }, formatBriefly(at));
+    return element("li", { class: tone }, time, words);
+  });
+  const list = find("lately", HTMLElement);
+  replaceContent(list, ...items);
+  const isTold = items.length === 0 || readRoute().part === "history";
+  if (list.parentElement !== null) list.parentElement.hidden = isTold;
+}
+
+/** Shows the tab with deploys as soon as there is one. The server shows previews only to users who may write. */
+async function showDeploys(): Promise<true | undefined> {
+  const tab = find("deploys-tab", HTMLElement);
+  const { status } = ring;
+  if (status === undefined || history.isReader) return tab.hidden = true;
+  const isShown = readRoute().part === "deploys";
+  if (isShown || !deploys.isUsed) await deploys.load();
+  tab.hidden = !isShown && !deploys.isUsed;
+}
+
+function showLegend(): void {
+  const rows = [
+    ["alive", "has the same files as the others"],
+    ["joining", "catches up"],
+    ["full", "is full"],
+    ["slow", "answers slowly"],
+    ["dead", "does not answer; its place is kept"],
+    ["left", "has left the ring on request"],
+  ] as const;
+  find("legend", HTMLElement).replaceChildren(
+    ...rows.map(([state, text]) =>
+      element("li", {}, keyOf({ state, isOwn: false, equality: "equal", share: 0.6 }), element("span", {}, text))
+    ),
+  );
+}

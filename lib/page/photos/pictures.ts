@@ -1,0 +1,37 @@
+/** The addresses of the small pictures that the server makes of photos (`lib/photos/pictures.ts`). */
+import { home, ringUrl } from "../addresses.ts";
+import type { Entry } from "../files/folder.ts";
+
+/** A file, and where it is. */
+export interface Source {
+  name: string;
+  url: string;
+  contentType?: string | undefined;
+  /** In bytes. */
+  size?: number | undefined;
+  /** A time at which it was current, if it is an older version. */
+  written?: string;
+}
+
+export type Photo = Source & Entry;
+
+/** The most bytes of a small picture. A photo that has no more is shown as it is. */
+const bytesMax = { tile: 29_000, screen: 490_000 };
+
+/** The types that all browsers show, and those that only Safari does. */
+const commonType = /^image\/(?:jpeg|a?png|gif|webp|avif|svg|bmp|.*icon)/;
+const appleType = /^image\/(?:hei[cf]|tiff|jxl)/;
+
+export function canShow({ contentType = "" }: Source): boolean {
+  return commonType.test(contentType) || (appleType.test(contentType) && navigator.vendor.startsWith("Apple"));
+}
+
+/** The URL of a small picture; `undefined` if the file itself is better: it is small, or it moves. */
+export function pictureUrl(file: Source, size: "tile" | "screen"): string | undefined {
+  const { name, contentType = "", size: bytes = Infinity, written } = file;
+  const isSmall = bytes <= (contentType.includes("svg") ? bytesMax.screen : bytesMax[size]);
+  const moves = contentType.startsWith("video/") || (size === "screen" && /gif/.test(contentType));
+  if (moves || (isSmall && canShow(file))) return undefined;
+  const query = new URLSearchParams({ name, size, ...(written && { at: written }) });
+  return ringUrl(home, `picture?${query}`);
+}

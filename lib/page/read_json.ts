@@ -1,0 +1,22 @@
+/** Reads JSON from the server that the page came from. */
+import { home, ringUrl } from "./addresses.ts";
+
+/** A parsed answer of a server. The page does not check it: the same program has sent both. */
+// deno-lint-ignore no-explicit-any
+export type ServerJson = any;
+
+/**
+ * Returns the answer, or `undefined` if the server does not answer or refuses. The top of the page already shows that
+ * the server does not answer.
+ *
+ * @param path below `/_ring/`
+ */
+export async function readJson(path: string): Promise<ServerJson> {
+  try {
+    const answer = await fetch(ringUrl(home, path));
+    return answer.ok ? await answer.json() : undefined;
+  } catch (error) {
+    if (error instanceof TypeError || error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}

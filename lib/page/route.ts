@@ -1,0 +1,38 @@
+/**
+ * The route: the part after the `#` of the address. It contains the shown part of the page, and the chosen file or
+ * server. So the browser's Back button works, and files and servers have links.
+ */
+
+import { encodeName } from "./files/names.ts";
+
+type Part = "files" | "deploys" | "history" | "servers";
+
+export const parts = ["files", "deploys", "history", "servers"] as const;
+
+/**
+ * The current route, or that of a link. For files `rest` is the name of a file, or of a folder with a slash at its end.
+ */
+export function readRoute(hash: string = location.hash): { part: Part; rest: string } {
+  const [, name = "", encoded = ""] = /^#\/([a-z]+)\/?(.*)$/.exec(hash) ?? [];
+  const part = parts.find((part) => part === name) ?? "files";
+  return { part, rest: decode(encoded) };
+}
+
+/** @param name of a file or a folder; empty for all files */
+export function fileRoute(name: string): string {
+  return `#/files/${encodeName(name)}`;
+}
+
+export function serverRoute(address: string): string {
+  return `#/servers/${encodeURIComponent(address)}`;
+}
+
+function decode(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch (error) {
+    // The encoding in the address is invalid.
+    if (error instanceof URIError) return "";
+    throw error;
+  }
+}

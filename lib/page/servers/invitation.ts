@@ -1,0 +1,33 @@
+/** The invitation: shows how to add a server to the ring. */
+import { home, ringUrl } from "../addresses.ts";
+import { send } from "../command.ts";
+import { copyLine } from "../controls/copy_line.ts";
+import { element, find, setText } from "../../browser/element.ts";
+import { joinCommand } from "./join_command.ts";
+import type { Ring } from "./ring.ts";
+import { formatMoment } from "../../reports/units.ts";
+
+let shown = "";
+
+/** Shows the command that adds a server, or a button that creates an invitation. */
+export function showInvitation(ring: Ring): void {
+  const [first] = ring.circle;
+  if (first === undefined || ring.status === undefined) return;
+  const { takesInvitations } = ring;
+  const command = takesInvitations ? "" : joinCommand(first, ring);
+  if (shown === `${takesInvitations} ${command}`) return;
+  shown = `${takesInvitations} ${command}`;
+  const host = find("invitation", HTMLElement);
+  if (!takesInvitations) return host.replaceChildren(copyLine(command));
+  const button = element("button", { type: "button" }, "Make an invitation");
+  const note = element("p", { class: "small soft" });
+  button.addEventListener("click", async () => {
+    const answer = await send(ringUrl(home, "invite"), { method: "POST" });
+    if ("error" in answer) return setText(note, answer.error);
+    const { invitation, until } = await answer.reply.json();
+    setText(note, `Valid until ${formatMoment(until)}. It gives access to all files: send it to people you trust.`);
+    host.replaceChildren(copyLine(`ring server --join ${invitation}`), note, button);
+    setText(button, "Make another");
+  });
+  host.replaceChildren(button, note);
+}

@@ -1,0 +1,58 @@
+/** Numbers: how busy the whole ring is, second by second. */
+import { find } from "../../browser/element.ts";
+import { Plot } from "./plot.ts";
+import type { Numbers } from "./ring.ts";
+
+/** How often the plots get a new sample, in milliseconds. */
+const tickMs = 1000;
+
+/** After this time without numbers from any server, the plots show no current value, in milliseconds. */
+const silentMs = 5000;
+
+/** Adds up the numbers of all servers. */
+export class NumbersPanel {
+  #requests = new Plot(find("plot-requests", HTMLElement), formatRate);
+  #puts = new Plot(find("plot-puts", HTMLElement), formatRate);
+  #latency = new Plot(find("plot-latency", HTMLElement), formatMilliseconds);
+  #sum = { requests: 0, puts: 0, latency: 0 };
+  #hasNews = false;
+  /** When the plots got their last sample, in milliseconds of `performance.now()`. */
+  #plottedAt = 0;
+
+  constructor() {
+    setInterval(() => this.#tick(), tickMs);
+  }
+
+  /** @param previous the previous numbers of the same server */
+  handle(numbers: Numbers, previous: Numbers | undefined): void {
+    if (previous === undefined) return;
+    this.#hasNews = true;
+    // A lower counter means that the server was restarted.
+    this.#sum.requests += Math.max(0, numbers.requests - previous.requests);
+    this.#sum.puts += Math.max(0, numbers.puts - previous.puts);
+    this.#sum.latency = Math.max(this.#sum.latency, numbers.latencyMs?.p99 ?? 0);
+  }
+
+  #tick(): void {
+    const now = performance.now();
+    if (!this.#hasNews) {
+      if (now - this.#plottedAt < silentMs) return;
+      for (const plot of [this.#requests, this.#puts, this.#latency]) plot.clearValue();
+      return;
+    }
+    this.#plottedAt = now;
+    this.#requests.add(this.#sum.requests);
+    this.#puts.add(this.#sum.puts);
+    this.#latency.add(this.#sum.latency);
+    this.#sum = { requests: 0, puts: 0, latency: 0 };
+    this.#hasNews = false;
+  }
+}
+
+function formatRate(value: number): string {
+  return `${value.toLocaleString("en")} /s`;
+}
+
+function formatMilliseconds(value: number): string {
+  return `${value < 1 ? value.toFixed(2) : value < 10 ? value.toFixed(1) : Math.round(value).toLocaleString("en")} ms`;
+}

@@ -1,0 +1,437 @@
+/**
+ * The state of the ring, combined from the events of all servers. The rest of the page shows it. The page has a stream
+ * of events from each server.
+ */
+import type { Hop } from "../../browser/travel.ts";
+import { home, ringUrl } from "../addresses.ts";
+import { isHidden, isLive, type Member, mergeLists } from "../../reports/members.ts";
+import { readJson, type ServerJson } from "../read_json.ts";
+import type { Equality, State } from "../../reports/state.ts";
+import { type EventType, Streams } from "./streams.ts";
+import { stampMillis } from "../../reports/units.ts";
+
+/** The numbers that a server reports every second. Counters start at 0 when the server starts. */
+export interface Numbers {
+  requests: number;
+  puts: number;
+  files: number;
+  /** The size of all files; like the following properties, absent if the server has an older version. */
+  storedBytes?: number;
+  /** The size of older versions, and of the log. */
+  pastBytes?: { versions: number; log: number };
+  /** Whether `files` and `storedBytes` are 0, as this user may not read all files. */
+  hidesTotals?: true;
+  /** How many more bytes the server can store. */
+  bytesLeft?: number;
+  version?: string;
+  uptimeSeconds?: number;
+  /** Milliseconds since 1970. */
+  clock?: number;
+  /** How far `clock` is ahead of the browser's clock. */
+  aheadMs?: number;
+  digest: string;
+  latencyMs: { p50: number; p99: number };
+}
+
+/** A change of a member that the server has noticed, possibly long before the page was opened. */
+export interface MemberChange {
+  /** Milliseconds since 1970. */
+  at: number;
+  id: string;
+  address: string;
+  status: "joining" | "alive" | "dead" | "left" | "forgotten";
+  full?: true;
+}
+
+/** The status of the server that the page came from, as far as the page needs it. */
+export interface OwnStatus {
+  ticket?: string;
+  /** Lets uploads go on at another server. */
+  uploadTicket?: string;
+  /** The address of its page for other servers and browsers. */
+  web?: string;
+  /** The origin of the page, if that is not the site's. */
+  page?: string;
+  /** The addresses of its files for browsers. */
+  sites?: readonly { url: string; path?: string; folder: string }[];
+  /** With their names, which later events leave out. */
+  members?: readonly Member[];
+  /** The IP address of this browser, as the history has it. */
+  client?: string;
+  takesInvitations?: boolean;
+  /** Whether this user has to log in to change files. */
+  needsLogin?: boolean;
+  /** The name of the key that this user has logged in with; absent for the ring's secret. */
+  user?: string;
+  /** The name of this key for people. */
+  label?: string;
+  /** The folders of this key. */
+  rights?: { read: readonly string[]; write: readonly string[]; add: readonly string[] };
+  /** Present if the ring has a list of mirrors. */
+  mirrorDigest?: string;
+  /** Whether this key is that of a link. */
+  isLink?: boolean;
+  /** Whether nobody can read files without a login. */
+  isPrivate?: boolean;
+  /** The start of its certificate's validity, in milliseconds since 1970. */
+  certifiedFrom?: number;
+  /** The end of its certificate's validity, in milliseconds since 1970. */
+  certifiedUntil?: number;
+  /** The room for older versions; absent if nothing can be undone. */
+  undoBytes?: number;
+  /** The folders whose files are in buckets. */
+  mounts?: readonly string[];
+  /** The oldest first. */
+  changes?: readonly MemberChange[];
+}
+
+export interface FileChange {
+  record: {
+    name: string;
+    stamp: string;
+    sha256: string;
+    size: number;
+    contentType: string;
+    modified?: number;
+    deleted?: true;
+  };
+  isNew: boolean;
+}
+
+/** Callbacks for events from the ring. */
+interface RingHandlers {
+  onMembers: (members: readonly Member[], previous: readonly Member[]) => void;
+  onNumbers: (id: string, numbers: Numbers, previous: Numbers | undefined) => void;
+  onHop: (hop: Hop) => void;
+  onFile: (id: string, change: FileChange) => void;
+  /** A file was locked or unlocked. */
+  onLock: () => void;
+  /** The stream of the server that the page came from was opened or has ended. */
+  onOwn: (isHeard: boolean) => void;
+}
+
+/** How many digests of each server are kept. Servers send one each second, but not at the same time. */
+const digestsMax = 5;
+
+/** For how many answers of each server to other servers the time is remembered. */
+const answersMax = 5;
+
+/** How often to request a new ticket, in milliseconds. A ticket is valid for an hour. */
+const ticketMs = 30 * 60_000;
+
+/** The state of the whole ring. */
+export class Ring {
+  #handlers;
+  /** The last list of each server with an open stream, by its address. */
+  #lists = new Map<string, readonly Member[]>();
+  /** Ids by address. */
+  #ids = new Map<string, string>();
+  /** The last digests of each server, by id. */
+  #digests = new Map<string, string[]>();
+  #numbers = new Map<string, Numbers>();
+  /** The time at which each server has gone, by id. */
+  #goneSince = new Map<string, number>();
+  /** How long each server took to answer its predecessor, in milliseconds. */
+  #answers = new Map<string, number[]>();
+  #streams;
+  /** The addresses of the servers whose events arrive. */
+  #heard = new Set<string>();
+  #isOwnHeard: boolean | undefined;
+  /** Whether the server answers this guest, but has no room for another stream of events. */
+  #lacksStream = false;
+  /** When the server that the page came from has sent its last event, in milliseconds since 1970. */
+  #ownHeardAt = 0;
+  /**
+   * When the server that the page came from has sent its last event, and when the page began to wait for the next one,
+   * in milliseconds since 1970; absent while events arrive.
+   */
+  silence: { since: number; noticedAt: number } | undefined;
+  /** The address of the page according to its server, if it was opened at another one. */
+  #properHref = "";
+  /** The request for the status that is under way. */
+  #loading: Promise<void> | undefined;
+  /**
+   * The status of the server that the page came from; `undefined` until it has answered. With its ticket, the page can
+   * open the event streams of the other servers. A ring without a secret has no tickets.
+   */
+  status: OwnStatus | undefined;
+  /** The backups that have failed, or are late. */
+  alerts: readonly State[] = [];
+  members: readonly Member[] = [];
+  /** The names of links as they were typed, by the names of their keys. */
+  labels = new Map<string, string>();
+
+  constructor(handlers: RingHandlers) {
+    this.#handlers = handlers;
+    this.#streams = new Streams({
+      onEvent: (web, type, data) => this.#handleEvent(web, type, data),
+      onState: (web, isOpen) => this.#handleState(web, isOpen),
+      onSleep: () => this.#handleSleep(),
+      onWake: () => this.#handleWake(),
+    }, () => this.status?.ticket ?? "");
+    setInterval(() => this.loadStatus(), ticketMs);
+  }
+
+  /** @param value whether the streams stay open while the page is hidden */
+  set staysAwake(value: boolean) {
+    this.#streams.staysAwake = value;
+  }
+
+  start(): void {
+    this.#streams.follow([home]);
+  }
+
+  /** Listens again after a login: a stream from before has no events about private files. */
+  handleLogin(): void {
+    // Reads the files again when the new stream is open.
+    this.#isOwnHeard = undefined;
+    this.#streams.reopen(home);
+  }
+
+  /** Whether the page does not ask the servers, because it is hidden. */
+  get isAsleep(): boolean {
+    return this.#streams.isAsleep;
+  }
+
+  /** Whether the events of at least one server arrive. If not, nothing is known about the present. */
+  get isHeard(): boolean {
+    return this.#heard.size > 0;
+  }
+
+  /** The id of the server that the page came from; `undefined` until it has sent its list. */
+  get ownId(): string | undefined {
+    return this.#ids.get(home);
+  }
+
+  /**
+   * Whether servers of this ring have to know a secret; `undefined` until the server that the page came from has sent
+   * its status.
+   */
+  get hasSecret(): boolean | undefined {
+    return this.status && this.status.ticket !== undefined;
+  }
+
+  /** Whether other servers join with an invitation. */
+  get takesInvitations(): boolean {
+    return this.status?.takesInvitations === true;
+  }
+
+  /**
+   * The address at which the page can connect to every server, if it was opened at another one, such as a proxy: in a
+   * ring without a secret, servers accept only pages from the ring's own addresses (CORS). Otherwise empty.
+   */
+  get properHref(): string {
+    return this.hasSecret === false ? this.#properHref : "";
+  }
+
+  /** The live members in the order of the circle. The first one is the server that the page came from. */
+  get circle(): Member[] {
+    const live = this.members.filter(isLive);
+    const start = Math.max(0, live.findIndex(({ id }) => id === this.ownId));
+    return [...live.slice(start), ...live.slice(0, start)];
+  }
+
+  /** The latest numbers of a server. */
+  numbersOf(id: string): Numbers | undefined {
+    return this.#numbers.get(id);
+  }
+
+  /** When a member was gone, in milliseconds since 1970; `undefined` if neither the page nor its server has noticed. */
+  goneSince(id: string): number | undefined {
+    const told = this.status?.changes?.findLast((change) => change.id === id);
+    const isGone = told?.status === "dead" || told?.status === "left";
+    return isGone ? told.at : this.#goneSince.get(id);
+  }
+
+  /**
+   * How long a server takes to answer another one, in milliseconds (the median of the last answers); `undefined` if it
+   * is unknown.
+   */
+  answerMs(id: string): number | undefined {
+    const answers = (this.#answers.get(id) ?? []).toSorted((a, b) => a - b);
+    return answers[Math.floor(answers.length / 2)];
+  }
+
+  /** Whether a server has the same files as the first one in `circle`. */
+  equality(id: string): Equality {
+    const own = this.#digests.get(this.circle[0]?.id ?? "");
+    const its = this.#digests.get(id);
+    if (own === undefined || its === undefined) return "unknown";
+    if (own.some((digest) => its.includes(digest))) return "equal";
+    return new Set(own).size > 1 && new Set(its).size > 1 ? "changing" : "differs";
+  }
+
+  #handleEvent(web: string, type: EventType, data: ServerJson): void {
+    this.#heard.add(web);
+    if (web === home) this.#ownHeardAt = Date.now();
+    if (type === "list") return this.#handleList(web, data.members);
+    const id = this.#ids.get(web);
+    if (id === undefined) return;
+    switch (type) {
+      case "numbers":
+        return this.#handleNumbers(id, data);
+      case "hop":
+        return this.#handlers.onHop(data);
+      case "file":
+        return this.#handleFile(id, data);
+      case "lock":
+        return this.#handlers.onLock();
+      case "check":
+        this.#answers.set(data.to, [data.milliseconds, ...this.#answers.get(data.to) ?? []].slice(0, answersMax));
+    }
+  }
+
+  #handleList(web: string, list: readonly Member[]): void {
+    this.#lists.set(web, list);
+    if (list[0] !== undefined) this.#ids.set(web, list[0].id);
+    if (web === home) this.#properHref = properHref(list);
+    this.#merge();
+    if (web === home) this.#noteOwn(true);
+  }
+
+  #handleState(web: string, isOpen: boolean): void {
+    if (web === home && isOpen && this.#lacksStream) {
+      // Reads the files again: the page has missed events.
+      [this.#lacksStream, this.#isOwnHeard] = [false, undefined];
+    }
+    if (isOpen) return;
+    if (web === home && (this.status?.isLink ?? true)) this.#askWithoutStream();
+    if (web !== home || !this.#lacksStream) this.#handleSilence(web);
+  }
+
+  /** Lets the page of a guest work without events, for as long as the server answers. */
+  async #askWithoutStream(): Promise<void> {
+    const status: OwnStatus | undefined = await readJson("status.json");
+    if (this.#heard.has(home)) return;
+    const lackedStream = this.#lacksStream;
+    this.#lacksStream = status?.isLink === true;
+    if (this.#lacksStream) {
+      this.status = status;
+      this.#handleList(home, status?.members ?? []);
+    } else if (lackedStream) this.#handleSilence(home);
+  }
+
+  #handleSilence(web: string): void {
+    this.#heard.delete(web);
+    // Keeps the last remaining list even if its server does not answer, so that the page still shows the servers.
+    if (this.#lists.size > 1) this.#lists.delete(web);
+    this.#digests.delete(this.#ids.get(web) ?? "");
+    this.#numbers.delete(this.#ids.get(web) ?? "");
+    this.#merge();
+    if (web === home) this.#noteOwn(false);
+  }
+
+  /** Discards earlier numbers: rates cannot be calculated across a sleep. */
+  #handleSleep(): void {
+    this.#heard.clear();
+    this.#numbers.clear();
+    this.#digests.clear();
+    this.#isOwnHeard = undefined;
+  }
+
+  /** Waits for the servers again: until they answer, nothing is known about the present. */
+  #handleWake(): void {
+    this.silence = undefined;
+    this.#beginSilence();
+    this.#merge();
+  }
+
+  /** Updates the number of files at once, because the server sends it only once a second. */
+  #handleFile(id: string, change: FileChange): void {
+    const numbers = this.#numbers.get(id);
+    const more = change.record.deleted ? (change.isNew ? 0 : -1) : change.isNew ? 1 : 0;
+    const isCounted = stampMillis(change.record.stamp) < (numbers?.clock ?? 0);
+    if (numbers !== undefined && !isCounted) {
+      this.#numbers.set(id, { ...numbers, files: numbers.files + more });
+    }
+    this.#handlers.onFile(id, change);
+  }
+
+  #handleNumbers(id: string, numbers: Numbers): void {
+    const previous = this.#numbers.get(id);
+    const { clock } = numbers;
+    this.#numbers.set(id, clock === undefined ? numbers : { ...numbers, aheadMs: clock - Date.now() });
+    this.#digests.set(id, [numbers.digest, ...this.#digests.get(id) ?? []].slice(0, digestsMax));
+    this.#handlers.onNumbers(id, numbers, previous);
+  }
+
+  /** @param isHeard whether the server that the page came from sends events */
+  #noteOwn(isHeard: boolean): void {
+    if (isHeard === this.#isOwnHeard) return;
+    this.#isOwnHeard = isHeard;
+    if (isHeard) this.silence = undefined;
+    else this.#beginSilence();
+    this.#handlers.onOwn(isHeard);
+    if (isHeard) this.loadStatus();
+  }
+
+  #beginSilence(): void {
+    this.silence ??= { since: this.#ownHeardAt, noticedAt: Date.now() };
+    // The answer to an earlier request may never arrive.
+    this.#loading = undefined;
+  }
+
+  /**
+   * Requests the status, which has a new ticket. If the server does not answer, keeps the old status, as its ticket may
+   * still be valid. Concurrent calls share one request.
+   */
+  loadStatus(): Promise<void> {
+    return this.#loading ??= readJson("status.json").then((status = this.status) => {
+      this.#loading = undefined;
+      this.status = status;
+      this.#merge();
+      this.#loadAlerts();
+    });
+  }
+
+  /** Requests the troubles of backups, if there may be any and this user may know them. */
+  async #loadAlerts(): Promise<void> {
+    const { mirrorDigest, needsLogin, rights } = this.status ?? {};
+    if (mirrorDigest === undefined || needsLogin || rights !== undefined) return;
+    this.alerts = (await readJson("mirrors.json"))?.alerts ?? this.alerts;
+  }
+
+  #merge(): void {
+    const previous = this.members;
+    const listed = new Map(this.status?.members?.map((member) => [member.id, member]));
+    this.members = mergeLists(this.#lists.values()).map((member) => {
+      const { name = member.name, relay } = listed.get(member.id) ?? {};
+      return { ...member, ...(name !== undefined && { name }), ...(relay && { relay }) };
+    });
+    this.#noteGone(previous);
+    this.#follow();
+    this.#handlers.onMembers(this.members, previous);
+  }
+
+  /** @param previous the previous list. If a member was live there and is gone now, it has just stopped */
+  #noteGone(previous: readonly Member[]): void {
+    const live = new Set(previous.filter(isLive).map(({ id }) => id));
+    for (const member of this.members) {
+      if (isLive(member)) this.#goneSince.delete(member.id);
+      else if (live.has(member.id)) this.#goneSince.set(member.id, Date.now());
+    }
+  }
+
+  /** Opens streams to all live servers that accept this page, and always to the one that it came from. */
+  #follow(): void {
+    const heard = this.status === undefined || this.properHref !== "" ? [] : this.circle;
+    // In the network of this browser, another machine may have the address of a hidden server, and would get the ticket.
+    const others = heard.flatMap(({ id, web, address }) =>
+      web === undefined || id === this.ownId || isHidden(address) ? [] : [new URL(web).href]
+    );
+    const wanted = [home, ...others];
+    for (const web of this.#lists.keys()) {
+      if (wanted.includes(web)) continue;
+      this.#lists.delete(web);
+      this.#heard.delete(web);
+    }
+    this.#streams.follow(wanted);
+  }
+}
+
+/** The address of the page at the first of these members. Empty if the page was opened at an address of one of them. */
+function properHref(list: readonly Member[]): string {
+  const isTheirs = list.some(({ web }) => web !== undefined && new URL(web).origin === location.origin);
+  const web = list[0]?.web;
+  return isTheirs || web === undefined ? "" : ringUrl(web);
+}

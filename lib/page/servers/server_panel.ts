@@ -1,0 +1,143 @@
+/** The panel of a server: its numbers, and the buttons to remove it from the ring. */
+import { home, ringUrl } from "../addresses.ts";
+import { send } from "../command.ts";
+import { copyLine } from "../controls/copy_line.ts";
+import { element, setText } from "../../browser/element.ts";
+import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
+import { icon } from "../controls/icon.ts";
+import type { Panel } from "../controls/panel.ts";
+import { ask } from "../controls/question.ts";
+import { showDisk } from "./servers_view.ts";
+import { formatMs, serverName, startCommand } from "../../reports/state.ts";
+import { capitalize, formatCount, formatDuration, formatSize } from "../../reports/units.ts";
+
+/** A clock counts as wrong if it differs by at least this time, in milliseconds. */
+const clockMs = 2000;
+
+/** Shows one server. */
+export class ServerPanel {
+  #panel;
+  #onDone;
+  /**
+   * Identifies the server, its state and the facts that the panel shows. While these are the same, only the values are
+   * updated.
+   */
+  #shown = "";
+  #facts = new Map<string, HTMLElement>();
+  #disk = element("p", { class: "disk" }, element("span"), element("i"));
+  #said = element("p");
+
+  /** @param onDone shows what was done, or why it has failed */
+  constructor(panel: Panel, onDone: (text: string) => void) {
+    this.#panel = panel;
+    this.#onDone = onDone;
+  }
+
+  show(server: ServerFacts): void {
+    const { id, name, state, isOwn } = server;
+    const facts = factsOf(server);
+    const shown = [id, name, state, ...facts.map(([term]) => term)].join();
+    if (!this.#panel.isOpen || shown !== this.#shown) {
+      this.#shown = shown;
+      this.#facts = new Map(facts.map(([term]) => [term, element("dd")]));
+      const items = [...this.#facts].flatMap(([term, value]) => [element("dt", {}, term), value]);
+      this.#panel.open({
+        title: serverName(name),
+        closeTo: "#/servers",
+        content: [
+          this.#said,
+          element("dl", { class: "facts" }, ...items),
+          this.#disk,
+          this.#buttons(server),
+          ...(state === "dead" && !isOwn ? startHelp() : []),
+        ],
+      });
+    }
+    setText(this.#said, sentenceOf(server));
+    this.#said.className = state === "dead" ? "bad" : "soft";
+    for (const [term, value] of facts) {
+      const place = this.#facts.get(term);
+      if (place !== undefined) setText(place, value);
+    }
+    showDisk(this.#disk, server);
+  }
+
+  #buttons({ address, name, state, isOwn, href }: ServerFacts): HTMLDivElement {
+    const isGone = state === "dead" || state === "left";
+    const dismissal = element("button", { type: "button" }, isGone ? "Forget it" : "Let it leave");
+    dismissal.addEventListener("click", () => this.#dismiss({ address, name: serverName(name), isGone }));
+    return element(
+      "div",
+      { class: "buttons" },
+      ...(isOwn || href === undefined ? [] : [element("a", { class: "button", href }, icon("out"), "Open its page")]),
+      dismissal,
+    );
+  }
+
+  async #dismiss({ address, name, isGone }: { address: string; name: string; isGone: boolean }): Promise<void> {
+    const answer = await ask(
+      isGone
+        ? {
+          title: `Forget ${name}?`,
+          text: "Do this only if it never comes back: the others stop keeping its place.",
+          confirm: "Forget it",
+        }
+        : {
+          title: `Let ${name} leave the ring?`,
+          text: "It stops. The others have every file and go on. To bring it back, start it again.",
+          confirm: "Let it leave",
+        },
+    );
+    if (answer === undefined) return;
+    const query = new URLSearchParams({ member: address });
+    const action = isGone ? "forget" : "leave";
+    const sent = await send(ringUrl(home, `${action}?${query}`), { method: "POST" });
+    if ("error" in sent) return this.#onDone(`That did not work: ${sent.error}`);
+    this.#onDone(isGone ? `${name} is forgotten` : `${name} leaves the ring`);
+    location.hash = "#/servers";
+  }
+}
+
+function sentenceOf(server: ServerFacts): string {
+  if (server.state !== "alive") {
+    return `${capitalize(describeServer(server))}.`;
+  }
+  const isEqual = server.equality === "equal";
+  if (server.isOwn) return "Shows you this page.";
+  return isEqual ? "Answers, and has the same files as the others." : "Answers.";
+}
+
+function factsOf(server: ServerFacts): [string, string][] {
+  const { address, files, storedBytes, pastBytes, answerMs, version, aheadMs, uptimeSeconds, certifiedUntil } = server;
+  const clock = aheadMs === undefined || Math.abs(aheadMs) < clockMs
+    ? "right"
+    : `${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead" : "behind"}`;
+  return [
+    ["Address", address],
+    ...known("Reached", server.way, (way) => way),
+    ...known("Files", files, (files) => files.toLocaleString("en")),
+    ...known("Size of files", storedBytes, formatSize),
+    ...known("Older versions", pastBytes?.versions, formatSize),
+    ...known("Log", pastBytes?.log, formatSize),
+    ...known("Answers in", answerMs, formatMs),
+    ...known("Version", version, (version) => version),
+    ...known("Clock", aheadMs, () => clock),
+    ...known("Running for", uptimeSeconds, (seconds) => formatUptime(seconds)),
+    ...known("Certificate valid to", certifiedUntil, (until) => new Date(until).toISOString().slice(0, 10)),
+  ];
+}
+
+/** @returns an empty list if the value is unknown */
+function known<Value>(term: string, value: Value | undefined, format: (value: Value) => string): [string, string][] {
+  return value === undefined ? [] : [[term, format(value)]];
+}
+
+function formatUptime(seconds: number): string {
+  const days = Math.floor(seconds / 86_400);
+  return days > 1 ? formatCount(days, "day") : formatDuration(seconds * 1000);
+}
+
+function startHelp(): HTMLElement[] {
+  const text = "It is not lost: once it runs again, it catches up by itself.";
+  return [element("p", { class: "small soft" }, text), copyLine(startCommand)];
+}

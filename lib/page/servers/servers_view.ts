@@ -1,0 +1,88 @@
+/** Shows the servers as a circle, and as a list that begins with those that have problems. */
+import { Circle, keyOf } from "./circle.ts";
+import { element, find, setAttributes, setText } from "../../browser/element.ts";
+import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
+import { serverRoute } from "../route.ts";
+import { formatMs } from "../../reports/state.ts";
+import { formatSize } from "../../reports/units.ts";
+
+/** The order of the list, by state. */
+const order = ["dead", "full", "slow", "joining", "alive", "left"];
+
+/** The bar shows a warning if more than this share of the room is used. */
+const tightShare = 0.9;
+
+/** Shows all servers. */
+export class ServersView {
+  /** The large circle. */
+  circle = new Circle(find("servers-picture", HTMLElement), {
+    width: 460,
+    radius: 131,
+    radiusMany: 189,
+    size: 19,
+    labelsMax: 8,
+  });
+  #list = find("servers-list", HTMLElement);
+  /** By id. */
+  #rows = new Map<string, ServerRow>();
+
+  /**
+   * @param servers in the order of the circle
+   * @param chosen the address of the selected server
+   */
+  show(servers: readonly ServerFacts[], chosen: string): void {
+    const live = servers.filter(({ state }) => state !== "dead" && state !== "left").length;
+    const all = servers.filter(({ state }) => state !== "left").length;
+    this.circle.show(servers, { title: `${live} of ${all}`, text: "answer", chosen });
+    const sorted = servers.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
+    const rows = sorted.map((server) => {
+      const row = this.#rows.get(server.id) ?? new ServerRow();
+      this.#rows.set(server.id, row);
+      row.show(server, server.address === chosen);
+      return row.root;
+    });
+    const isSame = rows.length === this.#list.children.length &&
+      rows.every((row, index) => row === this.#list.children[index]);
+    // Replaces the rows only if their order has changed, because moving an element removes its focus.
+    if (!isSame) this.#list.replaceChildren(...rows);
+  }
+}
+
+/** One server in the list. */
+class ServerRow {
+  #key = element("span");
+  #name = element("b");
+  #said = element("small");
+  #disk = element("span", { class: "disk" }, element("span"), element("i"));
+  #link = element("a", {}, this.#key, element("span", {}, this.#name, this.#said), this.#disk);
+  root = element("li", {}, this.#link);
+  #sign = "";
+
+  show(server: ServerFacts, isChosen: boolean): void {
+    const { name, address, state, isOwn, equality, share, answerMs } = server;
+    const sign = [state, isOwn, equality, share].join();
+    if (sign !== this.#sign) this.#key.replaceChildren(keyOf(server));
+    this.#sign = sign;
+    const answer = state === "alive" && answerMs !== undefined ? ` · ${formatMs(answerMs)}` : "";
+    setAttributes(this.root, { class: state });
+    setAttributes(this.#link, { href: serverRoute(address), "aria-current": isChosen && "true" });
+    setText(this.#name, name);
+    setText(this.#said, `${describeServer(server)}${answer}${server.way ? ` · ${server.way}` : ""}`);
+    showDisk(this.#disk, server);
+  }
+}
+
+/** Shows how full the room of a server is: text, and a bar. */
+export function showDisk(
+  root: HTMLElement,
+  { storedBytes, bytesLeft }: Pick<ServerFacts, "storedBytes" | "bytesLeft">,
+): void {
+  const [text, bar] = root.children;
+  const isKnown = storedBytes !== undefined && bytesLeft !== undefined;
+  root.hidden = !isKnown;
+  if (!isKnown || text === undefined || !(bar instanceof HTMLElement)) return;
+  const share = storedBytes / Math.max(1, storedBytes + bytesLeft);
+  setText(text, `${formatSize(bytesLeft)} free`);
+  root.classList.toggle("tight", share > tightShare);
+  bar.style.setProperty("--full", `${Math.round(share * 100)}%`);
+}

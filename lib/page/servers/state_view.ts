@@ -1,0 +1,101 @@
+/** Shows the state of the ring: the sentence at the top of the page, and the title and the icon of its tab. */
+import { Circle } from "./circle.ts";
+import { copyLine } from "../controls/copy_line.ts";
+import { element, setAttributes, setText } from "../../browser/element.ts";
+import type { ListedFacts as ServerFacts } from "./facts.ts";
+import { icon } from "../controls/icon.ts";
+import type { Part, State } from "../../reports/state.ts";
+
+/** The red icon of the tab during an alarm, which is easy to find among many tabs. */
+const alarmIcon = `data:image/svg+xml,${
+  encodeURIComponent(
+    "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 32 32'><circle cx='16' cy='16' r='15' fill='#c9271d'/>" +
+      "<path d='M16 7v11M16 23.5v.5' stroke='white' stroke-width='4.5' stroke-linecap='round'/></svg>",
+  )
+}`;
+
+/** The sentence, what it means, and what to do. */
+export class StateView {
+  readonly circle: Circle;
+  #root;
+  #actions;
+  /** The elements that contain the small circle, and the larger circle for an alarm. */
+  #places = [element("div", { class: "mini" }), element("div", { class: "mini" })] as const;
+  #alarmCircle;
+  #title = element("h1");
+  #why = element("p", { class: "why" });
+  #help = element("div", { class: "help" });
+  #icon = document.querySelector("link[rel=icon]");
+  #calmIcon = this.#icon?.getAttribute("href") ?? "";
+  /**
+   * The state that is shown, as JSON. The page is not rendered again for the same state, to keep the focus and open
+   * steps.
+   */
+  #shown = "";
+
+  constructor(root: HTMLElement, actions: { save: () => void }) {
+    this.#root = root;
+    this.#actions = actions;
+    const [mini, large] = this.#places;
+    /** The circle next to the sentence, for pages whose right column has no room for it. */
+    this.circle = new Circle(mini, { width: 104, radius: 40, size: 9, isSmall: true });
+    this.#alarmCircle = new Circle(large, { width: 236, radius: 96, size: 9, isSmall: true });
+    root.append(mini, large, element("div", {}, this.#title, this.#why, this.#help));
+  }
+
+  show(state: State, servers: readonly ServerFacts[]): void {
+    this.circle.show(servers);
+    this.#alarmCircle.show(servers);
+    const { tone, title, why } = state;
+    setText(this.#title, title);
+    const isAlarm = tone === "alarm";
+    document.title = `${isAlarm ? "⚠ " : ""}${title} – ring`;
+    if (this.#icon) setAttributes(this.#icon, { href: isAlarm ? alarmIcon : this.#calmIcon });
+    setAttributes(this.#root, {
+      class: `state ${tone}${tone === "calm" || isAlarm ? "" : " tint"}`,
+      role: tone === "alarm" || tone === "warn" ? "alert" : false,
+    });
+    document.body.classList.toggle("alarmed", isAlarm);
+    this.#places[0].hidden = isAlarm || servers.length === 0;
+    this.#places[1].hidden = !isAlarm;
+    const text = JSON.stringify(state);
+    if (text === this.#shown) return;
+    this.#shown = text;
+    this.#why.replaceChildren(...why.map((part) => this.#render(part)));
+    this.#help.replaceChildren(...this.#helpFor(state));
+  }
+
+  #helpFor({ tone, steps = [], links = [], command }: State): HTMLElement[] {
+    const list = element(
+      "ol",
+      { class: tone === "alarm" ? "todo" : false },
+      ...steps.map((step) => element("li", {}, element("span", {}, ...step.map((part) => this.#render(part))))),
+    );
+    return [
+      ...(links.length === 0 ? [] : [
+        element(
+          "p",
+          { class: "buttons" },
+          ...links.map(({ href, text }) => element("a", { class: "button", href }, text)),
+        ),
+      ]),
+      ...(command === undefined ? [] : [copyLine(command)]),
+      ...(steps.length === 0
+        ? []
+        : tone === "alarm"
+        ? [list]
+        : [element("details", { class: "steps" }, element("summary", {}, "What to do", icon("next")), list)]),
+    ];
+  }
+
+  #render(part: Part): string | HTMLElement {
+    if (typeof part === "string") return part;
+    if ("strong" in part) return element("b", {}, part.strong);
+    if ("code" in part) return element("code", {}, part.code);
+    if ("command" in part) return copyLine(part.command);
+    if ("href" in part) return element("a", { href: part.href }, part.text);
+    const button = element("button", { type: "button" }, part.text);
+    button.addEventListener("click", () => this.#actions[part.action]());
+    return button;
+  }
+}

@@ -1,0 +1,185 @@
+/**
+ * Streams of events (Server-Sent Events) from all servers. The page needs all of them because each server reports only
+ * its own messages. So the page also continues to work when the server that it came from stops.
+ */
+import { home, ringUrl } from "../addresses.ts";
+import type { ServerJson } from "../read_json.ts";
+
+/** The first and the longest pause before a stream is opened again, in milliseconds. */
+const retryMs = 500;
+const retryMsMax = 4000;
+
+/**
+ * A stream ends if its server has sent nothing for this time, in milliseconds. Servers send their numbers every second,
+ * but a machine that is switched off does not close its connections.
+ */
+const silentMs = 5000;
+
+/** How often silent streams are looked for, in milliseconds. */
+const lookMs = 1000;
+
+/**
+ * How long a hidden page keeps its streams open, in milliseconds. Then it closes them for other tabs, because browsers
+ * allow only six connections to a server.
+ */
+const hiddenMs = 30_000;
+
+/** The most streams that are open at the same time. */
+const streamsMax = 64;
+
+const types = ["list", "hop", "file", "lock", "check", "numbers"] as const;
+
+export type EventType = typeof types[number];
+
+interface StreamHandlers {
+  /** A server has sent an event. */
+  onEvent: (web: string, type: EventType, data: ServerJson) => void;
+  /** A stream was opened, or has ended. */
+  onState: (web: string, isOpen: boolean) => void;
+  /** The streams were closed, until the page is visible again. */
+  onSleep: () => void;
+  /** The streams are being opened again. */
+  onWake: () => void;
+}
+
+/** The streams of all servers, by their addresses, for example `http://127.0.1.1:8043/`. */
+export class Streams {
+  #handlers;
+  #streams = new Map<string, Stream>();
+  #hiding: ReturnType<typeof setTimeout> | undefined;
+  #isAsleep = false;
+  /** When silent streams were looked for last, and whether that was late. */
+  #looked = { at: Date.now(), isLate: false };
+  /** Whether the streams stay open while the page is hidden. */
+  staysAwake = false;
+  #ticket;
+
+  /** @param ticket lets the page connect to the other servers; empty in a ring without a secret */
+  constructor(handlers: StreamHandlers, ticket: () => string) {
+    this.#handlers = handlers;
+    this.#ticket = ticket;
+    document.addEventListener("visibilitychange", () => this.#handleVisibility());
+    setInterval(() => this.#endSilent(), lookMs);
+  }
+
+  /** Whether the streams are closed while the page is hidden. */
+  get isAsleep(): boolean {
+    return this.#isAsleep;
+  }
+
+  /** Opens streams to these servers, and closes all others. */
+  follow(webs: readonly string[]): void {
+    const wanted = new Set(webs.slice(0, streamsMax));
+    for (const [web, stream] of this.#streams) {
+      if (wanted.has(web)) continue;
+      this.#streams.delete(web);
+      stream.close();
+    }
+    for (const web of wanted) {
+      if (this.#streams.has(web)) continue;
+      const stream = new Stream(web, this.#handlers, this.#ticket);
+      this.#streams.set(web, stream);
+      if (!this.#isAsleep) stream.open();
+    }
+  }
+
+  /** @param web the server whose stream is replaced by a new one */
+  reopen(web: string): void {
+    if (this.#isAsleep) return;
+    this.#streams.get(web)?.close();
+    this.#streams.get(web)?.open();
+  }
+
+  /**
+   * Ends the streams that have been silent for too long. Uses the time of day, because other clocks stand still while
+   * this device sleeps.
+   */
+  #endSilent(): void {
+    const now = Date.now();
+    const { at, isLate: wasLate } = this.#looked;
+    // The page or the device was suspended: the browser first has to deliver what has arrived.
+    const isLate = !wasLate && Math.abs(now - at) > silentMs;
+    this.#looked = { at: now, isLate };
+    if (isLate) return;
+    for (const stream of [...this.#streams.values()]) stream.endIfSilent(now);
+  }
+
+  #handleVisibility(): void {
+    clearTimeout(this.#hiding);
+    if (document.hidden) this.#hiding = setTimeout(() => this.#sleep(), hiddenMs);
+    else if (this.#isAsleep) this.#wake();
+  }
+
+  #sleep(): void {
+    if (this.staysAwake) return;
+    this.#isAsleep = true;
+    for (const stream of this.#streams.values()) stream.close();
+    this.#handlers.onSleep();
+  }
+
+  #wake(): void {
+    this.#isAsleep = false;
+    for (const stream of this.#streams.values()) stream.open();
+    this.#handlers.onWake();
+  }
+}
+
+/** The stream of one server. It reconnects until it is closed. */
+class Stream {
+  #web;
+  #handlers;
+  #source: EventSource | undefined;
+  #retry: ReturnType<typeof setTimeout> | undefined;
+  #waitMs = retryMs;
+  /** When the server has sent its last event, or else when the stream was opened, in milliseconds since 1970. */
+  #heardAt = 0;
+  #ticket;
+
+  constructor(web: string, handlers: StreamHandlers, ticket: () => string) {
+    this.#web = web;
+    this.#handlers = handlers;
+    this.#ticket = ticket;
+  }
+
+  open(): void {
+    const isOwn = this.#web === home;
+    const query = isOwn || this.#ticket() === "" ? "" : `?ticket=${this.#ticket()}`;
+    const source = new EventSource(ringUrl(this.#web, `events${query}`));
+    this.#source = source;
+    this.#heardAt = Date.now();
+    source.onopen = () => {
+      this.#waitMs = retryMs;
+      this.#handlers.onState(this.#web, true);
+    };
+    source.onerror = () => this.#handleCut();
+    for (const type of types) {
+      source.addEventListener(type, (event) => {
+        this.#heardAt = Date.now();
+        this.#handlers.onEvent(this.#web, type, JSON.parse(event.data));
+      });
+    }
+  }
+
+  /** @param now milliseconds since 1970 */
+  endIfSilent(now: number): void {
+    const isSilent = Math.abs(now - this.#heardAt) > silentMs;
+    if (this.#source !== undefined && isSilent) this.#handleCut();
+  }
+
+  close(): void {
+    clearTimeout(this.#retry);
+    this.#source?.close();
+    this.#source = undefined;
+  }
+
+  /**
+   * Reconnects after a stream has ended. The browser's own reconnection is slow, and stops after some kinds of
+   * responses.
+   */
+  #handleCut(): void {
+    this.close();
+    this.#handlers.onState(this.#web, false);
+    this.#retry = setTimeout(() => this.open(), this.#waitMs);
+    this.#waitMs = Math.min(this.#waitMs * 2, retryMsMax);
+  }
+}

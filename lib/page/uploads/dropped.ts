@@ -1,0 +1,112 @@
+/** Dropped or selected files, with the names they will have in the ring. */
+import { exclusionReason } from "../../protocol/records/excluded_names.ts";
+import { loadOnDemand } from "../load_on_demand.ts";
+import { nameAll } from "../../reports/state.ts";
+
+export type NamedFile = { name: string; file: File };
+
+/** The most files that are accepted at a time. */
+const droppedMax = 10_000;
+
+/** A photo whose file is younger than this is probably a copy that a phone has made for the page, in milliseconds. */
+const freshMs = 10 * 60_000;
+
+/** The dropped files, including those in dropped folders. */
+export async function readDrop(transfer: DataTransfer): Promise<NamedFile[]> {
+  // The browser clears the entries when the event ends, so this reads all before the first `await`.
+  const items = [...transfer.items].filter(({ kind }) => kind === "file");
+  const entries = items.map((item) => item.webkitGetAsEntry());
+  const loose = items.map((item) => item.getAsFile());
+  const files: NamedFile[] = [];
+  for (const [index, entry] of entries.entries()) {
+    const file = loose[index];
+    if (entry?.isDirectory) await readEntry(entry, files);
+    else if (file) files.push({ name: file.name, file });
+  }
+  return files;
+}
+
+/** The files that were chosen in a dialog. */
+export function readChoice(list: FileList): NamedFile[] {
+  return [...list].map((file) => ({ name: file.webkitRelativePath || file.name, file }));
+}
+
+/**
+ * Puts files into the folder that is shown. A single folder counts as a website if it has an `index.html`, or if the
+ * shown folder is empty. Then its files are stored without its name, as with `ring put folder/`.
+ *
+ * @param place the name of the shown folder, empty or with a slash at its end, and whether the folder is empty
+ */
+export function placeFiles(
+  files: readonly NamedFile[],
+  { folder, isEmpty }: { folder: string; isEmpty: boolean },
+): NamedFile[] {
+  const tops = new Set(files.map(({ name }) => name.slice(0, name.indexOf("/") + 1)));
+  const [top = ""] = tops;
+  const isSite = isEmpty || files.some(({ name }) => name === `${top}index.html`);
+  const cut = tops.size === 1 && isSite ? top.length : 0;
+  return files.map(({ name, file }) => ({ name: folder + name.slice(cut), file }));
+}
+
+/** Gives fresh copies of photos the dates at which they were taken. */
+export async function withDates(files: readonly NamedFile[]): Promise<readonly NamedFile[]> {
+  const since = Date.now() - freshMs;
+  const isFresh = ({ file }: NamedFile) => file.type === "image/jpeg" && file.lastModified > since;
+  // If the server does not answer, the uploads report that.
+  const parts = files.some(isFresh) ? await loadOnDemand().catch(() => undefined) : undefined;
+  if (parts === undefined) return files;
+  const dated = [];
+  for (const named of files) {
+    dated.push(isFresh(named) ? { ...named, file: await parts.withPhotoDate(named.file) } : named);
+  }
+  return dated;
+}
+
+/**
+ * Leaves out what does not belong on the web, such as `.env` and `.git/`, as `ring put` does. A file that was chosen by
+ * itself is wanted.
+ *
+ * @returns `note` says what was left out; empty if nothing was
+ */
+export function chooseFiles(files: readonly NamedFile[]): { wanted: NamedFile[]; note: string } {
+  const excluded = new Set<string>();
+  const wanted = files.filter(({ name }) => {
+    const parts = name.split("/");
+    const index = parts.findIndex((part, index) => index > 0 && exclusionReason(part) !== undefined);
+    if (index < 0) return true;
+    excluded.add(parts[index] + (index < parts.length - 1 ? "/" : ""));
+    return false;
+  });
+  const names = [...excluded].map((name) => ({ name }));
+  return { wanted, note: names.length === 0 ? "" : `Left out, as not meant for the web: ${nameAll(names)}.` };
+}
+
+/** @param files the files that were found so far; this function adds more */
+async function readEntry(entry: FileSystemEntry, files: NamedFile[]): Promise<void> {
+  if (files.length >= droppedMax) return;
+  if (isFile(entry)) {
+    const file = await new Promise<File>((resolve, reject) => entry.file(resolve, reject));
+    files.push({ name: entry.fullPath.replace(/^\//, ""), file });
+  } else if (isDirectory(entry)) {
+    for (const child of await readDirectory(entry)) await readEntry(child, files);
+  }
+}
+
+async function readDirectory(directory: FileSystemDirectoryEntry): Promise<FileSystemEntry[]> {
+  const reader = directory.createReader();
+  const entries: FileSystemEntry[] = [];
+  while (true) {
+    // `readEntries()` returns some entries per call, and none at the end.
+    const part = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject));
+    if (part.length === 0) return entries;
+    entries.push(...part);
+  }
+}
+
+function isFile(entry: FileSystemEntry): entry is FileSystemFileEntry {
+  return entry.isFile;
+}
+
+function isDirectory(entry: FileSystemEntry): entry is FileSystemDirectoryEntry {
+  return entry.isDirectory;
+}

@@ -1,0 +1,192 @@
+/**
+ * Sends one file with the protocol tus (`lib/web/tus.ts`), and goes on after each break.
+ *
+ * The first request names the hash of the file. The server answers with an earlier upload of this file, or says that it
+ * has the file. So the page stores nothing, and sends that request again after a break, a reload, or at another server.
+ */
+import { sha256 } from "npm:@noble/hashes@2.5.1/sha2.js";
+import { home, ringUrl } from "../addresses.ts";
+import { reasonIn } from "../command.ts";
+import type { NamedFile } from "./dropped.ts";
+import { formatSize } from "../../reports/units.ts";
+import { dateField, mayRetry, sendRequest } from "./upload_request.ts";
+
+/** The most and the fewest bytes in one request. A proxy may refuse large requests, or pass on only complete ones. */
+const patchBytes = { max: 8 * 1024 ** 2, min: 256 * 1024 };
+
+/** The first and the longest pause before another attempt, in milliseconds. */
+const pauseMs = { first: 300, max: 5000 };
+
+/** The largest file that is hashed in one piece, and the size of a piece of other files, in bytes. */
+const hashedBytes = { whole: 32 * 1024 ** 2, piece: 1024 ** 2 };
+
+/** The end of an upload. `name` is the one that the file has got, if this user may know it. */
+export type Outcome = { type: "stored"; copies: number; name?: string | undefined } | { type: "equal" } | {
+  type: "taken";
+} | { type: "failed"; reason: string };
+
+interface UploadOptions {
+  route: Route;
+  /** Of the command, and for a name that is taken. */
+  headers: Readonly<Record<string, string>>;
+  signal: AbortSignal;
+  /** Gets how much of the file is sent. */
+  onProgress: (bytes: number) => void;
+  onWait: (reason: string) => void;
+}
+
+/** The server to which uploads go: the one that the page came from, or another one if that does not answer. */
+export class Route {
+  web = home;
+  #findOthers;
+
+  constructor(findOthers: () => { webs: readonly string[]; ticket?: string | undefined }) {
+    this.#findOthers = findOthers;
+  }
+
+  /** The browser has no session at other servers. */
+  get headers(): Readonly<Record<string, string>> {
+    const { ticket } = this.#findOthers();
+    return ticket === undefined || this.web === home ? {} : { "Ring-Ticket": ticket };
+  }
+
+  /** @param web a server that has failed; another upload may have left it already */
+  leave(web: string): void {
+    const webs = [home, ...this.#findOthers().webs];
+    if (web === this.web) this.web = webs[webs.indexOf(web) + 1] ?? home;
+  }
+}
+
+export async function uploadResumably(named: NamedFile, options: UploadOptions): Promise<Outcome> {
+  try {
+    return await new ResumableUpload(named, options).run();
+  } catch (error) {
+    if (!(error instanceof DOMException)) throw error;
+    return { type: "failed", reason: "The file cannot be read: choose it again" };
+  }
+}
+
+class ResumableUpload {
+  #name;
+  #file;
+  #options;
+  #patchBytes = patchBytes.max;
+  /** The ID at the servers, and how many bytes they have. */
+  #id = "";
+  #offset = -1;
+  #hasSent = false;
+  /** Whether the last request had bytes of the file. */
+  #isSending = false;
+
+  constructor({ name, file }: NamedFile, options: UploadOptions) {
+    this.#name = name;
+    this.#file = file;
+    this.#options = options;
+  }
+
+  async run(): Promise<Outcome> {
+    const { route, headers, signal, onWait } = this.#options;
+    const digest = await digestOf(this.#file, signal);
+    for (let waitMs = pauseMs.first; !signal.aborted; waitMs = Math.min(2 * waitMs, pauseMs.max)) {
+      const [{ web }, before] = [route, this.#offset];
+      const answer = await this.#attempt(web, digest);
+      const { status, responseText } = answer;
+      if (status >= 200 && status < 300) return this.#outcomeOf(answer);
+      if (status === 412 && "If-None-Match" in headers) return { type: "taken" };
+      if (signal.aborted) break;
+      // The server has lost the upload, or has other bytes of it than this page has assumed.
+      const isOutOfStep = this.#isSending && (status === 404 || status === 409);
+      const isProxyLimit = status === 413 && answer.getResponseHeader("Tus-Resumable") === null &&
+        this.#patchBytes > patchBytes.min;
+      const isShutOut = web !== home && (status === 401 || status === 403);
+      if (!(mayRetry(answer) || isOutOfStep || isProxyLimit || isShutOut)) {
+        return this.#giveUp(reasonOf(answer));
+      }
+      if (this.#offset > before) waitMs = pauseMs.first;
+      else if (this.#isSending) this.#patchBytes = Math.max(patchBytes.min, this.#patchBytes / 2);
+      if (status === 0 || status >= 502 || isShutOut) route.leave(web);
+      // A file that has changed fails like a broken line. This throws then.
+      await this.#file.slice(0, 1).arrayBuffer();
+      onWait(status === 0 ? "No connection" : reasonIn(status, responseText));
+      await new Promise((resolve) => setTimeout(resolve, waitMs));
+    }
+    return this.#giveUp("stopped");
+  }
+
+  /** Asks how far the upload is, and sends the rest. Returns the last answer. */
+  async #attempt(web: string, digest: string): Promise<XMLHttpRequest> {
+    const [file, { route, headers, signal, onProgress }] = [this.#file, this.#options];
+    const common = { ...headers, ...route.headers, "Tus-Resumable": "1.0.0" };
+    const metadata = Object.entries({ filename: this.#name, filetype: file.type }).map(([key, text]) =>
+      `${key} ${toBase64(new TextEncoder().encode(text))}`
+    );
+    let answer = await sendRequest(ringUrl(web, "tus/"), {
+      method: "POST",
+      signal,
+      headers: {
+        ...common,
+        ...dateField(file),
+        "Repr-Digest": `sha-256=:${digest}:`,
+        "Upload-Length": `${file.size}`,
+        "Upload-Metadata": metadata.join(),
+      },
+    });
+    this.#id = answer.getResponseHeader("Location") ?? this.#id;
+    this.#isSending = false;
+    const isWhole = answer.getResponseHeader("Ring-Whole") !== null;
+    while (answer.status >= 200 && answer.status < 300) {
+      const offset = this.#offset = Number(answer.getResponseHeader("Upload-Offset"));
+      onProgress(offset);
+      if (offset >= file.size) break;
+      this.#hasSent = this.#isSending = true;
+      answer = await sendRequest(ringUrl(web, `tus/${this.#id}`), {
+        method: "PATCH",
+        signal,
+        onProgress: (bytes) => onProgress(offset + bytes),
+        body: file.slice(offset, isWhole ? file.size : offset + this.#patchBytes),
+        headers: { ...common, "Upload-Offset": `${offset}`, "Content-Type": "application/offset+octet-stream" },
+      });
+    }
+    return answer;
+  }
+
+  #outcomeOf(answer: XMLHttpRequest): Outcome {
+    // After a lost answer, the equal file is the one that this upload has stored.
+    if (answer.getResponseHeader("Ring-Equal") !== null && !this.#hasSent) return { type: "equal" };
+    const name = answer.getResponseHeader("Ring-Name");
+    const copies = Number(answer.getResponseHeader("Ring-Copies") ?? 1);
+    return { type: "stored", copies, name: name === null ? undefined : decodeURIComponent(name) };
+  }
+
+  /** Frees the room that the upload has claimed. If that fails, it expires. */
+  #giveUp(reason: string): Outcome {
+    const { route } = this.#options;
+    const headers = { ...route.headers, "Tus-Resumable": "1.0.0" };
+    if (this.#id !== "") {
+      sendRequest(ringUrl(route.web, `tus/${this.#id}`), { method: "DELETE", headers });
+    }
+    return { type: "failed", reason };
+  }
+}
+
+function reasonOf(answer: XMLHttpRequest): string {
+  const reason = reasonIn(answer.status, answer.responseText);
+  const bytesMax = answer.status === 413 ? answer.getResponseHeader("Tus-Max-Size") : null;
+  return bytesMax === null ? reason : reason.replace(`${bytesMax} bytes`, formatSize(+bytesMax));
+}
+
+/** The SHA-256 of a file, in base64. The browser's own function needs HTTPS, and the whole file in memory. */
+async function digestOf(file: File, signal: AbortSignal): Promise<string> {
+  if (isSecureContext && file.size <= hashedBytes.whole) {
+    return toBase64(new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer())));
+  }
+  const hash = sha256.create();
+  for (let start = 0; start < file.size && !signal.aborted; start += hashedBytes.piece) {
+    hash.update(new Uint8Array(await file.slice(start, start + hashedBytes.piece).arrayBuffer()));
+  }
+  return toBase64(hash.digest());
+}
+
+function toBase64(bytes: Uint8Array): string {
+  return btoa(String.fromCharCode(...bytes));
+}

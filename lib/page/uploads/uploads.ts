@@ -1,0 +1,337 @@
+/**
+ * Uploads files, a few at a time, and shows each in a list. No file replaces another one unless the user says so.
+ *
+ * Small files are sent with one request, many of them together. All others, and the small ones whose request has failed, are
+ * resumable uploads (`resumable_upload.ts`): these wait when the line breaks.
+ */
+import { fileUrl, home, ringUrl } from "../addresses.ts";
+import { reasonIn } from "../command.ts";
+import type { NamedFile } from "./dropped.ts";
+import { find, setText } from "../../browser/element.ts";
+import { mayWrite } from "../login/log_in.ts";
+import { isLive } from "../../reports/members.ts";
+import { lastPart } from "../files/names.ts";
+import { parallelMax } from "../parallel.ts";
+import { choose, whenFree } from "../controls/question.ts";
+import { type Outcome, Route, uploadResumably } from "./resumable_upload.ts";
+import { isAdder, mayChange } from "../login/rights.ts";
+import type { Ring } from "../servers/ring.ts";
+import { encodePack, takePack } from "./upload_packs.ts";
+import { dateField, mayRetry, sendRequest, type UploadRequest } from "./upload_request.ts";
+import { UploadRow } from "./upload_row.ts";
+import { UploadTotal } from "./upload_total.ts";
+
+/** The most successful uploads in the list, and how long each stays there, in milliseconds. Failed ones all stay. */
+const shownMax = 40;
+const doneMs = 4000;
+
+/** The largest file that is sent with one request, in bytes. */
+const smallBytesMax = 256 * 1024;
+
+/** The header fields for a name that is taken, by what the user wants. */
+const takenFields = { ask: { "If-None-Match": "*" }, keep: {}, replace: { "Overwrite": "T" } };
+
+/** The files that were chosen together have one answer for names that are taken. `answer` resolves when it is given. */
+type Choice = { ifTaken: keyof typeof takenFields; answer?: Promise<boolean> };
+
+/** `isAlone` if it has to be a resumable upload. */
+type Job = NamedFile & { choice: Choice; isAlone: boolean };
+
+/** The uploads of this page. */
+export class Uploads {
+  #panel = find("uploads", HTMLElement);
+  #list = find("uploads-list", HTMLElement);
+  #summary = find("uploads-summary", HTMLElement);
+  #note = find("uploads-note", HTMLElement);
+  #bar = find("uploads-progress", HTMLProgressElement);
+  #close = find("uploads-close", HTMLButtonElement);
+  #again = find("uploads-again", HTMLButtonElement);
+  #ring;
+  #onDone;
+  #beginCommand;
+  #route = new Route(() => {
+    const { members, ownId, status } = this.#ring;
+    const others = members.filter((member) => isLive(member) && member.id !== ownId);
+    return { webs: others.flatMap(({ web }) => web ?? []), ticket: status?.uploadTicket };
+  });
+  #waiting: Job[] = [];
+  /** The rows of the running requests, each with the reason why it waits, if it does. */
+  #underWay = new Map<UploadRow, string>();
+  #failed: Job[] = [];
+  #stopper = new AbortController();
+  #wakeLock: Promise<WakeLockSentinel | undefined> | undefined;
+  // The following are about the files since the list was last done.
+  #total = new UploadTotal();
+  #command = { id: "", headers: {} };
+  #notes = new Set<string>();
+  /** How often each name was chosen. */
+  #names = new Map<string, number>();
+  /** The names of the files that have got a number. */
+  #numbered: string[] = [];
+
+  /**
+   * @param options `onDone` is called when all uploads are done, with a sentence about the result, the ID of the
+   *   command, and its files. Only the first script of the page knows the server's clock for `beginCommand`.
+   */
+  constructor(
+    ring: Ring,
+    { onDone, beginCommand }: {
+      onDone: (done: { text: string; command: string | undefined; names: readonly string[] }) => void;
+      beginCommand: typeof import("../command.ts").beginCommand;
+    },
+  ) {
+    this.#ring = ring;
+    this.#onDone = onDone;
+    this.#beginCommand = beginCommand;
+    this.#close.addEventListener("click", () => this.#stop());
+    this.#again.addEventListener("click", async () => {
+      if (!await mayWrite()) return;
+      for (const row of this.#list.querySelectorAll(".failed")) row.remove();
+      this.#close.focus();
+      this.add(this.#failed.splice(0));
+    });
+    // The browser then asks the user whether to leave the page.
+    addEventListener("beforeunload", (event) => {
+      if (this.left > 0) event.preventDefault();
+    });
+    // The browser takes the lock away from a page that is hidden.
+    document.addEventListener("visibilitychange", () => this.#keepScreenOn());
+  }
+
+  /** How many files are still waiting or being uploaded. */
+  get left(): number {
+    return this.#total.left;
+  }
+
+  /**
+   * Uploads files. The caller checks that the user is logged in.
+   *
+   * @param note about the choice of the files, for the end
+   */
+  async add(files: readonly NamedFile[], note: string = ""): Promise<void> {
+    const [first] = files;
+    if (first === undefined) return;
+    if (this.#ring.status === undefined) await this.#ring.loadStatus();
+    if (this.#total.left === 0) {
+      this.#total = new UploadTotal();
+      this.#command = this.#beginCommand(`put ${first.name}${files.length > 1 ? " …" : ""}`);
+      [this.#names, this.#notes, this.#numbered] = [new Map(), new Set(), []];
+      this.#route.web = home;
+    }
+    if (note !== "") this.#notes.add(note);
+    const { status } = this.#ring;
+    const choice: Choice = { ifTaken: "ask" };
+    for (const { name: chosen, file } of files) {
+      const name = isAdder(status) ? lastPart(chosen) : chosen;
+      this.#names.set(name, (this.#names.get(name) ?? 0) + 1);
+      this.#waiting.push({ name, file, choice, isAlone: file.size > smallBytesMax });
+    }
+    for (const job of this.#waiting) job.isAlone ||= this.#ifTaken(job) === "keep";
+    this.#total.add(files.map(({ file }) => file.size), Date.now());
+    this.#keepScreenOn();
+    this.#next();
+  }
+
+  /** Notes that a server has stored a file. */
+  handleStored(id: string, name: string): void {
+    for (const row of this.#underWay.keys()) {
+      if (row.name === name) row.addHolder(id);
+    }
+  }
+
+  /** Files that are sent together never replace each other. */
+  #ifTaken({ name, choice }: Job): "keep" | "ask" | "replace" {
+    const isKept = this.#names.get(name) !== 1 || !mayChange(this.#ring.status, name);
+    return isKept ? "keep" : choice.ifTaken;
+  }
+
+  #next(): void {
+    while (this.#underWay.size < parallelMax) {
+      const jobs = this.#takeJobs();
+      if (jobs.length === 0) break;
+      this.#send(jobs);
+    }
+    this.#show();
+    if (this.#total.left > 0) return;
+    this.#keepScreenOn();
+    const [numbered = "", ...others] = this.#numbered;
+    const note = others.length > 0
+      ? `${others.length + 1} got a number, as their names were taken.`
+      : numbered && `The name was taken, so the new file is ${lastPart(numbered)}.`;
+    this.#onDone({
+      text: [this.#total.outcome, note, ...this.#notes].filter(Boolean).join(" "),
+      command: this.#total.hasStored ? this.#command.id : undefined,
+      names: [...this.#names.keys()],
+    });
+  }
+
+  /**
+   * Takes the next file, or a pack. Files of one name are sent one after the other: two uploads of an equal file would cut
+   * each other off.
+   */
+  #takeJobs(): Job[] {
+    const pack = this.#route.web === home ? takePack(this.#waiting) : [];
+    if (pack.length > 0) return pack;
+    const busy = [...this.#underWay.keys()].map(({ name }) => name);
+    const index = this.#waiting.findIndex(({ name }) => !busy.includes(name));
+    return index < 0 ? [] : this.#waiting.splice(index, 1);
+  }
+
+  /** @param jobs one file, or a pack */
+  async #send(jobs: Job[]): Promise<void> {
+    const [job] = jobs;
+    if (job === undefined) return;
+    const size = jobs.reduce((sum, { file }) => sum + file.size, 0);
+    const row = new UploadRow(describe(jobs), size, this.#ring.members.filter(isLive).length);
+    this.#list.prepend(row.root);
+    this.#underWay.set(row, "");
+    // A pack replaces files only if the user wants that for all of them.
+    const [ifTaken = "ask", another] = new Set(jobs.map((job) => this.#ifTaken(job)));
+    const isSmall = jobs.length > 1 || (!job.isAlone && this.#route.web === home);
+    const fields = takenFields[isSmall && (ifTaken === "keep" || another) ? "ask" : ifTaken];
+    const options = {
+      headers: { ...this.#command.headers, ...fields },
+      signal: this.#stopper.signal,
+      onProgress: (bytes: number) => {
+        // The list at the beginning of a pack does not count.
+        this.#total.handleProgress(Math.min(bytes, size) - row.loaded);
+        row.progress(Math.min(bytes, size));
+        this.#underWay.set(row, "");
+        this.#show();
+      },
+      onWait: (reason: string) => {
+        this.#underWay.set(row, reason);
+        this.#show();
+      },
+    };
+    const outcomes = isSmall
+      ? await sendSmall(jobs, options)
+      : [await uploadResumably(job, { ...options, route: this.#route })];
+    this.#underWay.delete(row);
+    this.#total.handleProgress(-row.loaded);
+    for (const [index, job] of jobs.entries()) this.#handleOutcome(job, outcomes[index]);
+    this.#showOutcome(row, outcomes.includes(undefined) ? undefined : outcomes[0]);
+    this.#next();
+  }
+
+  /** @param outcome `undefined` if the file has to be sent again, as a resumable upload */
+  #handleOutcome(job: Job, outcome: Outcome | undefined): undefined {
+    if (outcome === undefined) return void this.#waiting.unshift({ ...job, isAlone: true });
+    if (outcome.type === "taken") return void this.#askAbout(job);
+    if (outcome.type === "failed") this.#failed.push(job);
+    const name = outcome.type === "stored" && !isAdder(this.#ring.status) && outcome.name;
+    if (name && name !== job.name.normalize()) this.#numbered.push(name);
+    // The rest of a failed file will not be sent: it counts as done.
+    this.#total.handleProgress(job.file.size);
+    this.#total.handleEnd(outcome.type);
+  }
+
+  #showOutcome(row: UploadRow, outcome: Outcome | undefined): void {
+    if (outcome === undefined || outcome.type === "taken") return row.root.remove();
+    if (outcome.type === "failed") return row.fail(outcome.reason);
+    row.succeed(outcome.type === "stored" ? outcome.copies : undefined);
+    this.#list.querySelectorAll(".stored")[shownMax]?.remove();
+    setTimeout(() => {
+      row.root.remove();
+      this.#show();
+    }, doneMs);
+  }
+
+  /** Asks what to do with a file whose name is taken, once for each choice. The other uploads go on meanwhile. */
+  async #askAbout(job: Job): Promise<void> {
+    const { choice, name } = job;
+    choice.answer ??= whenFree().then(async () => {
+      const answer = await choose({
+        title: `Another ${lastPart(name)} is here already`,
+        text: "If you keep both, yours gets a number. This counts for all files that you chose.",
+        confirm: "Keep both",
+        other: "Replace",
+      });
+      if (answer !== undefined) choice.ifTaken = answer.isOther ? "replace" : "keep";
+      return answer !== undefined;
+    });
+    if (await choice.answer) this.#waiting.unshift(job);
+    else this.#drop([job], "not added, as another file has this name");
+    this.#next();
+  }
+
+  /** Lets files fail that are not being sent. They have one row. */
+  #drop(jobs: readonly Job[], reason: string): void {
+    const row = new UploadRow(describe(jobs), 0, 0);
+    row.fail(reason);
+    this.#list.prepend(row.root);
+    for (const job of jobs) this.#handleOutcome(job, { type: "failed", reason });
+  }
+
+  /** Stops all uploads. If none is running, forgets the failed ones. */
+  #stop(): void {
+    if (this.#total.left === 0) {
+      this.#failed = [];
+      this.#list.replaceChildren();
+    }
+    if (this.#waiting.length > 0) this.#drop(this.#waiting.splice(0), "stopped");
+    this.#stopper.abort();
+    this.#stopper = new AbortController();
+    this.#show();
+  }
+
+  /** Keeps the screen on while there are uploads: a phone that sleeps sends nothing. Browsers allow that only with HTTPS. */
+  #keepScreenOn(): void {
+    this.#wakeLock?.then((lock) => lock?.release());
+    // The browser refuses if the battery is low. The note then still asks to keep the page open.
+    this.#wakeLock = this.left > 0 && !document.hidden
+      ? navigator.wakeLock?.request().catch(() => undefined)
+      : undefined;
+  }
+
+  #show(): void {
+    const { left, fraction } = this.#total;
+    const reason = [...this.#underWay.values()].find(Boolean);
+    setText(this.#summary, this.#total.describe(Date.now()));
+    setText(
+      this.#note,
+      reason
+        ? `${reason}. The uploads wait, and go on by themselves.`
+        : `Keep this page open${this.#wakeLock ? "" : ", and the screen on"}.`,
+    );
+    setText(this.#close, left > 0 ? "Stop" : "Close");
+    this.#bar.value = fraction;
+    this.#bar.hidden = this.#note.hidden = left === 0;
+    this.#again.hidden = left > 0 || this.#failed.length === 0;
+    this.#panel.hidden = left === 0 && this.#list.children.length === 0;
+  }
+}
+
+function describe([first, ...others]: readonly Job[]): string {
+  return `${first?.name}${others.length > 0 ? ` and ${others.length} more` : ""}`;
+}
+
+/**
+ * Sends a small file, or a pack, with one request. A file without an outcome has to be sent as a resumable upload, which
+ * waits for the line, compares it with the file that has its name, and gets a row with its own reason.
+ */
+async function sendSmall(
+  jobs: readonly Job[],
+  options: Omit<UploadRequest, "method">,
+): Promise<(Outcome | undefined)[]> {
+  const [job] = jobs;
+  const answer = job !== undefined && jobs.length === 1
+    ? await sendRequest(fileUrl(job.name), {
+      ...options,
+      method: "PUT",
+      body: job.file,
+      headers: { ...options.headers, ...dateField(job.file) },
+    })
+    : await sendRequest(ringUrl(home, "put"), { ...options, method: "POST", body: encodePack(jobs) });
+  const { status, responseText } = answer;
+  if (options.signal?.aborted) return jobs.map(() => ({ type: "failed", reason: "stopped" }));
+  if (jobs.length > 1) {
+    const results: { copies?: number }[] = status === 200 ? JSON.parse(responseText).files : jobs.map(() => ({}));
+    return results.map(({ copies }) => copies === undefined ? copies : { type: "stored", copies });
+  }
+  if (status === 201 || status === 204) {
+    return [{ type: "stored", copies: Number(answer.getResponseHeader("Ring-Copies") ?? 1) }];
+  }
+  if (status === 412 || mayRetry(answer)) return [undefined];
+  return [{ type: "failed", reason: reasonIn(status, responseText) }];
+}

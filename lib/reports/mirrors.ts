@@ -1,0 +1,97 @@
+/** Describes mirrors, their events, and backups in words: for the page, `ring status`, and `--notify`. */
+import { type ListedBackup, troubleOf } from "../protocol/own_files/backup_states.ts";
+import type { ListedEvent, ListedMirror } from "../protocol/own_files/mirror_list.ts";
+import type { State } from "./state.ts";
+import { formatCount, formatPast } from "./units.ts";
+
+/** The machine of a mirror, and its key. */
+export function nameMirror({ machine, key }: Pick<ListedMirror, "machine" | "key">): string {
+  return key === undefined ? machine : `${machine} (key ${key})`;
+}
+
+/** For example `up to date`, or `last seen today at 07:43`. */
+export function describeMirror({ state, waiting, stuckCount, seenAt }: ListedMirror): string {
+  const counts = [
+    ...(waiting === 0 ? [] : [`${formatCount(waiting, "file")} to transfer`]),
+    ...(stuckCount === 0 ? [] : [`${stuckCount.toLocaleString("en")} stuck`]),
+  ];
+  switch (state) {
+    case "current":
+      return "up to date";
+    case "behind":
+    case "stuck":
+      return ["behind", ...counts].join(", ");
+    case "away":
+      return [`last seen ${formatPast(seenAt)}`, ...counts].join(", ");
+  }
+}
+
+/** A line for each stuck file. */
+export function describeStuck({ stuck, stuckCount }: ListedMirror): string[] {
+  const lines = stuck.map(({ name, reason }) => reason.includes(name) ? reason : `${name}: ${reason}`);
+  const more = stuckCount - stuck.length;
+  return more > 0 ? [...lines, `and ${more.toLocaleString("en")} more`] : lines;
+}
+
+/** An event with its time and the name of its first file, for the owner. */
+export function describeEvent(event: ListedEvent): string {
+  const { title, advice } = wordsOf(event);
+  const more = event.count > 1 ? " and others" : "";
+  return `${title} ${formatPast(event.at)}: ${event.name}${more}. ${advice}`;
+}
+
+/** An event for a webhook. It names no file and no folder: others may read these messages. */
+export function describeForWebhook(event: ListedEvent): State {
+  const { title, advice } = wordsOf(event);
+  return { tone: "late", title, why: [`${advice}. For the names: `, { code: "ring status" }] };
+}
+
+function wordsOf(event: ListedEvent): { title: string; advice: string } {
+  const mirror = `The mirror on ${nameMirror(event)}`;
+  const files = formatCount(event.count, "file");
+  switch (event.type) {
+    case "conflict":
+      return {
+        title: `${mirror} found ${formatCount(event.count, "conflict")}`,
+        advice: 'The other change is a file beside the newer one, with "conflict" in its name',
+      };
+    case "deletion":
+      return { title: `${mirror} deleted ${files}`, advice: `To take this back: ring undo ${event.command ?? "ID"}` };
+    case "exposure":
+      return {
+        title: `${mirror} may have made ${files} public`,
+        advice: "A private file is gone, and a similar one is new. To close it: ring private NAME",
+      };
+  }
+}
+
+/**
+ * For example `complete today at 02:00`, with the reason of a failure.
+ *
+ * @param now milliseconds since 1970
+ */
+export function describeBackup(backup: ListedBackup, now: number): string {
+  const { doneAt, triedAt, failure } = backup;
+  const done = doneAt === undefined ? "never complete" : `last complete ${formatPast(doneAt, now)}`;
+  const late = troubleOf(backup, now) === "late" ? "late, " : "";
+  return late + done + (failure === undefined ? "" : `; failed ${formatPast(triedAt, now)}: ${failure}`);
+}
+
+/**
+ * The trouble of a backup, for a webhook and the top of the page; `undefined` if all is well. It names no folder and
+ * no reason, which may name files: others may read these messages.
+ *
+ * @param now milliseconds since 1970
+ */
+export function alertOf(backup: ListedBackup, now: number): State | undefined {
+  const trouble = troubleOf(backup, now);
+  if (trouble === undefined) return undefined;
+  const { machine, doneAt, triedAt } = backup;
+  const days = formatCount(Math.floor((now - (doneAt ?? triedAt)) / 86_400_000), "day");
+  const what = trouble === "failed" ? "has failed" : `has not succeeded for ${days}`;
+  return {
+    tone: "late",
+    title: `The backup on ${machine} ${what}`,
+    why: ["Is that machine on, and its disk mounted? For the folder and the reason: ", { code: "ring status" }],
+  };
+}

@@ -1,0 +1,124 @@
+/** Formats sizes, times and counts for users. */
+
+const sizeUnits = ["B", "kB", "MB", "GB", "TB"];
+
+/** For example `1.1 kB`. */
+export function formatSize(bytes: number): string {
+  let value = bytes;
+  let unit = 0;
+  while (value >= 1000 && unit < sizeUnits.length - 1) {
+    value /= 1000;
+    unit++;
+  }
+  const digits = unit === 0 || value >= 100 ? 0 : 1;
+  return `${value.toFixed(digits)} ${sizeUnits[unit]}`;
+}
+
+/**
+ * For example `4 min ago`; the date if it is more than a day ago.
+ *
+ * @param time in milliseconds since 1970
+ */
+export function formatAge(time: number): string {
+  const seconds = Math.max(0, Math.round((Date.now() - time) / 1000));
+  if (seconds < 5) return "just now";
+  if (seconds < 60) return `${seconds} s ago`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min ago`;
+  if (seconds < 86_400) return `${Math.floor(seconds / 3600)} h ago`;
+  return formatMoment(time);
+}
+
+/**
+ * A date with its time, to the second: `23 Nov 2025, 07:43:05`.
+ *
+ * @param time in milliseconds since 1970
+ */
+export function formatExactly(time: number): string {
+  const then = new Date(time);
+  const { day, year } = partsOf(then);
+  return `${day} ${year}, ${then.toTimeString().slice(0, 8)}`;
+}
+
+/**
+ * The parts of a date. This does not use `Intl.DateTimeFormat`: creating the first one would take a tenth of the page's
+ * start time.
+ */
+function partsOf(date: Date) {
+  const [weekday, month, , year] = date.toDateString().split(" ");
+  return { weekday, day: `${date.getDate()} ${month}`, year };
+}
+
+/**
+ * A past time: `07:43`, `yesterday 07:43`, `Fri 07:43`, `23 Nov` or `23 Nov 2025`.
+ *
+ * @param time in milliseconds since 1970
+ */
+export function formatMoment(time: number, now: number = Date.now()): string {
+  const then = new Date(time);
+  const clock = then.toTimeString().slice(0, 5);
+  const days = daysBetween(then, new Date(now));
+  if (days === 0) return clock;
+  if (days === 1) return `yesterday ${clock}`;
+  const { weekday, day, year } = partsOf(then);
+  if (days > 1 && days < 7) return `${weekday} ${clock}`;
+  const isThisYear = then.getFullYear() === new Date(now).getFullYear();
+  return isThisYear ? day : `${day} ${year}`;
+}
+
+/**
+ * A past time in a short form: `07:43`, `Fri`, `23 Nov` or `23 Nov 2025`.
+ *
+ * @param time in milliseconds since 1970
+ */
+export function formatBriefly(time: number, now: number = Date.now()): string {
+  const then = new Date(time);
+  const days = daysBetween(then, new Date(now));
+  return days > 0 && days < 7 ? partsOf(then).weekday ?? "" : formatMoment(time, now);
+}
+
+/**
+ * A time in the past within a sentence: `today at 07:43`, `yesterday at 07:43`, `on Friday at 07:43` or
+ * `on 23 November at 07:43`.
+ *
+ * @param time in milliseconds since 1970
+ */
+export function formatPast(time: number, now: number = Date.now()): string {
+  const then = new Date(time);
+  const days = daysBetween(then, new Date(now));
+  const format: Intl.DateTimeFormatOptions = days < 7 ? { weekday: "long" } : { day: "numeric", month: "long" };
+  const day = days <= 0 ? "today" : days === 1 ? "yesterday" : `on ${then.toLocaleDateString("en-GB", format)}`;
+  return `${day} at ${then.toTimeString().slice(0, 5)}`;
+}
+
+/** How many midnights are between two times. */
+export function daysBetween(from: Date, to: Date): number {
+  const dayOf = (date: Date) => Date.UTC(date.getFullYear(), date.getMonth(), date.getDate());
+  return (dayOf(to) - dayOf(from)) / 86_400_000;
+}
+
+/** Formats a duration, for example `2 min`. It is rounded up. */
+export function formatDuration(ms: number): string {
+  const seconds = Math.ceil(ms / 1000);
+  if (seconds <= 60) return `${seconds} s`;
+  const minutes = Math.ceil(seconds / 60);
+  if (minutes < 60) return `${minutes} min`;
+  return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+}
+
+/** For example `12 files`. */
+export function formatCount(count: number, noun: string): string {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/**
+ * When a write was made, in milliseconds since 1970.
+ *
+ * @param stamp its first part is the time
+ */
+export function stampMillis(stamp: string): number {
+  return parseInt(stamp.slice(0, 12), 16);
+}
