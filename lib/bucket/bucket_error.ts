@@ -1,6 +1,6 @@
 /** Errors of object stores. */
 import { quoteText } from "../protocol/records/name.ts";
-import type { BucketPlace } from "./bucket.ts";
+import type { BucketPlace } from "./bucket_types.ts";
 
 /** The kinds of errors that a caller can distinguish. */
 export type BucketErrorKind =

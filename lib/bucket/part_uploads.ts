@@ -3,7 +3,7 @@
  * them, so a server that knows the ID of an upload can go on with it.
  */
 import { childElements, escapeXml } from "../protocol/xml.ts";
-import type { ObjectFields, WriteCondition } from "./bucket.ts";
+import type { ObjectFields, WriteCondition } from "./bucket_types.ts";
 import { bodyOf, etagIn, fieldsOf, skip, type StoreClient } from "./store_client.ts";
 import { joinMs, storeMs } from "./upload.ts";
 

@@ -9,9 +9,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { quoteText } from "../protocol/records/name.ts";
 import { emptyBodySha256, encodeText, signatureDate, signContent } from "../protocol/s3/aws_signature.ts";
 import { childElements, readXml, textIn, type XmlElement, XmlError } from "../protocol/xml.ts";
-import type { BucketPlace, Credentials } from "./bucket.ts";
 import { BucketError, errorOfAnswer } from "./bucket_error.ts";
-import { type Patience, patienceDefault, type StoreAnswer, StoreConnection } from "./store_connection.ts";
+import type { BucketPlace, Credentials, Patience } from "./bucket_types.ts";
+import { patienceDefault, type StoreAnswer, StoreConnection } from "./store_connection.ts";
 
 /** The region of stores that have none, and the first that is tried. */
 const regionDefault = "us-east-1";

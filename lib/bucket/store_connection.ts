@@ -7,26 +7,8 @@
 import { Buffer } from "node:buffer";
 import { connectTcp } from "../protocol/wire/opening.ts";
 import { BucketError } from "./bucket_error.ts";
+import type { Patience } from "./bucket_types.ts";
 import { type BodyLength, bodyLengthOf, type ResponseHead, ResponseReader } from "./response_reader.ts";
-
-/** How long to wait for a store, in milliseconds. */
-export interface Patience {
-  /** For a connection. */
-  readonly connectMs: number;
-  /** For the store to take or send the next bytes, and for the answer to a request that only reads. */
-  readonly idleMs: number;
-  /** For how long a request is repeated if the store does not answer. */
-  readonly silentMs: number;
-  /** For how long a request is repeated if the store answers that it is busy. */
-  readonly busyMs: number;
-  /** Before a request is repeated for the first time. Each further pause is twice as long. */
-  readonly pauseMs: number;
-  /**
-   * For how long an idle connection is kept. Firewalls forget idle connections without closing them: a request on
-   * such a connection gets no answer.
-   */
-  readonly keepMs: number;
-}
 
 export const patienceDefault: Patience = {
   connectMs: 3000,

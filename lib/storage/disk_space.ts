@@ -20,7 +20,7 @@ import { randomBytes } from "node:crypto";
 import { statfsSync } from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { ifFound, syncDirectory } from "./data_directory.ts";
-import { ifRoom } from "./disk_error.ts";
+import { attempt, ifRoom } from "./disk_error.ts";
 import { logBytesMax, pageBytes } from "./schema.ts";
 import type { WriteAheadLog } from "./write_ahead_log.ts";
 
@@ -159,6 +159,14 @@ export class DiskSpace {
     this.#hasReserve = false;
     this.#removeReserve();
     this.#truncateLog();
+  }
+
+  /** Runs a write that must not fail. If the disk is full, it uses the space of the reserve. */
+  withReserve<Result>(action: string, write: () => Result): Result {
+    const done = ifRoom(action, () => ({ result: write() }));
+    if (done !== undefined) return done.result;
+    this.releaseReserve();
+    return attempt(action, write);
   }
 
   /**

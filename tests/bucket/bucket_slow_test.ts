@@ -1,7 +1,8 @@
 /** The client for buckets, against the S3 door of a ring. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { Bucket, type BucketLimits } from "../../lib/bucket/bucket.ts";
+import { Bucket } from "../../lib/bucket/bucket.ts";
 import { BucketError } from "../../lib/bucket/bucket_error.ts";
+import type { BucketLimits } from "../../lib/bucket/bucket_types.ts";
 import { fieldValueOf } from "../../lib/protocol/s3/aws_signature.ts";
 import { testWithNet } from "../permission.ts";
 import type { Ring } from "../server/ring.ts";

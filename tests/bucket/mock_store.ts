@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Bucket } from "../../lib/bucket/bucket.ts";
-import type { Patience } from "../../lib/bucket/store_connection.ts";
+import type { Patience } from "../../lib/bucket/bucket_types.ts";
 
 /** One answer: XML, a status with XML or header fields, or a function that does what it wants. */
 export type MockAnswer = string | {

@@ -1,7 +1,8 @@
 /** The client against stores that differ from Ceph, as their documentation says. */
 import { assertEquals, assertRejects } from "@std/assert";
-import { Bucket, type Credentials } from "../../lib/bucket/bucket.ts";
+import { Bucket } from "../../lib/bucket/bucket.ts";
 import { BucketError } from "../../lib/bucket/bucket_error.ts";
+import type { Credentials } from "../../lib/bucket/bucket_types.ts";
 import { testWithNet } from "../permission.ts";
 import { patience } from "./mock_store.ts";
 import { startSampleStore, type StoreHabits } from "./sample_store.ts";

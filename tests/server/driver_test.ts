@@ -8,9 +8,10 @@ import { collectRecordsMax } from "../../lib/ring/repair/tombstone_gc.ts";
 import type { FileRequest } from "../../lib/ring/step.ts";
 import { BodyTransfers } from "../../lib/server/bodies/body_transfers.ts";
 import { Fetcher } from "../../lib/server/bodies/fetcher.ts";
-import { batchWritesMax, Driver } from "../../lib/server/driver.ts";
+import { Driver } from "../../lib/server/driver.ts";
 import { Dialler } from "../../lib/server/peers/dialler.ts";
 import { Peers } from "../../lib/server/peers/peers.ts";
+import { batchWritesMax } from "../../lib/server/write_queue.ts";
 import { MemoryStore } from "../../lib/storage/memory_store.ts";
 import { StoreFailedError } from "../../lib/storage/store.ts";
 import { eventually } from "../eventually.ts";
@@ -167,7 +168,7 @@ Deno.test("Driver begins the time limit of a change when the last one is in plac
   let steps = 20;
   store.place = () => steps > 0 && --steps > 0;
   await driver.request({ ...put(besideFolder + list.sha256), ...list, body: bytes });
-  assert(driver.isPlacing);
+  assert(driver.writes.isPlacing);
   const stepsLeft: number[] = [];
   const step = driver.node.step.bind(driver.node);
   driver.node.step = (input, now) => {

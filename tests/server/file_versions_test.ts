@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { FileVersions } from "../../lib/server/driver.ts";
+import { FileVersions } from "../../lib/server/file_versions.ts";
 import { testWithNet } from "../permission.ts";
 import { recordOf } from "../storage/sample.ts";
 import { Folder } from "../web/dav/folder.ts";

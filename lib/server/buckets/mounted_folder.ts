@@ -9,8 +9,9 @@
  *   waits for the PUT request, because only that has the condition.
  */
 import { Buffer } from "node:buffer";
-import { Bucket, type BucketObject, type ObjectFields } from "../../bucket/bucket.ts";
+import { Bucket } from "../../bucket/bucket.ts";
 import { BucketError } from "../../bucket/bucket_error.ts";
+import type { BucketObject, ObjectFields } from "../../bucket/bucket_types.ts";
 import type { PartUploads } from "../../bucket/part_uploads.ts";
 import { patienceDefault } from "../../bucket/store_connection.ts";
 import { type BucketFile, MountError, type NameOptions, type ReceivedBody } from "../../files/backend.ts";

@@ -390,7 +390,7 @@ export class Session {
       return await this.#afterRepair(() => openVersion(this.#access.files, { item, stamp }));
     }
     return isBeside(item)
-      ? await backend.siteChanges.openList(item, this.#access.refusalToWrite)
+      ? await backend.siteChanges.previews.openList(item, this.#access.refusalToWrite)
       : await this.#access.files.request(get);
   }
 

@@ -18,7 +18,7 @@ import type { BodyReader, Store, StoreWrite } from "../../storage/store.ts";
 import { growthOf } from "../../storage/store_rules.ts";
 import { forEachInTurns } from "../../turn.ts";
 import type { Fetched, Fetcher } from "../bodies/fetcher.ts";
-import type { FileVersions } from "../driver.ts";
+import type { FileVersions } from "../file_versions.ts";
 
 /** How many bodies are fetched at the same time. */
 const fetchesMax = 16;

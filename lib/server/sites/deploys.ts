@@ -10,13 +10,16 @@
  * 2. With the change it sends that stamp, and its folder.
  * 3. The server refuses the change if the folder, one in it, or one above it was deployed after that stamp.
  */
-import type { Refused } from "../../files/change.ts";
+import { type ChangingBackend, putBeside, type Refused } from "../../files/change.ts";
 import { readStamp } from "../../protocol/field.ts";
 import { emptyOr, listOf, objectOf, oneOf, textUpTo } from "../../protocol/field.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { nameBytesMax } from "../../ring/file_record.ts";
-import type { Deploy, Replaceable } from "../../ring/request.ts";
+import type { Deploy, ListedFile, Replaceable } from "../../ring/request.ts";
+import type { Driver } from "../driver.ts";
+import { readBody } from "./change_lists.ts";
 
 /** How many folders the file has at most. */
 export const foldersMax = 200;
@@ -66,4 +69,36 @@ export function addDeploy(
   const dropped = deploys.splice(foldersMax - 1).map(({ since }) => since).sort();
   if (dropped.length > 0) deploys.push({ folder: "", since: dropped.at(-1) ?? "" });
   return `${JSON.stringify({ version: 1, deploys })}\n`;
+}
+
+/** The file with the last deploys, at one server. */
+export class LastDeploys {
+  readonly #options: { readonly backend: ChangingBackend; readonly driver: Driver };
+
+  constructor(options: { readonly backend: ChangingBackend; readonly driver: Driver }) {
+    this.#options = options;
+  }
+
+  /** The stamp of the record of the last deploys; empty if there is none. */
+  get deployed(): Replaceable {
+    const record = this.#options.driver.look(ownNames.deploys);
+    return record === undefined || record.deleted ? "" : record.stamp;
+  }
+
+  async read(): Promise<readonly Required<Deploy>[]> {
+    const { driver } = this.#options;
+    const record = driver.look(ownNames.deploys);
+    const bytes = record && await driver.read((store) => readBody(store, record.sha256));
+    return decodeDeploys(new TextDecoder().decode(bytes));
+  }
+
+  /** The line that replaces the record of the last deploys, or why this one is refused. */
+  async lineFor(deploy: Deploy): Promise<ListedFile | Refused> {
+    const { backend } = this.#options;
+    const replaces = this.deployed;
+    const text = addDeploy(await this.read(), deploy, replaces);
+    if (typeof text !== "string") return text;
+    const kept = await putBeside(backend, new TextEncoder().encode(text));
+    return "status" in kept ? kept : { name: ownNames.deploys, replaces, ...kept, contentType: "" };
+  }
 }

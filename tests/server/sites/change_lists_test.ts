@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { encodeList } from "../../../lib/protocol/change_list.ts";
 import { changeName } from "../../../lib/ring/file_record.ts";
-import { FileVersions } from "../../../lib/server/driver.ts";
+import { FileVersions } from "../../../lib/server/file_versions.ts";
 import { ChangeLists } from "../../../lib/server/sites/change_lists.ts";
 import { BytesReader, sha256Of } from "../../../lib/storage/body.ts";
 import { MemoryStore } from "../../../lib/storage/memory_store.ts";

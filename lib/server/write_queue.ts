@@ -1,0 +1,191 @@
+/**
+ * The queue of the writes that the core asks for. A write is acknowledged only when it is durable. Writes that arrive in
+ * the same turn of the event loop, or while the disk syncs earlier ones, share one transaction and one sync.
+ */
+import { isOwnFile } from "../protocol/records/name.ts";
+import { setImmediate } from "node:timers";
+import type { EffectOf, ResultOf } from "../ring/effects.ts";
+import { changeName, isChangeList, purgedFolder } from "../ring/file_record.ts";
+import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
+import { isBeside } from "../storage/version_rules.ts";
+import type { Driver, DriverOptions } from "./driver.ts";
+import type { FileVersions } from "./file_versions.ts";
+import type { ChangeLists, PreparedChange } from "./sites/change_lists.ts";
+
+/** How many writes share one transaction at most: it blocks the event loop while it runs. */
+export const batchWritesMax = 256;
+
+/** A record that waits for its transaction. */
+interface QueuedWrite {
+  readonly write: RecordWrite | PreparedChange;
+  readonly then: (result: ResultOf<"written">) => void;
+  /** Resolves when the record can be read, even if it is not durable yet. Present if `#check` waits for this. */
+  stored?: PromiseWithResolvers<void>;
+}
+
+/** Dependencies of {@linkcode WriteQueue}. */
+export interface WriteQueueOptions extends Pick<DriverOptions, "store" | "fetcher" | "activity"> {
+  readonly lists: ChangeLists;
+  readonly versions: FileVersions;
+}
+
+/** Writes the records of one server. */
+export class WriteQueue {
+  readonly #driver: Driver;
+  readonly #options: WriteQueueOptions;
+  /** Resolves when the last change is in the store. */
+  #lastChange = Promise.resolve();
+  #writes: QueuedWrite[] = [];
+  /** Resolves when all writes are done. */
+  #writing: Promise<void> | undefined;
+  /** Whether the store is still writing the records of the last change (`Store.place`), and what to do afterwards. */
+  #isPlacing = false;
+  readonly #whenPlaced: (() => void)[] = [];
+  #isClosed = false;
+
+  constructor(driver: Driver, options: WriteQueueOptions) {
+    this.#driver = driver;
+    this.#options = options;
+  }
+
+  /** Writes and acknowledges nothing more. Resolves when the store is not used any more. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#writing;
+  }
+
+  /** Calls `act` now, or as soon as all records of the last change are in the table. */
+  afterChange(act: () => void): void {
+    if (this.#isPlacing) this.#whenPlaced.push(act);
+    else act();
+  }
+
+  /** Whether records of the last change are still being put in place: lists of versions wait for that. */
+  get isPlacing(): boolean {
+    return this.#isPlacing;
+  }
+
+  /** Resolves when all records of the last change are in place: then lists of versions are quick. */
+  async whenPlaced(): Promise<void> {
+    if (this.#isPlacing) await new Promise<void>((resolve) => this.#whenPlaced.push(resolve));
+  }
+
+  /** Queues a write. Calls `then` when it is durable. */
+  add(write: RecordWrite, then: QueuedWrite["then"]): void {
+    if (write.record.name === changeName) return this.#prepare(write, then);
+    const body = write.body ?? this.#options.fetcher.arrived.bodyOf(write.record);
+    this.#queue({ write: body === undefined ? write : { ...write, body }, then });
+  }
+
+  /** Compares a list with the store, after all earlier writes. */
+  check(what: Omit<EffectOf<"check">, "type" | "token">, then: (result: ResultOf<"checked">) => void): void {
+    const check = async () => {
+      await this.#lastChange;
+      const last = this.#writes.at(-1);
+      if (last !== undefined) await (last.stored ??= Promise.withResolvers()).promise;
+      then(await this.#options.lists.check(what));
+    };
+    check().catch((error) => this.#driver.fail(error));
+  }
+
+  #queue(queued: QueuedWrite): void {
+    this.#writes.push(queued);
+    this.#writing ??= this.#writeAll().catch((error) => this.#driver.fail(error));
+  }
+
+  /**
+   * Reads the list of a change, and queues the change with its records. Before that, it waits until the last change is
+   * in place: otherwise the store would write the rest of that change in one step, and block the event loop.
+   */
+  #prepare(write: RecordWrite, then: QueuedWrite["then"]): void {
+    const last = this.#lastChange;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#lastChange = promise;
+    const end: QueuedWrite["then"] = (result) => {
+      resolve();
+      then(result);
+    };
+    const prepare = async () => {
+      await last;
+      await this.whenPlaced();
+      const prepared = await this.#options.lists.prepare(write);
+      if (this.#isClosed) return;
+      if (!("outcome" in prepared)) return this.#queue({ write: prepared, then: end });
+      end({ outcome: prepared, files: this.#options.store.summary().digest });
+    };
+    prepare().catch((error) => this.#driver.fail(error));
+  }
+
+  /** Writes all queued records in batches. Records that arrive while the disk syncs are in the next batch. */
+  async #writeAll(): Promise<void> {
+    const { store } = this.#options;
+    while (this.#writes.length > 0 || this.#isPlacing) {
+      await new Promise((resolve) => setImmediate(resolve));
+      await store.whenWritable();
+      if (this.#isClosed) return;
+      const batch = this.#writes.slice(0, batchWritesMax);
+      this.#writes = this.#writes.slice(batchWritesMax);
+      const outcomes = store.write(batch.map(({ write }) => write));
+      for (const { stored } of batch) stored?.resolve();
+      this.#noteVersions(batch, outcomes);
+      const wasPlacing = this.#isPlacing;
+      this.#isPlacing = store.place();
+      await store.sync();
+      if (this.#isClosed) return;
+      this.#acknowledge(batch, outcomes);
+      if (wasPlacing && !this.#isPlacing) this.#endPlacing();
+    }
+    this.#writing = undefined;
+  }
+
+  /**
+   * Performs the effects that have waited until the last change is in place, and passes the new digest of all files to
+   * the core.
+   */
+  #endPlacing(): void {
+    for (const next of this.#whenPlaced.splice(0)) next();
+    void this.#driver.repair([]);
+  }
+
+  #noteVersions(batch: readonly QueuedWrite[], outcomes: readonly WriteOutcome[]): void {
+    if (batch.some(({ write }) => write.listed !== undefined)) return this.#options.versions.noteChange();
+    this.#options.versions.noteChange(
+      batch.map(({ write: { record } }, index) => ({
+        name: record.name,
+        isFile: outcomes[index]?.outcome === "stored" && record.deleted !== true,
+      })),
+    );
+    for (const [index, { write: { record } }] of batch.entries()) {
+      if (outcomes[index]?.outcome === "stored" && !isBeside(record.name)) {
+        this.#options.versions.refresh(record);
+      }
+    }
+  }
+
+  /** Passes the outcomes of durable writes to the core. */
+  #acknowledge(batch: readonly QueuedWrite[], outcomes: readonly WriteOutcome[]): void {
+    const files = this.#options.store.summary().digest;
+    for (const [index, { write, then }] of batch.entries()) {
+      const outcome = outcomes[index];
+      if (outcome === undefined) continue;
+      if (outcome.outcome === "full") {
+        this.#driver.noteLack();
+        this.#options.activity.refusals.note("room");
+      }
+      if (outcome.outcome === "stored") {
+        const { activity } = this.#options;
+        if (isOwnFile(write.record.name)) activity.ownFiles++;
+        if (write.record.name.startsWith(purgedFolder)) this.#options.fetcher.handlePurge();
+        const { listed = [write.record], previous = [outcome.previous] } = "previous" in write ? write : {};
+        for (const [index, record] of listed.entries()) {
+          activity.noteStored(record, previous[index]);
+        }
+      }
+      then({ outcome, files });
+      // The claim of the change comes to one server after the other. By then each has compared the list.
+      if (outcome.outcome === "stored" && isChangeList(write.record)) {
+        this.check({ list: write.record, sources: [] }, () => {});
+      }
+    }
+  }
+}
