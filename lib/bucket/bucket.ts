@@ -14,9 +14,9 @@ import { encodeText } from "../protocol/s3/aws_signature.ts";
 import { childElements } from "../protocol/xml.ts";
 import { BucketError, changedMeanwhile } from "./bucket_error.ts";
 import type {
+  BucketAddress,
   BucketLimits,
   BucketObject,
-  BucketPlace,
   ByteRange,
   Credentials,
   Download,
@@ -45,13 +45,13 @@ const lastCharacter = "\u{10ffff}";
 
 /** A client for one bucket, or a part of it. Keys are those below the prefix. */
 export class Bucket {
-  readonly place: BucketPlace;
+  readonly place: BucketAddress;
   readonly #client: StoreClient;
   readonly #partBytes: number;
   readonly #copyBytesMax: number;
   #conditionForm: ConditionForm = "bare";
 
-  constructor(place: BucketPlace, credentials: Credentials, limits: BucketLimits = {}) {
+  constructor(place: BucketAddress, credentials: Credentials, limits: BucketLimits = {}) {
     const { partBytes = mountPartBytes, copyBytesMax = copyBytesDefault, patience } = limits;
     this.place = place;
     this.#client = new StoreClient(place, credentials, patience);

@@ -1,6 +1,6 @@
 /** Errors of object stores. */
 import { quoteText } from "../protocol/records/name.ts";
-import type { BucketPlace } from "./bucket_types.ts";
+import type { BucketAddress } from "./bucket_types.ts";
 
 /** The kinds of errors that a caller can distinguish. */
 export type BucketErrorKind =
@@ -103,7 +103,7 @@ export const changedMeanwhile = "Somebody else has changed the object in the mea
 
 /** The error for an answer without success. */
 export function errorOfAnswer(reason: StoreReason, { place, accessKey, now }: {
-  readonly place: BucketPlace;
+  readonly place: BucketAddress;
   readonly accessKey: string;
   /** Milliseconds since 1970. */
   readonly now: number;

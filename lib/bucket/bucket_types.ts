@@ -1,7 +1,7 @@
 /** The addresses, objects and options of a bucket. */
 
 /** The part of a store that belongs to a client. */
-export interface BucketPlace {
+export interface BucketAddress {
   /** `https://s3.example.com`, or `http://` for a store in your own network. The bucket is the first segment of each path. */
   readonly endpoint: URL;
   readonly bucket: string;

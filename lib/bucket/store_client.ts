@@ -10,7 +10,7 @@ import { quoteText } from "../protocol/records/name.ts";
 import { emptyBodySha256, encodeText, signatureDate, signContent } from "../protocol/s3/aws_signature.ts";
 import { childElements, readXml, textIn, type XmlElement, XmlError } from "../protocol/xml.ts";
 import { BucketError, errorOfAnswer } from "./bucket_error.ts";
-import type { BucketPlace, Credentials, Patience } from "./bucket_types.ts";
+import type { BucketAddress, Credentials, Patience } from "./bucket_types.ts";
 import { patienceDefault, type StoreAnswer, StoreConnection } from "./store_connection.ts";
 
 /** The region of stores that have none, and the first that is tried. */
@@ -49,7 +49,7 @@ export interface Call<Result = unknown> {
 
 /** Sends requests for one bucket. */
 export class StoreClient {
-  readonly #place: BucketPlace;
+  readonly #place: BucketAddress;
   readonly #credentials: Credentials;
   readonly #patience: Patience;
   #region: string;
@@ -58,7 +58,7 @@ export class StoreClient {
   #endpoint: URL;
   #connection: StoreConnection;
 
-  constructor(place: BucketPlace, credentials: Credentials, patience = patienceDefault) {
+  constructor(place: BucketAddress, credentials: Credentials, patience = patienceDefault) {
     this.#place = place;
     this.#credentials = credentials;
     this.#patience = patience;

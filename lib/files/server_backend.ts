@@ -128,7 +128,7 @@ export interface Backend extends FileBackend {
    * Whether all servers keep the field `more` of a record, and can change many files at one moment. Older versions do
    * not.
    */
-  readonly keepsMore: boolean;
+  readonly allServersKeepFacts: boolean;
   /** Whether the file of this name may have changed since this `filesVersion`. */
   hasChanged(name: string, version: number): boolean;
   readonly activity: Activity;

@@ -55,14 +55,14 @@ export const bugs: readonly Bug[] = plantedBugs.flatMap(({ name, createCore }) =
 });
 
 /** A bug that a link plants by a number, without its name. */
-export interface HiddenBug {
+export interface HuntedBug {
   readonly bug: Bug;
   /** The fewest actions that are known to reveal it. */
   readonly shortest: Bug["shownBy"];
 }
 
 /** The hidden bugs: `bug=1` is the first. Teachers have given out these numbers, so add new bugs at the end. */
-export const hiddenBugs: readonly HiddenBug[] = [
+export const huntedBugs: readonly HuntedBug[] = [
   hide("hasty"),
   hide("deaf"),
   // The deletion overtakes the write, in most runs.
@@ -75,15 +75,15 @@ export const hiddenBugs: readonly HiddenBug[] = [
 
 /** Finds a bug by its name in a link: its key, or the number that hides it. */
 export function findBug(name: string): Bug | undefined {
-  return isHidden(name) ? hiddenBugs[Number(name) - 1]?.bug : bugs.find(({ key }) => key === name);
+  return isHunted(name) ? huntedBugs[Number(name) - 1]?.bug : bugs.find(({ key }) => key === name);
 }
 
 /** Whether a link names a bug by its number. */
-export function isHidden(name: string): boolean {
+export function isHunted(name: string): boolean {
   return /^[1-9]\d*$/.test(name);
 }
 
-function hide(key: string, shortest?: Bug["shownBy"]): HiddenBug {
+function hide(key: string, shortest?: Bug["shownBy"]): HuntedBug {
   const bug = findBug(key);
   if (bug === undefined) throw new Error(`There is no planted bug "${key}"`);
   return { bug, shortest: shortest ?? bug.shownBy };

@@ -1,7 +1,7 @@
 /** The course: all lessons that one page offers, and their links. */
-import { isHidden } from "./bugs.ts";
+import { isHunted } from "./bugs.ts";
 import { type Experiment, readNumber } from "./experiment.ts";
-import { bugHunts } from "./hidden_bugs.ts";
+import { bugHunts } from "./bug_hunts.ts";
 import type { Lesson } from "./lesson.ts";
 import { lessons } from "./lessons.ts";
 
@@ -54,6 +54,6 @@ export class Course {
 
   /** The lesson about the hidden bug of an experiment; `undefined` if it has none. */
   huntFor({ bug }: Experiment): Lesson | undefined {
-    return isHidden(bug) ? bugHunts.find(({ experiment }) => experiment.bug === bug) : undefined;
+    return isHunted(bug) ? bugHunts.find(({ experiment }) => experiment.bug === bug) : undefined;
   }
 }

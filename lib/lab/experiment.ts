@@ -4,7 +4,7 @@
  */
 import { type Action, actionTypes, itemLengthMax, serversMax } from "./action.ts";
 import { type SeedKind, seedKinds } from "../simulator/seed_kinds.ts";
-import { findBug, hiddenBugs } from "./bugs.ts";
+import { findBug, huntedBugs } from "./bugs.ts";
 
 /** The most actions in one experiment. */
 export const actionsMax = 500;
@@ -94,7 +94,7 @@ export function readLink(text: string): Moment {
     readNumber(name, fields.get(name) ?? absent, { least, most });
   const bug = fields.get("bug") ?? "";
   if (bug !== "" && findBug(bug) === undefined) {
-    throw new LinkError(`There is no planted bug "${bug}"; the hidden ones are 1 to ${hiddenBugs.length}`);
+    throw new LinkError(`There is no planted bug "${bug}"; the hidden ones are 1 to ${huntedBugs.length}`);
   }
   const servers = number("ring", { least: 1, most: serversMax, absent: "4" });
   const subject: Subject = fields.has("sim")

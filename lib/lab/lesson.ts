@@ -1,6 +1,6 @@
 /**
  * A lesson: a ring, a question about it, and a task whose run answers the question. Our lessons (`lessons.ts`), a
- * teacher's (`lesson_file.ts`) and the hidden bugs (`hidden_bugs.ts`) all have this form.
+ * teacher's (`lesson_file.ts`) and the hidden bugs (`bug_hunts.ts`) all have this form.
  */
 import { type Experiment, type Moment, writeLink } from "./experiment.ts";
 import type { Run } from "./run.ts";

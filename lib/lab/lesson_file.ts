@@ -4,7 +4,7 @@
  */
 import { freshRing, LinkError, type Moment, readLink } from "./experiment.ts";
 import { decodeGoal, goalSentences } from "./goals.ts";
-import { bugHunts } from "./hidden_bugs.ts";
+import { bugHunts } from "./bug_hunts.ts";
 import { calmly, type Choice, type Control, type Lesson } from "./lesson.ts";
 import { lessons } from "./lessons.ts";
 import { Run } from "./run.ts";

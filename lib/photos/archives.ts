@@ -14,7 +14,7 @@ import { modifiedAt } from "../ring/file_record.ts";
 import type { BodyRange, BodyReader } from "../storage/store.ts";
 import { Turns } from "../turn.ts";
 import { ContentFacts, contentKeyOf, openContent, withContent } from "./open_file.ts";
-import { hidePlace } from "./places.ts";
+import { removeGps } from "./gps.ts";
 import { Zip, type ZipContents, type ZipEntry } from "./zip.ts";
 
 /** The most files in all archives that a server is sending. Each takes about 300 bytes of memory. */
@@ -34,7 +34,7 @@ export interface Downloader {
   readonly files: Backend;
   /** Asked for each file, and again before the file is sent: a link may end during a download. */
   readonly mayRead: (name: string) => boolean | Promise<boolean>;
-  readonly hidesPlaces: boolean;
+  readonly hidesGps: boolean;
   /** Its time zone, such as `Europe/Berlin`. */
   readonly zone: string;
 }
@@ -46,7 +46,7 @@ export interface Archive {
   readonly size: number;
   /** The name under which a browser saves it. */
   readonly name: string;
-  /** How many files it has, and how many are left out because their place cannot be. */
+  /** How many files it has, and how many are left out because their GPS position cannot be removed. */
   readonly files: number;
   readonly refused: number;
   chunks(range: BodyRange): AsyncIterable<Uint8Array>;
@@ -91,14 +91,14 @@ export class Archives {
     const entries: Entry[] = [];
     using opened = new DisposableStack();
     opened.defer(() => this.#openFiles -= entries.length);
-    const etag = createHash("sha256").update(`${client.zone} ${client.hidesPlaces}`);
+    const etag = createHash("sha256").update(`${client.zone} ${client.hidesGps}`);
     let refused = 0;
     for await (const { name, size, contentType, ...record } of findFiles(client, places)) {
       const { stamp, sha256, etag: bucketTag = "" } = record;
       const content = sha256 === undefined ? { etag: bucketTag } : { sha256 };
       const file = { name, size, contentType, stamp, ...content };
-      const canSend = (body: BodyReader) => hidePlace(body, file);
-      if (client.hidesPlaces && !await withContent(client.files, file, canSend)) {
+      const canSend = (body: BodyReader) => removeGps(body, file);
+      if (client.hidesGps && !await withContent(client.files, file, canSend)) {
         refused++;
         continue;
       }
@@ -122,14 +122,14 @@ export class Archives {
     };
   }
 
-  #contentsFor({ files, mayRead, hidesPlaces }: Downloader): ZipContents<Entry> {
+  #contentsFor({ files, mayRead, hidesGps }: Downloader): ZipContents<Entry> {
     const crcs = this.#crcs;
-    const keyOf = ({ file }: Entry) => `${hidesPlaces} ${contentKeyOf(file)}`;
+    const keyOf = ({ file }: Entry) => `${hidesGps} ${contentKeyOf(file)}`;
     async function* read(entry: Entry, range: BodyRange): AsyncGenerator<Uint8Array> {
       if (!await mayRead(entry.name)) throw new StatusError(403, "The access has ended");
       const body = await openContent(files, entry.file);
       try {
-        const reader = hidesPlaces ? await hidePlace(body, entry.file) : body;
+        const reader = hidesGps ? await removeGps(body, entry.file) : body;
         if (reader?.size !== entry.size) throw new StatusError(503, "A file has changed");
         const isWhole = range.end - range.start === entry.size;
         let crc = 0;

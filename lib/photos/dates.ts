@@ -8,7 +8,7 @@ import { Turns } from "../turn.ts";
 import { UnknownLayout } from "./boxes.ts";
 import { formatOf, readRange, signatureBytes, Window, windowBytes } from "./format.ts";
 import { ContentFacts, contentKeyOf, withContent } from "./open_file.ts";
-import { partFinders } from "./places.ts";
+import { partFinders } from "./gps.ts";
 
 /** How many files one page covers, and how many dates are remembered. */
 const pageFiles = 250;

@@ -1,5 +1,5 @@
 /**
- * Metadata: finds all parts of a photo that are not needed to show it. `places.ts` overwrites them, and `dates.ts` reads
+ * Metadata: finds all parts of a photo that are not needed to show it. `gps.ts` overwrites them, and `dates.ts` reads
  * them. The lists here name what is needed, so a part of an unknown kind counts as metadata. `boxes.ts` does the same for
  * HEIC, AVIF and films.
  */
@@ -32,7 +32,7 @@ const colourSegment = /^(?:JFIF\0|ICC_PROFILE\0|Adobe)/;
 
 /**
  * The metadata of a JPEG file. That is a row of segments: `ff`, a type, and the length. The pixels follow the segment of a
- * scan. After the end, phones append further pictures and short films, which have places of their own.
+ * scan. After the end, phones append further pictures and short films, which have GPS positions of their own.
  */
 export async function* partsOfJpeg(file: Window): AsyncGenerator<Part> {
   let [at, isInScan] = [2, false];

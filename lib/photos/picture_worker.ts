@@ -127,7 +127,7 @@ function shrink(image: IMagickImage, edge: number): void {
   if (factor < 1) image.resize(scaled(image.width), scaled(image.height), FilterType.Triangle);
 }
 
-/** Removes all but the colour profile. So a small picture never has the place of its photo. */
+/** Removes all but the colour profile. So a small picture never has the GPS position of its photo. */
 function removeMetadata(image: IMagickImage): void {
   const isRgb = image.colorSpace === ColorSpace.sRGB;
   const profile = image.getProfile("icc")?.data.slice();

@@ -32,7 +32,7 @@ export interface ZipContents<Entry> {
 }
 
 /** An entry, with the position of its header. */
-interface Placed extends ZipEntry {
+interface Positioned extends ZipEntry {
   readonly offset: number;
 }
 
@@ -103,20 +103,20 @@ export class Zip<Entry extends ZipEntry> {
     contents: ZipContents<Entry>,
   ): Generator<{ length: number; entry?: Entry; encode?: () => Uint8Array | Promise<Uint8Array> }> {
     const zone = this.#zone;
-    for (const [entry, placed] of this.#placed()) {
-      yield { length: headerBytesOf(placed), encode: () => encodeHeader(placed, zone) };
+    for (const [entry, positioned] of this.#positioned()) {
+      yield { length: headerBytesOf(positioned), encode: () => encodeHeader(positioned, zone) };
       yield { length: entry.size, entry };
-      const encode = async () => encodeDescriptor(placed, await contents.crcOf(entry));
-      yield { length: descriptorBytesOf(placed), encode };
+      const encode = async () => encodeDescriptor(positioned, await contents.crcOf(entry));
+      yield { length: descriptorBytesOf(positioned), encode };
     }
-    for (const [entry, placed] of this.#placed()) {
-      const encode = async () => encodeRecord(placed, { crc: await contents.crcOf(entry), zone });
-      yield { length: recordBytesOf(placed), encode };
+    for (const [entry, positioned] of this.#positioned()) {
+      const encode = async () => encodeRecord(positioned, { crc: await contents.crcOf(entry), zone });
+      yield { length: recordBytesOf(positioned), encode };
     }
     yield { length: this.#end.length, encode: () => this.#end };
   }
 
-  *#placed(): Generator<readonly [Entry, Placed]> {
+  *#positioned(): Generator<readonly [Entry, Positioned]> {
     for (const [index, entry] of this.#entries.entries()) {
       const { name, size, modified } = entry;
       yield [entry, { name, size, modified, offset: this.#offsets[index] ?? 0 }];
@@ -125,11 +125,11 @@ export class Zip<Entry extends ZipEntry> {
 }
 
 /** The numbers that the header and the record of an entry have in Zip64. */
-function wideInHeader({ size }: Placed): readonly number[] {
+function wideInHeader({ size }: Positioned): readonly number[] {
   return size >= max32 ? [size, size] : [];
 }
 
-function wideInRecord(entry: Placed): readonly number[] {
+function wideInRecord(entry: Positioned): readonly number[] {
   return [...wideInHeader(entry), ...entry.offset >= max32 ? [entry.offset] : []];
 }
 
@@ -137,30 +137,30 @@ function extraBytesOf(wide: readonly number[]): number {
   return fixedBytes.date + (wide.length === 0 ? 0 : 4 + 8 * wide.length);
 }
 
-function headerBytesOf(entry: Placed): number {
+function headerBytesOf(entry: Positioned): number {
   return fixedBytes.header + Buffer.byteLength(entry.name) + extraBytesOf(wideInHeader(entry));
 }
 
-function recordBytesOf(entry: Placed): number {
+function recordBytesOf(entry: Positioned): number {
   return fixedBytes.record + Buffer.byteLength(entry.name) + extraBytesOf(wideInRecord(entry));
 }
 
-function descriptorBytesOf({ size }: Placed): number {
+function descriptorBytesOf({ size }: Positioned): number {
   return size >= max32 ? 24 : 16;
 }
 
-function encodeHeader(entry: Placed, zone: string): Uint8Array {
+function encodeHeader(entry: Positioned, zone: string): Uint8Array {
   const wide = wideInHeader(entry);
   const fields = encode([[0x04034b50, 4], ...commonFields(entry, { crc: 0, zone, wide })]);
   return Buffer.concat([fields, encodeNameAndExtra(entry, wide)]);
 }
 
-function encodeDescriptor({ size }: Placed, crc: number): Uint8Array {
+function encodeDescriptor({ size }: Positioned, crc: number): Uint8Array {
   const field: Field = [size, size >= max32 ? 8 : 4];
   return encode([[0x08074b50, 4], [crc, 4], field, field]);
 }
 
-function encodeRecord(entry: Placed, { crc, zone }: { crc: number; zone: string }): Uint8Array {
+function encodeRecord(entry: Positioned, { crc, zone }: { crc: number; zone: string }): Uint8Array {
   const wide = wideInRecord(entry);
   const fields = encode([
     ...[[0x02014b50, 4], [madeBy, 2], ...commonFields(entry, { crc, zone, wide })] as const,
@@ -172,7 +172,7 @@ function encodeRecord(entry: Placed, { crc, zone }: { crc: number; zone: string 
 
 /** The fields that a header and a record both have. */
 function commonFields(
-  { name, size, modified }: Placed,
+  { name, size, modified }: Positioned,
   { crc, zone, wide }: { crc: number; zone: string; wide: readonly number[] },
 ): readonly Field[] {
   const [version, method, narrow] = [wide.length > 0 ? 45 : 20, 0, Math.min(size, max32)];
@@ -183,7 +183,7 @@ function commonFields(
 }
 
 /** The name, the exact date in Info-ZIP's field `UT`, and the numbers of Zip64. */
-function encodeNameAndExtra({ name, modified }: Placed, wide: readonly number[]): Uint8Array {
+function encodeNameAndExtra({ name, modified }: Positioned, wide: readonly number[]): Uint8Array {
   const seconds = Math.min(Math.max(0, Math.floor(modified / 1000)), 2 ** 31 - 1);
   const fields: Field[] = [[0x5455, 2], [5, 2], [1, 1], [seconds, 4]];
   if (wide.length > 0) fields.push([1, 2], [8 * wide.length, 2]);

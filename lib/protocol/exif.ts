@@ -3,7 +3,7 @@
  *
  * They have the form of a TIFF file: a header, and lists of fields. A field has 12 bytes: its number, its type, the count
  * of its values, and the values or, if they need more than 4 bytes, their position. The first list is about the picture,
- * and points to a list with details and to one with the place.
+ * and points to a list with details and to one with the GPS position.
  *
  * Source: CIPA DC-008, "Exchangeable image file format for digital still cameras".
  */
@@ -16,7 +16,7 @@ const detailsField = 0x8769;
 const dateField = 0x9003;
 const zoneField = 0x9011;
 
-/** The fields that say nothing about a place. */
+/** The fields that say nothing about a GPS position. */
 const harmlessFields: ReadonlySet<number> = new Set([
   // Camera, lens, orientation, resolution and colours.
   ...[0x010f, 0x0110, 0xa434, 0x0112, 0x011a, 0x011b, 0x0128, 0x0213, 0xa001, 0xa002, 0xa003],
@@ -64,10 +64,10 @@ export function dateIn(tiff: Uint8Array): string | undefined {
 }
 
 /**
- * A copy of the same length that has only harmless fields, and zeros elsewhere. Deleting the list with the place would
- * not be enough: makers repeat the place in fields of their own, and editors leave unused lists behind.
+ * A copy of the same length that has only harmless fields, and zeros elsewhere. Deleting the list with the GPS position would
+ * not be enough: makers repeat the GPS position in fields of their own, and editors leave unused lists behind.
  */
-export function withoutPlace(tiff: Uint8Array): Uint8Array {
+export function withoutGps(tiff: Uint8Array): Uint8Array {
   const copy = new Uint8Array(tiff.length);
   for (const { at, fields } of listsIn(tiff)) {
     const kept = fields.filter(({ number }) => harmlessFields.has(number));

@@ -12,7 +12,7 @@ import type { AuthorityOptions } from "./sites/site_certificate.ts";
 /** How to start a server. */
 export interface ServerOptions {
   readonly ip: string;
-  /** The name by which people know this server. If absent, they see its address, and those of the others. */
+  /** The name that the page and `ring status` show for this server. Without it, this server shows all members by their addresses. */
   readonly name?: string;
   /** The port to listen on; 0 means any free port. If absent, 4043 or the next free one. */
   readonly port?: number;

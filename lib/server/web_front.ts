@@ -59,7 +59,7 @@ const portsRefusedByBrowsers: ReadonlySet<number> = new Set([...[
 const log = logger("server");
 
 /** The URLs of a web front, such as `http://host:port/`. */
-interface WebPlace {
+interface WebUrls {
   /** Where the files are. */
   readonly files: string;
   /** Where `/_ring/` is: the same, unless that has a port of its own. */
@@ -205,7 +205,7 @@ export class WebFront {
   }
 
   /** The URLs at which others reach it. */
-  get place(): WebPlace {
+  get urls(): WebUrls {
     const { files, ring = files } = this.#ports;
     const { domains = [], siteUrl = this.#urlOf(files.port) } = this.#owner.options.web ?? {};
     const sites = domains.length > 0

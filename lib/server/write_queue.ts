@@ -38,9 +38,9 @@ export class WriteQueue {
   #writes: QueuedWrite[] = [];
   /** Resolves when all writes are done. */
   #writing: Promise<void> | undefined;
-  /** Whether the store is still writing the records of the last change (`Store.place`), and what to do afterwards. */
-  #isPlacing = false;
-  readonly #whenPlaced: (() => void)[] = [];
+  /** Whether the store is still writing the records of the last change (`Store.applyChange`), and what to do afterwards. */
+  #isApplyingChange = false;
+  readonly #whenChangeApplied: (() => void)[] = [];
   #isClosed = false;
 
   constructor(driver: Driver, options: WriteQueueOptions) {
@@ -56,18 +56,18 @@ export class WriteQueue {
 
   /** Calls `act` now, or as soon as all records of the last change are in the table. */
   afterChange(act: () => void): void {
-    if (this.#isPlacing) this.#whenPlaced.push(act);
+    if (this.#isApplyingChange) this.#whenChangeApplied.push(act);
     else act();
   }
 
-  /** Whether records of the last change are still being put in place: lists of versions wait for that. */
-  get isPlacing(): boolean {
-    return this.#isPlacing;
+  /** Whether records of the last change are still being written to the table: lists of versions wait for that. */
+  get isApplyingChange(): boolean {
+    return this.#isApplyingChange;
   }
 
-  /** Resolves when all records of the last change are in place: then lists of versions are quick. */
-  async whenPlaced(): Promise<void> {
-    if (this.#isPlacing) await new Promise<void>((resolve) => this.#whenPlaced.push(resolve));
+  /** Resolves when all records of the last change are applied: then lists of versions are quick. */
+  async whenChangeApplied(): Promise<void> {
+    if (this.#isApplyingChange) await new Promise<void>((resolve) => this.#whenChangeApplied.push(resolve));
   }
 
   /** Queues a write. Calls `then` when it is durable. */
@@ -95,7 +95,7 @@ export class WriteQueue {
 
   /**
    * Reads the list of a change, and queues the change with its records. Before that, it waits until the last change is
-   * in place: otherwise the store would write the rest of that change in one step, and block the event loop.
+   * applied: otherwise the store would write the rest of that change in one step, and block the event loop.
    */
   #prepare(write: RecordWrite, then: QueuedWrite["then"]): void {
     const last = this.#lastChange;
@@ -107,7 +107,7 @@ export class WriteQueue {
     };
     const prepare = async () => {
       await last;
-      await this.whenPlaced();
+      await this.whenChangeApplied();
       const prepared = await this.#options.lists.prepare(write);
       if (this.#isClosed) return;
       if (!("outcome" in prepared)) return this.#queue({ write: prepared, then: end });
@@ -119,7 +119,7 @@ export class WriteQueue {
   /** Writes all queued records in batches. Records that arrive while the disk syncs are in the next batch. */
   async #writeAll(): Promise<void> {
     const { store } = this.#options;
-    while (this.#writes.length > 0 || this.#isPlacing) {
+    while (this.#writes.length > 0 || this.#isApplyingChange) {
       await new Promise((resolve) => setImmediate(resolve));
       await store.whenWritable();
       if (this.#isClosed) return;
@@ -128,22 +128,22 @@ export class WriteQueue {
       const outcomes = store.write(batch.map(({ write }) => write));
       for (const { stored } of batch) stored?.resolve();
       this.#noteVersions(batch, outcomes);
-      const wasPlacing = this.#isPlacing;
-      this.#isPlacing = store.place();
+      const wasApplying = this.#isApplyingChange;
+      this.#isApplyingChange = store.applyChange();
       await store.sync();
       if (this.#isClosed) return;
       this.#acknowledge(batch, outcomes);
-      if (wasPlacing && !this.#isPlacing) this.#endPlacing();
+      if (wasApplying && !this.#isApplyingChange) this.#endApplying();
     }
     this.#writing = undefined;
   }
 
   /**
-   * Performs the effects that have waited until the last change is in place, and passes the new digest of all files to
+   * Performs the effects that have waited until the last change is applied, and passes the new digest of all files to
    * the core.
    */
-  #endPlacing(): void {
-    for (const next of this.#whenPlaced.splice(0)) next();
+  #endApplying(): void {
+    for (const next of this.#whenChangeApplied.splice(0)) next();
     void this.#driver.repair([]);
   }
 

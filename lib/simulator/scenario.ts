@@ -88,7 +88,7 @@ export function drawScenario(random: Random): Scenario {
   };
 }
 
-/** How many of the faults of a scenario with homes are those of routers. */
+/** The probability that a fault hits a router, in a scenario with hidden servers. */
 const routerFaultChance = 0.4;
 
 /** Draws a scenario for a ring in which most servers are hidden behind routers. */

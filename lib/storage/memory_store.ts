@@ -152,7 +152,7 @@ export class MemoryStore implements Store {
   }
 
   /** Does nothing: `write` has already stored all records of a change. */
-  place(): boolean {
+  applyChange(): boolean {
     return false;
   }
 

@@ -40,7 +40,7 @@ export class Breaks implements Disposable {
     const isOpen = this.last?.kind === "unknown" && this.#fruitless > 0;
     const last = this.last = isOpen ? this.last ?? error : error;
     if (++this.#fruitless === fruitlessMax) throw last;
-    // The break tells more than a failure to connect.
+    // If no server answers, reports the error that has broken the transfer: it says whether the write may have been done.
     this.client = await this.#remote.connect().catch(() => Promise.reject(last));
   }
 

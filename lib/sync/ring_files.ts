@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import type { RingClient } from "../client/client.ts";
 import { RingError } from "../client/ring_error.ts";
 import { ownNames } from "../protocol/own_files/own_files.ts";
-import { hiddenNameOf, objectAbout } from "../protocol/s3/object_key.ts";
+import { legacyNameOf, objectAbout } from "../protocol/s3/object_key.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 
 /** The record of the file with exactly this name. */
@@ -41,15 +41,15 @@ export async function bytesOf(body: AsyncIterable<Uint8Array>): Promise<Buffer> 
   return Buffer.concat(await Array.fromAsync(body, (chunk) => Buffer.from(chunk)));
 }
 
-/** How many objects in these folders are hidden by older servers (`lib/server/buckets/hidden_objects.ts`). */
-export async function countHidden(client: RingClient, names: readonly string[]): Promise<number> {
+/** Counts the legacy objects in these folders (`lib/server/buckets/legacy_objects.ts`). */
+export async function countLegacyObjects(client: RingClient, names: readonly string[]): Promise<number> {
   let count = 0;
   for (const name of names) {
     if (!name.endsWith("/") || client.closed) continue;
     const end = name.indexOf("/");
     const prefix = end === 0
       ? ownNames.objects
-      : hiddenNameOf({ bucket: name.slice(0, end), key: name.slice(end + 1) });
+      : legacyNameOf({ bucket: name.slice(0, end), key: name.slice(end + 1) });
     for await (const { name } of client.list(prefix)) if (objectAbout(name) !== undefined) count++;
   }
   return count;

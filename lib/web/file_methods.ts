@@ -10,7 +10,7 @@ import { deleteFile, putFile } from "./files/writes.ts";
 import type { Handlers, HandlersByKey } from "./handlers.ts";
 import { preflightFields } from "./http/cors.ts";
 import { refuseMethod, type Reply, withFields } from "./http/reply.ts";
-import { allow, isJson, isRestic, type PlacedTarget, targetName, type WebRequest } from "./http/request.ts";
+import { allow, isJson, isRestic, type RootedTarget, targetName, type WebRequest } from "./http/request.ts";
 import { adaptToRestic, hasBlob, resticLock } from "./restic.ts";
 import { appendOnlyRefusal } from "./status/actions.ts";
 import type { Side, WebOptions } from "./web_options.ts";
@@ -37,7 +37,7 @@ export class FileMethods {
   }
 
   /** Answers a request with any method but OPTIONS. `reads` has the published files, or those of a preview. */
-  handle(request: WebRequest, target: PlacedTarget, reads: Reads): Reply | Promise<Reply> {
+  handle(request: WebRequest, target: RootedTarget, reads: Reads): Reply | Promise<Reply> {
     const { isAppendOnly = false, dav } = this.#options;
     const problem = isAppendOnly ? appendOnlyProblem(request, target) : undefined;
     if (problem !== undefined) return problem;
@@ -53,7 +53,7 @@ export class FileMethods {
     });
   }
 
-  #replyToMethod(request: WebRequest, target: PlacedTarget, reads: Reads): Reply | Promise<Reply> {
+  #replyToMethod(request: WebRequest, target: RootedTarget, reads: Reads): Reply | Promise<Reply> {
     const method = this.#options.dav === false ? request.method : meantMethod(request);
     if (method === "GET" || method === "HEAD") return reads.handle(request, target);
     const { files, dav } = this.#handlers.of(this.#authorization.keyOf(request));
@@ -74,7 +74,7 @@ export class FileMethods {
 
   async #put(
     request: WebRequest,
-    target: PlacedTarget & { type: "file" },
+    target: RootedTarget & { type: "file" },
     { files, dav }: Pick<Handlers, "files" | "dav">,
   ): Promise<Reply> {
     const { name } = target;
@@ -84,7 +84,7 @@ export class FileMethods {
       return { status: 200 };
     }
     const asksForPrivate = request.headers["x-amz-acl"] === "private";
-    const canClose = this.#options.secret !== undefined && files.keepsMore && !files.isForGuest &&
+    const canClose = this.#options.secret !== undefined && files.allServersKeepFacts && !files.isForGuest &&
       folderOf(files, name).hasRecords;
     if (asksForPrivate && !canClose) return cannotClose;
     // The write checks the limit again. This check can save a guest from sending the file.
@@ -112,7 +112,7 @@ export class FileMethods {
   /** Answers OPTIONS, which needs no permission. A preflight gets the CORS fields of `--cors`, and those in `_headers`. */
   async replyToOptions(
     { headers }: WebRequest,
-    { side, target }: { readonly side: Side; readonly target: PlacedTarget | undefined },
+    { side, target }: { readonly side: Side; readonly target: RootedTarget | undefined },
   ): Promise<Reply> {
     const isPreflight = side !== "ring" && headers["access-control-request-method"] !== undefined;
     const ofSite = isPreflight && target !== undefined ? await this.#corsFieldsOf(target) : {};
@@ -132,7 +132,7 @@ export class FileMethods {
   }
 
   /** The CORS fields that the `_headers` of a site sets for a path. */
-  async #corsFieldsOf(target: PlacedTarget): Promise<ReplyFields> {
+  async #corsFieldsOf(target: RootedTarget): Promise<ReplyFields> {
     const { headers } = await this.#rules.rulesOf(target.root);
     const fields = headers?.find(`/${targetName(target).slice(target.root.length)}`) ?? {};
     return Object.fromEntries(Object.entries(fields).filter(([name]) => /^access-control-/i.test(name)));
@@ -168,7 +168,7 @@ const appendOnlyAllow = "GET, HEAD, PUT, OPTIONS, PROPFIND, MKCOL";
  * Why `--append-only` forbids a request; `undefined` if it does not. Adds a condition to writes, so that they cannot
  * replace a file. So malware on a client cannot destroy the client's backups.
  */
-function appendOnlyProblem({ method, headers }: WebRequest, target: PlacedTarget): Reply | undefined {
+function appendOnlyProblem({ method, headers }: WebRequest, target: RootedTarget): Reply | undefined {
   if (readingMethods.has(method)) return undefined;
   if (addingMethods.has(method)) {
     headers["if-none-match"] = "*";

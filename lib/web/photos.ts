@@ -90,7 +90,7 @@ export class Photos {
       files: this.#filesFor(request),
       zone: query.get("zone") ?? "UTC",
       mayRead: (name) => passwords.mayUse(request, name),
-      hidesPlaces: authorization.keyOf(request)?.hidesPlaces === true,
+      hidesGps: authorization.keyOf(request)?.hidesGps === true,
     };
     const isPost = request.method === "POST";
     const selection = isPost

@@ -27,13 +27,20 @@ export const photoBugs: readonly PlantedBug[] = [
   {
     name: "a client can send the small picture of a photo",
     rule: "pictures",
-    file: "lib/web/photos.ts",
-    find: "const asked = {",
-    replace: `if (request.method === "PUT") {
-      this.sent = new TextEncoder().encode(await readText(request, 1000));
-    }
-    const asked = {`,
-    also: [{ find: "await this.pictures.of(", replace: "this.sent ?? await this.pictures.of(" }],
+    file: "lib/web/ring_routes.ts",
+    find: "const found = routeOf(path);",
+    replace: `const found = routeOf(path);
+      if (request.method === "PUT" && path === "_ring/picture") {
+        return import("./http/request.ts").then(async ({ readText }) => {
+          this.sent = await readText(request, 1000);
+          return { status: 405, detail: "" };
+        });
+      }`,
+    also: [{
+      find: "route.handle(this, call)",
+      replace: `andThen(route.handle(this, call), (reply) =>
+        this.sent && path === "_ring/picture" && reply.status === undefined ? { ...reply, body: this.sent } : reply)`,
+    }],
   },
   {
     name: "a small picture is stored as a file of the ring",
@@ -56,14 +63,14 @@ export const photoBugs: readonly PlantedBug[] = [
     name: "an archive has the places that its link leaves out",
     rule: "places",
     file: "lib/photos/archives.ts",
-    find: "hidesPlaces ? await hidePlace(body, entry.file) : body",
+    find: "hidesGps ? await removeGps(body, entry.file) : body",
     replace: "body",
   },
   {
     name: "S3 sends the places that a link leaves out",
     rule: "places",
     file: "lib/web/site.ts",
-    find: " && !this.#keys?.of(request)?.hidesPlaces",
+    find: " && !this.#keys?.of(request)?.hidesGps",
     replace: "",
   },
 ];

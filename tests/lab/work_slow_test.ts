@@ -1,7 +1,7 @@
 /** Handing in: the link with a student's work, and its review. */
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { LinkError, writeLink } from "../../lib/lab/experiment.ts";
-import { bugHunts } from "../../lib/lab/hidden_bugs.ts";
+import { bugHunts } from "../../lib/lab/bug_hunts.ts";
 import { lessons } from "../../lib/lab/lessons.ts";
 import { reviewLesson } from "../../lib/lab/review.ts";
 import { decodeWork, mergeLesson, noWork, readWorkLink, type Work, writeWorkLink } from "../../lib/lab/work.ts";

@@ -224,7 +224,7 @@ Deno.test({
     putBeside(store, list);
     const listed = files.map((file) => recordOfListed(file, record));
     store.write([{ record, listed }]);
-    store.place();
+    store.applyChange();
     store.close();
     const ring = await Ring.start({ server: { dataDirectory: () => directory } });
     const client = await connect(ring, 0);

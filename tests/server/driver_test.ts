@@ -153,7 +153,7 @@ Deno.test("Driver stores a change of many files when the last one is in place", 
     }
     return write(batch);
   };
-  store.place = () => steps > 0 && --steps > 0;
+  store.applyChange = () => steps > 0 && --steps > 0;
   const answers = await Promise.all(lists.map((list) => driver.request({ type: "CHANGE", item: changeName, list })));
   assertEquals(answers.map(({ answer }) => answer.status), [200, 200, 200]);
   assertEquals(stepsBefore, [0, 0, 0]);
@@ -166,9 +166,9 @@ Deno.test("Driver begins the time limit of a change when the last one is in plac
   const bytes = encodeList([{ name: "a", sha256: emptySha256, size: 0 }]);
   const list = { sha256: sha256Of(bytes), size: bytes.length };
   let steps = 20;
-  store.place = () => steps > 0 && --steps > 0;
+  store.applyChange = () => steps > 0 && --steps > 0;
   await driver.request({ ...put(besideFolder + list.sha256), ...list, body: bytes });
-  assert(driver.writes.isPlacing);
+  assert(driver.writes.isApplyingChange);
   const stepsLeft: number[] = [];
   const step = driver.node.step.bind(driver.node);
   driver.node.step = (input, now) => {

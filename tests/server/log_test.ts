@@ -41,7 +41,7 @@ testWithNet("a client learns that no version is lost while records are still put
   const client = await RingClient.connect(ring.server().address, options);
   try {
     // The records are never in place: a server that waits for them refuses the request.
-    using _placing = replaceMethod(MemoryStore.prototype, "place", () => () => true);
+    using _applying = replaceMethod(MemoryStore.prototype, "applyChange", () => () => true);
     await client.put("a", { size: 1, body: new Uint8Array(1) });
     assertEquals(await client.findLost(command), []);
   } finally {

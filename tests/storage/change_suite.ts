@@ -80,7 +80,7 @@ export function testChanges(testWithStore: StoreTest): void {
     store.write([inline("a", { stamp: 9, body: bytesOf(1) })]);
     for (const listed of [[], [tombstone("a", 10).record]]) {
       store.write([changeOf(listed)]);
-      assertEquals(store.place(), false);
+      assertEquals(store.applyChange(), false);
     }
     assertEquals(store.look("a")?.deleted, true);
   });
@@ -121,7 +121,7 @@ export function testChanges(testWithStore: StoreTest): void {
           const later = inline("0/0", { stamp: 10, body: bytesOf(5) });
           for (const each of [store, model]) each.write([later]);
         }
-        if (!store.place()) break;
+        if (!store.applyChange()) break;
       }
       await store.sync();
       assertEquals(store.unfinishedChange, undefined);

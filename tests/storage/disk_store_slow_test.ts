@@ -302,7 +302,7 @@ testInDirectory("DiskStore completes a change after a crash", async (directory) 
     store.write(names.map((name) => inline(name, { body: old })));
     putBeside(store, body);
     store.write([change]);
-    store.place();
+    store.applyChange();
   });
   await visit(directory, async (store) => {
     assertEquals(store.unfinishedChange, change.record);
@@ -311,7 +311,7 @@ testInDirectory("DiskStore completes a change after a crash", async (directory) 
     assertEquals(new Set(names.map((name) => store.look(name)?.size)), new Set([10, 20]));
     store.write([change]);
     assertEquals(new Set(names.map((name) => store.look(name)?.size)), new Set([20]));
-    while (store.place());
+    while (store.applyChange());
     await store.sync();
   });
   await visit(directory, (store) => {
@@ -369,7 +369,7 @@ for (const [bytesMax, isCertain] of [[100_000_000, true], [400_000, false]] as c
       putBeside(store, body);
       store.write([changeOf(names.map((name) => recordOf(name, { stamp: stamp + 1, body })))]);
       assertEquals(store.keepsAllReplaced, isCertain);
-      while (store.place());
+      while (store.applyChange());
       const areKept = names.every((name) => store.versions({ name, limit: 1 }).length === 1);
       assertEquals(areKept, isCertain);
       await store.sync();

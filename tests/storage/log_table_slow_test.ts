@@ -33,7 +33,7 @@ function change(store: DiskStore, { ms, count }: { ms: number; count: number }):
   const command = commandId(now + ms);
   const records = Array.from({ length: count }, (_, n) => put(`${ms}/${n}`, { ms, command }).record);
   store.write([changeOf(records)]);
-  while (store.place());
+  while (store.applyChange());
   return command;
 }
 

@@ -59,7 +59,7 @@ export function testSharedBodies(name: string, { open, ignore = false }: SuiteOp
     const now = Date.UTC(2026, 0);
     using opened = open({ versions: { evenMs: 0, date: () => now } });
     await change(opened.store, now);
-    while (opened.store.place());
+    while (opened.store.applyChange());
     await opened.store.sync();
     assertEquals(withoutBody(opened.store), []);
   }

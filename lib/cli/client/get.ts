@@ -14,7 +14,7 @@ import { isProtected } from "../../sync/public_places.ts";
 import { currentVersion, receive } from "../../sync/receive.ts";
 import { type Bases, contentOf, prepareBases } from "../../sync/receive_pieces.ts";
 import { counted } from "../../sync/report.ts";
-import { countHidden } from "../../sync/ring_files.ts";
+import { countLegacyObjects } from "../../sync/ring_files.ts";
 import { countText, sizeText } from "../../sync/words.ts";
 import { exitCode, UsageError } from "../errors.ts";
 import type { ClientAction } from "../flags/client_actions.ts";
@@ -125,7 +125,7 @@ export async function getFiles(
       privacy: await client.status(),
       fail: (file, error) => tally.fail(file, error),
     });
-    return { time, found, hidden: time === undefined ? await countHidden(client, names) : 0 };
+    return { time, found, hidden: time === undefined ? await countLegacyObjects(client, names) : 0 };
   });
   const count = found.length + tally.failures.length;
   assertPathsDiffer(found);

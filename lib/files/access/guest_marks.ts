@@ -28,7 +28,7 @@ import { folderOf } from "../folder.ts";
 import type { Backend } from "../server_backend.ts";
 
 /** The parts of a server that the marks depend on. */
-export type MarkingBackend = Pick<Backend, "look" | "openBody" | "past" | "keepsMore" | "folderOf">;
+export type MarkingBackend = Pick<Backend, "look" | "openBody" | "past" | "allServersKeepFacts" | "folderOf">;
 
 /** Adds the mark to a request if it stores a guest's content, or returns why it is refused. */
 export function markRequest(backend: MarkingBackend, ask: FileRequest, options?: NameOptions): FileRequest | Refused {
@@ -128,7 +128,7 @@ export function findLink(
 
 /** Whether a file of this name, or in this folder, can have the mark. */
 export function keepsMarks(backend: MarkingBackend, name: string): boolean {
-  return backend.keepsMore && folderOf(backend, name).hasRecords;
+  return backend.allServersKeepFacts && folderOf(backend, name).hasRecords;
 }
 
 /** Why a write is refused: its content is a guest's, it cannot have the mark, and a browser could run it. */
@@ -156,7 +156,7 @@ function refuseMarked(backend: MarkingBackend, line: FileChange): Refused | unde
   if (![contentTypeOf(name), contentType, factOf(line, "type") ?? ""].some(isActiveType)) {
     return undefined;
   }
-  const why = backend.keepsMore ? "in a bucket" : "while a server of an older version is in the ring";
+  const why = backend.allServersKeepFacts ? "in a bucket" : "while a server of an older version is in the ring";
   const error = `${quoteText(name)} comes from a link, and browsers would run it ${why}: ` +
     "add .txt to its name, or pack it into an archive";
   return { status: 403, error };

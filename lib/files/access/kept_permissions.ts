@@ -63,7 +63,7 @@ export class KeptPermissions {
     if (placeOf(name) === undefined && subjectOf(name).type !== "upload") return await send(ask);
     const before = this.#waiting.get(name);
     const { sources, readers } = options;
-    const isOfProgram = this.#hasSecret && mayBeProgramData(ask, options) && this.#backend.keepsMore;
+    const isOfProgram = this.#hasSecret && mayBeProgramData(ask, options) && this.#backend.allServersKeepFacts;
     const isPlain = (before ?? sources ?? readers) === undefined && this.#isPlain(ask);
     if (isPlain && !isOfProgram) return await send(ask);
     const turn = Promise.withResolvers<void>();

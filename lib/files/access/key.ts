@@ -57,7 +57,7 @@ export class Key {
    * Whether it is a link that leaves out where photos were taken. Only HTTP has to know this: nobody gets the password of
    * a link, which the ring's port and signatures need.
    */
-  readonly hidesPlaces: boolean;
+  readonly hidesGps: boolean;
   readonly #key: AccessKey;
   readonly #backend: KeyBackend;
 
@@ -77,7 +77,7 @@ export class Key {
       !isOwnFile(name) && !isWithin(this.folders, name)
     );
     this.isLink = key.isLink === true;
-    this.hidesPlaces = key.hidesPlaces === true;
+    this.hidesGps = key.hidesPlaces === true;
     this.#key = key;
     this.#backend = backend;
   }

@@ -39,7 +39,7 @@ type OpenMember =
     | "filesVersion"
     | "listVersion"
     | "unstoredWrites"
-    | "keepsMore"
+    | "allServersKeepFacts"
     | "hasChanged"
   )
   | ("activity" | "privacy" | "bytesLeft" | "openBody" | "folderOf" | "linkStateOf")

@@ -1,6 +1,6 @@
 /** The list of guarantees, in which a broken one turns red. */
 import { element, find } from "../../browser/element.ts";
-import { isHidden } from "../bugs.ts";
+import { isHunted } from "../bugs.ts";
 import { promiseOf, promises } from "../promises.ts";
 import type { Run } from "../run.ts";
 import { formatTime } from "./story.ts";
@@ -14,6 +14,6 @@ export function showGuarantees({ broken, experiment: { bug } }: Run): void {
     return element("li", { class: "broken" }, what);
   });
   find("promises", HTMLElement).replaceChildren(...items);
-  find("planted", HTMLElement).hidden = isHidden(bug);
+  find("planted", HTMLElement).hidden = isHunted(bug);
   find("show-bug", HTMLButtonElement).hidden = bug === "";
 }

@@ -3,7 +3,7 @@ import { element, find, setAttributes, setText } from "../../browser/element.ts"
 import { Attempt } from "../attempt.ts";
 import type { Course } from "../course.ts";
 import { type Moment, writeLink } from "../experiment.ts";
-import { bugHunts } from "../hidden_bugs.ts";
+import { bugHunts } from "../bug_hunts.ts";
 import { countActions, isSetUpFor, type Lesson } from "../lesson.ts";
 import { lessons } from "../lessons.ts";
 import type { Run } from "../run.ts";

@@ -39,7 +39,7 @@ export interface AccessKey {
   readonly met?: Stamp;
   /** For a link: the name as the owner has typed it, if a key cannot have that name. */
   readonly label?: string;
-  /** Whether photos and films are sent without the place where they were taken (`lib/photos/places.ts`). */
+  /** Whether photos and films are sent without the place where they were taken (`lib/photos/gps.ts`). */
   readonly hidesPlaces?: true;
   /** Random digits, from which the password is derived. */
   readonly nonce: string;

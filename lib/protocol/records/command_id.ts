@@ -10,7 +10,7 @@ const commandUnitMs = 10;
 const commandTimeDigits = 8;
 const commandRandomDigits = 2;
 
-/** Makes the ID of a command that begins now, in milliseconds since 1970: its time, so that IDs sort by it. */
+/** Makes the ID of a new command. It begins with `now`, in milliseconds since 1970, so IDs sort by time. */
 export function commandId(now: number): string {
   const time = Math.floor(now / commandUnitMs).toString(36).padStart(commandTimeDigits, "0");
   const random = Math.floor(Math.random() * 36 ** commandRandomDigits);

@@ -114,7 +114,7 @@ export interface Facts {
   readonly sum?: { readonly algorithm: Algorithm; readonly value: string; readonly isComposite?: boolean } | undefined;
   /**
    * When an object was stored, in milliseconds since 1970, if an older server had hidden it until this record was written
-   * (`lib/server/buckets/hidden_objects.ts`).
+   * (`lib/server/buckets/legacy_objects.ts`).
    */
   readonly since?: number | undefined;
   /** The content type as a client of S3 has sent it, if HTTP sends another, such as with `charset=utf-8`. */

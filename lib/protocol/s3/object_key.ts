@@ -122,13 +122,13 @@ export function indexNameOf({ bucket, key }: ObjectName): string {
 
 /**
  * The file in which older servers store an object whose key no file can have: only S3 shows it
- * (`lib/server/buckets/hidden_objects.ts`).
+ * (`lib/server/buckets/legacy_objects.ts`).
  */
-export function hiddenNameOf({ bucket, key }: ObjectName): string {
+export function legacyNameOf({ bucket, key }: ObjectName): string {
   return `${ownNames.objects}${bucket}/${Buffer.from(key).toString("hex")}`;
 }
 
-/** The object that a file in the index is about, or that is hidden in a file; `undefined` for all other files. */
+/** The object that a file in the index is about, or that a legacy file has; `undefined` for all other files. */
 export function objectAbout(name: string): ObjectName | undefined {
   const { type, name: object } = subjectOf(name);
   return type === "object" ? splitName(object) : undefined;

@@ -19,7 +19,7 @@ import { encodeFrame, type JsonObject } from "./frame.ts";
 import { connectTcp, targetOf } from "./opening.ts";
 import { ProtocolError } from "./protocol_error.ts";
 
-/** A mark and 32 hexadecimal digits. */
+/** A one-time token with which a hidden server answers a call: one marker character, then 32 hexadecimal digits. */
 export type Ticket = string;
 
 /** The first character of a ticket. No frame, TLS record or HTTP request begins with it. */

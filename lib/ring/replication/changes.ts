@@ -92,7 +92,7 @@ export class Changes {
     if (change === undefined) return;
     if (change.stored !== undefined) return this.#confirm(change.stored);
     const { monotonic: claimedAt, wall } = effects.now;
-    const refusal = writes.keepsMore ? writes.refusal() : olderServerError;
+    const refusal = writes.allServersKeepFacts ? writes.refusal() : olderServerError;
     if (refusal !== undefined) return this.#end(503, { error: refusal });
     if (claimedAt >= change.deadline) return this.#end(503, { error: change.error });
     change.tries++;

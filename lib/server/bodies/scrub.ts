@@ -53,7 +53,7 @@ const log = logger("scrub");
 
 /** Dependencies and settings of {@linkcode Scrub}. */
 export interface ScrubOptions {
-  readonly store: Pick<Store, "place" | "scan" | "scrub" | "versions">;
+  readonly store: Pick<Store, "applyChange" | "scan" | "scrub" | "versions">;
   readonly driver: Pick<Driver, "fail" | "isCurrent">;
   readonly lost: LostBodies;
   /** The shortest time from the start of one pass to the next, in milliseconds. */
@@ -212,7 +212,7 @@ export class Scrub {
   async #step(after: string, options: { readonly ifTouched?: boolean } = {}): Promise<Step> {
     const { store } = this.#options;
     // Finishes the last change first, in small steps. Otherwise `versions` would do it in one long step.
-    while (store.place()) await nextTurn();
+    while (store.applyChange()) await nextTurn();
     // Lists the records in the same turn of the event loop in which the store begins to check them, so that they are
     // the same ones. A pass begins with the versions.
     const limit = stepRecordsMax;

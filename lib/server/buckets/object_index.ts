@@ -10,7 +10,7 @@ import { isAscii, nameForms, receiveFile, sourceOf } from "../../files/file_requ
 import { logger } from "../../log.ts";
 import { forEachAtOnce } from "../../pool.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
-import { hiddenNameOf, indexNameOf, namesOf, type ObjectName, objectToIndex } from "../../protocol/s3/object_key.ts";
+import { indexNameOf, legacyNameOf, namesOf, type ObjectName, objectToIndex } from "../../protocol/s3/object_key.ts";
 import { type FileRecord, nameBytesMax } from "../../ring/file_record.ts";
 import type { ListedFile } from "../../ring/request.ts";
 import { Turns } from "../../turn.ts";
@@ -54,8 +54,8 @@ export class ObjectIndex {
       // Another client may have deleted the older file meanwhile, and the entry with it.
       await this.#add(entry);
       // An older server may have stored the same object in its own way.
-      const hidden = this.#look(hiddenNameOf(object));
-      if (hidden !== undefined && hidden.stamp < stamp) await this.#remove(hidden.name);
+      const legacy = this.#look(legacyNameOf(object));
+      if (legacy !== undefined && legacy.stamp < stamp) await this.#remove(legacy.name);
     });
     await this.#forEach(removed.entries(), async ([entry, object]) => {
       if (this.#find(object) === undefined) await this.#remove(entry);

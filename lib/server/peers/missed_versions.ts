@@ -62,7 +62,7 @@ const log = logger("fetch");
 /** Dependencies and settings of {@linkcode MissedVersions}. */
 export interface MissedVersionsOptions {
   readonly store: Store;
-  readonly driver: Pick<Driver, "isCurrent" | "read"> & { readonly node: Pick<Node, "circle" | "keepsMore"> };
+  readonly driver: Pick<Driver, "isCurrent" | "read"> & { readonly node: Pick<Node, "circle" | "allServersKeepFacts"> };
   readonly dialler: Pick<Dialler, "dial">;
   readonly fetcher: Pick<Fetcher, "fetch">;
   /** How long versions are kept here, in milliseconds. */
@@ -110,7 +110,7 @@ interface Gap {
 export class MissedVersions {
   readonly #options: MissedVersionsOptions;
   readonly #keepMs: number;
-  /** This server had every version that ended before this time when it was started, in milliseconds since 1970. */
+  /** The time of the last write before this start, in milliseconds since 1970. Versions that ended earlier are here. */
   readonly #start: number;
   readonly #sources = new Map<MemberId, Source>();
   /** Whether this server has lacked files, and has not begun to fetch the versions of that time. */
@@ -143,7 +143,7 @@ export class MissedVersions {
 
   /** Whether this server has the older versions that the others have, as far as it has room for them. */
   get isComplete(): boolean {
-    if (this.#keepMs === 0 || !this.#options.driver.node.keepsMore) return true;
+    if (this.#keepMs === 0 || !this.#options.driver.node.allServersKeepFacts) return true;
     if (this.#gap !== undefined) return false;
     // While all other servers are joining, none of them can send versions.
     return !this.#isAway || (this.#options.driver.isCurrent && this.#others.length === 0);
@@ -232,7 +232,7 @@ export class MissedVersions {
       return;
     }
     // Servers of older releases keep no versions of files, and would log an ENDED as an error.
-    if (!driver.node.keepsMore) return;
+    if (!driver.node.allServersKeepFacts) return;
     const others = this.#others;
     // A server that comes back may be alive before the others are. It fetches their versions as soon as one of them is.
     const areJoining = others.length === 0 && driver.node.circle.length > 1;

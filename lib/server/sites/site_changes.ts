@@ -64,7 +64,7 @@ const refusedBytesMax = 512 * 1024;
 const triesMax = 16;
 const retryMs = 20;
 
-/** Lists with more bytes are decoded one after the other, as each may take 100 MB until its files are in place. */
+/** Lists with more bytes are decoded one after the other, as each may take 100 MB until its files are applied. */
 const shortListBytesMax = 1024 * 1024;
 
 const changeAnswer = { type: "CHANGE", item: changeName } as const;
@@ -137,7 +137,7 @@ export class SiteChanges {
   async #decode(bytes: Uint8Array, { isPreview }: ListOptions): Promise<ClientList | Refused> {
     if (bytes.length > shortListBytesMax) {
       await this.#lastLong;
-      await this.#options.driver.writes.whenPlaced();
+      await this.#options.driver.writes.whenChangeApplied();
     }
     const files = await readList(this.#names, bytes);
     if ("status" in files) return files;

@@ -63,7 +63,7 @@ export class History {
    * Writes that were answered 507 (no server has room): the time of the answer, and the servers that were live then.
    */
   readonly #refused = new Map<Stamp, { readonly at: number; readonly live: ReadonlySet<Disk> }>();
-  /** The writes that each circle carries. */
+  /** The stamps of the writes in each FORWARD, by the ID of its circle. */
   readonly #carried = new Map<string, Set<Stamp>>();
   /** The first circle that has carried each write. */
   readonly #carriers = new Map<Stamp, string>();

@@ -9,7 +9,7 @@ import { factsBesideOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { type DiskRules, separatePaths } from "../folder/disk_paths.ts";
 import { privateListName } from "../folder/private_list.ts";
-import { countHidden } from "../ring_files.ts";
+import { countLegacyObjects } from "../ring_files.ts";
 import { countText } from "../words.ts";
 import { type BackedFile, backupListName } from "./backup_list.ts";
 import { recordsOfPrivacy, unpublishedPlaces } from "./backup_privacy.ts";
@@ -45,7 +45,7 @@ export async function listRing(client: RingClient): Promise<RingFiles> {
   const status = await client.status();
   const { mounts = [] } = status;
   const keys = await Array.fromAsync(client.list(ownNames.keys));
-  const hidden = await countHidden(client, ["/"]);
+  const hidden = await countLegacyObjects(client, ["/"]);
   const missing = [
     ...mounts.map((folder) => `${folder} is not in the backup, as its files are in a bucket`),
     ...(keys.length === 0 ? [] : [

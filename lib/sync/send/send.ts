@@ -34,7 +34,7 @@ const packedFilesMin = 2 * uploadsMax;
 export type Mode =
   /** All at one moment. If the ring fails or refuses a file, nothing changes. A file that cannot be read is left out. */
   | "whole"
-  /** At one moment, without the files that the ring refuses. A single plain upload is one PUT. */
+  /** Atomically, but files that the ring refuses are left out. A single upload without conditions is sent as a PUT. */
   | "together"
   /** Each file by itself. */
   | "alone";

@@ -236,7 +236,7 @@ export type RequestTarget =
 export type FileTarget = Extract<RequestTarget, { type: "file" | "folder" }>;
 
 /** A file or a folder in the folder of the request's host name: `root`, empty or with a slash at the end. */
-export type PlacedTarget = FileTarget & { readonly root: string };
+export type RootedTarget = FileTarget & { readonly root: string };
 
 /** A fast path for most names: those that need no decoding and are valid. */
 const plain = /^\/(?!_ring)[A-Za-z0-9-_~][A-Za-z0-9-_~.]*(?:\/[A-Za-z0-9-_~][A-Za-z0-9-_~.]*)*$/;

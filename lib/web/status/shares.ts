@@ -127,7 +127,7 @@ function untilIn(query: URLSearchParams): number {
 
 /** Makes a folder or a file private; or returns why that cannot be done. */
 async function close(backend: Backend, place: string): Promise<Problem | undefined> {
-  if (!backend.keepsMore) return olderServer;
+  if (!backend.allServersKeepFacts) return olderServer;
   if (isFolder(place)) {
     return await backend.privacy.learn() ?? await change(backend, aclLines(backend, place, "private"));
   }
@@ -180,7 +180,7 @@ export async function setAccess({ backend, secret, query }: ActionContext): Prom
     : folderProblem(folder);
   if (detail !== undefined) return { status: 400, detail };
   if (secret === undefined) return noSecret;
-  if (!backend.keepsMore) return olderServer;
+  if (!backend.allServersKeepFacts) return olderServer;
   const acl = asked === "private" ? "private" : "public-read";
   const above = acl === "private" || folder === ""
     ? undefined

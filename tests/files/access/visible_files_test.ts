@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { visibleFiles } from "../../../lib/files/access/visible_files.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
-import { hiddenNameOf, indexNameOf } from "../../../lib/protocol/s3/object_key.ts";
+import { indexNameOf, legacyNameOf } from "../../../lib/protocol/s3/object_key.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 
@@ -25,7 +25,7 @@ Deno.test("a change leaves out a file that needs a password, or changes nothing"
 
 /** The ring's own files about an object whose key no file can have. */
 function odd(bucket: string): string[] {
-  return [hiddenNameOf, indexNameOf].map((nameOf) => nameOf({ bucket, key: "a//b" }));
+  return [legacyNameOf, indexNameOf].map((nameOf) => nameOf({ bucket, key: "a//b" }));
 }
 
 Deno.test("the ring's own files are visible to clients that may read what they are about", async () => {
@@ -40,7 +40,7 @@ Deno.test("the ring's own files are visible to clients that may read what they a
   ];
   const hidden = [
     ...[ownNames.markers, ownNames.locks, ownNames.properties].flatMap((own) => [`${own}secret`, `${own}secret/a`]),
-    ...[...odd("secret"), hiddenNameOf({ bucket: "secret", key: "a/" }), `${ownNames.uploads}secret/1`],
+    ...[...odd("secret"), legacyNameOf({ bucket: "secret", key: "a/" }), `${ownNames.uploads}secret/1`],
     ...[`${ownNames.keys}ann`, `${ownNames.certificates}site`, `${ownNames.later}1`, `${purgedFolder}a`],
     "_ring/of-a-later-version/open",
   ];

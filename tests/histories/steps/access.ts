@@ -23,7 +23,7 @@ interface Access {
 /** Makes a folder or a file private. */
 export const close: StepKind<Access> = {
   weight: 20,
-  choose: (dice) => chooseDoor(dice, dice.lacks("private file") ? dice.folder() : dice.place()),
+  choose: (dice) => chooseDoor(dice, dice.lacks("private file") ? dice.folder() : dice.applyChange()),
   plan(step, scene) {
     const { place, via } = step;
     const run = setAccess(step, scene, "private");

@@ -138,7 +138,7 @@ export const remove: StepKind<Delete> = {
   choose(dice) {
     const via = dice.oneOf("cli", "dav", "dav", "s3");
     const what = via === "dav" && dice.chance(0.3) && { what: dice.pick(misleadingNames) };
-    return { place: dice.place(), via, ...what, ...dice.guest() };
+    return { place: dice.applyChange(), via, ...what, ...dice.guest() };
   },
   plan({ place, via, what }, scene) {
     const { actor, files } = scene;
@@ -182,7 +182,7 @@ export interface Route {
 }
 
 /** Chooses a file or a folder, and a new name for it. */
-export function chooseRoute(dice: Dice, place = dice.place()): Route {
+export function chooseRoute(dice: Dice, place = dice.applyChange()): Route {
   if (isFolder(place)) return { place, to: dice.chance(0.15) ? "ddd/" : dice.anyFolder() };
   const leaf = dice.chance(0.75) ? leafOf(place) : "x.txt";
   return { place, to: (dice.chance(0.1) ? "" : dice.anyFolder()) + leaf };

@@ -174,7 +174,7 @@ export class Dice {
   }
 
   /** A file or a folder. */
-  place(): string {
+  applyChange(): string {
     return this.chance(0.6) ? this.folder() : this.file();
   }
 

@@ -72,7 +72,7 @@ class FakeStore {
 
   keepVersions(): void {}
 
-  place(): boolean {
+  applyChange(): boolean {
     return false;
   }
 

@@ -149,7 +149,7 @@ Deno.test({
       store,
       driver: {
         isCurrent: true,
-        node: { keepsMore: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
+        node: { allServersKeepFacts: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
         read: (read) => read(store),
       },
       dialler: {
@@ -199,7 +199,7 @@ Deno.test({
         store,
         driver: {
           isCurrent: true,
-          node: { keepsMore: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
+          node: { allServersKeepFacts: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
           read: (read) => read(store),
         },
         dialler: new Dialler(),
@@ -218,7 +218,7 @@ Deno.test({
 Deno.test("a server that is alive before the other one still fetches the versions of that one", async () => {
   using clock = new TestClock();
   const store = new MemoryStore(randomId());
-  const node = { keepsMore: true, circle: [memberOf("A")] };
+  const node = { allServersKeepFacts: true, circle: [memberOf("A")] };
   let looks = 0;
   const versions = new MissedVersions({
     store,

@@ -285,7 +285,7 @@ Deno.test("a MOVE of a folder that fails loses nothing, and can be repeated", as
       const backend = new FailingBackend();
       for (const name of names) backend.put(`old/${name}`, name);
       // With a server of an older version, a MOVE copies the files one by one.
-      backend.keepsMore = false;
+      backend.allServersKeepFacts = false;
       const resources = new Resources(backend);
       const copying = { from: "old", to: "new", isMove: true, isDeep: true, replaces: undefined };
       const move = async (): Promise<void> => {

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
-import { hiddenNameOf, indexNameOf } from "../../../lib/protocol/s3/object_key.ts";
+import { indexNameOf, legacyNameOf } from "../../../lib/protocol/s3/object_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../../permission.ts";
 import type { Ring } from "../../server/ring.ts";
@@ -207,7 +207,7 @@ testWithNet(
   () =>
     withObjects(async ({ client, s3, list }) => {
       const body = new TextEncoder().encode("old");
-      const hide = (key: string) => client.put(hiddenNameOf({ bucket: "data", key }), { size: body.length, body });
+      const hide = (key: string) => client.put(legacyNameOf({ bucket: "data", key }), { size: body.length, body });
       for (const key of ["2026//old", "dir/", "2026//b.txt"]) await hide(key);
       const all = [...keys, "2026//old", "dir/"].sort();
       assertEquals(await list(), all);

@@ -349,7 +349,7 @@ testWithNet("WebDAV copies an object with its metadata", async () => {
 
 testWithNet("nothing is stored while an older server would lose its metadata", async () => {
   await using site = await openSite({}, { "b01/a": "here" });
-  site.backend.keepsMore = false;
+  site.backend.allServersKeepFacts = false;
   const s3 = s3Client(site.port, { secretKey: "any" });
   for (const headers of [{}, { "x-amz-copy-source": "b01/a" }]) {
     const put = await s3({ method: "PUT", target: "/b01/b", headers, body: "" });

@@ -1,11 +1,11 @@
 /** Hidden bugs: lessons in which a bug is planted without its name, and the student has to reveal it. */
-import { hiddenBugs } from "./bugs.ts";
+import { huntedBugs } from "./bugs.ts";
 import { freshRing } from "./experiment.ts";
 import { calmly, type Lesson } from "./lesson.ts";
 import { promiseOf, promises } from "./promises.ts";
 
 /** One lesson for each hidden bug, in the order of their numbers. */
-export const bugHunts: readonly Lesson[] = hiddenBugs.map(({ bug, shortest }, index) => ({
+export const bugHunts: readonly Lesson[] = huntedBugs.map(({ bug, shortest }, index) => ({
   title: `Hidden bug ${index + 1}`,
   text: "All four servers have the same bug. The page checks the guarantees all the time, and " +
     "stops when one of them breaks.",

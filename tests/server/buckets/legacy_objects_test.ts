@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
-import { hiddenNameOf } from "../../../lib/protocol/s3/object_key.ts";
+import { legacyNameOf } from "../../../lib/protocol/s3/object_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
 import { ServerBackend } from "../../../lib/server/backend.ts";
@@ -38,7 +38,7 @@ testWithNet("they become ordinary files as soon as no older server is in the rin
         });
       // A new server has stored it, and then an older one has replaced it.
       await put("data/．．", "older");
-      for (const [key, text] of texts) await put(hiddenNameOf({ bucket: "data", key }), text);
+      for (const [key, text] of texts) await put(legacyNameOf({ bucket: "data", key }), text);
       assertEquals((await namesIn(ownNames.objects)).length, texts.size);
     }
     const hidden = await Array.fromAsync(client.list(ownNames.objects));
@@ -90,7 +90,7 @@ testWithNet("an object that was moved and then deleted does not come back", asyn
   );
   try {
     await s3({ method: "PUT", target: "/data" });
-    const hidden = hiddenNameOf({ bucket: "data", key: "2026//b.txt" });
+    const hidden = legacyNameOf({ bucket: "data", key: "2026//b.txt" });
     await client.put(hidden, { size: 1, body: new Uint8Array(1) });
     await eventually(async () => (await Array.fromAsync(client.list(ownNames.objects))).length === 0);
     assertEquals((await s3({ method: "DELETE", target: "/data/2026//b.txt" })).status, 204);

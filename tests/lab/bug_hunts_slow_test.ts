@@ -1,9 +1,9 @@
 /** Bugs that a link plants without their names. */
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { action } from "../../lib/lab/action.ts";
-import { findBug, hiddenBugs } from "../../lib/lab/bugs.ts";
+import { findBug, huntedBugs } from "../../lib/lab/bugs.ts";
 import { freshRing, LinkError, readLink, writeLink } from "../../lib/lab/experiment.ts";
-import { bugHunts } from "../../lib/lab/hidden_bugs.ts";
+import { bugHunts } from "../../lib/lab/bug_hunts.ts";
 import { answerIn } from "../../lib/lab/lesson.ts";
 import { Run } from "../../lib/lab/run.ts";
 import { needs } from "../permission.ts";
@@ -24,7 +24,7 @@ const known = [
   ["reborn", "A server that returns gets its place back"],
 ] as const;
 
-for (const [index, { shortest }] of hiddenBugs.entries()) {
+for (const [index, { shortest }] of huntedBugs.entries()) {
   const hunt = bugHunts[index];
   const [key, answer] = known[index] ?? [];
   assert(hunt !== undefined && answer !== undefined);
@@ -57,7 +57,7 @@ Deno.test({
   ...needs("read"),
   async fn() {
     const page = await readTeachersPage();
-    for (const [index, { bug }] of hiddenBugs.entries()) {
+    for (const [index, { bug }] of huntedBugs.entries()) {
       assertStringIncludes(page, `| \`#bug=${index + 1}\` | ${bug.name} `);
     }
   },

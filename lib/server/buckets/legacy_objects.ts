@@ -1,10 +1,10 @@
 /**
- * Hidden objects: older servers store an object of S3 whose key no file can have in a file of the ring's own, which
- * only S3 shows (`hiddenNameOf`). This moves such objects to ordinary files, so that lists, backups and versions have
+ * Legacy objects: older servers store an object of S3 whose key no file can have in a file of the ring's own, which
+ * only S3 shows (`legacyNameOf`). This moves such objects to ordinary files, so that lists, backups and versions have
  * them, too.
  *
  * 1. It waits until all servers can find the objects there: an older server can still be in the ring.
- * 2. It puts the file, unless there is a newer one, and deletes the hidden one at the same moment.
+ * 2. It puts the file, unless there is a newer one, and deletes the legacy one at the same moment.
  *
  * Each server does this. The change is conditional, so no server undoes what a client has written meanwhile.
  */
@@ -34,24 +34,24 @@ const answerMsMax = 3000;
 
 const log = logger("web");
 
-/** Dependencies of {@linkcode HiddenObjects}. */
-export interface HiddenObjectsOptions {
+/** Dependencies of {@linkcode LegacyObjectMigration}. */
+export interface LegacyObjectMigrationOptions {
   readonly backend: ServerBackend;
   readonly driver: Pick<Driver, "node" | "read">;
   readonly dialler: Pick<Dialler, "ask">;
 }
 
-/** Moves the hidden objects of one ring. */
-export class HiddenObjects implements Job {
+/** Moves the legacy objects of one ring. */
+export class LegacyObjectMigration implements Job {
   readonly purpose = "move the objects of S3 that older servers have stored";
-  readonly #options: HiddenObjectsOptions;
+  readonly #options: LegacyObjectMigrationOptions;
   #lookedAt = -Infinity;
   /** `activity.ownFiles` when it has last looked. */
   #version = -1;
   /** Whether the index has the folders that programs have made with older servers. */
   #hasFolders = false;
 
-  constructor(options: HiddenObjectsOptions) {
+  constructor(options: LegacyObjectMigrationOptions) {
     this.#options = options;
   }
 
@@ -92,12 +92,12 @@ export class HiddenObjects implements Job {
     return (await Promise.all(others.map(({ address }) => isNew(address)))).every(Boolean);
   }
 
-  async #move(hidden: FileRecord, object: ObjectName): Promise<void> {
+  async #move(legacy: FileRecord, object: ObjectName): Promise<void> {
     const { backend } = this.#options;
-    const { size, sha256, contentType, modified, more } = hidden;
+    const { size, sha256, contentType, modified, more } = legacy;
     const { key, bucket } = object;
     const [file = "", folder] = namesIn(backend, object);
-    const marker = size === 0 && factOf(hidden, "acl") === undefined ? folder : undefined;
+    const marker = size === 0 && factOf(legacy, "acl") === undefined ? folder : undefined;
     const item = marker ?? file;
     // Only S3 can have keys that are so long.
     if ([item, indexNameOf(object)].some((name) => isLongerThan(name, nameBytesMax))) return;
@@ -113,12 +113,12 @@ export class HiddenObjects implements Job {
       ...(modified !== undefined && { modified }),
       more: withFacts(more, {
         key: spelling === spelling.normalize() ? undefined : spelling,
-        since: stampMillis(hidden.stamp),
+        since: stampMillis(legacy.stamp),
       }),
     };
-    const isNewer = current === undefined || current.stamp < hidden.stamp;
-    const deletion = { name: hidden.name, replaces: hidden.stamp };
-    // If the hidden object is gone, another server has moved it, and a client may have deleted the file since.
+    const isNewer = current === undefined || current.stamp < legacy.stamp;
+    const deletion = { name: legacy.name, replaces: legacy.stamp };
+    // If the legacy object is gone, another server has moved it, and a client may have deleted the file since.
     const files = isNewer ? [put, { ...deletion, moved: true as const }] : [deletion];
     const { refused } = await backend.changeFiles(files, { isWhole: true, areKeys: true });
     for (const [name, { status, error = String(status) }] of refused) {

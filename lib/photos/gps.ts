@@ -5,14 +5,14 @@
  * right. A file whose place cannot be found for certain is refused. Documents and archives are sent as they are.
  */
 import type { Problem } from "../files/problem.ts";
-import { withoutPlace } from "../protocol/exif.ts";
+import { withoutGps } from "../protocol/exif.ts";
 import type { BodyRange, BodyReader, ChunkOptions } from "../storage/store.ts";
 import { partsOfBoxes, UnknownLayout } from "./boxes.ts";
 import { type Format, formatOf, readRange, signatureBytes, Window, windowBytes } from "./format.ts";
 import { type Part, partsOfJpeg, partsOfPng, partsOfWebp } from "./metadata.ts";
 
 /** The refusal of a file whose place cannot be left out. */
-export const keepsPlace: Problem = {
+export const keepsGps: Problem = {
   status: 403,
   detail: "This link leaves out where photos were taken, and cannot do that for this file. " +
     "Ask the person who has sent the link for it",
@@ -39,7 +39,7 @@ const keptBytesMax = 2 * 1024 * 1024;
  * Returns a reader that leaves out the place, and closes `body` when it is closed. Returns `body` itself if the file is no
  * photo and no film, and `undefined` if it has to be refused.
  */
-export async function hidePlace(
+export async function removeGps(
   body: BodyReader,
   { name, contentType }: { readonly name: string; readonly contentType: string },
 ): Promise<BodyReader | undefined> {
@@ -78,7 +78,7 @@ async function findReplaced(file: Window, findParts: (file: Window) => AsyncIter
   for await (const part of findParts(file)) {
     const length = part.end - part.start;
     const isKept = part.isExif && (keptBytes += length) <= keptBytesMax;
-    if (isKept) parts.push({ ...part, filler: withoutPlace(await file.read(part.start, length)) });
+    if (isKept) parts.push({ ...part, filler: withoutGps(await file.read(part.start, length)) });
     else if (length > 0) parts.push(part);
   }
   return parts;

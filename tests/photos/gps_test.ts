@@ -3,8 +3,8 @@ import { assert, assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { readDate } from "../../lib/photos/dates.ts";
 import { readRange } from "../../lib/photos/format.ts";
-import { hidePlace } from "../../lib/photos/places.ts";
-import { withoutPlace } from "../../lib/protocol/exif.ts";
+import { removeGps } from "../../lib/photos/gps.ts";
+import { withoutGps } from "../../lib/protocol/exif.ts";
 import { BytesReader } from "../../lib/storage/body.ts";
 import fc from "../property.ts";
 import { box, film, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";
@@ -21,7 +21,7 @@ const samples = {
 
 /** The file as a guest gets it; `undefined` if it is refused. */
 async function send(bytes: Uint8Array, { name = "file", contentType = "", start = 0 } = {}) {
-  const reader = await hidePlace(new BytesReader(new Uint8Array(bytes)), { name, contentType });
+  const reader = await removeGps(new BytesReader(new Uint8Array(bytes)), { name, contentType });
   return reader && Buffer.from(await readRange(reader, { start, end: bytes.length }));
 }
 
@@ -48,7 +48,7 @@ Deno.test("Exif keeps the orientation, and loses the list with the place", () =>
     "\0\0\0\0SECRET",
   );
   const kept = join("MM\0*\0\0\0\x08\0\x01", tiff.subarray(10, 22), "\0".repeat(22));
-  assertEquals([...withoutPlace(tiff)], [...kept]);
+  assertEquals([...withoutGps(tiff)], [...kept]);
 });
 
 Deno.test("a file whose place cannot be found for certain is refused, and a document is sent", async () => {

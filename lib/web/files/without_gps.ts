@@ -1,11 +1,11 @@
-/** Files as a link gets them that leaves out where photos were taken (`lib/photos/places.ts`). */
+/** Files as a link gets them that leaves out where photos were taken (`lib/photos/gps.ts`). */
 import type { Problem } from "../../files/problem.ts";
 import type { Backend } from "../../files/server_backend.ts";
-import { hidePlace, keepsPlace } from "../../photos/places.ts";
+import { keepsGps, removeGps } from "../../photos/gps.ts";
 import type { RepresentedFile } from "./representation.ts";
 
 /** The file without its place, with an open reader; `undefined` if its body is lost on this server. */
-export async function withoutPlace(
+export async function withoutGps(
   backend: Backend,
   file: RepresentedFile,
 ): Promise<RepresentedFile | Problem | undefined> {
@@ -14,9 +14,9 @@ export async function withoutPlace(
   if (body === undefined) return undefined;
   using opened = new DisposableStack();
   if (body !== file.reader) opened.defer(() => body.close());
-  const reader = await hidePlace(body, record);
+  const reader = await removeGps(body, record);
   if (reader === body) return file;
-  if (reader === undefined) return keepsPlace;
+  if (reader === undefined) return keepsGps;
   opened.move();
   const etag = stored.etag.replace(/"$/, '-placeless"');
   const fields = { "ETag": etag, "Repr-Digest": undefined, "Cache-Control": "private, no-cache" };
