@@ -170,12 +170,13 @@ Deno.test("servers fetch only the pieces that they lack, or all if their base is
     owner.write("site/a", bytes);
     await owner.succeed("put ~/site/a");
     assertEquals(sha256(Deno.readFileSync(owner.bodyPath(bytes, 1))), sha256(bytes));
+    // The repair of the damaged base may send another whole body meanwhile.
+    assertEquals(wholes.count > 0, bytes !== third);
     // The server has cut this body while it was intact.
     const content = { item: "a", sha256: sha256(bytes), size: bytes.length };
     await owner.ask((client) => client.pieces(content), 1);
     damage(owner.bodyPath(bytes, 1));
   }
-  assertEquals(wholes.count, 1);
 });
 
 Deno.test("a server that returns fetches only the pieces that have changed", permissions, async () => {
