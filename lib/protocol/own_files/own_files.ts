@@ -7,7 +7,6 @@
  *
  * Put a new kind below `_ring/notices/`: servers and clients of all releases accept that folder, and hide it.
  */
-import { Buffer } from "node:buffer";
 import { besideFolder, ownFolder, purgedFolder } from "../../ring/file_record.ts";
 
 /** The thing that a file is about. Clients that may use it may use the file, too. */
@@ -139,7 +138,9 @@ export function subjectOf(name: string): Subject {
     case "path":
       return { type, name: rest };
     case "object": {
-      const key = Buffer.from(rest.slice(bucket.length + 1), "hex").toString();
+      // Without `node:buffer`, as the lab has this file in a browser.
+      const [hex = ""] = /^(?:[0-9a-f]{2})*/i.exec(rest.slice(bucket.length + 1)) ?? [];
+      const key = new TextDecoder("utf-8", { ignoreBOM: true }).decode(Uint8Array.fromHex(hex));
       return { type, name: `${bucket}/${key}` };
     }
     case "bucket":
