@@ -87,10 +87,12 @@ export default (name: BrowserFile): string => files[name] ?? "";
   }
 }
 
-/** One style sheet, without comments, indentation and most line ends: they are a fifth of it. */
+/** One style sheet, without comments, indentation, leading zeros and most line ends: they are a fifth of it. */
 function joinStyles(sheets: readonly string[]): Promise<string> {
   const lines = sheets.join("\n").replace(/\/\*[^]*?\*\/|^\s+/gm, "");
-  return Promise.resolve(lines.replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replace(/(?<=[:,]) /g, ""));
+  return Promise.resolve(
+    lines.replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replace(/(?<=[:,]) |(?<=[ :,(])0(?=\.\d)/g, ""),
+  );
 }
 
 /** Bundles a script of `lib/` with everything that it imports. */
