@@ -91,7 +91,10 @@ export default (name: BrowserFile): string => files[name] ?? "";
 function joinStyles(sheets: readonly string[]): Promise<string> {
   const lines = sheets.join("\n").replace(/\/\*[^]*?\*\/|^\s+/gm, "");
   return Promise.resolve(
-    lines.replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replace(/(?<=[:,]) |(?<=[ :,(])0(?=\.\d)/g, ""),
+    lines.replace(/ (?=\{)|(?<=[{},;])\n|;(?=\n?\})/g, "").replace(/(?<=[:,]) |(?<=[ :,(])0(?=\.\d)/g, "").replaceAll(
+      " > ",
+      ">",
+    ).replaceAll(" / ", "/"),
   );
 }
 
