@@ -155,7 +155,7 @@ for (const fault of ["damaged", "purged"] as const) {
   });
 }
 
-Deno.test("servers fetch only the pieces that they lack, or all if their base is damaged", permissions, async () => {
+Deno.test("servers fetch only the pieces that they lack", permissions, async () => {
   await using owner = await LargeOwner.start({ size: 2 });
   await owner.store("a", large);
   owner.write("site/a", edited);
@@ -166,17 +166,24 @@ Deno.test("servers fetch only the pieces that they lack, or all if their base is
   assertEquals(wholes.count, 0);
   assertEquals(sha256(Deno.readFileSync(owner.bodyPath(edited, 1))), sha256(edited));
   const third = edited.slice().fill(7, 3_000_000, 3_000_010);
-  for (const bytes of [third, third.slice().fill(8, 3_000_000, 3_000_010)]) {
-    owner.write("site/a", bytes);
-    await owner.succeed("put ~/site/a");
-    assertEquals(sha256(Deno.readFileSync(owner.bodyPath(bytes, 1))), sha256(bytes));
-    // The repair of the damaged base may send another whole body meanwhile.
-    assertEquals(wholes.count > 0, bytes !== third);
-    // The server has cut this body while it was intact.
-    const content = { item: "a", sha256: sha256(bytes), size: bytes.length };
-    await owner.ask((client) => client.pieces(content), 1);
-    damage(owner.bodyPath(bytes, 1));
-  }
+  owner.write("site/a", third);
+  await owner.succeed("put ~/site/a");
+  assertEquals(wholes.count, 0);
+  assertEquals(sha256(Deno.readFileSync(owner.bodyPath(third, 1))), sha256(third));
+});
+
+Deno.test("a server whose only base is damaged fetches a whole body", permissions, async () => {
+  await using owner = await LargeOwner.start({ size: 2 });
+  await owner.store("a", large);
+  // The server cuts this body into pieces while it is intact.
+  await owner.ask((client) => client.pieces({ item: "a", sha256: sha256(large), size: large.length }), 1);
+  damage(owner.bodyPath(large, 1));
+  owner.write("a", edited);
+  using wholes = new Wholes();
+  await owner.succeed("put ~/a");
+  assertEquals(sha256(Deno.readFileSync(owner.bodyPath(edited, 1))), sha256(edited));
+  // The repair of the base may send another one.
+  assert(wholes.count >= 1);
 });
 
 Deno.test("a server that returns fetches only the pieces that have changed", permissions, async () => {
