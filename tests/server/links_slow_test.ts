@@ -100,6 +100,16 @@ testWithNet("a link makes its place private only on request, and says what it op
   assertEquals((await home.send("GET b.txt", reader)).status, 401);
 });
 
+testWithNet("a link's dialog names a deleted private folder as soon as it has files again", async () => {
+  await using home = await Home.start(["in/a", "in/tax/a"]);
+  await home.do("POST _ring/access?folder=in/tax/&acl=private");
+  await home.do("DELETE in/tax/");
+  const findInside = async () => (await home.json("GET _ring/shares.json?folder=in/")).place.privateInside;
+  assertEquals(await findInside(), []);
+  await home.do("PUT in/tax/b");
+  assertEquals(await findInside(), ["in/tax/"]);
+});
+
 testWithNet("a link ends with its place at every server, and an undo brings it back", async () => {
   await using home = await Home.start([], 2);
   const removals = [

@@ -43,9 +43,15 @@ function isPrivatePlace(backend: Backend, place: string): boolean {
 async function findPrivateInside(backend: Backend, folder: string): Promise<readonly string[] | undefined> {
   const found: string[] = [];
   for (let after: string | undefined = ""; after !== undefined && found.length < namedMax;) {
-    const markers = await backend.list({ prefix: ownNames.markers + folder, after, limit: pageMarkers });
+    const prefix = ownNames.markers + folder;
+    const markers = await backend.list({ prefix, after, limit: pageMarkers, tombstones: true });
     if (markers === undefined) return undefined;
-    found.push(...markers.filter(isClosing).flatMap(({ name }) => placeOf(name) ?? []));
+    for (const marker of markers.filter(isClosing)) {
+      const place = placeOf(marker.name);
+      if (place === undefined) continue;
+      // A deleted folder stays private, and may have files again.
+      if (!marker.deleted || (await backend.list({ prefix: place, limit: 1 }))?.length !== 0) found.push(place);
+    }
     after = markers.length < pageMarkers ? undefined : markers.at(-1)?.name;
   }
   return found.slice(0, namedMax);
