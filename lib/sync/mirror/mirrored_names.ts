@@ -37,9 +37,12 @@ export class MirroredNames {
   #ignored: string;
   /** The folders that are left out because of an entry, such as those with the data of ring servers. */
   readonly #marked = new Map<string, ExclusionReason>();
-  /** The folders that are mirrors themselves, and how many have stopped being one. */
+  /** The folders that are mirrors themselves. */
   readonly #inner = new Set<string>();
-  #formerInnerCount = 0;
+  /** The ignored databases whose logs are left out. */
+  readonly #databases = new Set<string>();
+  /** How many of those mirrors and databases have gone, so that more files take part. */
+  #goneCount = 0;
   /** The new names of renamed files that take part only because the ring has them. */
   readonly #admitted = new Set<string>();
   /** The reasons for the folders that were asked about since {@linkcode refresh}. */
@@ -62,7 +65,7 @@ export class MirroredNames {
   /** A text that changes when other files may take part. */
   get version(): string {
     const { scope } = this.#options;
-    return (scope === "site" ? "" : `${scope} `) + this.#version + "+".repeat(this.#formerInnerCount);
+    return (scope === "site" ? "" : `${scope} `) + this.#version + "+".repeat(this.#goneCount);
   }
 
   /**
@@ -79,7 +82,12 @@ export class MirroredNames {
     for (const name of this.#inner) {
       if (isMirror(this.#tree.pathOf(name))) continue;
       this.#inner.delete(name);
-      if (this.#reasonFor(name, "/") === undefined) this.#formerInnerCount++;
+      if (this.#reasonFor(name, "/") === undefined) this.#goneCount++;
+    }
+    for (const name of this.#databases) {
+      if (this.#tree.findFacts(name) !== undefined) continue;
+      this.#databases.delete(name);
+      this.#goneCount++;
     }
     const { root } = this.#tree;
     const found = this.#readVersion();
@@ -180,8 +188,11 @@ export class MirroredNames {
 
   /** Whether a file is the log of an ignored database on this disk. The log of another machine would destroy its rows. */
   #isIgnoredLog(name: string): boolean {
-    return isLog(name) && this.#reasonFor(databaseOf(name), "") === "ignored" &&
-      this.#tree.findFacts(databaseOf(name)) !== undefined;
+    if (!isLog(name)) return false;
+    const database = databaseOf(name);
+    if (this.#reasonFor(database, "") !== "ignored" || this.#tree.findFacts(database) === undefined) return false;
+    this.#databases.add(database);
+    return true;
   }
 
   /** The strongest reason to leave out a name or one of its folders. `ending` is a slash for a folder. */

@@ -45,3 +45,17 @@ testAsOwner("the log of an ignored database neither leaves nor arrives", async (
   assertEquals(folderTexts(owner, "a"), { "x.db": "a", "x.db-wal": "a" });
   assertEquals(Object.keys(folderTexts(owner, "b")).sort(), [".ringignore", "x.db", "y.db", "y.db-wal"]);
 });
+
+testAsOwner("once an ignored database is gone, its log follows the ring again", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  owner.save({ "a/x.db": "a", "a/x.db-wal": "a" });
+  await mirrors.pass(30_000);
+  owner.save({ "b/.ringignore": "*.db\n" });
+  await mirrors.pass(30_000);
+  Deno.removeSync(owner.path("a/x.db-wal"));
+  await mirrors.pass(120_000);
+  assertEquals(Object.keys(folderTexts(owner, "b")).sort(), [".ringignore", "x.db", "x.db-wal"]);
+  Deno.removeSync(owner.path("b/x.db"));
+  await mirrors.pass(120_000);
+  assertEquals(Object.keys(folderTexts(owner, "b")), [".ringignore"]);
+});
