@@ -121,6 +121,8 @@ export interface Preview {
   readonly to: string;
   readonly lines: Files;
   readonly deleted: readonly Write[];
+  /** The files of the ring when it was made, if it may take a password away: it has closed copies of some. */
+  readonly earlier: readonly Version[];
 }
 
 /** A resumable upload that lacks its last byte. */

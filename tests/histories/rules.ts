@@ -272,8 +272,8 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
   return [
     // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
     ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),
-    // A preview that takes a password away closes the files that it spares, with their contents of that time.
-    ...leafOf(name) === asset || (preview && isWriterOf(person, name)) ? versions : [],
+    ...preview?.earlier.filter((file) => file.name === name).map((file) => ({ ...file, endedAt: Infinity })) ?? [],
+    ...leafOf(name) === asset ? versions : [],
   ].filter((file) => !file.isPurged && model.mayRead(person, file)).map(({ content }) => content);
 }
 

@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
 import { waitUntil } from "../clock.ts";
 import type { Write } from "../model.ts";
-import { type Content, folders, isWithin, mountedFolder, parentOf, site, usualLeaves } from "../names.ts";
+import { type Content, folders, isWithin, leafOf, mountedFolder, parentOf, site, usualLeaves } from "../names.ts";
 import { planDeletions } from "../spared_files.ts";
 import { isInPrivateFolder } from "../view.ts";
 import { choosePassword } from "./access.ts";
@@ -108,7 +108,8 @@ export const preview: StepKind<Deploy> = {
         if (hash === undefined) return result;
         const writes: readonly Write[] = deploy.writes;
         const deleted = writes.filter(({ content }) => !content);
-        model.previews.set(step.id, { hash, to: step.to, lines: model.linesOf(writes), deleted });
+        const earlier = writes.some(({ name }) => leafOf(name) === "_headers") ? [...model.files.values()] : [];
+        model.previews.set(step.id, { hash, to: step.to, lines: model.linesOf(writes), deleted, earlier });
         return result;
       },
     };
