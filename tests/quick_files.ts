@@ -197,6 +197,7 @@ export const quickFiles = {
   "server/news/mirror_keeper_test.ts": () => import("./server/news/mirror_keeper_test.ts"),
   "server/news/webhook_test.ts": () => import("./server/news/webhook_test.ts"),
   "server/origin_test.ts": () => import("./server/origin_test.ts"),
+  "server/own_address_test.ts": () => import("./server/own_address_test.ts"),
   "server/own_files_test.ts": () => import("./server/own_files_test.ts"),
   "server/own_tls_test.ts": () => import("./server/own_tls_test.ts"),
   "server/peers/peers_test.ts": () => import("./server/peers/peers_test.ts"),

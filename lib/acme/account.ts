@@ -23,6 +23,8 @@ export interface Directory {
   readonly newOrder: string;
   /** Tells when to renew a certificate (RFC 9773). Absent if the authority does not support this. */
   readonly renewalInfo?: string;
+  /** The kinds of certificates that an order may name (draft-ietf-acme-profiles). */
+  readonly profiles: readonly string[];
 }
 
 /** A successful response. */
@@ -146,12 +148,13 @@ export async function fetchDirectory(
   { directory: url, signal }: Pick<AccountOptions, "directory" | "signal">,
 ): Promise<Directory> {
   const { text } = await request(client, url, { signal });
-  const { newNonce, newAccount, newOrder, renewalInfo } = readObject(text, url);
+  const { newNonce, newAccount, newOrder, renewalInfo, meta } = readObject(text, url);
   if ([newNonce, newAccount, newOrder].every((value) => typeof value === "string")) {
     return {
       newNonce: String(newNonce),
       newAccount: String(newAccount),
       newOrder: String(newOrder),
+      profiles: Object.keys(Object(Object(meta).profiles)),
       ...(typeof renewalInfo === "string" ? { renewalInfo } : {}),
     };
   }

@@ -1,5 +1,5 @@
 /**
- * Orders a certificate for host names from a certificate authority (ACME, RFC 8555, section 7.4):
+ * Orders a certificate for host names or IP addresses (ACME, RFC 8555, section 7.4; RFC 8738):
  *
  * 1. The authority sends a challenge for each host name.
  * 2. It requests `http://HOST/.well-known/acme-challenge/TOKEN` (HTTP-01, section 8.3). Any server of the ring may get
@@ -7,6 +7,7 @@
  * 3. It issues the certificate.
  */
 import type { KeyObject } from "node:crypto";
+import { isIP } from "node:net";
 import { makeSigningRequest } from "../certificate/certificate.ts";
 import {
   Account,
@@ -25,6 +26,9 @@ const pollMsMax = 60_000;
 
 /** How long to wait if the authority rejects an order because of its rate limit, in milliseconds. */
 const limitedMs = 3_600_000;
+
+/** The only profile in which Let's Encrypt certifies IP addresses. Its certificates are valid for 160 hours. */
+const ipProfile = "shortlived";
 
 /** The final states of an order or an authorization that has failed (RFC 8555, section 7.1.6). */
 const failedStates: ReadonlySet<unknown> = new Set(["invalid", "expired", "deactivated", "revoked"]);
@@ -61,8 +65,10 @@ export async function orderCertificate(options: OrderOptions): Promise<string> {
 }
 
 async function postOrder(account: Account, { names, replaces }: OrderOptions): Promise<Answer> {
-  const { newOrder, renewalInfo } = account.directory;
-  const order = { identifiers: names.map((value) => ({ type: "dns", value })) };
+  const { newOrder, renewalInfo, profiles } = account.directory;
+  const identifiers = names.map((value) => ({ type: isIP(value) === 0 ? "dns" : "ip", value }));
+  const needsProfile = identifiers.some(({ type }) => type === "ip") && profiles.includes(ipProfile);
+  const order = { identifiers, ...(needsProfile && { profile: ipProfile }) };
   if (replaces === undefined || renewalInfo === undefined) {
     return await account.post(newOrder, order);
   }

@@ -4,7 +4,7 @@
  * - Network and programs: `lib/start/reach.ts` decides for each command. Metadata services are always denied.
  * - Files: all, as users keep their files anywhere. A server gives up all but its data when it starts
  *   (`lib/cli/server/sandbox.ts`). For that, the permission must be for the root directory, and not unlimited.
- * - System: the free space of a disk, the size of the memory, and the name of the machine.
+ * - System: the free space of a disk, the size of the memory, and the name and the addresses of the machine.
  *
  * Foreign functions and importing remote code are never allowed. A missing permission is an error, not a prompt.
  */
@@ -53,7 +53,7 @@ function commonFlagsOn({ fileRoots, variables }: System): readonly string[] {
     "--ignore-env",
     `--allow-read=${fileRoots.join(",")}`,
     `--allow-write=${fileRoots.join(",")}`,
-    "--allow-sys=statfs,hostname,systemMemoryInfo",
+    "--allow-sys=statfs,hostname,systemMemoryInfo,networkInterfaces",
     "--no-remote",
     "--no-prompt",
     "--no-code-cache",

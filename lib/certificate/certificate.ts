@@ -16,6 +16,7 @@ import {
   sign,
   type X509Certificate,
 } from "node:crypto";
+import { isIP } from "node:net";
 import * as der from "./der.ts";
 
 /** The name in every self-signed certificate of a ring. */
@@ -34,8 +35,9 @@ const commonName = der.objectIdentifier("2.5.4.3");
 const extensionRequest = der.objectIdentifier("1.2.840.113549.1.9.14");
 const subjectAltName = der.objectIdentifier("2.5.29.17");
 
-/** The tag of a DNS name among subject alternative names (RFC 5280, 4.2.1.6). */
+/** The tags of a DNS name and of an IP address among subject alternative names (RFC 5280, 4.2.1.6). */
 const dnsNameTag = 2;
+const ipAddressTag = 7;
 
 /** The extension that names the key of the authority (RFC 5280, 4.2.1.1), without tag and length. */
 const authorityKeyIdentifier = der.objectIdentifier("2.5.29.35").subarray(2);
@@ -87,10 +89,14 @@ export function makeSelfSignedCertificate(): SelfSignedCertificate {
   };
 }
 
-/** Makes a request for a certificate for `key` and these host names, in DER (PKCS #10, RFC 2986). */
+/** Makes a request for a certificate for `key` and these host names or IP addresses, in DER (PKCS #10, RFC 2986). */
 export function makeSigningRequest(key: KeyObject, hostNames: readonly string[]): Uint8Array {
   const encoder = new TextEncoder();
-  const names = hostNames.map((name) => der.tagged(dnsNameTag, encoder.encode(name), { isPrimitive: true }));
+  const names = hostNames.map((name) =>
+    isIP(name) === 0
+      ? der.tagged(dnsNameTag, encoder.encode(name), { isPrimitive: true })
+      : der.tagged(ipAddressTag, bytesOfIp(name), { isPrimitive: true })
+  );
   const extension = der.sequence(subjectAltName, der.octetString(der.sequence(...names)));
   const content = der.sequence(
     der.integer(requestVersion),
@@ -99,6 +105,15 @@ export function makeSigningRequest(key: KeyObject, hostNames: readonly string[])
     der.tagged(0, der.sequence(extensionRequest, der.set(der.sequence(extension)))),
   );
   return signed(content, key);
+}
+
+/** The 4 or 16 bytes of an IP address. One of IPv6 has only hexadecimal groups. */
+function bytesOfIp(address: string): Uint8Array {
+  if (!address.includes(":")) return Uint8Array.from(address.split("."), Number);
+  const [start = "", end = ""] = address.split("::").map((part) =>
+    part === "" ? "" : part.split(":").map((group) => group.padStart(4, "0")).join("")
+  );
+  return Uint8Array.fromHex(start.padEnd(32 - end.length, "0") + end);
 }
 
 /**

@@ -101,7 +101,7 @@ export const commands: readonly Command[] = [
   },
   {
     name: "secret",
-    help: "print a new secret for a ring, for --secret-file",
+    help: "print a new secret, or change that of a running ring",
     run: async (args) => (await import("./server/secret_command.ts")).runSecret(args),
     manual: async () => (await import("./server/secret_command.ts")).secretFlags,
   },

@@ -19,7 +19,8 @@ export interface FirstAnswerOptions {
  * Asks the servers in this order, each a little later than the one before, and returns the first connection. A server
  * that is only slow can still be the first.
  *
- * @throws {RingError} if no server answers: the error of the first one.
+ * @throws {Deno.errors.NotCapable} if no server answers, and this program may not ask one of them.
+ * @throws {RingError} if no server accepts the client: a refusal if there was one, or else the error of the first.
  */
 export async function connectToFirst(
   addresses: readonly Address[],
@@ -34,9 +35,13 @@ export async function connectToFirst(
   try {
     return await firstSuccess(attempts, {
       discard: (client) => client.close(),
-      isFatal: (error) => !(error instanceof RingError),
+      isFatal: (error) => !(error instanceof RingError || error instanceof Deno.errors.NotCapable),
     });
   } catch (error) {
-    throw error instanceof AggregateError ? error.errors[order.indexOf(addresses[0] ?? "")] : error;
+    if (!(error instanceof AggregateError)) throw error;
+    const { errors } = error;
+    throw errors.find((one) => one instanceof Deno.errors.NotCapable) ??
+      errors.find((one) => one instanceof RingError && one.kind !== "unavailable") ??
+      errors[order.indexOf(addresses[0] ?? "")];
   }
 }

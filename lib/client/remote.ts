@@ -78,6 +78,11 @@ export class Remote {
     return this.#answering;
   }
 
+  /** The servers that it tries. */
+  protected get addresses(): readonly Address[] {
+    return this.#options.addresses;
+  }
+
   /** The ID of the command that was begun last: `ring undo ID` takes back its writes. */
   get commandId(): string | undefined {
     return this.#command?.command;

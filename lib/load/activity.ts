@@ -50,6 +50,8 @@ export type Listener = (event: RingEvent) => void;
 
 /** Counts and reports the events of one server. */
 export class Activity {
+  /** How often the ring's secret was changed since the start. */
+  secretChanges = 0;
   readonly #listeners = new Set<Listener>();
   readonly #checks = new BoundedMap<string, number>(checksMax);
   /** How many messages were sent, and received, by type. */

@@ -88,6 +88,10 @@ export interface StatusAnswer extends Privacy {
   readonly lines?: true;
   /** If this server is hidden: the URL of the page at a server that is not, for links. */
   readonly outerPage?: string;
+  /** The `sites` of that server, for addresses that people pass on. */
+  readonly outerSites?: readonly SiteAddress[];
+  /** Present, and true, if this server has a secret, and knows a ROTATE. */
+  readonly rotates?: true;
   /**
    * Present, and true, if `ring mirror` can use the server: it knows WATCH, a LIST with `tombstones`, and a PUT with
    * `before`.

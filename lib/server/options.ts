@@ -28,12 +28,14 @@ export interface ServerOptions {
    */
   readonly isHidden?: boolean;
   /**
-   * A server of the ring that this one was invited to. A server without data joins it. A hidden server whose machine
-   * loses the address `ip` moves to the one from which the machine reaches `via`.
+   * If present, a server whose machine loses the address `ip` moves to the new one. `via` is the server that has invited
+   * this one: a server without data joins it.
    */
-  readonly follow?: { readonly via: Address; readonly onMove?: (ip: string) => void };
+  readonly follow?: { readonly via?: Address; readonly onMove?: (ip: string) => void };
   /** A server of the ring to join: the new server comes after it on the circle. */
   readonly previous?: Address;
+  /** Several servers in place of `previous`, among which this one may be (`peers/previous.ts`). */
+  readonly members?: readonly Address[];
   /** Returns the data directory for the port on which the server listens. If absent, the data are in memory. */
   readonly dataDirectory?: (port: number) => string;
   readonly checkIntervalMs?: number;
@@ -74,6 +76,8 @@ export interface ServerOptions {
   /** Called at the start, and whenever the circle changes. `members` begins with this server. */
   readonly onCircle?: (members: readonly Member[]) => void;
   readonly onListening?: (address: Address) => void;
+  /** Called with the new secret when `ring secret change` has replaced the ring's. */
+  readonly onSecret?: (secret: Secret) => void;
   /** Called after `onListening` if the server is hidden. */
   readonly onHidden?: () => void;
   /** Called with the URL of the web front, such as `https://host:port/`. */

@@ -1,7 +1,5 @@
 /** The address of a server in the list of members: where it listens, what it advertises, or that of a hidden server. */
-import { logger } from "../log.ts";
 import type { Credentials } from "../protocol/wire/credentials.ts";
-import { connectTcp, targetOf } from "../protocol/wire/opening.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import {
   type Address,
@@ -14,12 +12,11 @@ import {
   parseAddress,
 } from "../ring/address.ts";
 import type { Store } from "../storage/store.ts";
+import { isPublicAddress } from "../web/auth/client_network.ts";
 import { ServerError, type ServerOptions } from "./options.ts";
 
-/** How long it may take to find out the address of this machine, in milliseconds. */
-const findMsMax = 3000;
-
-const log = logger("server");
+/** The interfaces that lead to containers, virtual machines and tunnels, and not to the router. */
+const virtualInterface = /^(docker|br-|veth|virbr|vboxnet|vmnet|lx[cd]br|podman|cni|flannel|tailscale|wg|zt|u?tun|tap)/;
 
 /** The address at which others connect: the one where this server listens, unless the options name another. */
 export function advertised(advertise: string | undefined, bound: HostAndPort): Address {
@@ -49,11 +46,8 @@ export function decideHidden(
   return isOpen && isNewcomer && !isLoopback(address) && !isLoopback(previous) && "ask";
 }
 
-/**
- * Returns `ip` while this machine has that address. Otherwise returns the address from which it connects to `via`, as a
- * router may have given it another one; or `ip` if there is no connection.
- */
-export async function findOwnHost(ip: string, via: Address): Promise<string> {
+/** Returns `ip` while this machine has that address, and otherwise the one that has taken its place, if there is one. */
+export function findOwnHost(ip: string): string {
   try {
     Deno.listen({ hostname: ip, port: 0 }).close();
     return ip;
@@ -61,13 +55,25 @@ export async function findOwnHost(ip: string, via: Address): Promise<string> {
     // The start of the server reports other errors.
     if (!(error instanceof Deno.errors.AddrNotAvailable)) return ip;
   }
-  try {
-    using conn = await connectTcp({ ...targetOf(via), signal: AbortSignal.timeout(findMsMax) });
-    return conn.localAddr.hostname;
-  } catch (error) {
-    log.debug(() => `This machine has lost ${ip}, and cannot reach ${via}: ${String(error)}`);
-    return ip;
-  }
+  return successorOf(ip, Deno.networkInterfaces()) ?? ip;
+}
+
+/**
+ * The address that is most like a lost one. It is of the same kind, so a server never moves from a private network into
+ * the internet.
+ */
+export function successorOf(
+  lost: string,
+  interfaces: readonly Pick<Deno.NetworkInterfaceInfo, "name" | "address">[],
+): string | undefined {
+  const parts = lost.split(/[.:]/);
+  const likenessOf = (address: string) => address.split(/[.:]/).findIndex((part, index) => part !== parts[index]);
+  const candidates = interfaces.filter(({ name, address }) =>
+    address !== lost && address.includes(":") === lost.includes(":") &&
+    isPublicAddress(address) === isPublicAddress(lost) && !isLoopback(address) &&
+    !/^(169\.254\.|fe80:)/i.test(address) && (!virtualInterface.test(name) || likenessOf(address) >= 3)
+  );
+  return candidates.map(({ address }) => address).sort((a, b) => likenessOf(b) - likenessOf(a))[0];
 }
 
 /** Returns the addresses of the other servers in the ring that a store remembers. */

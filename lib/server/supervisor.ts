@@ -1,14 +1,16 @@
 /**
- * The supervisor: starts a server again when its database is damaged, or when it is hidden and its machine has a new
- * address.
+ * The supervisor: starts a server again when its database is damaged, when its machine has a new address, or when it
+ * waits for one of several servers to let it join.
  *
  * A server that has lost records must not answer as if it had all of them. So it stops, as when its disk fails, and is
  * started again at the same ports. The records that can be read are saved when the store is opened, and the other
  * servers send the rest, as to any server that was away.
  */
+import { setTimeout as delay } from "node:timers/promises";
 import { logger } from "../log.ts";
 import type { Credentials } from "../protocol/wire/credentials.ts";
-import { type Address, isHidden } from "../ring/address.ts";
+import type { Secret } from "../protocol/wire/secret.ts";
+import type { Address } from "../ring/address.ts";
 import { every } from "../shared_timer.ts";
 import { StoreDamagedError } from "../storage/store.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "./options.ts";
@@ -17,8 +19,11 @@ import { findOwnHost } from "./own_address.ts";
 /** If the database is damaged again within this time, in milliseconds, the server is not started again. */
 const soundMsMin = 60_000;
 
-/** How often a hidden server looks whether its machine still has its address, in milliseconds. */
+/** How often a server looks whether its machine still has its address, in milliseconds. */
 const followMs = 1000;
+
+/** The pause before a server that could not join tries the servers of its list again, in milliseconds. */
+const joinAgainMs = 1000;
 
 const log = logger("server");
 
@@ -56,7 +61,7 @@ export class Supervisor implements RunningServer {
     this.#options = { ...same, port, ...webPorts(options, server) };
     this.#server = server;
     this.#start = start;
-    const stopFollowing = options.follow && isHidden(server.address)
+    const stopFollowing = options.follow
       ? every(followMs, () => {
         this.#following ??= this.#follow().finally(() => this.#following = undefined);
       })
@@ -68,7 +73,14 @@ export class Supervisor implements RunningServer {
 
   /** @throws {ServerError} as `start` does. */
   static async start(options: ServerOptions, start: Start): Promise<RunningServer> {
-    return new Supervisor(await start(options, false), options, start);
+    let supervisor: Supervisor | undefined = undefined;
+    // A server in memory has no other place for a new secret.
+    const onSecret = (secret: Secret) => {
+      if (supervisor !== undefined) supervisor.#options = { ...supervisor.#options, secret };
+      options.onSecret?.(secret);
+    };
+    const followed = { ...options, onSecret };
+    return supervisor = new Supervisor(await start(followed, false), followed, start);
   }
 
   get address(): Address {
@@ -95,9 +107,13 @@ export class Supervisor implements RunningServer {
         await this.#server.finished;
         if (!this.#isMoving || this.#isStopping) return;
       } catch (error) {
-        if (!this.#mayRestart(error)) throw error;
-        isDamaged = true;
-        log.debug(() => `Starts again: ${String(error)}`);
+        isDamaged = this.#mayRestart(error);
+        if (isDamaged) log.debug(() => `Starts again: ${String(error)}`);
+        else if (error instanceof ServerError && error.kind === "noPrevious" && this.#options.members !== undefined) {
+          log.warn(`${error.message}. This server waits for a ring of the servers in --prev-ip`);
+          await delay(joinAgainMs);
+          if (this.#isStopping) return;
+        } else throw error;
       }
       const started = this.#start(this.#options, isDamaged);
       this.#starting = started.then(() => {}, () => {});
@@ -111,7 +127,7 @@ export class Supervisor implements RunningServer {
   async #follow(): Promise<void> {
     const { ip: before, follow } = this.#options;
     if (follow === undefined || this.#isMoving) return;
-    const ip = await findOwnHost(before, follow.via);
+    const ip = findOwnHost(before);
     if (ip === before || this.#isStopping) return;
     log.info(`This machine has the address ${ip} instead of ${before}, so the server moves there`);
     this.#options = { ...this.#options, ip };

@@ -125,6 +125,7 @@ export class WebFront {
     // Clients that speak TLS to the port for plain HTTP get the files, as at their own port.
     for (const port of [files, plain]) this.#serveAt(port, ring === undefined ? "whole" : "files");
     for (const port of [ring, this.#page]) this.#serveAt(port, "ring");
+    files.serveAdopted(served.site.serviceOf("ring", undefined));
   }
 
   #serveAt(port: WebServer | undefined, side: Side): void {

@@ -41,6 +41,9 @@ const longNames: ReadonlyMap<string, string> = new Map([["i", "ip"], ["p", "port
 /** The folders with the default folders of servers: here, and those of services on Linux and macOS. */
 const serverParents = ["ring-data", "/var/lib/ring/ring-data", "/usr/local/var/ring/ring-data"];
 
+/** The commands that connect to every member: they may reach what a server on this machine may. */
+const commandsForAll = ["verify", "secret", "mount"];
+
 /**
  * The reach of the command with these words.
  *
@@ -58,7 +61,8 @@ export function reachOf(
     always,
     parseHostList(machine.variable("RING_NET") ?? ""),
     command === "join" || command === "upgrade" ? "all" : [],
-    (command === "server" || command === "verify") && wasPublic(flags, machine) ? "all" : [],
+    command === "server" && wasPublic(flags, { machine, parents: ["ring-data"] }) ? "all" : [],
+    commandsForAll.includes(command ?? "") && wasPublic(flags, { machine, parents: serverParents }) ? "all" : [],
     ...hostsOfFlags(flags),
     ...hostsOfServers(flags, machine),
     hostsOfJoinedRings(machine),
@@ -75,7 +79,9 @@ function flagsIn(words: readonly string[], { variable }: Surroundings): Flags {
   const end = words[0] === "completion" ? -1 : words.indexOf("--");
   const given = words.slice(0, end === -1 ? undefined : end).flatMap((word, index) => {
     const [, name, value = words[index + 1] ?? ""] = /^--?([a-z-]+)(?:=(.*))?$/s.exec(word) ?? [];
-    return name === undefined ? [] : [{ name: longNames.get(name) ?? name, value }];
+    if (name === undefined) return [];
+    const following = name === "prev-ip" ? words.slice(index + 1).join(" ").split(/(?:^| )-/)[0] : undefined;
+    return [{ name: longNames.get(name) ?? name, value: following ? `${value} ${following}` : value }];
   });
   return (name) => {
     const values = given.filter((flag) => flag.name === name).map(({ value }) => value);
@@ -88,10 +94,11 @@ function flagsIn(words: readonly string[], { variable }: Surroundings): Flags {
 }
 
 function hostsOfFlags(flags: Flags): readonly Hosts[] {
+  const previous = flags("prev-ip").flatMap((text) => text.split(/[\s,]+/));
   const webhooks = flags("notify").map((url) => URL.parse(url)?.hostname ?? "");
   return [
     ["public", "join", "domain"].flatMap(flags).length > 0 ? "all" : [],
-    ...[...["ip", "prev-ip", "http-ip"].flatMap(flags), ...webhooks].map(hostsForAddress),
+    ...[...flags("ip"), ...previous, ...flags("http-ip"), ...webhooks].map(hostsForAddress),
     ...flags("advertise").map(hostsForAdvertised),
   ];
 }
@@ -119,9 +126,11 @@ function hostsOfServers(flags: Flags, machine: Surroundings): readonly Hosts[] {
 }
 
 /** Whether a server has noted in its folder that it may reach all hosts. Without flags, it may take any default folder. */
-function wasPublic(flags: Flags, machine: Surroundings): boolean {
-  const [named] = [...flags("data"), ...flags("port").map((port) => `ring-data/${port}`)];
-  const folders = named === undefined ? pathsIn("ring-data", machine) : [named];
+function wasPublic(flags: Flags, { machine, parents }: { machine: Surroundings; parents: readonly string[] }): boolean {
+  const [[data], [port]] = [flags("data"), flags("port")];
+  const folders = data !== undefined
+    ? [data]
+    : parents.flatMap((parent) => port === undefined ? pathsIn(parent, machine) : [`${parent}/${port}`]);
   return folders.some((folder) => machine.readText(`${folder}/public`) !== undefined);
 }
 

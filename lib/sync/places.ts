@@ -30,11 +30,11 @@ export function commonName([first = "", ...others]: readonly string[]): string {
 /** The address of a file or a folder; `undefined` if the server does not show it. */
 export function urlOf(
   name: string,
-  { sites, members, id }: Pick<StatusAnswer, "sites" | "members" | "id">,
+  { sites, outerSites, members, id }: Pick<StatusAnswer, "sites" | "outerSites" | "members" | "id">,
 ): string | undefined {
   // Older servers only tell where their page is, which usually is the same place.
   const web = members.find((member) => member.id === id)?.web;
-  const known = sites ?? (web === undefined ? [] : [{ url: web, folder: "" }]);
+  const known = outerSites ?? sites ?? (web === undefined ? [] : [{ url: web, folder: "" }]);
   const [site] = known.filter(({ folder }) => name.startsWith(folder)).toSorted((a, b) =>
     b.folder.length - a.folder.length
   );

@@ -1,4 +1,5 @@
 /** A certificate authority that sends the answers of a test, and checks nothing. */
+import { Buffer } from "node:buffer";
 
 /** An answer: a JSON object, or a whole response. */
 export type FakeAnswer = Readonly<Record<string, unknown>> | Response;
@@ -8,14 +9,21 @@ export class FakeAuthority implements AsyncDisposable {
   readonly #server: Deno.HttpServer<Deno.NetAddr>;
   /** The paths of all requests. */
   readonly asked: string[] = [];
+  /** The payloads of the orders. */
+  readonly orders: unknown[] = [];
 
   /**
    * @param answers By path, or by the first segment of the path. They replace the default answers: an order for
    * `example.org` that waits for a challenge.
    */
   constructor(answers: Readonly<Record<string, (url: string) => FakeAnswer>> = {}) {
-    this.#server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, ({ url }) => {
+    this.#server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
+      const { url } = request;
       const { pathname } = new URL(url);
+      const { payload = "" } = request.method === "POST" ? await request.json() : {};
+      if (pathname === "/order" && payload !== "") {
+        this.orders.push(JSON.parse(Buffer.from(payload, "base64url").toString()));
+      }
       this.asked.push(pathname);
       const folder = pathname.replace(/(?<=.)\/.*/, "");
       const answer = (answers[pathname] ?? answers[folder] ?? usual[pathname])?.(this.url) ?? {};

@@ -155,3 +155,21 @@ Deno.test({
     });
   },
 });
+
+for (const [name, type, profile] of [["203.0.113.7", "ip", "shortlived"], ["example.org", "dns"]] as const) {
+  testWithNet(`an order for ${name} has the type ${type}, and the profile ${profile}`, async () => {
+    await using authority = new FakeAuthority({
+      "/directory": (url) => ({
+        newNonce: `${url}/nonce`,
+        newAccount: `${url}/account`,
+        newOrder: `${url}/order`,
+        meta: { profiles: { classic: "", shortlived: "" } },
+      }),
+      "/order": () => ({ status: "invalid" }),
+    });
+    await assertRejects(() =>
+      orderCertificate({ key, siteKey, signal, directory: authority.directory, names: [name] })
+    );
+    assertEquals(authority.orders, [{ identifiers: [{ type, value: name }], ...(profile && { profile }) }]);
+  });
+}

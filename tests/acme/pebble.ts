@@ -25,6 +25,8 @@ export interface PebbleOptions {
   readonly httpPort: number;
   /** The percentage of nonces that are rejected. */
   readonly refused?: number;
+  /** How long the issued certificates are valid, in seconds. */
+  readonly validSeconds?: number;
 }
 
 /** A running authority. */
@@ -44,7 +46,7 @@ export class Pebble implements AsyncDisposable {
   }
 
   static async start(options: PebbleOptions): Promise<Pebble> {
-    const { ip, leadsTo = ip, httpPort, refused = 5 } = options;
+    const { ip, leadsTo = ip, httpPort, refused = 5, validSeconds = certificateDays * 86_400 } = options;
     const own = await Authority.create("ACME test CA");
     await own.issue("acme", { hosts: [`IP:${ip}`] });
     const [port, managementPort, dnsPort, dnsManagementPort] = Array.from({ length: 4 }, () => freePort(ip));
@@ -58,7 +60,7 @@ export class Pebble implements AsyncDisposable {
           privateKey: own.path("acme.key"),
           httpPort,
           tlsPort: 1,
-          certificateValidityPeriod: certificateDays * 86_400,
+          certificateValidityPeriod: validSeconds,
         },
       }),
     );

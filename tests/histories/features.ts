@@ -14,7 +14,6 @@ export const exemptions: Readonly<Record<string, string>> = {
   "ring server": "histories start servers with `startServer`, which this command calls",
   "ring service": "prints a unit for systemd, and does not use a ring",
   "ring upgrade": "replaces the program, which a test in one process cannot do",
-  "ring secret": "prints a random text, and does not use a ring",
   "ring lab": "serves a simulation, and does not use a ring",
   "ring grade": "tests the program of a student, and does not use a ring",
 };

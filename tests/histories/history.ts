@@ -441,7 +441,7 @@ class History implements AsyncDisposable {
       }),
     );
     const guests = [...model.guests.values()].slice(-guestsMax);
-    return [owner, visitors.stranger, ...members, ...guests];
+    return [owner, visitors.stranger, ...members, ...guests, ...model.thief ? [model.thief] : []];
   }
 
   /** The names of all files, older versions and lines of previews. */

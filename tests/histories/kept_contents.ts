@@ -95,10 +95,9 @@ export class KeptContents {
   #exceedsQuota(server: string, { model, views, written, hasChangedFiles }: EndedStep): boolean {
     if (!this.#setup.hasLittleRoom) return false;
     const last = this.#lastViews.get(server);
-    // A new server has the same room as the others, so their versions fit unless they are at the limit.
-    if (last === undefined && this.#running.size > 0) {
-      return [...views].some(([other, view]) => other !== server && view.isAtLimit);
-    }
+    // A new server has the same room as the others, but it gets whole versions where they may have differences.
+    const isNew = last === undefined && this.#running.size > 0;
+    if (isNew && [...views].some(([other, view]) => other !== server && view.isAtLimit)) return true;
     // Of several servers, each also writes the versions that it gets from the others.
     if (!hasChangedFiles && views.size === 1 && this.#running.size === 1) return false;
     const current = new Set(model.files.values().map(keyOf));

@@ -206,6 +206,8 @@ export class Model {
   readonly guarded = new Set<string>();
   // The results of steps, by their IDs.
   readonly steps = new Map<number, Past>();
+  /** Has the secret from before its last change. */
+  thief: Person | undefined;
   readonly previews = new Map<number, Preview>();
   readonly backups = new Map<number, Files>();
   /** The privacy of the ring in each backup. */

@@ -41,11 +41,16 @@ export interface S3Request {
   readonly body?: string;
 }
 
+/** The person who has a ring's secret. */
+function ownerWith(secret: Secret): Person {
+  return personWithKey("owner", { user: "ring", password: secret.reveal(), grant: { place: "", kind: "write" } });
+}
+
 /** One server, which can be stopped and started again. */
 export class Server {
   /** The answers with status 500, and the reasons why the server has stopped by itself. */
   readonly crashes: string[] = [];
-  readonly owner: Person;
+  owner: Person;
   /** Whether it was started with `--private` since this was last reset. */
   hasFlaggedStart = false;
   #options: ServerOptions;
@@ -58,9 +63,7 @@ export class Server {
 
   constructor(readonly name: string, options: ServerOptions & { readonly secret: Secret }) {
     this.#options = options;
-    const password = options.secret.reveal();
-    const grant = { place: "", kind: "write" } as const;
-    this.owner = personWithKey("owner", { user: "ring", password, grant });
+    this.owner = ownerWith(options.secret);
   }
 
   get isRunning(): boolean {
@@ -255,7 +258,7 @@ export class Server {
 /** The servers of one ring. */
 export class Ring implements AsyncDisposable {
   readonly servers: Server[] = [];
-  readonly #secret = new Secret(Secret.generate());
+  #secret = new Secret(Secret.generate());
   readonly #setup: Setup;
   readonly #folder: string | undefined;
   #startedCount = 0;
@@ -291,6 +294,12 @@ export class Ring implements AsyncDisposable {
     const server = live[index % live.length];
     if (server === undefined) throw new Error("No server is running");
     return server;
+  }
+
+  /** Gives the owner and new servers a new secret. The others are still started with the first one, as by a file. */
+  noteSecret(secret: Secret): void {
+    this.#secret = secret;
+    for (const server of this.servers) server.owner = ownerWith(secret);
   }
 
   /** Starts a new server, and waits until it is a member with all files. */

@@ -74,6 +74,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   ).map((via) => ({ do: "read", via, name: "aaa/x.txt" })),
   { do: "listen", name: "aaa/x.txt", content: "text15" },
   { do: "remount" },
+  { do: "changeSecret", breaksAt: 2 },
   { do: "restart" },
   { do: "leave", via: "cli" },
   { do: "comeBack", isSlow: true },

@@ -32,14 +32,12 @@ const noBody = new Uint8Array();
 /** The service at the address of a web front. */
 export class WebService {
   readonly #host: string;
-  readonly #service: Service;
+  readonly #port: number;
   /** Handlers read only these two properties of a socket. */
   readonly #socket: Socket;
 
   constructor({ host, hostname, port, protocol }: URL) {
-    const service = services.get(Number(port));
-    if (service === undefined) throw new Error(`No web server is running at ${host}`);
-    [this.#host, this.#service] = [host, service];
+    [this.#host, this.#port] = [host, Number(port)];
     this.#socket = Object.defineProperties(new Socket(), {
       remoteAddress: { value: hostname },
       encrypted: { value: protocol === "https:" },
@@ -50,7 +48,10 @@ export class WebService {
   async answer({ method, path, fields }: HttpRequest): Promise<HttpAnswer> {
     const headers = { host: this.#host, ...fields };
     const request = { method, url: `/${path}`, headers, socket: this.#socket, body: noBody };
-    const reply = await callHandler(this.#service.handle, request);
+    // A change of the secret replaces the service.
+    const service = services.get(this.#port);
+    if (service === undefined) throw new Error(`No web server is running at ${this.#host}`);
+    const reply = await callHandler(service.handle, request);
     try {
       const { status, fields, body = noBody } = prepareReply(request, reply);
       if (typeof body === "function") throw new Error(`The answer to /${path} has no end`);

@@ -7,7 +7,10 @@ import { needs } from "../permission.ts";
 
 async function withServer(act: (origin: string) => Promise<void>): Promise<void> {
   const server = createServer((request, response) =>
-    servePage(request, response, new URL(request.url ?? "", "http://ring.test").pathname)
+    servePage(request, response, new URL(request.url ?? "", "http://ring.test").pathname).catch((error) => {
+      response.statusCode = 500;
+      response.end(String(error));
+    })
   );
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   try {
@@ -35,8 +38,8 @@ Deno.test({
       for (const [path, type, part] of files) {
         assert(isPagePath(path), path);
         const answer = await fetch(origin + path);
-        assertEquals(answer.status, 200);
         assertStringIncludes(await answer.text(), part);
+        assertEquals(answer.status, 200);
         assertEquals(answer.headers.get("content-type"), `${type}; charset=utf-8`);
       }
     }),

@@ -31,6 +31,11 @@ const joined = JSON.stringify({
 const cases: readonly (readonly [line: string, machine: Machine, hosts: string])[] = [
   ["server", {}, ""],
   ["server --prev-ip a.example --http-ip=b.example -i nas", {}, "nas a.example b.example"],
+  ["server --prev-ip a.example b.example,c.example --name d", {}, "a.example b.example c.example"],
+  ["server", { RING_PREV_IP: "a.example b.example" }, "a.example b.example"],
+  ["verify", { "/var/lib/ring/ring-data/4043/public": "" }, "all"],
+  ["secret change", { "/var/lib/ring/ring-data/4043/public": "" }, "all"],
+  ["list", { "/var/lib/ring/ring-data/4043/public": "" }, ""],
   ["server --ip fda.example", {}, "fda.example"],
   ["server --advertise=10.0.0.1:4043", {}, ""],
   ["server --advertise=b.example:4043", {}, "all"],

@@ -1,9 +1,10 @@
 /** Connects to the ring, and prints, for all actions of `ring client`. */
-import type { ConnectOptions } from "../../client/client.ts";
+import type { ConnectOptions, RingClient } from "../../client/client.ts";
 import { RateLimit } from "../../client/rate_limit.ts";
 import { Remote, type RemoteOptions } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
 import { printable } from "../../protocol/records/name.ts";
+import type { Secret } from "../../protocol/wire/secret.ts";
 import { portDefault } from "../../ring/address.ts";
 import type { Progress, ProgressTotals, Report } from "../../sync/report.ts";
 import { readCredentials, readSecret } from "../credential_files.ts";
@@ -25,6 +26,8 @@ export interface Outcome {
 
 /** The connections and the output of one `ring client` command. */
 export class ClientContext extends Remote implements Report {
+  /** Called when no server has accepted a connection. */
+  onNoConnection: ((error: unknown) => void) | undefined;
   #options: ClientOptions & FoundRing;
   #progress: ProgressBar | undefined;
   #outputError: unknown;
@@ -61,6 +64,37 @@ export class ClientContext extends Remote implements Report {
     const { addresses, secret } = joined;
     this.#options = { ...this.#options, addresses, secret, joined };
     this.useRing(remoteOptionsOf(this.#options));
+  }
+
+  /** Proves this secret from now on, in place of that of the flags. */
+  async useSecret(secret: Secret): Promise<void> {
+    const options = { ...await this.connectOptions(), secret };
+    this.useRing({ ...remoteOptionsOf(this.#options), readOptions: () => Promise.resolve(options) });
+  }
+
+  /** Uses the ring's latest `ring join`, if there was one since this command has read its own. Returns whether it has. */
+  takeUpJoin(): boolean {
+    const { joined } = this.#options;
+    if (joined === undefined) return false;
+    const rings = JoinedRings.ofUser().read();
+    // The file may have newer addresses than this command had at its start.
+    const { addresses } = rings.find(({ joinedAt }) => joinedAt === joined.joinedAt) ?? joined;
+    const known = [...addresses, ...this.addresses];
+    const later = rings.find((ring) =>
+      ring.joinedAt > joined.joinedAt &&
+      (ring.secret.is(joined.secret.reveal()) || ring.addresses.some((address) => known.includes(address)))
+    );
+    if (later !== undefined) this.useJoined(later);
+    return later !== undefined;
+  }
+
+  override async connect(): Promise<RingClient> {
+    try {
+      return await super.connect();
+    } catch (error) {
+      this.onNoConnection?.(error);
+      throw error;
+    }
   }
 
   /** How long to wait for a response, in milliseconds. */

@@ -179,6 +179,19 @@ export class JoinedRings {
     }
   }
 
+  /**
+   * Gives a joined ring its new secret. Does nothing if the user has not joined that ring.
+   *
+   * @throws {LocalError} if the file cannot be written.
+   */
+  replaceSecret(former: Secret, secret: Secret): void {
+    const ring = this.read().find((ring) => ring.secret.is(former.reveal()));
+    if (ring === undefined) return;
+    // Commands go on using the ring that was joined last.
+    this.write({ ...ring, secret, joinedAt: ring.joinedAt + 1 });
+    Deno.removeSync(`${this.#folder}/${fileOf(ring)}.json`);
+  }
+
   /** Notes which server answers, for the commands of the next minutes. It is no error if that cannot be written. */
   noteAnswering(ring: JoinedRing, address: Address): void {
     try {

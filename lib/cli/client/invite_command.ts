@@ -29,7 +29,7 @@ Usage
   }],
   notes: `\
 Send an invitation only to people you trust: it gives access to all files of the ring. It
-can be used several times until it expires. To end it earlier, change the ring's secret.
+can be used several times until it expires. To end it earlier: ring secret change
 `,
 };
 

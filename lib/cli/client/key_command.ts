@@ -28,6 +28,7 @@ import { readRingFolders } from "../flags/ring_names.ts";
 import { printLine } from "../output.ts";
 import type { ClientContext } from "./client_context.ts";
 import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
+import { warnIfPlain } from "./plain_http.ts";
 
 const folderFlags: readonly Flag[] = [
   {
@@ -182,9 +183,12 @@ async function addKey(client: RingClient, context: ClientContext, given: GivenFl
         `To change that: ring private ${folder || "/"}`,
     );
   }
+  const status = await client.status();
+  const urls = (status.outerSites ?? status.sites ?? []).map(({ url }) => url);
+  warnIfPlain(context, { what: "From a browser or over WebDAV, this password", urls });
   if (!context.json && Deno.stdout.isTerminal()) {
     context.remark("The password is not shown again: to get another one, add the key again");
-    const address = isHidden(client.address) ? entranceOf(await client.status()) : client.address;
+    const address = isHidden(client.address) ? entranceOf(status) : client.address;
     context.remark(`For commands such as ring sync, type on another machine: ring join ${address}/${password}`);
   }
   return { name: key.name, password };

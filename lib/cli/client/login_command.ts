@@ -15,6 +15,7 @@ import type { Flag, FlagTable, GivenFlags } from "../flags/parse_flags.ts";
 import { printLine } from "../output.ts";
 import type { ClientContext } from "./client_context.ts";
 import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
+import { warnIfPlain } from "./plain_http.ts";
 
 /** A word that can follow `ring login`. */
 interface LoginCommand extends Flag {
@@ -73,6 +74,7 @@ async function printLink(context: ClientContext): Promise<RingResult> {
     throw new LocalError(`Cannot log in, as the server ${address} has no page (--no-http)`);
   }
   if (secret === undefined) context.remark("This ring has no secret: its page needs no login");
+  else warnIfPlain(context, { what: "This login", urls: [web] });
   const makeUrl = () => secret === undefined ? `${new URL("_ring/", web)}` : makeLoginUrl(secret, web);
   if (context.json) return { url: makeUrl() };
   printLine(makeUrl());

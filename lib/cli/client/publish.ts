@@ -132,11 +132,11 @@ export function previewUrls(
   sha256: string,
   { folder, status, hasWorker = false }: {
     readonly folder: string;
-    readonly status: Pick<StatusAnswer, "sites" | "members" | "id" | "certifiedUntil">;
+    readonly status: Pick<StatusAnswer, "sites" | "outerSites" | "members" | "id" | "certifiedUntil">;
     readonly hasWorker?: boolean;
   },
 ): readonly string[] {
-  const { sites = [] } = status;
+  const sites = status.outerSites ?? status.sites ?? [];
   const place = urlOf(folder, status);
   const places = place === undefined
     ? sites.filter((site) => site.folder.startsWith(folder)).map(({ url }) => url)

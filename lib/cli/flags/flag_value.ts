@@ -104,6 +104,15 @@ export class FlagValue {
     throw this.mustBe("an IP address or a host name", hint);
   }
 
+  /** Several hosts: each a word of its own, or with commas between them. */
+  hosts(): readonly string[] {
+    const texts = this.texts.flatMap((text) => text.split(/[\s,]+/)).filter((text) => text !== "");
+    const hosts = texts.flatMap((text) => parseHost(text) ?? []);
+    if (hosts.length > 0 && hosts.length === texts.length) return [...new Set(hosts)];
+    if (texts.length <= 1) return [this.host()];
+    throw this.error(`${this.flag} must be IP addresses or host names, without ports`);
+  }
+
   /** The address of an origin, with a slash at its end. */
   rootUrl(): string {
     const url = URL.parse(this.text);

@@ -1,4 +1,5 @@
 /** The flags of `ring server`. To add one that sets an option of the server, add a row with `sets`. */
+import { isIP } from "node:net";
 import { connectionsDefault } from "../../load/admission.ts";
 import { type LogFormat, logFormats } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
@@ -10,6 +11,7 @@ import { membersMax } from "../../ring/membership/member.ts";
 import type { ServerOptions } from "../../server/options.ts";
 import { filesMaxDefault } from "../../storage/store_rules.ts";
 import { numberText } from "../../sync/words.ts";
+import { isPublicAddress } from "../../web/auth/client_network.ts";
 import type { Domain, WebOptions } from "../../web/web_options.ts";
 import { readEnvironment, secretFile, secretFileFlag, type TlsFiles, tlsFiles } from "../credential_files.ts";
 import { UsageError } from "../errors.ts";
@@ -143,7 +145,7 @@ const domainFlags: readonly Flag<WebOptions>[] = [
     name: "domain",
     value: "NAME[=FOLDER/]",
     many: true,
-    help: "serve HTTPS for this host name, with a free certificate",
+    help: "serve HTTPS for this host name or IP, with a free certificate",
     excludes: ["tls-cert"],
     sets: (value) => ({ domains: readDomains(value) }),
   },
@@ -203,7 +205,7 @@ const accessFlags: readonly Flag[] = [
 ];
 
 const networkFlags: readonly Flag<ServerOptions>[] = [
-  { name: "prev-ip", value: "IP", help: "join the ring, right after the server at this IP (own IP)" },
+  { name: "prev-ip", value: "IP", many: true, help: "join the server at this IP (own IP); of several, any but itself" },
   { name: "prev-port", value: "PORT", help: `the port of that server (${portDefault})` },
   {
     name: "merge",
@@ -355,6 +357,8 @@ export interface ServeCommand {
   readonly options: Partial<ServerOptions>;
   readonly invitation?: Invitation;
   readonly previousIp?: string;
+  /** All addresses of `--prev-ip`, if there are several. */
+  readonly memberIps?: readonly string[];
   readonly previousPort?: number;
   /** The folder for the files, or memory; if absent, a folder that is named after the port. */
   readonly data?: { readonly directory: string } | "memory";
@@ -406,11 +410,13 @@ export function parseServerCommand(args: readonly string[], variables: Variables
   const secret = secretFile(given, environment);
   const isGuarded = secret !== undefined || given.has("insecure");
   const openHost = [ip, web?.ip, advertise].find((host) => host && !isLoopback(host)) ?? web?.domains?.[0]?.name;
+  const previousIps = given.value("prev-ip")?.hosts() ?? [];
   return {
     type: "serve",
     options,
     ...optional("invitation", given.value("join")?.invitation()),
-    ...optional("previousIp", given.value("prev-ip")?.host()),
+    ...optional("previousIp", previousIps[0]),
+    ...(previousIps.length > 1 && { memberIps: previousIps }),
     ...optional("previousPort", given.value("prev-port")?.wholeNumber(remotePorts)),
     ...optional("data", dataOf(given)),
     ...optional("secretFile", secret),
@@ -420,7 +426,7 @@ export function parseServerCommand(args: readonly string[], variables: Variables
     ...(given.has("insecure") && { isInsecure: true }),
     ...((given.has("public") || given.has("join")) && { isPublic: true }),
     ...optional("tls", tlsFiles(given)),
-    ...optional("authority", web?.domains && authorityOf(given)),
+    ...optional("authority", web?.domains && authorityOf(given, web.domains)),
     ...optional("notifyAuthorityFile", given.value("notify-ca")?.text),
     verbose: given.has("verbose"),
     logFormat: logFormatOf(given),
@@ -435,13 +441,14 @@ export function isNewcomer({ invitation, previousIp, previousPort }: ServeComman
 
 /** The options of a server on `ip`. */
 export function serverOptions(command: ServeCommand, ip: string): ServerOptions {
-  const { options, data, invitation, previousIp, previousPort } = command;
+  const { options, data, invitation, previousIp, memberIps, previousPort } = command;
+  const members = memberIps?.map((host) => formatAddress({ host, port: previousPort ?? portDefault }));
   const previous = invitation?.address ??
     formatAddress({ host: previousIp ?? ownHost(ip), port: previousPort ?? portDefault });
   return {
     ...options,
     ip,
-    ...(isNewcomer(command) ? { previous } : {}),
+    ...(members !== undefined ? { members } : isNewcomer(command) && { previous }),
     ...(data === "memory" ? {} : { dataDirectory: (port) => data?.directory ?? folderOf(port) }),
   };
 }
@@ -466,13 +473,18 @@ function logFormatOf(given: GivenFlags): LogFormat {
   return format;
 }
 
-function authorityOf(given: GivenFlags): AuthorityFlags {
+function authorityOf(given: GivenFlags, domains: readonly Domain[]): AuthorityFlags {
   const directory = given.value("acme")?.text ?? letsEncrypt;
   if (!URL.canParse(directory) || new URL(directory).protocol !== "https:") {
     throw new UsageError(
       `${given.spelling("acme")} must be the https URL of an ACME directory, not ${JSON.stringify(directory)}`,
       serverFlags.command,
     );
+  }
+  const local = domains.find(({ name }) => isIP(name) !== 0 && !isPublicAddress(name));
+  if (local !== undefined && directory === letsEncrypt) {
+    const text = `Let's Encrypt cannot reach ${local.name}: give ${given.spelling("domain")} a public address`;
+    throw new UsageError(text, serverFlags.command);
   }
   if (!given.has("agree")) {
     throw new UsageError(
@@ -543,12 +555,20 @@ function readDomains(value: FlagValue): readonly Domain[] {
 
 function readDomain(text: string, value: FlagValue): Domain {
   const [, given = "", folder = ""] = /^([^=]*)(?:=(.*))?$/s.exec(text) ?? [];
-  const name = given.toLowerCase().replace(/\.$/, "");
-  if (!publicName.test(name)) {
-    throw value.error(`${value.flag} must be a public host name, such as example.org, not ${JSON.stringify(given)}`);
+  const name = canonicalIp(given) ?? given.toLowerCase().replace(/\.$/, "");
+  if (isIP(name) === 0 && !publicName.test(name)) {
+    const expected = "a public host name, such as example.org, or an IP address";
+    throw value.error(`${value.flag} must be ${expected}, not ${JSON.stringify(given)}`);
   }
   const path = folder.replace(/^\/+/, "").replace(/\/+$/, "");
   const error = path === "" ? undefined : nameError(path);
   if (error !== undefined) throw value.error(error);
   return { name, folder: path === "" ? "" : `${path}/` };
+}
+
+/** An IP address as certificates and browsers write it, without brackets; `undefined` for other texts. */
+function canonicalIp(text: string): string | undefined {
+  const host = text.replace(/^\[(.*)\]$/, "$1");
+  if (isIP(host) === 0) return undefined;
+  return URL.parse(`http://${formatAddress({ host, port: 1 })}`)?.hostname.replace(/^\[|\]$/g, "");
 }

@@ -4,6 +4,7 @@ import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { ConnectionError } from "../../protocol/wire/byte_stream.ts";
+import { HandshakeError } from "../../protocol/wire/protocol_error.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
 import type { StatusAnswer } from "../../ring/request.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
@@ -68,6 +69,7 @@ export async function mirrorFolder(
   { signal, clock = systemClock, watchFs = watchInThread }: MirrorOptions = {},
 ): Promise<Outcome> {
   const { folder, dryRun, data } = action;
+  const restart = followRing(context);
   // A first start creates nothing if the folder or the ring cannot be used.
   const isFirst = await isFirstStart(folder);
   const status = isFirst
@@ -82,7 +84,7 @@ export async function mirrorFolder(
   if (dryRun) return await showPlan(context, action, opening);
   // Before the signals are caught: Ctrl-C has to end a question.
   let opened = await openAtStart(context, action, { ...opening, signal });
-  const end = signal ?? abortAtSignal();
+  const end = AbortSignal.any([signal ?? abortAtSignal(), restart]);
   // The end does not wait for transfers: the next start finishes them.
   const ended = new Promise((resolve) => end.addEventListener("abort", resolve));
   context.print(`mirroring ${folder}; Ctrl-C ends this`);
@@ -119,7 +121,26 @@ export async function mirrorFolder(
       },
     );
   }
+  restart.throwIfAborted();
   return { exitCode: exitCode.done, json: { command: "mirror" } };
+}
+
+/**
+ * Lets a mirror take up a new `ring join`. The signal aborts if only a new process can go on, as this one may not reach
+ * a new server, or has read a secret that was changed since. The service of the mirror then starts it again.
+ */
+function followRing(context: ClientContext): AbortSignal {
+  const restart = new AbortController();
+  context.onNoConnection = (error) => {
+    if (context.takeUpJoin()) return;
+    const remedy = "Start this mirror again; a service does that by itself";
+    if (context.isJoined && error instanceof Deno.errors.NotCapable) {
+      restart.abort(new LocalError(`The ring has a new server, which this process may not reach. ${remedy}`));
+    } else if (!context.isJoined && error instanceof RingError && error.cause instanceof HandshakeError) {
+      restart.abort(new LocalError(`${error.message}. ${remedy}`));
+    }
+  };
+  return restart.signal;
 }
 
 /**

@@ -21,13 +21,14 @@ import type { StatusAnswer } from "../../ring/request.ts";
 import { openStore } from "../../server/open_store.ts";
 import { ServerError, type ServerOptions } from "../../server/options.ts";
 import { Dialler } from "../../server/peers/dialler.ts";
+import { findMember } from "../../server/peers/previous.ts";
 import { lockDirectory, makeDirectory, syncDirectory } from "../../storage/data_directory.ts";
 import { randomId } from "../../storage/store.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { localFailure } from "../../sync/local_error.ts";
 
 /** The entries of a server's folder that belong to its ring. The database is last: after a crash, the move goes on. */
-const ringEntries = [/^(bodies|pictures|secret|secret-file)$/, /^ring\.db./, /^ring\.(db|lock)$/];
+const ringEntries = [/^(bodies|pictures|secret(-\w+)?)$/, /^ring\.db./, /^ring\.(db|lock)$/];
 
 const log = logger("server");
 
@@ -54,10 +55,13 @@ interface Data {
  *
  * @throws {ServerError} if `previous` has to be asked, and does not answer.
  */
-export async function keepRingsApart(
-  joining: Joining,
-  options: ServerOptions & { readonly previous: Address },
-): Promise<void> {
+export async function keepRingsApart(joining: Joining, given: ServerOptions): Promise<void> {
+  const { members = [], credentials } = given;
+  const party = joining.secret && { party: { secret: joining.secret, id: "" } };
+  const dialler = new Dialler({ ...party, credentials: () => credentials });
+  const previous = given.previous ?? await findMember(members, dialler) ?? members[0];
+  if (previous === undefined) return;
+  const options = { ...given, previous };
   if (!await isOtherRing(joining, options)) return;
   const { folder } = joining;
   const question = `${quoteText(folder)} has the files of another ring than that of ` +

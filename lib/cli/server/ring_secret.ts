@@ -17,6 +17,7 @@ import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, isWildcard } from "../../ring/address.ts";
 import { ServerError, type ServerOptions } from "../../server/options.ts";
 import { findOwnHost } from "../../server/own_address.ts";
+import { forgetOtherSecrets } from "../../server/ring_secrets.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { assertNoKey, parseSecret, readSecret, secretVariable } from "../credential_files.ts";
@@ -44,7 +45,9 @@ export type RingSecret =
   & Partial<Pick<ServerOptions, "ip" | "advertise" | "follow">>
   & Required<Pick<ServerOptions, "secretIn">>
   /** Present if the server has data, and is told to join a ring. */
-  & { readonly joining?: Joining };
+  & { readonly joining?: Joining }
+  /** Present if the server has data, and its invitation has ended. */
+  & { readonly isInvitationSpent?: true };
 
 /** Options of {@linkcode findRingSecret}. */
 export interface FindOptions {
@@ -88,10 +91,13 @@ export async function findRingSecret(command: ServeCommand, { given, onNewSecret
   const accepted = inFile === undefined && invitation !== undefined
     ? await acceptIfNew(invitation, inFolder)
     : undefined;
+  if (inFile !== undefined && invitation !== undefined && !isInvitationOf(invitation, inFile)) {
+    log.warn(`The invitation is not for the secret in ${secretFile}, which this server uses. Remove one of the two`);
+  }
   const chosen = inFile ?? accepted?.secret ?? inFolder ?? inVariable;
   // A saved address must not open a server to other machines that has no secret now.
   const isGuarded = (chosen ?? saved.secret) !== undefined || command.isInsecure;
-  const addresses = await findAddresses(command, { saved: isGuarded ? saved : {}, joinedFrom: accepted?.localHost });
+  const addresses = findAddresses(command, { saved: isGuarded ? saved : {}, joinedFrom: accepted?.localHost });
   const named = optional("name", options.name);
   const flags: SavedFlags = {
     ...addresses,
@@ -104,7 +110,11 @@ export async function findRingSecret(command: ServeCommand, { given, onNewSecret
   let home: string | undefined;
   return {
     ...where,
-    ...(via && { follow: { via, onMove: (ip: string) => keepFlags(home, { ...flags, ip }) } }),
+    ...((via !== undefined || (where.ip !== undefined && mayMove(command, where.ip))) &&
+      { follow: { ...optional("via", via), onMove: (ip: string) => keepFlags(home, { ...flags, ip }) } }),
+    // A service has its first invitation for years. That machine may be somebody else's by now.
+    ...(invitation !== undefined && accepted === undefined && hasData &&
+      invitationFault(invitation.end, Date.now()) !== undefined && { isInvitationSpent: true }),
     ...(hasData && isNewcomer(command) &&
       {
         joining: {
@@ -117,7 +127,7 @@ export async function findRingSecret(command: ServeCommand, { given, onNewSecret
       }),
     secretIn: (folder, others) => {
       const kept = folder === undefined ? undefined : readSettings(folder).secret;
-      const known = inFile ?? (accepted === undefined ? kept : undefined);
+      const known = inFile ?? (accepted === undefined || home !== undefined ? kept : undefined);
       const secret = known ?? chosen ?? makeSecret(command, { folder, others });
       // A server whose database was damaged calls this again.
       if (home === undefined) {
@@ -127,6 +137,7 @@ export async function findRingSecret(command: ServeCommand, { given, onNewSecret
       home = folder;
       if (secret === undefined || known !== undefined || folder === undefined) return secret;
       saveSettings(folder, { secret, ...flags });
+      forgetOtherSecrets(folder);
       if (chosen === undefined) onNewSecret({ secret, folder, ...(hasData && { others }) });
       return secret;
     },
@@ -140,7 +151,9 @@ export async function findRingSecret(command: ServeCommand, { given, onNewSecret
 async function acceptIfNew(invitation: Invitation, own: Secret | undefined): Promise<Redeemed | undefined> {
   const accept = () => acceptInvitation(invitation, { timeoutMs: invitationMs });
   if (own === undefined) return await accept();
-  if (isInvitationOf(invitation, own) || invitationFault(invitation.end, Date.now())) {
+  if (isInvitationOf(invitation, own)) return undefined;
+  if (invitationFault(invitation.end, Date.now()) !== undefined) {
+    log.info("The invitation has ended, and is for another secret than the one that this server keeps");
     return undefined;
   }
   try {
@@ -194,15 +207,15 @@ async function readAgain(path: string): Promise<Secret> {
 }
 
 /** The addresses of a server: from its flags, from the connection on which it was invited, or as they were saved. */
-async function findAddresses(
+function findAddresses(
   command: ServeCommand,
   { saved, joinedFrom }: { saved: SavedFlags; joinedFrom: string | undefined },
-): Promise<Pick<SavedFlags, "ip" | "advertise" | "via">> {
+): Pick<SavedFlags, "ip" | "advertise" | "via"> {
   const { options } = command;
   const last = options.ip ?? joinedFrom ?? saved.ip;
   const follows = options.ip === undefined && (joinedFrom ?? saved.via) !== undefined;
   const via = follows ? serverOptions(command, last ?? "").previous ?? saved.via : undefined;
-  const ip = last !== undefined && via !== undefined ? await findOwnHost(last, via) : last;
+  const ip = last !== undefined && mayMove(command, last) ? findOwnHost(last) : last;
   const isElsewhere = options.ip !== undefined && options.ip !== saved.ip;
   const advertise = options.advertise ?? (isElsewhere || options.isHidden ? undefined : saved.advertise);
   if (isElsewhere && advertise === undefined && saved.advertise !== undefined) {
@@ -219,6 +232,11 @@ async function findAddresses(
     );
   }
   return { ...optional("ip", ip), ...optional("advertise", advertise), ...optional("via", via) };
+}
+
+/** Whether a server follows its machine to a new address: no flag names this one, and strangers cannot write. */
+function mayMove({ options, isInsecure }: ServeCommand, ip: string): boolean {
+  return options.ip === undefined && !isInsecure && !isLoopback(ip) && !isWildcard(ip);
 }
 
 /** Saves the flags of a server that has a folder. The server goes on if that fails, as on a full disk. */

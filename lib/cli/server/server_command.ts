@@ -107,16 +107,17 @@ async function startWith(
 ): Promise<RunningServer> {
   const output = new ServerOutput();
   const made: NewSecret[] = [];
-  const { ip, joining, ...found } = await findRingSecret(command, {
+  const { ip, joining, isInvitationSpent, ...found } = await findRingSecret(command, {
     given: secret,
     onNewSecret: (secret) => made.push(secret),
   });
+  const { invitation: _, ...uninvited } = command;
   let folder: string | undefined;
   const options = (ip: string): ServerOptions =>
     sandboxed(
       {
         ...optional("name", hostNameAt(ip)),
-        ...serverOptions(command, ip),
+        ...serverOptions(isInvitationSpent ? uninvited : command, ip),
         ...found,
         ...optional("authority", authority),
         ...optional("accessLog", accessLog),
@@ -144,10 +145,7 @@ async function startWith(
         onData: (directory) => output.print(`data ${folder = directory}`),
       },
     );
-  const { previous, ...others } = options(ip ?? ipDefaults[0]);
-  if (joining !== undefined && previous !== undefined && !command.merges) {
-    await keepRingsApart(joining, { ...others, previous });
-  }
+  if (joining !== undefined && !command.merges) await keepRingsApart(joining, options(ip ?? ipDefaults[0]));
   const server = await startAt(ip, options);
   for (const secret of made) output.printSecret(secret, server);
   return server;

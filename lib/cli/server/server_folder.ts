@@ -4,9 +4,9 @@
  *
  * ```
  * secret        the ring's secret, unless it is in a file of its own
- * secret-file   the path of that file (`--secret-file`)
+ * secret-file   the path of that file (`--secret-file`); `lib/server/ring_secrets.ts` has two more files
  * ip            the address that the server listens on, unless that is the default one
- * via           if no flag has chosen that address: a server of the ring, to find the next address of this machine
+ * via           the server that has invited this one, to try again if the first join has failed
  * advertise     the address for other servers, if it is another one (`--advertise`)
  * public        present if the server may connect to all hosts (`--public`, `--join`)
  * name          the name of `--name`

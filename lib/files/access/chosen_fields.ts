@@ -34,6 +34,8 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   pieces: true,
   lines: true,
   outerPage: true,
+  outerSites: true,
+  rotates: false,
   mirrors: true,
   deployed: true,
   pastBytes: true,

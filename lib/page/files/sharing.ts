@@ -122,9 +122,10 @@ export async function openSharing(
   dialog.addEventListener("close", () => dialog.remove());
 
   function showLink(label: string, link: string): void {
-    const line = copyLine(new URL(link, home).href);
+    const url = new URL(link, home);
+    const line = copyLine(url.href);
     const text = `Send this link to ${label}. It works for everybody who has it.`;
-    result.replaceChildren(element("p", {}, text), line, ...reachWarning());
+    result.replaceChildren(element("p", {}, text), line, ...reachWarning(url));
     line.querySelector("button")?.focus();
   }
 

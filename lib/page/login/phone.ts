@@ -29,13 +29,17 @@ export async function showPhoneCode(): Promise<void> {
   dialog.showModal();
 }
 
-/** A warning if links to this page work only on this computer; otherwise nothing. */
-export function reachWarning(): HTMLParagraphElement[] {
-  const { hostname } = location;
-  if (!/^(127\.[\d.]+|\[::1\]|(.+\.)?localhost)$/.test(hostname)) return [];
-  const text = `Other devices cannot reach ${hostname}. ` +
-    "Open the page at an address of this computer in your network: the server needs it as --ip.";
-  return [element("p", { class: "small bad" }, text)];
+/** The hosts of private networks. */
+const privateHost = /^((10|192\.168|172\.(1[6-9]|2\d|3[01])|100)\.[\d.]+|\[f.*|[^.:]+|.*\.(local|internal|arpa))$/;
+
+/** A warning if a link works only on this computer, or crosses the internet unencrypted; otherwise nothing. */
+export function reachWarning({ hostname, protocol }: URL | Location = location): HTMLParagraphElement[] {
+  const text = /^(127\.[\d.]+|\[::1\]|(.+\.)?localhost)$/.test(hostname)
+    ? `Other devices cannot reach ${hostname}. ` +
+      "Open the page at an address of this computer in your network: the server needs it as --ip."
+    : protocol === "http:" && !privateHost.test(hostname) &&
+      `This link crosses the internet unencrypted. For HTTPS, start the server with --domain ${hostname} --agree.`;
+  return text ? [element("p", { class: "small bad" }, text)] : [];
 }
 
 function codeOf(url: string): HTMLImageElement {

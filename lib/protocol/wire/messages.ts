@@ -376,6 +376,14 @@ const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | Fetc
   ["VERIFY", objectOf({ type: oneOf(["VERIFY"]) })],
   ["FORGET", objectOf({ type: oneOf(["FORGET"]), member: textUpTo(addressLengthMax) })],
   [
+    "ROTATE",
+    objectOf({
+      type: oneOf(["ROTATE"]),
+      step: oneOf(["learn", "use", "finish"]),
+      secret: textThat((text) => /^ring\.[\w-]{43}$/.test(text), "a generated secret"),
+    }),
+  ],
+  [
     "BODY",
     objectOf(
       {
@@ -530,6 +538,8 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
         pieces: readTrue,
         lines: readTrue,
         outerPage: readUrl,
+        outerSites: readSites,
+        rotates: readTrue,
         deployed: emptyOr(readStamp),
         mounts: readMounts,
         mirrorDigest: readDigest,
@@ -538,6 +548,7 @@ const answerReaders = new Map<string, Reader<ClientAnswer>>([
   ],
   ["LEAVE", objectOf({ type: oneOf(["LEAVE"]), status: readStatus }, memberOptions)],
   ["FORGET", objectOf({ type: oneOf(["FORGET"]), status: readStatus }, memberOptions)],
+  ["ROTATE", objectOf({ type: oneOf(["ROTATE"]), status: oneOf([200, 409, 503]) }, { error: readError })],
   [
     "GC",
     objectOf({ type: oneOf(["GC"]), status: oneOf([200, 409, 503, 504]) }, { dropped: readCount, error: readError }),

@@ -12,7 +12,8 @@
  * waiting, and the others count its missed answers from zero.
  *
  * Until it has caught up, it waits much longer for silent members (`mayBeLeftBehind`). Servers on a busy machine are slow
- * in turn: the member that has gone on without this server may be the slow one now.
+ * in turn: the member that has gone on without this server may be the slow one now. The wait ends when another member
+ * answers that is alive: that one has had no delay, or has caught up, so the silent one has not gone on without it.
  */
 import type { Parts } from "../parts.ts";
 import type { Now } from "../step.ts";
@@ -54,6 +55,8 @@ export class OwnDelays {
   #lastCheck = 0;
   /** After a delay: the number of the last CHECK before it, until a later one is answered. */
   #backlogUpTo: number | undefined;
+  /** The number of the last CHECK before the last delay. */
+  #delayedAfter = 0;
   #mayBeLeftBehind = false;
 
   constructor(parts: Parts) {
@@ -111,7 +114,7 @@ export class OwnDelays {
 
   #catchUp(): void {
     this.#openChecks = [];
-    this.#backlogUpTo = this.#lastCheck;
+    this.#backlogUpTo = this.#delayedAfter = this.#lastCheck;
     this.#parts.repair.requireSync();
   }
 
@@ -126,6 +129,11 @@ export class OwnDelays {
   noteCheckAnswered(sequence: number): void {
     this.#openChecks = this.#openChecks.filter((check) => check.sequence > sequence);
     if (sequence > (this.#backlogUpTo ?? Infinity)) this.#backlogUpTo = undefined;
+  }
+
+  /** Notes that a member has answered a CHECK, and is alive by its own list. */
+  noteCurrentMember(sequence: number): void {
+    if (sequence > this.#delayedAfter) this.#mayBeLeftBehind = false;
   }
 
   /** Notes that this server is suspect or dead in the list of another one. */

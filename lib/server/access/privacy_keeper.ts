@@ -36,7 +36,7 @@ const log = logger("server");
 /** The parts and settings of a server that {@linkcode PrivacyKeeper} uses. */
 type KeeperOptions = Pick<
   ServerBackendOptions,
-  "address" | "jobs" | "driver" | "dialler" | "secret" | "hasPrivateFlag" | "domains"
+  "address" | "jobs" | "driver" | "dialler" | "secrets" | "hasPrivateFlag" | "domains"
 >;
 
 /** How another server decides about privacy. */
@@ -87,7 +87,7 @@ export class PrivacyKeeper implements Job {
 
   /** Does the work again. Call this whenever the circle changes. */
   refresh(): Promise<void> {
-    this.#isDue = this.#options.secret !== undefined;
+    this.#isDue = this.#options.secrets !== undefined;
     return this.#options.jobs.wake(this);
   }
 
@@ -144,7 +144,7 @@ export class PrivacyKeeper implements Job {
   }
 
   async #refusalOf(added: readonly ListedFile[]): Promise<Refused | undefined> {
-    if (this.#options.secret === undefined) {
+    if (this.#options.secrets === undefined) {
       return { status: 409, error: "This ring has no secret, so it cannot be private" };
     }
     const closesRing = added.some(({ name }) => name === privateRingName);

@@ -72,7 +72,7 @@ export interface ServedFolder extends WebFolder, Pick<Backend, "look" | "list" |
 }
 
 /** The parts of a server that its folders use. */
-type FolderParts = Pick<ServerBackendOptions, "driver" | "transfers" | "dialler" | "activity" | "secret">;
+type FolderParts = Pick<ServerBackendOptions, "driver" | "transfers" | "dialler" | "activity" | "secrets">;
 
 /** The folders of a ring. */
 export class Folders {
@@ -189,7 +189,7 @@ export class Folders {
     // mistake.
     const unknown = { folder, endpoint: "", bucket: "", prefix: "" };
     return new MountedFolder({
-      mount: decodeMount(folder, text, this.#options.secret) ?? unknown,
+      mount: decodeMount(folder, text, this.#options.secrets?.known) ?? unknown,
       openBody: (sha256) => this.#openBody(sha256),
       onStored: (record, previous) => this.#options.activity.noteStored(record, previous),
       kept: this.#kept,

@@ -6,6 +6,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { logger } from "../../log.ts";
+import { optional } from "../../protocol/field.ts";
 import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
 import {
@@ -15,7 +16,8 @@ import {
   type Ticket,
 } from "../../protocol/wire/line_messages.ts";
 import { type Address, isHidden } from "../../ring/address.ts";
-import type { Member } from "../../ring/membership/member.ts";
+import { isLive, type Member } from "../../ring/membership/member.ts";
+import type { StatusAnswer } from "../../ring/request.ts";
 import { every } from "../../shared_timer.ts";
 import { ServerError } from "../options.ts";
 import { askOn, type Dialler } from "../peers/dialler.ts";
@@ -59,12 +61,15 @@ export interface LinesOptions {
   readonly onFatal: (error: ServerError) => void;
 }
 
+/** The addresses that people in other networks can open. */
+type Outer = Pick<StatusAnswer, "outerPage" | "outerSites">;
+
 /** The line to one server, whether it is open or not. */
 interface Line {
   readonly stop: AbortController;
   isOpen: boolean;
-  /** The URL of that server's page. */
-  page?: string | undefined;
+  /** The addresses of that server's page and sites. */
+  outer?: Outer;
   /** Whether that server is of an older version, which holds no lines. */
   isOlder?: boolean;
   /** The first refusal because that server has a line of another process, in milliseconds of `performance.now()`. */
@@ -76,11 +81,14 @@ export class Lines {
   readonly #options: LinesOptions;
   readonly #lines = new Map<Address, Line>();
   readonly #working = new Set<Promise<void>>();
+  /** The server to join, until it is in the list. */
+  #previous: Address | undefined;
   #calls = 0;
   #isClosed = false;
 
   constructor(options: LinesOptions) {
     this.#options = options;
+    this.#previous = options.previous;
   }
 
   /** Whether the line to the server at this address is open. */
@@ -88,22 +96,25 @@ export class Lines {
     return this.#lines.get(address)?.isOpen === true;
   }
 
-  /** The URL of a page that people in other networks can open, if one is known. */
-  get outerPage(): string | undefined {
+  /** The addresses at a server that is not hidden, if one is known. */
+  get outer(): Outer | undefined {
     // The machine of a forgotten server may be somebody else's by now.
     const members = this.#options.members().filter(({ status }) => status !== "forgotten");
     const listed = members.flatMap(({ address }) => this.#lines.get(address) ?? []);
-    const pages = listed.filter(({ page }) => page !== undefined);
-    return (pages.find(({ isOpen }) => isOpen) ?? pages[0])?.page;
+    const pages = listed.filter(({ outer }) => outer?.outerPage !== undefined);
+    return (pages.find(({ isOpen }) => isOpen) ?? pages[0])?.outer;
   }
 
-  /** Opens and closes lines as the list says. Dead members have lines, too: this server may be the one that is cut off. */
+  /**
+   * Opens and closes lines as the list says. Dead members have lines, too: this server may be the one that is cut off.
+   * A member that has left has one only while no other member could report its return.
+   */
   refresh(): void {
-    const { members, previous } = this.#options;
-    const listed = members().filter(({ status }) => status !== "forgotten").map(({ address }) => address).filter((
-      address,
-    ) => !isHidden(address));
-    const wanted = new Set(this.#isClosed ? [] : [...listed, ...previous ? [previous] : []]);
+    const reachable = this.#options.members().filter(({ address }) => !isHidden(address));
+    if (reachable.some(({ address }) => address === this.#previous)) this.#previous = undefined;
+    const gone = reachable.some(isLive) ? ["forgotten", "left"] : ["forgotten"];
+    const listed = reachable.filter(({ status }) => !gone.includes(status)).map(({ address }) => address);
+    const wanted = new Set(this.#isClosed ? [] : [...listed, ...this.#previous ? [this.#previous] : []]);
     for (const [address, { stop }] of this.#lines) {
       if (wanted.delete(address)) continue;
       stop.abort();
@@ -151,7 +162,7 @@ export class Lines {
       if (status?.type !== "STATUS") throw new ConnectionError("the server has sent no status");
       if (!status.lines && !line.isOlder) log.warn(olderServerText(address));
       line.isOlder = !status.lines;
-      line.page = pageAddress(status);
+      line.outer = { ...optional("outerPage", pageAddress(status)), ...optional("outerSites", status.sites) };
       if (status.lines) await this.#serve(connection, { address, line });
     } finally {
       if (line.isOpen) this.#options.onBreak(address);

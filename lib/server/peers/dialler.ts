@@ -11,6 +11,7 @@ import { connectDirectly, type WayOptions } from "../../protocol/wire/ways.ts";
 import type { Address } from "../../ring/address.ts";
 import type { ClientAnswer, ClientRequest } from "../../ring/request.ts";
 import type { Routes } from "../hidden/routes.ts";
+import type { RingSecrets } from "../ring_secrets.ts";
 
 /** How long it may take to connect, the handshake included, in milliseconds. */
 const dialTimeoutMs = 2000;
@@ -22,6 +23,8 @@ const routeTimeoutMs = 4000;
 export interface DiallerOptions {
   /** This server, for the handshake; absent if the ring has no secret. */
   readonly party?: Party;
+  /** The secrets to connect with now, in place of that of `party`. */
+  readonly secrets?: RingSecrets;
   /** The certificate to encrypt with now, if the ring has an authority. */
   readonly credentials?: () => Credentials | undefined;
   /** The ways to and from hidden servers. If absent, all connections are direct. */
@@ -46,19 +49,21 @@ export class Dialler {
     address: Address,
     { signal: cancel, ...stall }: StallOptions & { readonly signal?: AbortSignal },
   ): Promise<FrameConnection> {
-    const { party, credentials } = this.#options;
+    const { party, secrets, credentials } = this.#options;
     const routes = this.#options.routes?.concerns(address) ? this.#options.routes : undefined;
     const timeout = new AbortController();
     const timer = setTimeout(() => timeout.abort(), routes ? routeTimeoutMs : dialTimeoutMs);
     try {
       const options: WayOptions = {
-        party,
+        party: party && { ...party, secret: secrets?.known ?? party.secret },
         credentials: credentials?.(),
         signal: cancel === undefined ? timeout.signal : AbortSignal.any([timeout.signal, cancel]),
         frame: (stream) => new FrameConnection(stream, stall),
       };
       const connecting = routes?.connect(address, options) ?? connectDirectly(address, options);
-      return (await connecting).connection;
+      const { connection, secret } = await connecting;
+      if (secret !== undefined) secrets?.noteConnection(connection, secret);
+      return connection;
     } finally {
       clearTimeout(timer);
     }

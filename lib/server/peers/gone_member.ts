@@ -12,11 +12,7 @@ const idDigitsMin = 4;
  */
 export function findGone(members: readonly ListedMember[], text: string): MemberAnswer {
   const type = "FORGET";
-  const meant = members.filter(({ id, address, name, status }) =>
-    status !== "forgotten" &&
-    (address === text || localAddressOf(address) === text || name === text ||
-      (text.length >= idDigitsMin && id.startsWith(text)))
-  );
+  const meant = members.filter((member) => member.status !== "forgotten" && isMeant(member, text));
   const gone = meant.filter((member) => !isLive(member));
   const [member, second] = gone;
   if (second !== undefined) {
@@ -31,4 +27,9 @@ export function findGone(members: readonly ListedMember[], text: string): Member
   }
   const { id, address, status } = live;
   return { type, status: 409, id, address, error: `${address} is ${status}; stop it first` };
+}
+
+/** Whether a text is the address of a member, its name, or the beginning of its id. */
+export function isMeant({ id, address, name }: ListedMember, text: string): boolean {
+  return [address, localAddressOf(address), name].includes(text) || (text.length >= idDigitsMin && id.startsWith(text));
 }

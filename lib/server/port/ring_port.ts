@@ -49,8 +49,8 @@ export interface RingPortOptions {
   readonly tls: () => TlsOptions | undefined;
   /** Offers a connection that begins with HTTP to the web front. Returns whether that has taken it over. */
   readonly offerHttp?: (connection: BegunConnection) => boolean;
-  /** The settings that all sessions have in common. */
-  readonly session: Omit<SessionOptions, "connection" | "remote" | "tlsAcceptor">;
+  /** The settings of the sessions that begin now. */
+  readonly session: () => Omit<SessionOptions, "connection" | "remote" | "tlsAcceptor">;
   /** Called when a connection cannot be accepted, as the process may have too many open files. */
   readonly onShortage: () => void;
 }
@@ -87,6 +87,11 @@ export class RingPort {
     await Promise.all([...this.#sessions.values(), this.#accepting]);
   }
 
+  /** Closes all connections but one. */
+  closeOthers(kept: Session): void {
+    for (const session of this.#sessions.keys()) if (session !== kept) session.close();
+  }
+
   async #acceptAll(): Promise<void> {
     while (true) {
       try {
@@ -106,7 +111,7 @@ export class RingPort {
 
   /** Serves a connection: one that the port has accepted, or that a hidden server has opened because it was called. */
   accept(conn: Deno.TcpConn): void {
-    const { admission, session: common } = this.#options;
+    const [{ admission }, common] = [this.#options, this.#options.session()];
     const { hostname: host, port } = conn.remoteAddr;
     const tls = this.#options.tls();
     let refusedBy = admission.enter(host);
@@ -145,7 +150,7 @@ export class RingPort {
     if (this.#look.wasSkipped) return;
     for (const session of this.#sessions.keys()) {
       if (session.isClosed || !session.isSilent) continue;
-      this.#options.session.refusals.note("silence");
+      this.#options.session().refusals.note("silence");
       session.close();
     }
   }
@@ -225,7 +230,9 @@ function listenError({ ip, port }: { ip: string; port: number }, cause: unknown)
 
 function listenReason(error: Error): string {
   if (error instanceof Deno.errors.AddrInUse) return "the port is taken";
-  if (error instanceof Deno.errors.AddrNotAvailable) return "this machine has no such address";
+  if (error instanceof Deno.errors.AddrNotAvailable) {
+    return "this machine has no such address. If a provider forwards it, give --ip the machine's own, and add --advertise";
+  }
   if (error instanceof Deno.errors.PermissionDenied) return "the operating system forbids it";
   return error.message;
 }

@@ -42,7 +42,7 @@ import { inlineBytesMax, isPack, unpackBodies } from "../../ring/file_record.ts"
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { BodyMessage, FetchMessage, Forward, MemberMessage } from "../../ring/message.ts";
 import { decodePack, packBytesMax } from "../../ring/pack.ts";
-import type { ClientAnswer, ClientRequest, InCommand } from "../../ring/request.ts";
+import type { ClientAnswer, ClientRequest, InCommand, RotateAnswer, RotateRequest } from "../../ring/request.ts";
 import type { Link } from "../../ring/step.ts";
 import { sha256Of } from "../../storage/body.ts";
 import { isTooManyOpenFiles } from "../../storage/disk_error.ts";
@@ -105,6 +105,8 @@ export interface SessionOptions {
   readonly dialler: Dialler;
   /** Called when a client asks the server to leave the ring. */
   readonly leave: () => void;
+  /** Takes a step towards a new secret, for the client of this session. */
+  readonly rotate: (request: RotateRequest, session: Session) => RotateAnswer;
 }
 
 /** One connection that was opened to this server. */
@@ -317,6 +319,8 @@ export class Session {
         return await this.#answers.add({ answer: files.status() });
       case "FORGET":
         return await this.#answers.add({ answer: backend.forget(message.member) });
+      case "ROTATE":
+        return await this.#answers.add({ answer: this.#options.rotate(message, this) });
       case "GC":
         return await this.#answers.add(answerOf(driver.collect()));
       case "VERIFY":

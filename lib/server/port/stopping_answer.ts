@@ -15,6 +15,7 @@ export function stoppingAnswer(message: Incoming): ClientAnswer | undefined {
     case "LIST":
     case "WATCH":
     case "FORGET":
+    case "ROTATE":
     case "GC":
     case "VERIFY":
     case "LOG":

@@ -10,6 +10,7 @@
  * folder, and uses the certificate until there is one for the new key.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { isIP } from "node:net";
 import { Account, AcmeError } from "../../acme/account.ts";
 import { orderCertificate } from "../../acme/order.ts";
 import { fetchRenewalInfo } from "../../acme/renewal_info.ts";
@@ -263,9 +264,10 @@ export class SiteCertificate {
     this.#askAt = performance.now() + pauseMs;
   }
 
-  /** How many live servers come before this one. */
+  /** How many live servers come before this one. None does for an IP address, which only this server has. */
   get #rank(): number {
-    const { driver, self } = this.#options;
+    const { driver, self, names } = this.#options;
+    if (names.some((name) => isIP(name) !== 0)) return 0;
     return driver.node.circle.filter(({ id }) => id < self).length;
   }
 

@@ -36,7 +36,8 @@ export function hasPublicHost(url: string): boolean {
   return isIP(host) === 0 ? host !== "" && !privateName.test(host) : isPublicAddress(host);
 }
 
-function isPublicAddress(text: string): boolean {
+/** Whether a text is an IP address of the internet. */
+export function isPublicAddress(text: string): boolean {
   const [address = ""] = text.split("%", 1);
   const version = isIP(address);
   return version !== 0 && !privateNetworks.check(address, version === 4 ? "ipv4" : "ipv6");

@@ -83,6 +83,12 @@ export class QuickReader {
     this.#idle = idle;
   }
 
+  /** Forgets the kept replies. */
+  forget(): void {
+    this.#kept.clear();
+    this.#keptBytes = 0;
+  }
+
   /** Reads a connection until `node:http` has to continue. */
   read(socket: Socket, connection: Pick<Connection, "service" | "beginReply" | "endReply" | "handOver">): void {
     // Some clients end their side after the last request. The socket reports that once, even while it is paused.

@@ -183,13 +183,17 @@ export class WebServer {
     return [...this.#connections.values()].filter(({ isBusy }) => isBusy).length;
   }
 
-  /** Answers requests from now on, counts them in `traffic`, and logs them. Before that, they are answered with 503. */
+  /**
+   * Answers requests from now on, also on open connections, counts them in `traffic`, and logs them. Before the first
+   * call, they are answered with 503.
+   */
   serve(
     service: Service,
     traffic = new Traffic(),
     { accessLog }: { readonly accessLog?: AccessLog | undefined } = {},
   ): void {
     this.#context.service = service;
+    this.#context.quickReader.forget();
     this.#context.traffic = traffic;
     this.#context.accessLog = accessLog;
   }
@@ -201,6 +205,13 @@ export class WebServer {
     this.#adoptedContext ??= { ...this.#context, service, quickReader: new QuickReader({ ...idle, fields }) };
     const socket = socketOf(connection);
     if (this.#admit(socket)) this.#connect(socket, this.#adoptedContext);
+  }
+
+  /** Gives the adopted connections another service. */
+  serveAdopted(service: Service): void {
+    if (this.#adoptedContext === undefined) return;
+    this.#adoptedContext.service = service;
+    this.#adoptedContext.quickReader.forget();
   }
 
   /** Uses another certificate for new connections. Does nothing for HTTP. */

@@ -265,12 +265,21 @@ Deno.test("a server can have at most 100 host names", () => {
   assertThrows(() => parseServerCommand([...namesOf(101), ...agreed]), UsageError, "at most 100 times");
 });
 
-for (const name of ["org", "10.0.0.1", "a_b.example", "-a.example", "*.example.org", "[::1]", ""]) {
+for (const name of ["org", "10.0.0.256", "a_b.example", "-a.example", "*.example.org", ""]) {
   Deno.test(`${JSON.stringify(name)} is not a public host name`, () => {
     const args = [`--domain=${name}=a/`, ...agreed];
     assertThrows(() => parseServerCommand(args), UsageError, "--domain must be a public host name");
   });
 }
+
+Deno.test("--domain takes an IP address, which has to be public for Let's Encrypt", () => {
+  const command = parseServerCommand(["--domain", "203.0.113.7", "[2001:DB8:0::7]=a/", ...agreed]);
+  const domains = [{ name: "203.0.113.7", folder: "" }, { name: "2001:db8::7", folder: "a/" }];
+  assertEquals(command.type === "serve" && command.options.web?.domains, domains);
+  for (const name of ["10.0.0.1", "[::1]"]) {
+    assertThrows(() => parseServerCommand(["--domain", name, ...agreed]), UsageError, "cannot reach");
+  }
+});
 
 Deno.test("--domain and --tls-cert cannot be given together", () => {
   const given = ["--tls-cert", "c", "--tls-key", "k"];

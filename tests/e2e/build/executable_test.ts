@@ -34,7 +34,7 @@ const outcomes: Readonly<Record<string, string>> = {
   "run a program": "NotCapable",
   "call a foreign function": "NotCapable",
   "read the host's name": "done",
-  "list the network interfaces": "NotCapable",
+  "list the network interfaces": "done",
   "read an unlisted variable": "NotCapable",
   "read every variable": "NotCapable",
   "read NO_COLOR": "done",

@@ -1,4 +1,9 @@
 /** Steps that change who may read and write: private folders, passwords, keys and links. */
+import { RingClient } from "../../../lib/client/client.ts";
+import { RingError } from "../../../lib/client/ring_error.ts";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { replaceMethod } from "../../server/double.ts";
+import { hurry } from "../clock.ts";
 import { cookiesIn } from "../http_connection.ts";
 import {
   type Content,
@@ -185,5 +190,43 @@ export const revoke: StepKind<{ readonly guest: number; readonly via: "cli" | "p
         return result;
       },
     };
+  },
+};
+
+/**
+ * Changes the ring's secret. From then on a thief tries all doors with the former one, and so do the guests and the
+ * browsers. With `breaksAt`, the connection breaks at that request to a server, and the command is typed again.
+ */
+export const changeSecret: StepKind<{ readonly breaksAt?: number }> = {
+  weight: 1,
+  choose: (dice) => dice.chance(0.5) ? { breaksAt: dice.pick([0, 1, 2, 3, 4, 5]) } : {},
+  plan({ id, breaksAt }, { actor, ring, model, setup }) {
+    // A server that is away would need an invitation. A full ring cannot store its mounts again.
+    if (ring.live.length < ring.servers.length || (setup.hasMount && setup.hasLittleRoom)) return undefined;
+    const change = () => actor.ring("secret", "change", "--yes");
+    const changeWithBreak = async () => {
+      let count = 0;
+      using _ = replaceMethod(RingClient.prototype, "rotate", (rotate) =>
+        async function (this: RingClient, ...args) {
+          await rotate.apply(this, args);
+          if (count++ === breaksAt) throw new RingError("unknown", "The connection has broken");
+        });
+      return await change();
+    };
+    const run = async () => {
+      const first = await hurry("the secret changes", changeWithBreak());
+      const result = first.isOk ? first : await hurry("the secret changes", change());
+      const [, path] = /The new secret is in (\S+):/.exec(result.text) ?? [];
+      if (path === undefined) return { ...result, isOk: false };
+      for (const guest of model.guests.values()) guest.grant = guest.shared = undefined;
+      for (const browser of model.browsers.values()) browser.until = 0;
+      model.thief = { ...actor.person, name: `thief${id}`, grant: undefined };
+      ring.noteSecret(new Secret(Deno.readTextFileSync(path).trim()));
+      Deno.removeSync(path);
+      for (const server of ring.live) await server.disconnect();
+      await ring.settle();
+      return result;
+    };
+    return { run, affectsAll: true, mustSucceed: true };
   },
 };

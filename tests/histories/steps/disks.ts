@@ -210,7 +210,10 @@ async function damageAndRepair(
     const { isOk, text } = await hurry("verify ends", actor.ring("verify"));
     // The server may have been quicker: it looks for missing small bodies at its start, and then scrubs.
     // A server that fetches the versions of a new member also gets a body back that was removed.
-    const isBack = step.harm === "remove" && !isCurrent && server.store.hasBody(hashOf(step.content));
+    const isOfVersion = view.stored.some((one) =>
+      one.content === step.content && view.files.get(one.name)?.stamp !== one.stamp
+    );
+    const isBack = step.harm === "remove" && isOfVersion && server.store.hasBody(hashOf(step.content));
     const isFound = text.includes("repaired") || isRestarted || isBack || await countDamaged(server) > countBefore;
     return { isOk: isOk && isFound, text };
   }

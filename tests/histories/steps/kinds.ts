@@ -2,7 +2,7 @@
  * All kinds of steps, by the names that scripts use. To add a kind, write a `StepKind` in the file of its topic, and add
  * it here. Shortest histories are kept as tests, so names and fields must keep their meaning.
  */
-import { close, key, link, open, password, revoke } from "./access.ts";
+import { changeSecret, close, key, link, open, password, revoke } from "./access.ts";
 import { add, resume, upload } from "./additions.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
@@ -39,6 +39,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     key,
     link,
     revoke,
+    changeSecret,
     guestPut,
     promote,
     upload,

@@ -49,8 +49,14 @@ export const undo: StepKind<Undo> = {
     const mayBeDropped = setup.hasLittleRoom || Date.now() - time > keepMsDefault;
     const wasAway = [...model.steps].some(([id, other]) => id < step && other.do === "leave");
     if (mayBeDropped && wasAway) return undefined;
-    // An undo never takes `ring private` back, and a private mirror does the same as that.
-    const hasClosed = past.do === "privateMirror" && !view.privateFolders.isSubsetOf(viewBefore.privateFolders);
+    // An undo never takes `ring private` back, and a private mirror does the same as that. So does `.ringprivate` for a
+    // file that is in the ring already.
+    const hasClosedFile = past.do === "download" && [...view.files].some(([name, { content, readers }]) => {
+      const had = viewBefore.files.get(name);
+      return had?.content === content && !had.readers.isSubsetOf(readers);
+    });
+    const hasClosed = hasClosedFile ||
+      (past.do === "privateMirror" && !view.privateFolders.isSubsetOf(viewBefore.privateFolders));
     const isExact = isLastChange && !hasClosed &&
       changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
       !setup.hasLittleRoom &&

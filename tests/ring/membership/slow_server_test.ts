@@ -111,6 +111,15 @@ Deno.test("a server that was stopped waits a minute for a silent member, which m
   assertEquals(server.circle, "A");
 });
 
+Deno.test("a member that is catching up itself does not end that wait", () => {
+  const server = inRing("B", "C");
+  server.learn("C", memberOf("C", { status: "joining", incarnation: 9 }));
+  server.answering.delete("B");
+  server.pause(2 * pauseMsMin);
+  server.advance(leftBehindWaitMs / 2);
+  assertEquals(server.circle, "A B C");
+});
+
 Deno.test("a page that was sent before the server was stopped does not end that wait", () => {
   const server = inRing("B");
   server.pause(pauseMsMin);
@@ -135,6 +144,7 @@ for (
   const [situation, happen] of [
     ["its machine was suspended", (server) => server.suspend(leftBehindWaitMs)],
     ["its timers were only late", (server) => server.pause(lateMs)],
+    ["another member answers, and is alive", (server) => server.pause(2 * pauseMsMin)],
     ["it has caught up from another member", catchUpAfterPause],
   ] satisfies [string, (server: Server) => void][]
 ) {

@@ -54,7 +54,8 @@ Deno.test({
     }).output();
     assertEquals(JSON.parse(new TextDecoder().decode(stdout)), {
       kind: "address",
-      message: `Cannot listen on ${ownIp}:0: this machine has no such address`,
+      message:
+        `Cannot listen on ${ownIp}:0: this machine has no such address. If a provider forwards it, give --ip the machine's own, and add --advertise`,
     });
   },
 });

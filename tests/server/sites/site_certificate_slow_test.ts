@@ -7,6 +7,7 @@ import { startServer } from "../../../lib/server/server.ts";
 import { certificateDays, needsPebble, Pebble, pollMs } from "../../acme/pebble.ts";
 import { eventually } from "../../eventually.ts";
 import { freePort } from "../../free_port.ts";
+import { TempDirectory } from "../../temp_directory.ts";
 import { replaceMethod } from "../double.ts";
 import { untilAlive } from "../ring.ts";
 import { Wire } from "../wire.ts";
@@ -173,5 +174,50 @@ Deno.test({
     await led.text();
     const challenge = await ask(`${plain}/.well-known/acme-challenge/token`);
     assertMatch(await challenge.text(), /^token\.[\w-]{43}$/);
+  },
+});
+
+Deno.test({
+  name: "the certificate of an IP address is renewed again and again, and at once after the server was off for long",
+  ...needsPebble,
+  async fn() {
+    // Pebble's clock cannot be moved, so six seconds stand for the 160 hours of Let's Encrypt.
+    const [ip, validSeconds] = ["127.0.0.1", 6];
+    const plainPort = freePort(ip);
+    await using pebble = await Pebble.start({ ip, httpPort: plainPort, validSeconds });
+    using folder = new TempDirectory();
+    const ca = await pebble.root();
+    const start = () =>
+      startServer({
+        ip,
+        port: 0,
+        secret,
+        dataDirectory: () => folder.path,
+        web: { ip, port: 0, plainPort, domains: [{ name: ip, folder: "" }] },
+        authority: { directory: pebble.url, authority: pebble.authority, lookMs: 50, pollMs },
+      });
+    const seen = new Set<string>();
+    let validTo = 0;
+    /** Connects without a server name, as clients do for an address. */
+    const look = ({ web = "" }: RunningServer) =>
+      new Promise<void>((resolve) => {
+        const socket = connect({ host: ip, port: Number(new URL(web).port), ca });
+        socket.on("error", () => resolve());
+        socket.on("secureConnect", () => {
+          const { serialNumber, valid_to } = socket.getPeerCertificate();
+          seen.add(serialNumber);
+          validTo = Date.parse(valid_to);
+          socket.destroy();
+          resolve();
+        });
+      });
+    for (const more of [3, 1]) {
+      const server = await start();
+      const count = seen.size + more;
+      await eventually(() => look(server).then(() => seen.size >= count), { withinMs: 60_000 }).finally(() =>
+        server.stop()
+      );
+      if (more > 1) await eventually(() => Date.now() > validTo + validSeconds * 1000, { withinMs: 60_000 });
+    }
   },
 });

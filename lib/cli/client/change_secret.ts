@@ -1,0 +1,263 @@
+/**
+ * `ring secret change`: gives the servers of a ring a new secret while they run (`lib/server/ring_secrets.ts`).
+ *
+ * Before it sends the new secret, the command saves both secrets and the chosen servers in the user's configuration
+ * folder. After a break, the same command finds that file, and repeats all steps.
+ */
+import { RingClient } from "../../client/client.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { decodeMount, encodeMount, mountedFolderOf } from "../../protocol/own_files/mount.ts";
+import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { printable, quoteText } from "../../protocol/records/name.ts";
+import { entranceOf, reachableAddresses } from "../../protocol/wire/entrances.ts";
+import { Secret } from "../../protocol/wire/secret.ts";
+import { isLive } from "../../ring/membership/member.ts";
+import type { ListedMember, RotateRequest, StatusAnswer } from "../../ring/request.ts";
+import { isMeant } from "../../server/peers/gone_member.ts";
+import { ifFound } from "../../storage/data_directory.ts";
+import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { readText, unlessMissing } from "../../sync/ring_files.ts";
+import { userFolder } from "../../system/files.ts";
+import { assertNoKey, clientSecret, readEnvironment } from "../credential_files.ts";
+import { type ExitCode, UsageError } from "../errors.ts";
+import type { FlagTable, GivenFlags } from "../flags/parse_flags.ts";
+import { makeInvitation } from "../invitation.ts";
+import { printLine } from "../output.ts";
+import type { ClientContext } from "./client_context.ts";
+import { JoinedRings } from "./find_ring.ts";
+import { ringFlags, type RingResult, runAtRing } from "./known_ring.ts";
+
+/** The flags of `ring secret change`, and its help. */
+export const changeFlags: FlagTable = {
+  command: "ring secret change",
+  introduction: `\
+ring secret change: give a running ring a new secret, as after a theft
+
+Usage
+  ring secret change                    all servers that are running get it
+  ring secret change --without attic    all but this one, which was stolen
+
+All keys, links, logins and invitations end. Other machines join again with the invitation
+that the command prints. If it is interrupted, type it again on the same machine.
+`,
+  groups: [{
+    title: "Flags, with defaults in brackets",
+    flags: [
+      { name: "without", value: "SERVER", many: true, help: "leave out this server: its name, address or ID" },
+      { name: "yes", short: "y", help: "do not ask" },
+      ...ringFlags,
+    ],
+  }],
+};
+
+/** A change that has begun. */
+interface Change {
+  /** The file in which it is saved. */
+  readonly path: string;
+  readonly former: Secret;
+  readonly next: Secret;
+  /** The IDs of the servers that the user has agreed to. */
+  readonly ids: readonly string[];
+}
+
+/** Runs `ring secret change` with the arguments that follow these words; returns the exit code. */
+export function runChangeSecret(args: readonly string[]): Promise<ExitCode> {
+  return runAtRing(args, changeFlags, changeSecret);
+}
+
+async function changeSecret(context: ClientContext, given: GivenFlags): Promise<RingResult> {
+  const { secret } = await context.connectOptions();
+  if (secret === undefined) throw new LocalError("Cannot change the secret, as this ring has none");
+  assertNoKey(secret, "change the secret");
+  const begun = findChange(secret);
+  if (begun !== undefined) await context.useSecret(bothOf(begun));
+  const { status, proven = secret } = await context.ask(async (client) => ({
+    status: await client.status(),
+    proven: client.secret,
+  }));
+  const listed = status.members.filter((member) => member.status !== "forgotten");
+  const allowed = without(listed, given.value("without")?.texts ?? []);
+  const servers = allowed.filter((member) => begun?.ids.includes(member.id) ?? isLive(member));
+  const left = listed.filter((member) => !servers.includes(member));
+  if (servers.length === 0) throw new UsageError("No server would get the new secret", changeFlags.command);
+  // Nothing changes unless all servers can take part.
+  for (const server of servers) await askServer(context, { server, status, act: () => Promise.resolve() });
+  if (begun === undefined) confirmServers(context, { servers, left, isSure: given.has("yes") });
+  const change = saveChange({ ...begun ?? newChange(proven), ids: servers.map(({ id }) => id) });
+  await context.useSecret(bothOf(change));
+  context.useServers(servers.map(({ address }) => address));
+  const take = async (step: RotateRequest["step"]) => {
+    const act = (client: RingClient) => client.rotate(step, change.next);
+    for (const server of servers) await askServer(context, { server, status, act });
+  };
+  await take("learn");
+  await take("use");
+  const mounts = await context.ask((client) => encryptMounts(client, change));
+  await context.ask(removeKeysAndLogins);
+  await take("finish");
+  const secretPath = keepSecret(context, { change, given });
+  Deno.removeSync(change.path);
+  const address = entranceOf({ address: servers[0]?.address ?? status.address, members: servers });
+  const invitation = makeInvitation(change.next, { address });
+  report(context, { servers, left, mounts, secretPath, invitation });
+  const [changed, leftOut] = [servers, left].map((members) => members.map(({ address }) => address));
+  return { servers: changed, leftOut, invitation, secretPath };
+}
+
+/** The members that none of these texts names. */
+function without(members: readonly ListedMember[], texts: readonly string[]): readonly ListedMember[] {
+  const unknown = texts.find((text) => !members.some((member) => isMeant(member, text)));
+  if (unknown === undefined) return members.filter((member) => !texts.some((text) => isMeant(member, text)));
+  throw new UsageError(`There is no server ${quoteText(unknown)}; \`ring status\` shows them`, changeFlags.command);
+}
+
+/** @throws {LocalError} unless the user agrees. */
+function confirmServers(
+  context: ClientContext,
+  { servers, left, isSure }: { servers: readonly ListedMember[]; left: readonly ListedMember[]; isSure: boolean },
+): void {
+  context.note(`These servers get the new secret: ${namesOf(servers)}. To leave out a stolen one, add --without NAME`);
+  if (left.length > 0) context.note(`These do not: ${namesOf(left)}`);
+  if (isSure) return;
+  if (Deno.stdin.isTerminal() && confirm("Change the secret? All keys, links and logins end")) return;
+  throw new LocalError("The secret was not changed. To change it without a question, add --yes");
+}
+
+/** Connects to a member, checks that it is this member and can change its secret, and calls `act`. */
+async function askServer(
+  context: ClientContext,
+  { server, status, act }: { server: ListedMember; status: StatusAnswer; act: (client: RingClient) => Promise<void> },
+): Promise<void> {
+  const options = { ...await context.connectOptions(), relays: reachableAddresses(status.members) };
+  let client: RingClient | undefined;
+  try {
+    client = await RingClient.connect(server.address, options);
+    const { id, rotates } = await client.status();
+    if (id !== server.id) throw new RingError("failed", `Another server answers at ${server.address}`);
+    if (!rotates) throw new RingError("failed", `The server at ${server.address} is of an older version: upgrade it`);
+    await act(client);
+  } catch (cause) {
+    if (!(cause instanceof RingError)) throw cause;
+    const remedy = `Type this command again when that is mended, or add --without ${printable(server.address)}`;
+    throw new RingError(cause.kind, `${cause.message}. ${remedy}`, { cause });
+  } finally {
+    client?.close();
+  }
+}
+
+/** Encrypts the keys of all buckets with the new secret. Returns their folders. */
+async function encryptMounts(client: RingClient, change: Change): Promise<readonly string[]> {
+  const records = await Array.fromAsync(client.list(ownNames.mounts));
+  for (const { name, stamp } of records) {
+    const mount = decodeMount(mountedFolderOf(name), await readText(client, name), bothOf(change));
+    if (mount?.credentials === undefined) continue;
+    const body = new TextEncoder().encode(encodeMount({ ...mount, credentials: mount.credentials }, change.next));
+    await client.put(name, { size: body.length, body, replaces: stamp });
+  }
+  return records.map(({ name }) => mountedFolderOf(name));
+}
+
+/** Removes the keys, links and logins from their lists. They have stopped working with the former secret. */
+async function removeKeysAndLogins(client: RingClient): Promise<void> {
+  for (const prefix of [ownNames.keys, ownNames.logins]) {
+    for (const { name } of await Array.fromAsync(client.list(prefix))) {
+      // Other files of the ring are in folders below that of the keys.
+      if (!name.includes("/", prefix.length)) await unlessMissing(client.delete(name));
+    }
+  }
+}
+
+/**
+ * Saves the new secret where this command has found the former one. Returns its path, unless it is in the folder of a
+ * server, or with a joined ring.
+ */
+function keepSecret(context: ClientContext, { change, given }: { change: Change; given: GivenFlags }) {
+  const { former, next, path } = change;
+  JoinedRings.ofUser().replaceSecret(former, next);
+  const { secretFile, secret } = clientSecret(given, readEnvironment());
+  if (secretFile === undefined && secret === undefined) return undefined;
+  const line = `${next.reveal()}\n`;
+  const own = path.replace(/\.change$/, ".secret");
+  writePrivateFile(own, line);
+  if (secretFile === undefined) return own;
+  try {
+    // Keeps the owner and the mode of the file: a server may read it, too. A pipe cannot be written to.
+    if (!Deno.statSync(secretFile).isFile) return own;
+    Deno.writeTextFileSync(secretFile, line);
+  } catch (error) {
+    context.note(`Cannot write ${quoteText(secretFile)}: ${error instanceof Error ? error.message : error}`);
+    return own;
+  }
+  Deno.removeSync(own);
+  return secretFile;
+}
+
+function report(
+  context: ClientContext,
+  { servers, left, mounts, secretPath, invitation }: {
+    servers: readonly ListedMember[];
+    left: readonly ListedMember[];
+    mounts: readonly string[];
+    secretPath: string | undefined;
+    invitation: string;
+  },
+): void {
+  context.print(`changed the secret of ${namesOf(servers)}`);
+  if (secretPath !== undefined) {
+    context.note(`The new secret is in ${secretPath}: copy it to each --secret-file and RING_SECRET of this ring`);
+  }
+  context.note(
+    "The former secret has stopped working, and so have all keys, links, logins and invitations. " +
+      "Make keys and links again, and give programs for S3 and WebDAV the new ones",
+  );
+  if (mounts.length > 0) {
+    context.note(
+      `A thief may know the keys of the buckets of ${mounts.join(", ")}: replace them, and mount them again`,
+    );
+  }
+  if (left.length > 0) {
+    context.note(`${namesOf(left)}: return with \`ring server --join INVITATION\`, or type \`ring forget NAME\``);
+  }
+  context.note("On each other laptop, type `ring join INVITATION`. This invitation is valid for an hour:");
+  if (!context.json) printLine(invitation);
+}
+
+function namesOf(members: readonly ListedMember[]): string {
+  return members.map(({ name, address }) => printable(name === undefined ? address : `${name} (${address})`)).join(
+    ", ",
+  );
+}
+
+function bothOf({ former, next }: Change): Secret {
+  return new Secret(next.reveal(), [former]);
+}
+
+function changesFolder(): string {
+  const folder = userFolder("config");
+  if (folder !== undefined) return `${folder}/ring`;
+  throw new LocalError("Cannot save the new secret: set the environment variable HOME or XDG_CONFIG_HOME");
+}
+
+function newChange(former: Secret): Omit<Change, "ids"> {
+  const next = new Secret(Secret.generate());
+  return { path: `${changesFolder()}/${next.prove("ring change", []).slice(0, 16)}.change`, former, next };
+}
+
+function saveChange(change: Change): Change {
+  const { path, former, next, ids } = change;
+  writePrivateFile(path, `${[former.reveal(), next.reveal(), ...ids].join("\n")}\n`);
+  return change;
+}
+
+/** The unfinished change from or to this secret. */
+function findChange(secret: Secret): Change | undefined {
+  const folder = changesFolder();
+  const names = ifFound(() => [...Deno.readDirSync(folder)]) ?? [];
+  for (const { name } of names.filter(({ name }) => name.endsWith(".change"))) {
+    const path = `${folder}/${name}`;
+    const [former = "", next = "", ...ids] = readPrivateFile(path)?.trim().split("\n") ?? [];
+    if (secret.is(former) || secret.is(next)) return { path, former: new Secret(former), next: new Secret(next), ids };
+  }
+  return undefined;
+}
