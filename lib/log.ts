@@ -29,6 +29,8 @@ export interface LogOptions {
   readonly format: LogFormat;
   /** Warnings and errors only, unless `verbose`. */
   readonly quiet?: boolean;
+  /** Whether the lines go to the journal of systemd, which adds the time, and reads a priority at their beginning. */
+  readonly isJournal?: boolean;
 }
 
 /** Text to log, or a function that creates it, called only if it will be written. */
@@ -52,6 +54,16 @@ const root = "ring";
 let isVerbose = false;
 
 let isJson = false;
+let toJournal = false;
+
+/** The priorities of syslog for the levels (sd-daemon(3)). */
+const priorities: Readonly<Record<string, number>> = { fatal: 2, error: 3, warning: 4, info: 6 };
+const debugPriority = 7;
+
+/** Whether the output goes to the journal of systemd. */
+export function logsToJournal(): boolean {
+  return toJournal;
+}
 
 /** Whether every line of the output is to be a JSON object. */
 export function logsJson(): boolean {
@@ -68,13 +80,15 @@ export function logsJson(): boolean {
  * // 2026-01-31T12:00:00.000Z [WRN] server: Cannot read the disk.
  * ```
  */
-export function configureLog({ verbose, format, quiet = false }: LogOptions): void {
-  const formatter = format === "json" ? formatJson : textFormatter();
+export function configureLog({ verbose, format, quiet = false, isJournal = false }: LogOptions): void {
+  const formatter = format === "json" ? formatJson : textFormatter(isJournal);
+  const priorityOf = ({ level }: LogRecord) => isJournal ? `<${priorities[level] ?? debugPriority}>` : "";
+  toJournal = isJournal;
   isVerbose = verbose;
   isJson = format === "json";
   configureSync({
     reset: true,
-    sinks: { stderr: (record) => console.error(formatter(record).trimEnd()) },
+    sinks: { stderr: (record) => console.error(priorityOf(record) + formatter(record).trimEnd()) },
     loggers: [
       { category: root, sinks: ["stderr"], lowestLevel: verbose ? "debug" : quiet ? "warning" : "info" },
       { category: ["logtape", "meta"], sinks: ["stderr"], lowestLevel: "warning" },
@@ -121,13 +135,14 @@ export function jsonLine(fields: LogFields): string {
 }
 
 /** A formatter of one line of text, with colour if stderr is a terminal that wants it. */
-function textFormatter(): TextFormatter {
+function textFormatter(isJournal: boolean): TextFormatter {
   const options: TextFormatterOptions & { timestamp: "rfc3339"; level: "ABBR" } = {
     timestamp: "rfc3339",
     level: "ABBR",
     category: categoryOf,
     // Text as it is, without quotes, and with control characters and line ends escaped.
     value: "bare",
+    ...(isJournal && { format: ({ category, message }) => `${category}: ${message}` }),
   };
   return Deno.stderr.isTerminal() && !Deno.noColor ? getAnsiColorFormatter(options) : getTextFormatter(options);
 }

@@ -1,5 +1,6 @@
 /** Types the commands of the manual: all of them into the parser, and those of two pages into a ring. */
 import { assert, assertEquals } from "@std/assert";
+import { changeFlags } from "../lib/cli/client/change_secret.ts";
 import { moveFiles } from "../lib/cli/client/move_command.ts";
 import { parseClientCommand, shortCommandFlags } from "../lib/cli/flags/client_flags.ts";
 import { parseFlags } from "../lib/cli/flags/parse_flags.ts";
@@ -71,7 +72,11 @@ function commandsIn(page: string): string[][] {
 
 /** Throws if the command or one of its arguments is not valid. */
 async function parse([name = "", ...args]: readonly string[]): Promise<void> {
-  if (name === "service") return await parse(args[0] === "mirror" ? args : ["server", ...args]);
+  if (name === "service") {
+    const words = args.filter((word) => word !== "--install");
+    return await parse(["mirror", "backup"].includes(words[0] ?? "") ? words : ["server", ...words]);
+  }
+  if (name === "secret" && args[0] === "change") return void parseFlags(args.slice(1), changeFlags, () => undefined);
   const table = await manualOf(name);
   assert(typeof table === "object", "There is no such command");
   if (name === "server") parseServerCommand(args);

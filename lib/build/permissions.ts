@@ -9,7 +9,7 @@
  * Foreign functions and importing remote code are never allowed. A missing permission is an error, not a prompt.
  */
 import { deniedHosts, HostListError, parseHostList, privateHosts } from "../start/hosts.ts";
-import type { BuiltReach } from "../start/reach.ts";
+import { type BuiltReach, socketsFor } from "../start/reach.ts";
 import { flagsFor } from "../start/start.ts";
 import { type System, system } from "../system/system.ts";
 import { BuildError } from "./run_deno.ts";
@@ -20,6 +20,8 @@ import { BuildError } from "./run_deno.ts";
  */
 export const envNames: readonly string[] = [
   ...["NO_COLOR", "RING_*", "HOME", "XDG_CACHE_HOME", "XDG_CONFIG_HOME"],
+  // From systemd.
+  ...["NOTIFY_SOCKET", "WATCHDOG_USEC", "JOURNAL_STREAM"],
   // The key of a bucket, for `ring mount`.
   ...["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"],
   ...["AWS_REGION", "AWS_DEFAULT_REGION", "AWS_CA_BUNDLE"],
@@ -54,6 +56,8 @@ function commonFlagsOn({ fileRoots, variables }: System): readonly string[] {
     `--allow-read=${fileRoots.join(",")}`,
     `--allow-write=${fileRoots.join(",")}`,
     "--allow-sys=statfs,hostname,systemMemoryInfo,networkInterfaces",
+    // For datagrams to systemd.
+    "--unstable-net",
     "--no-remote",
     "--no-prompt",
     "--no-code-cache",
@@ -75,7 +79,7 @@ export function runtimeFlags(extraHosts: readonly string[] = []): readonly strin
  * also suit `deno run start.js` on a system without a start script.
  */
 export function compiledFlags({ hosts, isFixed }: BuiltReach, target: System = system): readonly string[] {
-  if (isFixed) return runtimeFlags(hosts);
+  if (isFixed) return runtimeFlags([...hosts, ...socketsFor("/run/systemd/notify")]);
   const widest = flagsFor({ hosts: "all", runsPrograms: true });
   return [...widest, ...commonFlagsOn(target), "--unstable-worker-options"];
 }

@@ -4,6 +4,7 @@
  * ```
  * ring-linux-x64            an executable for each platform
  * ring-linux-x64.image.tar  a container image for each Linux platform
+ * ring-server_…_amd64.deb   a package for Debian for each Linux platform
  * ring-server-0.1.0.tgz     the npm package
  * ring-windows-x64.tar.gz   a folder with the program for Windows
  * ring-server-windows-….tgz the npm package for Windows
@@ -21,6 +22,7 @@ import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { unpackTar } from "modern-tar";
 import metadata from "../../package.json" with { type: "json" };
+import { writeDebianPackage } from "./debian.ts";
 import { writeSelfExtracting } from "./executable.ts";
 import { imageArchitectures, writeImage } from "./image.ts";
 import { makePackage, makeWindowsPackage, packWithNpm } from "./package.ts";
@@ -109,6 +111,7 @@ async function writeFiles(
     await writeSelfExtracting({ files: programFiles, runtime, output });
     const architecture = imageArchitectures.get(platform);
     if (architecture !== undefined) {
+      await writeDebianPackage(files, { architecture, files: programFiles, runtime: deno });
       await writeImage(`${output}.image.tar`, { architecture, program, runtime: deno, directory });
     }
   }

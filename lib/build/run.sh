@@ -13,7 +13,7 @@ set_environment() {
 # program for the permissions of this command (lib/start/start.ts).
 run() {
   set_environment
-  export DENO_DIR="$2/deno_dir" DENO_NO_UPDATE_CHECK=1
+  export DENO_DIR="@CACHE@" DENO_NO_UPDATE_CHECK=1
   deno=$1 start=$2/start.js
   shift 2
   permissions=$("$deno" run @FLAGS@ "$start" --permissions "$@" </dev/null) || exit

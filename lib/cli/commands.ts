@@ -88,7 +88,7 @@ export const commands: readonly Command[] = [
   {
     name: "service",
     synonyms: ["systemd", "install"],
-    help: "print a systemd unit, which starts a server when the machine boots",
+    help: "start a server, a backup or a mirror with the machine",
     run: async (args) => (await import("./server/service_command.ts")).runService(args),
     manual: async () => (await import("./server/service_command.ts")).serviceHelp,
   },

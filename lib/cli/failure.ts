@@ -1,6 +1,6 @@
 /** Turns an error into a sentence for the user and an exit code. */
 import { RingError } from "../client/ring_error.ts";
-import { logger, logsJson } from "../log.ts";
+import { logger, logsJson, logsToJournal } from "../log.ts";
 import { ServerError } from "../server/options.ts";
 import { StoreFullError, StoreOpenError } from "../storage/store.ts";
 import type { ExcludedFile } from "../sync/folder/excluded_files.ts";
@@ -87,7 +87,7 @@ export function reportFailure(
 ): ExitCode {
   if (error instanceof OutputClosedError) return exitCode.done;
   const failure = describeFailure(error);
-  if (logsJson()) logger("server").error(failure.message);
+  if (logsJson() || logsToJournal()) logger("server").error(failure.message);
   else if (json) printLine(JSON.stringify({ ok: false, error: failureJson(failure) }));
   else printNote(failure.message);
   if (verbose && failure.stack !== undefined) console.error(failure.stack);

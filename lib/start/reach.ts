@@ -7,6 +7,7 @@
 import { localAddressOf } from "../ring/address.ts";
 import { system } from "../system/system.ts";
 import { isHost, isHostName, parseHostList, privateHosts } from "./hosts.ts";
+import { ownSocket, runningFile } from "./service_files.ts";
 
 /** The permissions that differ between commands. */
 export interface Reach {
@@ -53,24 +54,34 @@ export function reachOf(
   words: readonly string[],
   { built, machine }: { readonly built: BuiltReach; readonly machine: Surroundings },
 ): Reach {
-  const always = [...privateHosts, ...built.hosts];
-  if (built.isFixed) return { hosts: always, runsPrograms: false };
   const [command] = words;
+  const sockets = command === "server" ? socketsFor(machine.variable("NOTIFY_SOCKET") ?? "") : [];
+  const always = [...privateHosts, ...built.hosts, ...sockets];
+  if (built.isFixed) return { hosts: always, runsPrograms: false };
   const flags = flagsIn(words, machine);
   const needed: readonly Hosts[] = [
     always,
     parseHostList(machine.variable("RING_NET") ?? ""),
     command === "join" || command === "upgrade" ? "all" : [],
-    command === "server" && wasPublic(flags, { machine, parents: ["ring-data"] }) ? "all" : [],
-    commandsForAll.includes(command ?? "") && wasPublic(flags, { machine, parents: serverParents }) ? "all" : [],
+    command === "server" && isPublic(foldersOf(flags, { machine, parents: ["ring-data"] }), machine) ? "all" : [],
+    commandsForAll.includes(command ?? "") &&
+      isPublic([...foldersOf(flags, { machine, parents: serverParents }), ...serviceData(machine)], machine)
+      ? "all"
+      : [],
     ...hostsOfFlags(flags),
     ...hostsOfServers(flags, machine),
     hostsOfJoinedRings(machine),
   ];
   return {
     hosts: needed.includes("all") ? "all" : [...new Set(needed.flat())],
-    runsPrograms: command === "grade" || command === "upgrade",
+    runsPrograms: command === "grade" || command === "upgrade" ||
+      (command === "service" && words.includes("--install")),
   };
+}
+
+/** The permissions with which a server can send to systemd at this socket. */
+export function socketsFor(path: string): readonly string[] {
+  return /^\/[\w/.-]+$/.test(path) ? [`unix:${path}`, `unix:${ownSocket}`] : [];
 }
 
 /** Finds flags in the words, and in variables such as `RING_PREV_IP` (`lib/cli/flags/variables.ts`). */
@@ -119,18 +130,27 @@ function hostsForAdvertised(address: string): Hosts {
 /** The addresses that servers have saved (`lib/cli/server/server_folder.ts`), for their next start and for clients. */
 function hostsOfServers(flags: Flags, machine: Surroundings): readonly Hosts[] {
   const folders = serverParents.flatMap((parent) => pathsIn(parent, machine));
-  return [...folders, ...flags("data")].flatMap((folder) => {
+  return [...folders, ...serviceData(machine), ...flags("data")].flatMap((folder) => {
     const [ip = "", advertise = ""] = ["ip", "advertise"].map((name) => machine.readText(`${folder}/${name}`)?.trim());
     return [[ip, advertise].filter(isHost), hostsForAddress(ip), hostsForAdvertised(advertise)];
   });
 }
 
-/** Whether a server has noted in its folder that it may reach all hosts. Without flags, it may take any default folder. */
-function wasPublic(flags: Flags, { machine, parents }: { machine: Surroundings; parents: readonly string[] }): boolean {
+/** The folders of the servers that the flags may mean. */
+function foldersOf(flags: Flags, { machine, parents }: { machine: Surroundings; parents: readonly string[] }) {
   const [[data], [port]] = [flags("data"), flags("port")];
-  const folders = data !== undefined
-    ? [data]
-    : parents.flatMap((parent) => port === undefined ? pathsIn(parent, machine) : [`${parent}/${port}`]);
+  if (data !== undefined) return [data];
+  return parents.flatMap((parent) => port === undefined ? pathsIn(parent, machine) : [`${parent}/${port}`]);
+}
+
+/** The folder with the data of the service, if there is one. */
+function serviceData(machine: Surroundings): readonly string[] {
+  const folder = machine.readText(runningFile)?.trimEnd();
+  return folder ? [folder] : [];
+}
+
+/** Whether a server has noted in one of these folders that it may reach all hosts. */
+function isPublic(folders: readonly string[], machine: Surroundings): boolean {
   return folders.some((folder) => machine.readText(`${folder}/public`) !== undefined);
 }
 

@@ -95,7 +95,7 @@ export function findRing(
   const others = ip === undefined || isLoopback(ip)
     ? []
     : joined().map(({ secret }) => secret).filter(({ user }) => user === undefined);
-  const [secret, ...more] = [...(settings?.secret === undefined ? [] : [settings.secret]), ...others];
+  const [secret, ...more] = [...settings?.secret?.all ?? [], ...others];
   if (secret === undefined) {
     return { addresses, ...optional("secret", given), ...(service === "closed" ? { isServiceClosed: true } : {}) };
   }

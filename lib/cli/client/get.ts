@@ -25,10 +25,13 @@ import { resolveTime } from "./history.ts";
 import { expandNames, isHidden, type RemoteFile } from "./list.ts";
 import { Tally } from "./tally.ts";
 
+/** The path that discards a file. Deno does not open it. */
+const nullDevice = "/dev/null";
+
 /** Writes one file to stdout, or saves it. */
 export async function getFile(context: ClientContext, action: ClientAction & { type: "get" }): Promise<Outcome> {
   const { name, output } = action;
-  const bases = output === undefined ? undefined : basesAt(await outputOf(output, name));
+  const bases = output === undefined || output === nullDevice ? undefined : basesAt(await outputOf(output, name));
   try {
     return await getOnce(context, action, { bases, options: prepareBases(bases) ? { brief: true } : {} });
   } catch (error) {
@@ -73,11 +76,12 @@ function getOnce(
       const body = contentOf(await download, { remote: context, client, bases });
       const bytes = counted(body, progress);
       if (output === undefined) await printFile(name, bytes);
+      else if (output === nullDevice) await ReadableStream.from(bytes).pipeTo(new WritableStream());
       else await saveFile(output, bytes, { kept: bases?.kept });
     } finally {
       progress.clear();
     }
-    if (output !== undefined) {
+    if (output !== undefined && output !== nullDevice) {
       context.print(`got ${name} ${sizeText(size)}, in ${output}`);
       // Only folders get a private list: a single file is not a backup.
       const ask = async (client: RingClient) =>

@@ -298,7 +298,7 @@ const groups: readonly FlagGroup[] = [
       {
         name: "access-log",
         value: "FILE",
-        help: "log HTTP requests in this file; SIGHUP reopens it",
+        help: "log HTTP requests in this file, or with - on stdout",
         excludes: ["no-http"],
       },
     ],
@@ -372,7 +372,7 @@ export interface ServeCommand {
   readonly openHost?: string;
   /** Present with `--insecure`. */
   readonly isInsecure?: true;
-  /** Present if the server may connect to all hosts: with `--public` or `--join`. */
+  /** Present if the server may connect to all hosts: with `--public`, `--join` or `--domain`. */
   readonly isPublic?: true;
   readonly tls?: TlsFiles;
   readonly authority?: AuthorityFlags;
@@ -424,7 +424,7 @@ export function parseServerCommand(args: readonly string[], variables: Variables
     ...(given.has("merge") && { merges: true }),
     ...optional("openHost", isGuarded ? undefined : openHost),
     ...(given.has("insecure") && { isInsecure: true }),
-    ...((given.has("public") || given.has("join")) && { isPublic: true }),
+    ...(["public", "join", "domain"].some((name) => given.has(name)) && { isPublic: true }),
     ...optional("tls", tlsFiles(given)),
     ...optional("authority", web?.domains && authorityOf(given, web.domains)),
     ...optional("notifyAuthorityFile", given.value("notify-ca")?.text),

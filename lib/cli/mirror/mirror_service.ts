@@ -10,7 +10,9 @@ import { parseClientCommand, shortCommandFlags } from "../flags/client_flags.ts"
 import { helpText } from "../flags/help.ts";
 import { parseFlags } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
-import { quoteWord, windowsTask, wordsOf } from "../server/service_command.ts";
+import { windowsTask } from "../server/service_command.ts";
+import { wordsOf } from "../server/service_flags.ts";
+import { mirrorUserUnit, quoteWord } from "../server/systemd_units.ts";
 
 /**
  * The file for a mirror with these arguments; with `--help`, the help. Their paths are relative to `folder`.
@@ -55,21 +57,11 @@ function systemdUnit(words: readonly string[], { state, folder }: { state: strin
   }      the first time, to see what it does; end it with Ctrl-C
 #   systemctl --user enable --now ring-mirror
 # To keep it running while you are logged out: loginctl enable-linger
-[Unit]
-Description=ring mirror: keeps a folder equal with the ring
-StartLimitIntervalSec=0
-
-[Service]
-# A server whose data is in this folder is found without flags.
-WorkingDirectory=-${folder.replaceAll("%", "%%").replaceAll("\n", " ")}
-ExecStartPre=/usr/bin/test -e ${quoteWord(state)}
-ExecStart=${words.map(quoteWord).join(" ")}
-Restart=on-failure
-RestartSec=5
-
-[Install]
-WantedBy=default.target
-`;
+` + mirrorUserUnit({
+    state: quoteWord(state),
+    command: words.map(quoteWord).join(" "),
+    folder: folder.replaceAll("%", "%%").replaceAll("\n", " "),
+  });
 }
 
 function launchdList(words: readonly string[], { folder, log }: { folder: string; log: string }): string {

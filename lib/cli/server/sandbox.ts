@@ -31,12 +31,14 @@ export function restrictFiles(files: AccessibleFiles): void {
  * @param certificates The files that the server reads again when it gets SIGHUP. Their folders stay readable, as new
  * certificates may be new files behind a link.
  * @param written Other files that the server writes.
+ * @param shared Files of systemd, which need not exist.
  */
 export function sandboxed(
   options: ServerOptions,
-  { certificates, written, onData }: {
+  { certificates, written, shared = [], onData }: {
     certificates: readonly string[];
     written: readonly string[];
+    shared?: readonly string[];
     onData: (directory: string) => void;
   },
 ): ServerOptions {
@@ -49,8 +51,8 @@ export function sandboxed(
       const data = directory === undefined ? [] : withTargets([directory]);
       const program = Object.values(builtFiles ?? {}).map((url) => fileURLToPath(url));
       restrictFiles({
-        read: [...data, ...program, ...withTargets(certificates).map((path) => dirname(path))],
-        write: [...data, ...withTargets(written)],
+        read: [...data, ...program, ...shared, ...withTargets(certificates).map((path) => dirname(path))],
+        write: [...data, ...shared, ...withTargets(written)],
       });
       onListening?.(address);
       const place = data.at(-1);

@@ -1,5 +1,5 @@
 /** `ring server`: runs a server until a signal or `ring leave` stops it. */
-import { configureLog, jsonLine, logger, logsJson } from "../../log.ts";
+import { configureLog, jsonLine, logger, logsJson, logsToJournal } from "../../log.ts";
 import { optional } from "../../protocol/field.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { type Credentials, dayOf } from "../../protocol/wire/credentials.ts";
@@ -11,7 +11,7 @@ import type { AuthorityOptions } from "../../server/sites/site_certificate.ts";
 import { assertSystemStores } from "../../storage/data_directory.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
-import { AccessLog } from "../../web/http/access_log.ts";
+import { AccessLog, isStandardOutput } from "../../web/http/access_log.ts";
 import { assertNoKey, isReadableByOthers, readCredentials, readSecret, type TlsFiles } from "../credential_files.ts";
 import { type ExitCode, exitCode } from "../errors.ts";
 import { asksFor, describeFailure, refusedHostText, reportFailure } from "../failure.ts";
@@ -26,6 +26,7 @@ import { findRingSecret, type NewSecret } from "./ring_secret.ts";
 import { sandboxed } from "./sandbox.ts";
 import { ipDefaults, savePort, secretPathIn } from "./server_folder.ts";
 import { startAtHome, withSavedFlags } from "./server_home.ts";
+import { Systemd, writesToJournal } from "./under_systemd.ts";
 import { listVariables, warningsAbout } from "./unknown_variables.ts";
 
 const log = logger("server");
@@ -36,7 +37,8 @@ export async function runServer(args: readonly string[]): Promise<ExitCode> {
   // Reads the log format before all other arguments, so that errors in the arguments are logged in this format, too.
   const [, format = readVariable(variableOf("log-format"))] =
     /(?:^| )--?log-format[= ](\w+)(?: |$)/.exec(args.join(" ")) ?? [];
-  configureLog({ verbose, format: format === "json" ? "json" : "text" });
+  const isJournal = writesToJournal();
+  configureLog({ verbose, format: format === "json" ? "json" : "text", isJournal });
   try {
     // Before the flags: a misspelt variable may be the reason for their error.
     for (const warning of warningsAbout(listVariables())) log.warn(warning);
@@ -45,7 +47,7 @@ export async function runServer(args: readonly string[]): Promise<ExitCode> {
       await printText(helpText(serverFlags));
       return exitCode.done;
     }
-    configureLog({ verbose: command.verbose, format: command.logFormat });
+    configureLog({ verbose: command.verbose, format: command.logFormat, isJournal });
     return await serve(withSavedFlags(command));
   } catch (error) {
     return reportFailure(error, { verbose });
@@ -63,10 +65,14 @@ async function serve(command: ServeCommand): Promise<ExitCode> {
   using signals = new StopSignals(stopsOnHangUp ? ["SIGHUP"] : []);
   await using accessLog = openAccessLog(command.accessLog);
   using reload = stopsOnHangUp ? undefined : new FileReload(command.tls, accessLog);
-  const server = await start(command, accessLog);
+  using systemd = new Systemd();
+  const server = await start(command, { accessLog, systemd });
   reload?.begin(server);
   const signal = await Promise.race([server.finished, signals.first]);
-  if (signal === undefined) return exitCode.done;
+  if (signal === undefined) {
+    systemd.noteLeft();
+    return exitCode.done;
+  }
   log.info(`${signal}: leaving the ring, and finishing open requests; repeat it to stop at once`);
   await server.stop();
   // Rejects if the server has failed in the meantime.
@@ -83,26 +89,30 @@ function assertWebhookAllowed({ options: { notify } }: ServeCommand): void {
 }
 
 /** Reads the files that the command names, and starts the server. */
-async function start(command: ServeCommand, accessLog: AccessLog | undefined): Promise<RunningServer> {
+async function start(
+  command: ServeCommand,
+  opened: Pick<CommandFiles, "accessLog" | "systemd">,
+): Promise<RunningServer> {
   const files: CommandFiles = {
     secret: await secretOf(command),
     credentials: await credentialsOf(command),
     authority: await authorityOf(command),
-    accessLog,
+    ...opened,
   };
   return await startAtHome(await withWebhookAuthority(command), (command) => startWith(files, command));
 }
 
-/** The content of the files that the command names. */
+/** The content of the files that the command names, and those that are open. */
 interface CommandFiles {
   readonly secret: Secret | undefined;
   readonly credentials: Credentials | undefined;
   readonly authority: AuthorityOptions | undefined;
   readonly accessLog: AccessLog | undefined;
+  readonly systemd: Systemd;
 }
 
 async function startWith(
-  { secret, credentials, authority, accessLog }: CommandFiles,
+  { secret, credentials, authority, accessLog, systemd }: CommandFiles,
   command: ServeCommand,
 ): Promise<RunningServer> {
   const output = new ServerOutput();
@@ -137,12 +147,19 @@ async function startWith(
         // A ring that gets its first secret has no logins to keep.
         separatesPage: (isNewRing) => isNewRing || made.length > 0,
         onSharedOrigin: () => hintAtSeparatePage(folder),
-        onCircle: (members) => output.printRing(members.map(({ address }) => address)),
+        onCircle: (members) => {
+          output.printRing(members.map(({ address }) => address));
+          if (members.length > 0) systemd.noteReady();
+        },
       },
       {
         certificates: Object.values(command.tls ?? {}),
-        written: command.accessLog === undefined ? [] : [command.accessLog],
-        onData: (directory) => output.print(`data ${folder = directory}`),
+        written: command.accessLog === undefined || isStandardOutput(command.accessLog) ? [] : [command.accessLog],
+        shared: systemd.files,
+        onData: (directory) => {
+          output.print(`data ${folder = directory}`);
+          systemd.noteData(directory);
+        },
       },
     );
   if (joining !== undefined && !command.merges) await keepRingsApart(joining, options(ip ?? ipDefaults[0]));
@@ -322,7 +339,8 @@ class ServerOutput {
     this.print(`secret ${Deno.realPathSync(secretPathIn(folder))}`);
     // People copy the whole line, so it is a command. Programs look for the word "join".
     const label = Deno.stdout.isTerminal() ? " " : "join";
-    this.print(`${label} ring server --join ${makeInvitation(secret, { address })}`);
+    const isJournal = logsToJournal();
+    if (!isJournal) this.print(`${label} ring server --join ${makeInvitation(secret, { address })}`);
     const news = others === undefined
       ? "This is a new ring, encrypted with a new secret"
       : "This ring keeps its files, which everybody can read who reaches this server, unless they are private. " +
@@ -336,6 +354,7 @@ class ServerOutput {
           "for that, start the server with --ip and an address of this machine",
       );
     }
+    if (isJournal) return log.info(`${news}. \`sudo ring invite\` prints an invitation for another machine`);
     log.info(
       `${news}. To add another machine, type ` +
         "`ring server --join …` there within an hour, as above; `ring invite` prints a new invitation",

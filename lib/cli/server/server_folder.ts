@@ -14,12 +14,13 @@
  * port          the port that the server listens on, unless the folder is named after it
  * ```
  */
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import { type Address, parseAddress, portDefault } from "../../ring/address.ts";
+import { runningFile, serviceFolder } from "../../start/service_files.ts";
 import { isDataDirectory } from "../../storage/data_directory.ts";
 import { readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
@@ -74,7 +75,7 @@ export function portsWithData(root = "."): readonly number[] {
 
 /** The folder in which a service of this system runs (`ring service`). macOS has no /var/lib. */
 export function serviceFolderOf(os: typeof Deno.build.os = Deno.build.os): string {
-  return os === "darwin" ? "/usr/local/var/ring" : "/var/lib/ring";
+  return os === "darwin" ? "/usr/local/var/ring" : serviceFolder;
 }
 
 /**
@@ -83,13 +84,31 @@ export function serviceFolderOf(os: typeof Deno.build.os = Deno.build.os): strin
  */
 export function readServiceSettings(port?: number, root = serviceFolderOf()): SavedSettings | "closed" | undefined {
   try {
+    const running = findRunning(root);
+    const own = running === undefined ? undefined : readWithSecret(running);
+    const ownPort = own?.port ?? Number(running?.split("/").at(-1));
+    if (own !== undefined && (port === undefined || port === ownPort)) return { ...own, port: ownPort || portDefault };
     const found = portsWithData(root).find((other) => port === undefined || other === port);
-    return found === undefined ? undefined : { ...readSettings(`${root}/${folderOf(found)}`), port: found };
+    return found === undefined ? undefined : { ...readWithSecret(`${root}/${folderOf(found)}`), port: found };
   } catch (error) {
     const isClosed = error instanceof LocalError && error.cause instanceof Deno.errors.PermissionDenied;
     if (isClosed) return "closed";
     throw error;
   }
+}
+
+/** The data folder of the service that runs in `root`, if its server has noted one. */
+export function findRunning(root: string): string | undefined {
+  const folder = readPrivateFile(`${root}/${basename(runningFile)}`)?.replace(/\n$/, "");
+  return folder && isServerFolder(folder) ? folder : undefined;
+}
+
+/** The settings in a folder, with the secret of `--secret-file` beside that of `ring secret change`. */
+function readWithSecret(folder: string): SavedSettings {
+  const settings = readSettings(folder);
+  const { secretFile, secret } = settings;
+  const text = secretFile && readPrivateFile(secretFile);
+  return text ? { ...settings, secret: parseSecret(`${text}\n${secret?.reveal() ?? ""}`, secretFile) } : settings;
 }
 
 /** Whether this is the folder of a server. */
@@ -192,7 +211,9 @@ export function saveFlags(folder: string, flags: SavedFlags): void {
 export function findServerFolders(): readonly string[] {
   return [".", serviceFolderOf()].flatMap((root) => {
     try {
-      return portsWithData(root).map((port) => `${root}/${folderOf(port)}`);
+      const running = findRunning(root);
+      const folders = portsWithData(root).map((port) => `${root}/${folderOf(port)}`);
+      return [...new Set([...folders, ...running === undefined ? [] : [running]])];
     } catch (error) {
       // The server belongs to another user.
       if (error instanceof LocalError) return [];

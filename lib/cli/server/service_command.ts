@@ -1,6 +1,6 @@
 /**
  * `ring service`: prints the file with which the system runs `ring server` with the same flags: a unit of systemd, on
- * macOS a property list of launchd, and on Windows a task for the Task Scheduler.
+ * macOS a property list of launchd, and on Windows a task for the Task Scheduler. `install_service.ts` has `--install`.
  *
  * Source: launchd.plist(5).
  */
@@ -17,23 +17,31 @@ import { systemOf } from "../../system/system.ts";
 import { findUnusable, type ScheduledTask, taskXml } from "../../system/task_scheduler.ts";
 import { type ExitCode, exitCode } from "../errors.ts";
 import { reportFailure } from "../failure.ts";
-import { flagsOf, type FlagTable, type GivenFlags, parseFlags, publicFlag } from "../flags/parse_flags.ts";
+import { parseClientCommand, shortCommandFlags } from "../flags/client_flags.ts";
+import { parseFlags, publicFlag } from "../flags/parse_flags.ts";
 import { parseServerCommand, serverFlags } from "../flags/server_flags.ts";
 import { readVariable, variableOf, type Variables } from "../flags/variables.ts";
 import { printNote, printText } from "../output.ts";
+import { installBackup, installServer } from "./install_service.ts";
 import { serviceFolderOf } from "./server_folder.ts";
+import { checkFiles, wordsOf, writtenFolders } from "./service_flags.ts";
+import { backupUnits, type FlaggedServer, flaggedUnit, openFilesMax } from "./systemd_units.ts";
 
 /** The help of `ring service`. */
 export const serviceHelp = `\
-ring service: print a systemd unit, which starts a server when the machine boots
+ring service: run a server, a nightly backup or a mirror as a service of the system
 
 Usage
-  ring service --join INVITATION | sudo tee /etc/systemd/system/ring.service
-  ring service --ip 10.0.0.1 --secret-file /etc/ring.secret |
-    sudo tee /etc/systemd/system/ring.service
+  sudo ring service --install --ip 10.0.0.1       the first server of a ring
+  sudo ring service --install --join INVITATION   another one
+  sudo ring service backup /mnt/nas/ring --keep 30 --install
 
-The flags are those of \`ring server\`. The files are stored in /var/lib/ring, unless you
-give --data. The first lines of the unit say how to start it.
+The flags are those of \`ring server\`. --install adds them to the settings in
+/etc/ring.env, writes a unit for systemd, and starts the server. Its files are stored in
+/var/lib/ring, unless you give --data.
+
+Without --install, the command only prints a unit with the flags:
+  ring service --ip 10.0.0.1 | sudo tee /etc/systemd/system/ring.service
 
 On macOS it prints a property list for launchd:
   ring service --join INVITATION | sudo tee /Library/LaunchDaemons/ring.plist
@@ -48,59 +56,68 @@ On Windows it prints a task for the Task Scheduler:
 /** The path of the program, if it does not know its own. */
 const programDefault = "/usr/local/bin/ring";
 
-/** The file with the variables of a service that other users must not read. Everybody can read a unit. */
-const variablesFile = "/etc/ring.env";
-
 /** Only privileged programs can listen on lower ports. */
 const unprivilegedPortMin = 1024;
 
-/** The files that a server may have open. The default is too low on many systems; on macOS it is 256. */
-const openFilesMax = 65_536;
-
-/** A server, as the system starts it. */
-interface Service {
-  /** The command with its arguments. */
-  readonly words: readonly string[];
-  /** The folder for the data and that of the access log, if flags name them. */
-  readonly dataFolder?: string;
-  readonly logFolder?: string;
-  /** The file with the variable for `--notify`. */
-  readonly secretFile?: string;
-  /** Whether the server listens on a port that only privileged programs can use. */
-  readonly needsPrivilege: boolean;
-}
-
-/** Prints the unit for the arguments that follow `ring service`; returns the exit code. */
-export async function runService(args: readonly string[]): Promise<ExitCode> {
+/** Runs `ring service` with the arguments that follow these words; returns the exit code. */
+export async function runService(words: readonly string[]): Promise<ExitCode> {
   try {
-    const program = programPath();
+    const args = words.filter((word) => word !== "--install");
+    const installs = args.length < words.length && !args.some((word) => /^--?(h|help)$/.test(word));
+    const place = { program: programPath(), folder: Deno.cwd(), variables: readVariable, os: Deno.build.os };
     if (args[0] === "mirror") {
       const { mirrorUnit } = await import("../mirror/mirror_service.ts");
-      const place = { program, folder: Deno.cwd(), variables: readVariable, os: Deno.build.os };
-      await printText(mirrorUnit(args.slice(1), place));
-      return exitCode.done;
-    }
-    const text = serviceUnit(args, {
-      program,
-      folder: Deno.cwd(),
-      variables: readVariable,
-      os: Deno.build.os,
-      // Deno has no function for the name of the user. On macOS it is also the name of their folder.
-      user: basename(Deno.env.get("HOME") ?? "") || "nobody",
-      keepSecret,
-    });
-    await printText(text);
-    const privatePart = Deno.build.os === "linux" ? privatePartOf(program) : undefined;
-    if (privatePart !== undefined) {
-      printNote(
-        `The service cannot run ${quoteText(program)}, as ${quoteText(privatePart)} is private. Install ring ` +
-          "for all users, as with sudo sh install.sh, and repeat this command",
-      );
-    }
+      await printText(mirrorUnit(words.slice(1), place));
+    } else if (args[0] === "backup") {
+      const units = unitsOfBackup(args.slice(1), place);
+      if (installs && units !== undefined) installBackup(units);
+      else await printText(units === undefined ? serviceHelp : [...units.values()].join("\n"));
+    } else if (installs) {
+      const problem = findPrivateProgram(place.program);
+      if (problem !== undefined) throw new LocalError(problem);
+      installServer(args, place.program);
+    } else await printServer(args, place);
     return exitCode.done;
   } catch (error) {
     return reportFailure(error);
   }
+}
+
+/** Prints the file for a server, and says what may keep it from working, or from being safe. */
+async function printServer(args: readonly string[], place: Parameters<typeof serviceUnit>[1]): Promise<void> {
+  const command = parseServerCommand(args, place.variables);
+  if (command.type === "help") return await printText(serviceHelp);
+  if (place.os === "linux") checkFiles(command, place.folder);
+  // Deno has no function for the name of the user. On macOS it is also the name of their folder.
+  const user = basename(Deno.env.get("HOME") ?? "") || "nobody";
+  await printText(serviceUnit(args, { ...place, user, keepSecret }));
+  if (place.os !== "linux") return;
+  const problem = findPrivateProgram(place.program);
+  if (problem !== undefined) printNote(problem);
+  if (command.invitation === undefined) return;
+  printNote(
+    "All users of this machine can read the invitation in a unit, and get the ring's secret until it ends. " +
+      "`sudo ring service --install` keeps it from them",
+  );
+}
+
+/** Why the user of a service cannot run the program; `undefined` if it can. */
+function findPrivateProgram(program: string): string | undefined {
+  const part = privatePartOf(program);
+  return part &&
+    `The service cannot run ${quoteText(program)}, as ${quoteText(part)} is private. Install ring ` +
+      "for all users, as with sudo sh install.sh, and repeat this command";
+}
+
+/** The units for `ring backup` with these arguments; `undefined` with `--help`. */
+function unitsOfBackup(args: readonly string[], { program, folder }: { program: string; folder: string }) {
+  const table = shortCommandFlags("backup");
+  if (table === undefined) throw new TypeError("There is no command backup");
+  const command = parseClientCommand(args, readVariable, table);
+  if (command.type === "help" || command.action.type !== "backup") return undefined;
+  const path = resolve(folder, command.action.folder);
+  const flags = wordsOf(parseFlags(args, table, readVariable), { table, folder });
+  return backupUnits([program, "backup", path, ...flags.filter((word) => word !== "--quiet"), "--quiet"], path);
 }
 
 /** Saves the variable with the webhook's URL in a file that only this user and root can read. Returns its path. */
@@ -151,7 +168,7 @@ export function serviceUnit(
 ): string {
   const command = parseServerCommand(args, variables);
   if (command.type === "help") return serviceHelp;
-  const { data, accessLog, options: { port, web, notify } } = command;
+  const { data, options: { port, web, notify } } = command;
   const given = parseFlags(args, serverFlags, variables);
   const words = wordsOf(given, { table: serverFlags, folder });
   // `--join` and `--domain` imply `--public`. Adds it, so that the unit still works if the user removes them later.
@@ -165,18 +182,17 @@ export function serviceUnit(
     ? undefined
     : keepSecret?.(`${variableOf("notify")}='${notify.url.replaceAll("'", "%27")}'`);
   if (secretFile !== undefined) words.splice(words.indexOf("--notify"), 2);
-  const service: Service = {
+  const service: FlaggedServer = {
     ...optional("secretFile", secretFile),
     words: [program, "server", ...words],
-    ...(data === undefined || data === "memory" ? {} : { dataFolder: resolve(folder, data.directory) }),
-    ...(accessLog === undefined ? {} : { logFolder: dirname(resolve(folder, accessLog)) }),
+    ...writtenFolders(command, folder),
     needsPrivilege,
   };
   if (data !== "memory") assertSystemStores(systemOf(os));
   if (os === "windows") {
     return windowsTask({ name: "ring", words: service.words, folder }, variables);
   }
-  return os === "darwin" ? launchdList(service, user) : systemdUnit(service);
+  return os === "darwin" ? launchdList(service, user) : flaggedUnit(service);
 }
 
 /**
@@ -194,69 +210,8 @@ export function windowsTask(command: Omit<ScheduledTask, "user">, variables: Var
   );
 }
 
-/** The flags that are given, as words of a command. Their paths are relative to `folder`. */
-export function wordsOf(
-  given: GivenFlags,
-  { table, folder }: { readonly table: FlagTable; readonly folder: string },
-): string[] {
-  return flagsOf(table).flatMap(({ name, value: placeholder = "" }) => {
-    const value = given.value(name);
-    if (value === undefined || placeholder === "") return value === undefined ? [] : [`--${name}`];
-    // The service runs in another folder.
-    const isPath = placeholder === "FILE" || placeholder === "DIR";
-    return value.texts.flatMap((text) => [`--${name}`, isPath ? resolve(folder, text) : text]);
-  });
-}
-
-function systemdUnit({ words, dataFolder, logFolder, secretFile, needsPrivilege }: Service): string {
-  const directory = dataFolder === undefined ? undefined : quoteWord(dataFolder);
-  // Without its disk, the server would begin an empty ring in the folder below the mount point.
-  const mounts = directory === undefined ? "" : `RequiresMountsFor=${directory}\n`;
-  const secret = secretFile === undefined ? "" : `EnvironmentFile=${secretFile.replaceAll("%", "%%")}\n`;
-  const lines = [
-    // The plus sign lets systemd create the folder as root.
-    ...(directory === undefined ? [] : [
-      `ExecStartPre=+/usr/bin/install --directory --mode=700 --owner=ring ${directory}`,
-      `ReadWritePaths=${directory}`,
-    ]),
-    // systemd creates /var/log/ring. Another folder has to exist, and belong to the user.
-    ...(logFolder === undefined ? [] : ["LogsDirectory=ring", `ReadWritePaths=-${quoteWord(logFolder)}`]),
-    ...(needsPrivilege ? ["AmbientCapabilities=CAP_NET_BIND_SERVICE"] : []),
-  ];
-  return `\
-# /etc/systemd/system/ring.service, made by \`ring service\`. To start it:
-#   useradd --system ring
-#   systemctl enable --now ring
-[Unit]
-Description=ring server: a web server that keeps a copy of every file of its ring
-After=network-online.target
-Wants=network-online.target
-StartLimitIntervalSec=0
-${mounts}
-[Service]
-User=ring
-StateDirectory=ring
-CacheDirectory=ring
-Environment=XDG_CACHE_HOME=/var/cache XDG_CONFIG_HOME=/var/lib
-${secret}EnvironmentFile=-${variablesFile}
-WorkingDirectory=${serviceFolderOf("linux")}
-ExecStart=${words.map(quoteWord).join(" ")}
-ExecReload=/bin/kill -HUP $MAINPID
-Restart=on-failure
-RestartSec=5
-LimitNOFILE=${openFilesMax}
-NoNewPrivileges=yes
-PrivateTmp=yes
-ProtectHome=read-only
-ProtectSystem=strict
-${lines.map((line) => `${line}\n`).join("")}
-[Install]
-WantedBy=multi-user.target
-`;
-}
-
 /** On macOS only root can listen on an address of the machine with a port below 1024. */
-function launchdList({ secretFile, needsPrivilege, ...service }: Service, owner: string): string {
+function launchdList({ secretFile, needsPrivilege, ...service }: FlaggedServer, owner: string): string {
   // launchd reads no variables from files.
   const shell = secretFile === undefined ? [] : ["/bin/sh", "-c", 'set -a; . "$0"; exec "$@"', secretFile];
   const words = [...shell, ...service.words];
@@ -290,12 +245,6 @@ ${words.map((word) => `    ${string(word)}\n`).join("")}  </array>
 </dict>
 </plist>
 `;
-}
-
-/** Quotes a word for systemd, for which `%` and `$` are special characters. */
-export function quoteWord(word: string): string {
-  const text = word.replaceAll("%", "%%").replaceAll("$", "$$$$");
-  return /^[\w@%+=:,./$-]+$/.test(text) ? text : JSON.stringify(text);
 }
 
 /** The path of this program. Its start script passes it in `RING_PROGRAM`. */

@@ -4,14 +4,17 @@
  * 1. Copies the new program into the folder of the old one, and checks that it runs on this machine.
  * 2. Lets the new program open a copy of the data (`ring upgrade --check`), while the old server is running.
  * 3. Replaces the old program, keeps it as `ring.old`, and restarts the service.
- * 4. Checks that the new server answers. If it does not, restores the old program.
+ * 4. Checks that the new server answers for some seconds. If it does not, or at Ctrl-C, restores the old program.
  *
  * A newer program may convert the data to a format that the old one cannot read. In this case the database is copied
  * while the service is stopped, and a rollback restores this copy, too.
  */
 import { existsSync } from "node:fs";
+import { get as getHttp } from "node:http";
+import { get as getHttps } from "node:https";
 import { dirname, resolve } from "node:path";
 import { quoteText } from "../../protocol/records/name.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { isInUse, readLock } from "../../storage/data_directory.ts";
 import {
   copyDatabase,
@@ -29,11 +32,15 @@ import type { GivenFlags } from "../flags/parse_flags.ts";
 import { upgradeFlags } from "../flags/upgrade_flags.ts";
 import { printLine } from "../output.ts";
 import { runCommand } from "../run_command.ts";
-import { folderOf, isServerFolder, portsWithData } from "./server_folder.ts";
+import { findRunning, folderOf, isServerFolder, portsWithData } from "./server_folder.ts";
 import { programPath } from "./service_command.ts";
+import { execute, isPackaged, systemctl } from "./systemctl.ts";
 
 /** How long the new server may take until it answers, in milliseconds. */
 const startMsMax = 60_000;
+
+/** How long the same process has to answer before the upgrade counts as done, in milliseconds. */
+const steadyMs = 5000;
 
 /** How long it may take until it has every file, in milliseconds. */
 const readyMsMax = 600_000;
@@ -120,6 +127,8 @@ function check(folder: string, say: Say): Outcome {
 interface Service {
   readonly name: string;
   readonly isActive: boolean;
+  /** Whether its process has been started, and is not ready yet. */
+  readonly isStarting: boolean;
   readonly program: string;
   /** The folder in which it runs, or that of its data. */
   readonly folder: string;
@@ -144,6 +153,9 @@ async function upgrade(
     throw new LocalError(
       `npm has installed ${quoteText(program)}: upgrade it with npm install -g FILE, and restart the server`,
     );
+  }
+  if (isPackaged(program)) {
+    throw new LocalError(`apt has installed ${quoteText(program)}: upgrade it with sudo apt install ./FILE.deb`);
   }
   if (service?.isActive && !isInUse(folder)) {
     throw new LocalError(`The service ${service.name} does not use the data in ${quoteText(folder)}: add --data DIR`);
@@ -229,17 +241,20 @@ async function switchOver(
 ): Promise<string | undefined> {
   const { converts, web } = findings;
   // Checks the new server at its web address only if the old one answers there: otherwise a missing answer would prove
-  // nothing. With HTTPS the address is a host name, which several servers may have.
-  const url = web?.startsWith("http:") && await ask(web) !== undefined ? web : undefined;
+  // nothing.
+  const url = web !== undefined && await ask(web) !== undefined ? web : undefined;
+  using interruption = new Interruption();
   const before = processIn(folder);
   const saved = converts ? saveDatabase(service, folder) : undefined;
   Deno.renameSync(staged, program);
-  const isRunning = systemctl("restart", service) && await hasStarted(service, { url, folder, before });
+  // The new program may hang, so this does not wait for systemd.
+  const isRunning = systemctl("restart", "--no-block", service.name) &&
+    await hasStarted(service, { url, folder, before, signal: interruption.signal });
   if (isRunning) {
     saved?.[Symbol.dispose]();
     return url;
   }
-  systemctl("stop", service);
+  systemctl("stop", service.name);
   Deno.renameSync(`${program}.old`, program);
   if (saved !== undefined) {
     // If this fails, the copy stays where it is.
@@ -250,8 +265,10 @@ async function switchOver(
     });
   }
   throw new LocalError(
-    systemctl("restart", service)
-      ? `The new server did not start, and the old program runs again: journalctl -u ${service.name} says why`
+    systemctl("restart", service.name)
+      ? interruption.signal.aborted
+        ? "The upgrade was interrupted, and the old program runs again"
+        : `The new server did not start, and the old program runs again: journalctl -u ${service.name} says why`
       : `Cannot restart the service ${service.name}. The old program is back in its place: type ` +
         `sudo systemctl restart ${service.name}`,
   );
@@ -259,11 +276,11 @@ async function switchOver(
 
 /** Stops a service, and copies its database, which the new program will convert. If that fails, starts the service again. */
 function saveDatabase(service: Service, folder: string): PrivateFolder {
-  if (!systemctl("stop", service)) {
+  if (!systemctl("stop", service.name)) {
     throw new LocalError(`Cannot stop the service ${service.name}: run this command with sudo`);
   }
   using undo = new DisposableStack();
-  undo.defer(() => systemctl("restart", service));
+  undo.defer(() => systemctl("restart", service.name));
   return attempt("copy the data", () => {
     const saved = undo.use(new PrivateFolder(`${folder}/before-upgrade`));
     copyDatabase(folder, saved.path);
@@ -281,19 +298,45 @@ function keepOld(program: string): void {
   });
 }
 
-/** Waits until the new server answers at `url`; without `url`, until it has opened its data. */
+/** Catches Ctrl-C and a lost terminal, so that they cannot end the command between two steps. */
+class Interruption implements Disposable {
+  static readonly #names = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+  readonly #abort = new AbortController();
+  readonly #listener = () => this.#abort.abort();
+  readonly signal = this.#abort.signal;
+
+  constructor() {
+    for (const name of Interruption.#names) Deno.addSignalListener(name, this.#listener);
+  }
+
+  [Symbol.dispose](): void {
+    for (const name of Interruption.#names) Deno.removeSignalListener(name, this.#listener);
+  }
+}
+
+/** Waits until one new process has had the data open for some seconds, and has answered at `url` if there is one. */
 async function hasStarted(
   service: Service,
-  { url, folder, before }: { url: string | undefined; folder: string; before: number | undefined },
+  { url, folder, before, signal }: {
+    readonly url: string | undefined;
+    readonly folder: string;
+    readonly before: number | undefined;
+    readonly signal: AbortSignal;
+  },
 ): Promise<boolean> {
   const giveUpAt = performance.now() + startMsMax;
-  while (performance.now() < giveUpAt) {
-    const process = processIn(folder);
-    const isOpen = process !== undefined && process !== before;
-    if (isOpen && (url === undefined || await ask(url) !== undefined)) return true;
-    // The server has failed. systemd would start it again after some seconds.
-    if (!findService(service.name)?.isActive) return false;
+  let serving: { readonly process: number; readonly since: number } | undefined;
+  while (!signal.aborted && performance.now() < giveUpAt) {
     await pause();
+    const { isActive, isStarting } = findService(service.name) ?? {};
+    // The server has failed. systemd would start it again after some seconds.
+    if (!isActive && !isStarting) return false;
+    const process = processIn(folder);
+    if (serving !== undefined && process !== serving.process) return false;
+    if (!isActive || process === undefined || process === before) continue;
+    if (url !== undefined && await ask(url) === undefined) continue;
+    serving ??= { process, since: performance.now() };
+    if (performance.now() - serving.since >= steadyMs) return true;
   }
   return false;
 }
@@ -314,15 +357,19 @@ async function waitUntilReady(url: string | undefined, say: Say): Promise<void> 
 }
 
 /** Asks a server whether it has every file; returns the status of its answer, or `undefined` if there is none. */
-async function ask(web: string): Promise<number | undefined> {
-  try {
-    const response = await fetch(`${web}_ring/ready`, { signal: AbortSignal.timeout(answerMsMax) });
-    await response.body?.cancel();
-    return response.status;
-  } catch {
+function ask(web: string): Promise<number | undefined> {
+  const url = new URL("_ring/ready", web);
+  const host = localAddressOf(`${url.hostname}:1`).slice(0, -":1".length).replace(/^\[|\]$/g, "");
+  // The certificate is for the domain, and this asks one machine. Nothing secret is sent.
+  const options = { hostname: host, rejectUnauthorized: false, agent: false, timeout: answerMsMax };
+  return new Promise((resolve) => {
+    const request = (url.protocol === "https:" ? getHttps : getHttp)(url, options, (response) => {
+      resolve(response.statusCode);
+      request.destroy();
+    });
     // The server is starting, or has an address that this machine does not reach.
-    return undefined;
-  }
+    request.on("error", () => resolve(undefined)).on("timeout", () => request.destroy());
+  });
 }
 
 /** The process that has the data open. */
@@ -335,6 +382,8 @@ function processIn(folder: string): number | undefined {
 /** Finds the folder with the data of a server: this one, or the first one in its `ring-data`. */
 function findData(folder: string): string {
   if (isServerFolder(folder)) return folder;
+  const running = findRunning(folder);
+  if (running !== undefined) return running;
   const [port] = portsWithData(folder);
   if (port !== undefined) return `${folder}/${folderOf(port)}`;
   throw new LocalError(`There is no data of a ring server in ${quoteText(resolve(folder))}: add --data DIR`);
@@ -342,7 +391,7 @@ function findData(folder: string): string {
 
 /** Finds a service of systemd; `undefined` if there is none. */
 function findService(name: string): Service | undefined {
-  const properties = "--property=LoadState,ActiveState,WorkingDirectory,ExecStart";
+  const properties = "--property=LoadState,ActiveState,SubState,WorkingDirectory,ExecStart";
   const text = execute("systemctl", ["show", properties, name])?.stdout ?? "";
   const valueOf = (property: string) => new RegExp(`^${property}=(.*)$`, "m").exec(text)?.[1];
   const start = valueOf("ExecStart") ?? "";
@@ -352,39 +401,10 @@ function findService(name: string): Service | undefined {
   return {
     name,
     isActive: valueOf("ActiveState") === "active",
+    isStarting: /^(start|stop)/.test(valueOf("SubState") ?? ""),
     program,
     folder: data ?? (valueOf("WorkingDirectory") || "/"),
   };
-}
-
-/** Stops or restarts a service; returns whether that has worked. */
-function systemctl(verb: "stop" | "restart", { name }: Service): boolean {
-  return execute("systemctl", [verb, name])?.code === 0;
-}
-
-/** The result of a program that has ended. */
-interface Output {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-/** Runs a program; `undefined` if that is not possible, as it does not exist or is for another system. */
-function execute(program: string, args: readonly string[], env: Record<string, string> = {}): Output | undefined {
-  try {
-    const command = new Deno.Command(program, { args: [...args], env });
-    const { code, stdout, stderr } = command.outputSync();
-    const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
-    return { code, stdout: decode(stdout), stderr: decode(stderr) };
-  } catch (error) {
-    if (error instanceof Deno.errors.NotCapable) {
-      throw new LocalError(
-        "This build of ring cannot run other programs: replace the program yourself, and restart the server",
-      );
-    }
-    if (localFailure(error, "run it") instanceof LocalError) return undefined;
-    throw error;
-  }
 }
 
 /** Runs `body`, and explains an error of the operating system. */

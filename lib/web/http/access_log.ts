@@ -41,7 +41,7 @@ export interface LoggedRequest {
 /** Writes the access log of one server. */
 export class AccessLog implements AsyncDisposable {
   readonly #path: string;
-  #file: Deno.FsFile;
+  #file: LogFile;
   #lines = "";
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** Characters that wait for the disk. */
@@ -95,7 +95,7 @@ export class AccessLog implements AsyncDisposable {
     this.#written = this.#written.then(() => this.#write(file, bytes));
   }
 
-  async #write(file: Deno.FsFile, bytes: Uint8Array): Promise<void> {
+  async #write(file: LogFile, bytes: Uint8Array): Promise<void> {
     try {
       for (let written = 0; written < bytes.length;) {
         written += await file.write(bytes.subarray(written));
@@ -121,7 +121,15 @@ export class AccessLog implements AsyncDisposable {
   }
 }
 
-function open(path: string): Deno.FsFile {
+type LogFile = Pick<Deno.FsFile, "write" | "close">;
+
+/** Whether a path stands for stdout. Deno opens no files in `/dev` or `/proc`. */
+export function isStandardOutput(path: string): boolean {
+  return ["-", "/dev/stdout", "/proc/self/fd/1"].includes(path);
+}
+
+function open(path: string): LogFile {
+  if (isStandardOutput(path)) return { write: (bytes) => Deno.stdout.write(bytes), close: () => {} };
   return Deno.openSync(path, { append: true, create: true, mode });
 }
 

@@ -10,11 +10,13 @@ Deno.test({
   ...needs("env"),
   fn: () => {
     const unit = mirrorUnit(["my files", "--from", "photos/", "--ip", "10.0.0.1"], place);
-    assertStringIncludes(unit, 'ExecStart=/usr/bin/ring mirror "/home/ada/my files" --to photos/ --ip 10.0.0.1\n');
-    assertStringIncludes(unit, 'ExecStartPre=/usr/bin/test -e "/home/ada/my files/.ring/mirror.db"\n');
+    assertStringIncludes(
+      unit,
+      '"/home/ada/my files/.ring/mirror.db" /usr/bin/ring mirror "/home/ada/my files" --to photos/ --ip 10.0.0.1\n',
+    );
     assertStringIncludes(unit, "WorkingDirectory=-/home/ada\n");
     const ofPrivate = mirrorUnit(["Documents", "--private"], place);
-    for (const start of ["#   ring", "ExecStart=/usr/bin/ring"]) {
+    for (const start of ["#   ring", " /usr/bin/ring"]) {
       assertStringIncludes(ofPrivate, `${start} mirror /home/ada/Documents --private`);
     }
     const list = mirrorUnit(["a&b"], { ...place, os: "darwin" });

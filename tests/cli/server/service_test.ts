@@ -1,6 +1,8 @@
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { mergeSettings } from "../../../lib/cli/server/install_service.ts";
 import { privatePartOf, serviceUnit } from "../../../lib/cli/server/service_command.ts";
 import { childElements, readXml, textIn } from "../../../lib/protocol/xml.ts";
+import { LocalError } from "../../../lib/sync/local_error.ts";
 import { needs } from "../../permission.ts";
 
 const place = { program: "/usr/bin/env", folder: "/home/ada/my ring" };
@@ -54,29 +56,9 @@ Deno.test("a service for a public site may use public addresses and privileged p
   assertEquals(valueOf(unit, "AmbientCapabilities"), "CAP_NET_BIND_SERVICE");
 });
 
-Deno.test("a service restarts until its address is available, without a limit", () => {
-  const [head = "", service = ""] = unitOf(["--ip", "10.0.0.2"]).split("[Service]");
-  assertEquals(valueOf(head, "StartLimitIntervalSec"), "0");
-  assertEquals(valueOf(service, "Restart"), "on-failure");
-  assertEquals(valueOf(service, "RestartSec"), "5");
-});
-
 Deno.test("arguments with special characters are escaped for systemd", () => {
   const unit = unitOf(["--cache-control", 'max-age=60, "$x" 100%']);
   assertStringIncludes(unit, String.raw`--cache-control "max-age=60, \"$$x\" 100%%"`);
-});
-
-Deno.test("a service can use a port below 1024, and write to its data folder", () => {
-  const unit = unitOf(["--http-port", "443", "--data", "/srv/ring"]);
-  assertEquals(valueOf(unit, "AmbientCapabilities"), "CAP_NET_BIND_SERVICE");
-  assertEquals(valueOf(unit, "ReadWritePaths"), "/srv/ring");
-  assertEquals(valueOf(unit, "ExecStartPre"), "+/usr/bin/install --directory --mode=700 --owner=ring /srv/ring");
-});
-
-Deno.test("a service waits for the disk of its data folder, and reads variables from a file", () => {
-  const [head = "", service = ""] = unitOf(["--data", "/mnt/my disk/ring"]).split("[Service]");
-  assertEquals(valueOf(head, "RequiresMountsFor"), '"/mnt/my disk/ring"');
-  assertEquals(valueOf(service, "EnvironmentFile"), "-/etc/ring.env");
 });
 
 Deno.test("on macOS the service is described by a property list for launchd", () => {
@@ -96,45 +78,6 @@ Deno.test("on macOS the service is described by a property list for launchd", ()
   assertStringIncludes(listOf(["--http-port", "80"]), "<key>UserName</key><string>root</string>");
 });
 
-Deno.test("a service can write its access log", () => {
-  const unit = unitOf(["--access-log", "/var/log/ring/access.log"]);
-  assertEquals(valueOf(unit, "LogsDirectory"), "ring");
-  assertEquals(valueOf(unit, "ReadWritePaths"), "-/var/log/ring");
-});
-
-Deno.test({
-  name: "systemd accepts the generated unit",
-  ignore: needs("read", "write", "run").ignore || !hasSystemd(),
-  fn: async () => {
-    const folder = await Deno.makeTempDir({ prefix: "ring-service-" });
-    try {
-      const path = `${folder}/ring.service`;
-      // The user of the service does not exist on the test machine.
-      const unit = unitOf([...["--http-port", "80", "--data", "/srv/ring"], ...["--access-log", "/srv/log/a"]]).replace(
-        "User=ring",
-        "User=root",
-      );
-      await Deno.writeTextFile(path, unit);
-      const { success, stderr } = await new Deno.Command("systemd-analyze", { args: ["verify", "--man=no", path] })
-        .output();
-      const text = new TextDecoder().decode(stderr);
-      assert(success && !text.includes("ring.service"), text);
-    } finally {
-      await Deno.remove(folder, { recursive: true });
-    }
-  },
-});
-
-function hasSystemd(): boolean {
-  if (needs("run").ignore) return false;
-  try {
-    return new Deno.Command("systemd-analyze", { args: ["--version"], stdout: "null" }).outputSync().success;
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return false;
-    throw error;
-  }
-}
-
 Deno.test("no unit has the URL of a webhook: the service reads it from a private file", needs("env"), () => {
   const url = "https://:token@ntfy.example/it's";
   for (const os of ["linux", "darwin"] as const) {
@@ -145,4 +88,26 @@ Deno.test("no unit has the URL of a webhook: the service reads it from a private
     assertEquals([/token|notify/.test(text), text.includes("--verbose")], [false, true]);
     assertStringIncludes(text, "/home/ada/hook.env");
   }
+});
+
+// deno-fmt-ignore
+const merges: readonly (readonly [saved: string, args: readonly string[], merged: string])[] = [
+  ["", ["--data", "d", "--private"], 'RING_DATA="/home/d"\nRING_PRIVATE="true"\n'],
+  ["# mine\nTZ=UTC\nRING_DATA='/a b'\n", ["--ip", "10.0.0.2"], '# mine\nTZ=UTC\nRING_IP="10.0.0.2"\nRING_DATA="/a b"\n'],
+  ["\uFEFFRING_IP = 10.0.0.1\r\nRING_DATA=/d\r\n", ["--ip", "10.0.0.2"], 'RING_IP="10.0.0.2"\nRING_DATA="/d"\n'],
+  ["RING_DATA=/d\n", ["--memory"], 'RING_MEMORY="true"\n'],
+  ["", ["--cache-control", '"$a\\'], 'RING_CACHE_CONTROL="\\"\\$a\\\\"\n'],
+];
+
+for (const [saved, args, merged] of merges) {
+  Deno.test(`--install ${args.join(" ")} changes the settings ${JSON.stringify(saved)}`, () => {
+    const place = { folder: "/home", variables: () => undefined };
+    assertEquals(mergeSettings(saved, { ...place, args }), merged);
+    assertEquals(mergeSettings(merged, { ...place, args: [] }), merged);
+  });
+}
+
+Deno.test("--install refuses a value that would be read as two", () => {
+  const args = ["--domain", "a.example=my site/", "--agree"];
+  assertThrows(() => mergeSettings("", { args, folder: "/", variables: () => undefined }), LocalError, "my site");
 });
