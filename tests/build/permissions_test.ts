@@ -14,6 +14,7 @@ Deno.test("runtimeFlags() grants neither running programs nor foreign functions"
     `--allow-read${files}`,
     `--allow-write${files}`,
     "--allow-sys",
+    "--unstable-net",
     "--no-remote",
     "--no-prompt",
     "--no-code-cache",
@@ -23,6 +24,6 @@ Deno.test("runtimeFlags() grants neither running programs nor foreign functions"
 
 Deno.test("a fixed build stores only its list of hosts, and no permission to run programs", () => {
   const [net, ...others] = compiledFlags({ hosts: ["example.com"], isFixed: true });
-  assertEquals(net, `--allow-net=${privateHosts.join(",")},example.com`);
+  assertEquals(net, `--allow-net=${privateHosts.join(",")},example.com,unix:/run/systemd/notify,unix:/tmp/ring-notify`);
   assertEquals(others, runtimeFlags().slice(1));
 });

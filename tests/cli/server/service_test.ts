@@ -85,7 +85,7 @@ Deno.test("no unit has the URL of a webhook: the service reads it from a private
     const keepSecret = (line: string) => (saved.push(line), "/home/ada/hook.env");
     const text = serviceUnit(["--notify", url, "--verbose"], { ...place, os, keepSecret });
     assertEquals(saved, ["RING_NOTIFY='https://:token@ntfy.example/it%27s'"]);
-    assertEquals([/token|notify/.test(text), text.includes("--verbose")], [false, true]);
+    assertEquals([/token|--notify/.test(text), text.includes("--verbose")], [false, true]);
     assertStringIncludes(text, "/home/ada/hook.env");
   }
 });
