@@ -11,7 +11,7 @@ import { ByteCache } from "../files/byte_cache.ts";
 import type { Backend } from "../files/server_backend.ts";
 import { isOwnFile, nameError } from "../protocol/records/name.ts";
 import { modifiedAt } from "../ring/file_record.ts";
-import type { BodyRange, BodyReader } from "../storage/store.ts";
+import type { BodyRange } from "../storage/store.ts";
 import { Turns } from "../turn.ts";
 import { ContentFacts, contentKeyOf, openContent, withContent } from "./open_file.ts";
 import { removeGps } from "./gps.ts";
@@ -97,8 +97,7 @@ export class Archives {
       const { stamp, sha256, etag: bucketTag = "" } = record;
       const content = sha256 === undefined ? { etag: bucketTag } : { sha256 };
       const file = { name, size, contentType, stamp, ...content };
-      const canSend = (body: BodyReader) => removeGps(body, file);
-      if (client.hidesGps && !await withContent(client.files, file, canSend)) {
+      if (client.hidesGps && !await withContent(client.files, file, removeGps)) {
         refused++;
         continue;
       }
@@ -129,7 +128,7 @@ export class Archives {
       if (!await mayRead(entry.name)) throw new StatusError(403, "The access has ended");
       const body = await openContent(files, entry.file);
       try {
-        const reader = hidesGps ? await removeGps(body, entry.file) : body;
+        const reader = hidesGps ? await removeGps(body) : body;
         if (reader?.size !== entry.size) throw new StatusError(503, "A file has changed");
         const isWhole = range.end - range.start === entry.size;
         let crc = 0;

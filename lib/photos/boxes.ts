@@ -34,7 +34,7 @@ const metadataBoxes = ["udta", "meta", "uuid", "free", "skip", "XMP_", "smta"];
 /** The other boxes that `moov` may have. Cameras in cars add one that points to their positions. */
 const knownInMovie = ["mvhd", "mvex", "iods", "ctab"];
 
-/** The tracks with pictures, sound and time. Action cameras and drones record their way in others. */
+/** The tracks with pictures, sound and time. Others are left out: phones, action cameras and drones may record their way there. */
 const plainTracks = ["vide", "soun", "tmcd", "pict", "auxv"];
 
 /** The items of a photo that are pictures. */
@@ -56,10 +56,11 @@ const free = new TextEncoder().encode("free");
  */
 export async function* partsOfBoxes(file: Window): AsyncGenerator<Part> {
   const tree = new Tree(file);
-  let end = 0;
+  let [end, hasFragments] = [0, false];
   try {
     for await (const box of tree.boxesIn({ start: 0, end: file.size })) {
       end = box.end;
+      hasFragments ||= box.type === "moof";
       if (containers.includes(box.type)) yield* partsOfMovie(tree, { box, depth: 0 });
       else if (box.type === "meta" && await hasItems(tree, box)) yield* partsOfItems(tree, box);
       else if (!neededAtTop.includes(box.type)) yield* freed(box);
@@ -68,6 +69,8 @@ export async function* partsOfBoxes(file: Window): AsyncGenerator<Part> {
     // `DataView` throws this if a box is shorter than its content says.
     throw error instanceof RangeError ? new UnknownLayout() : error;
   }
+  // Fragments have further samples of any track.
+  if (hasFragments && tree.hasLeftOutTrack) throw new UnknownLayout();
   yield { start: end, end: file.size };
 }
 
@@ -76,6 +79,8 @@ class Tree {
   #stepsLeft = stepsMax;
   /** The kind of the track that is being read. */
   track = "";
+  /** Whether a track is left out. */
+  hasLeftOutTrack = false;
 
   constructor(readonly file: Window) {}
 
@@ -117,7 +122,8 @@ async function* partsOfMovie(
   for await (const box of tree.boxesIn(parent)) {
     const { type } = box;
     end = box.end;
-    if (containers.includes(type)) yield* partsOfMovie(tree, { box, depth: depth + 1 });
+    if (type === "trak") yield* partsOfTrack(tree, { box, depth: depth + 1 });
+    else if (containers.includes(type)) yield* partsOfMovie(tree, { box, depth: depth + 1 });
     else if (metadataBoxes.includes(type)) yield* freed(box);
     else if (type === "mvhd") yield* dateOfMovie(await tree.contentOf(box));
     else if (type === "hdlr" && parent.type === "mdia") {
@@ -125,10 +131,46 @@ async function* partsOfMovie(
     } else if (type === "stsd" && !plainTracks.includes(tree.track)) {
       // An iPhone has further tracks, for faces and for how it was held, and names their contents here.
       const names = new TextDecoder("latin1").decode(await tree.contentOf(box));
-      if (!names.startsWith("mebx", 12) || /location|gps/i.test(names)) throw new UnknownLayout();
+      if (!names.startsWith("mebx", 12) || /location|gps/i.test(names)) yield* samplesOf(tree, parent);
     } else if (parent.type === "moov" && !knownInMovie.includes(type)) throw new UnknownLayout();
   }
   if (end < parent.end) yield { start: end, end: parent.end };
+}
+
+/** The metadata of a track; the whole track and its samples if these may have a place. */
+async function* partsOfTrack(tree: Tree, track: { readonly box: Box; readonly depth: number }): AsyncGenerator<Part> {
+  const parts = await Array.fromAsync(partsOfMovie(tree, track));
+  const samples = parts.filter(({ isSamples }) => isSamples);
+  yield* samples.length === 0 ? parts : [...freed(track.box), ...samples];
+}
+
+/**
+ * Where the samples of a track are. They are stored in chunks: `stco` or `co64` has the position of each chunk, `stsc` how
+ * many samples it has, and `stsz` the size of each sample.
+ */
+async function* samplesOf(tree: Tree, table: Box): AsyncGenerator<Part> {
+  const boxes = await Array.fromAsync(tree.boxesIn(table));
+  const read = async (...types: readonly string[]) => {
+    const box = boxes.find(({ type }) => types.includes(type));
+    if (box === undefined) throw new UnknownLayout();
+    return viewOf(await tree.contentOf(box));
+  };
+  const [chunks, counts, sizes] = [await read("stco", "co64"), await read("stsc"), await read("stsz")];
+  const isWide = !boxes.some(({ type }) => type === "stco");
+  const commonSize = sizes.getUint32(4);
+  tree.hasLeftOutTrack = true;
+  tree.count(chunks.getUint32(4));
+  yield { start: 0, end: 0, isSamples: true };
+  for (let chunk = 0, rule = 0, sample = 0; chunk < chunks.getUint32(4); chunk++) {
+    // A rule counts from its first chunk to that of the next rule. Chunks are numbered from 1.
+    if (rule + 1 < counts.getUint32(4) && counts.getUint32(8 + 12 * (rule + 1)) === chunk + 1) rule++;
+    const count = counts.getUint32(12 + 12 * rule);
+    const start = isWide ? Number(chunks.getBigUint64(8 + 8 * chunk)) : chunks.getUint32(8 + 4 * chunk);
+    let end = start + count * commonSize;
+    for (let left = commonSize === 0 ? count : 0; left > 0; left--) end += sizes.getUint32(12 + 4 * sample++);
+    if (end > tree.file.size) throw new UnknownLayout();
+    yield { start, end, isSamples: true };
+  }
 }
 
 function dateOfMovie(header: Uint8Array): Part[] {

@@ -2,7 +2,7 @@
  * Places: sends a photo or a film without the place where it was taken, for links that leave it out.
  *
  * The metadata are overwritten while the file is read. So the file keeps its size and its pixels, and lists and ranges stay
- * right. A file whose place cannot be found for certain is refused. Documents and archives are sent as they are.
+ * right. All other files are refused: a document, an archive or the subtitles of a drone may name a place, too.
  */
 import type { Problem } from "../files/problem.ts";
 import { withoutGps } from "../protocol/exif.ts";
@@ -28,26 +28,17 @@ export const partFinders: Partial<Record<Format, (file: Window) => AsyncIterable
   film: partsOfBoxes,
 };
 
-/** Types and names of files that may have a place, although their format is unknown. Drawings have none. */
-const mediaType = /^(?:video\/|image\/(?!svg|bmp|x-ms-bmp|x-icon|vnd\.microsoft\.icon))/;
-const mediaName = /\.(?:xmp|gpx|kml|kmz|m2?ts|raw|crw|x3f|mrw|jxl|psd)$/i;
-
 /** The most bytes of Exif in a file that are kept. Further Exif is replaced by zeros. */
 const keptBytesMax = 2 * 1024 * 1024;
 
 /**
- * Returns a reader that leaves out the place, and closes `body` when it is closed. Returns `body` itself if the file is no
- * photo and no film, and `undefined` if it has to be refused.
+ * Returns a reader that leaves out the place, and closes `body` when it is closed. Returns `body` itself if the file cannot
+ * have a place, and `undefined` if it has to be refused.
  */
-export async function removeGps(
-  body: BodyReader,
-  { name, contentType }: { readonly name: string; readonly contentType: string },
-): Promise<BodyReader | undefined> {
+export async function removeGps(body: BodyReader): Promise<BodyReader | undefined> {
+  if (body.size === 0) return body;
   const format = formatOf(await readRange(body, { start: 0, end: signatureBytes }));
-  if (format === undefined) {
-    const isMedia = mediaType.test(contentType) || mediaName.test(name);
-    return isMedia && body.size > 0 ? undefined : body;
-  }
+  if (format === undefined) return undefined;
   if (format === "gif") return await hasXmp(new Window(body)) ? undefined : body;
   const findParts = partFinders[format];
   if (findParts === undefined) return undefined;
@@ -81,7 +72,7 @@ async function findReplaced(file: Window, findParts: (file: Window) => AsyncIter
     if (isKept) parts.push({ ...part, filler: withoutGps(await file.read(part.start, length)) });
     else if (length > 0) parts.push(part);
   }
-  return parts;
+  return parts.sort((a, b) => a.start - b.start);
 }
 
 /** A body in which some parts are replaced. */
@@ -100,8 +91,12 @@ class PatchedBody implements BodyReader {
   async *chunks(range?: BodyRange, options?: ChunkOptions): AsyncGenerator<Uint8Array> {
     const parts = this.#parts ??= await this.#findParts();
     let at = range?.start ?? 0;
+    // A film may have many parts. They are sorted by their starts, so each chunk looks only at the next ones.
+    let inside: Part[] = [];
+    let next = 0;
     for await (const chunk of this.#body.chunks(range, options)) {
-      const inside = parts.filter(({ start, end }) => start < at + chunk.length && end > at);
+      for (let part; (part = parts[next]) && part.start < at + chunk.length; next++) inside.push(part);
+      inside = inside.filter(({ end }) => end > at);
       const patched = inside.length === 0 ? chunk : new Uint8Array(chunk);
       for (const { start, end, filler } of inside) {
         const [from, to] = [Math.max(start, at), Math.min(end, at + chunk.length)];

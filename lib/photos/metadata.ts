@@ -14,6 +14,8 @@ export interface Part extends BodyRange {
   readonly filler?: Uint8Array;
   /** Whether it is the TIFF file of Exif. */
   readonly isExif?: true;
+  /** Whether it belongs to a track of a film that is left out. */
+  readonly isSamples?: true;
   /** When a film was taken, as in ISO 8601. Such a part is empty. */
   readonly taken?: string;
 }

@@ -267,7 +267,9 @@ function askForFile(
     ([person, answer]: Answered<HttpAnswer | string>) =>
       answer.then((found): Sent => {
         const contents = contentsIn(typeof found === "string" ? found : found.text);
-        const sent = { person, door, name, contents, isExact: isExact === true, ...more };
+        // A link that leaves out places sends only what it can clean.
+        const isRefused = person.grant?.hidesPlaces && door !== pictureDoor && !file?.content.startsWith("film");
+        const sent = { person, door, name, contents, isExact: isExact === true && !isRefused, ...more };
         return typeof found === "string" ? sent : { ...sent, answer: found };
       });
   return [

@@ -63,7 +63,7 @@ export const photoBugs: readonly PlantedBug[] = [
     name: "an archive has the places that its link leaves out",
     rule: "places",
     file: "lib/photos/archives.ts",
-    find: "hidesGps ? await removeGps(body, entry.file) : body",
+    find: "hidesGps ? await removeGps(body) : body",
     replace: "body",
   },
   {

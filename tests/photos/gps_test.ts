@@ -7,7 +7,7 @@ import { removeGps } from "../../lib/photos/gps.ts";
 import { withoutGps } from "../../lib/protocol/exif.ts";
 import { BytesReader } from "../../lib/storage/body.ts";
 import fc from "../property.ts";
-import { box, film, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";
+import { box, film, filmWithTrack, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";
 
 const samples = {
   "JPEG": jpeg(),
@@ -17,11 +17,13 @@ const samples = {
   "HEIC": heic(),
   "a film": film(),
   "a film of an iPhone": film(track("meta", box("mebx", "video-orientation"))),
+  "a film of an Android phone": filmWithTrack(box("mett", "application/meta SECRET")),
+  "a film of an action camera": filmWithTrack(box("gpmd")),
 };
 
 /** The file as a guest gets it; `undefined` if it is refused. */
-async function send(bytes: Uint8Array, { name = "file", contentType = "", start = 0 } = {}) {
-  const reader = await removeGps(new BytesReader(new Uint8Array(bytes)), { name, contentType });
+async function send(bytes: Uint8Array, { start = 0 } = {}) {
+  const reader = await removeGps(new BytesReader(new Uint8Array(bytes)));
   return reader && Buffer.from(await readRange(reader, { start, end: bytes.length }));
 }
 
@@ -51,19 +53,17 @@ Deno.test("Exif keeps the orientation, and loses the list with the place", () =>
   assertEquals([...withoutGps(tiff)], [...kept]);
 });
 
-Deno.test("a file whose place cannot be found for certain is refused, and a document is sent", async () => {
+Deno.test("a file whose place cannot be found for certain is refused", async () => {
   const refused = [
     film(track("meta", box("gpmd"))),
     film(track("meta", box("mebx", "com.apple.quicktime.location.ISO6709"))),
     film(box("gps ")),
+    join(box("ftyp", "isom"), box("moof"), filmWithTrack(box("gpmd"))),
+    ...['{"latitude":48.1}', "1\n00:00:00,000 --> 00:00:00,033\n[latitude: 48.1]", "<svg/>"].map((one) => join(one)),
     ...["II*\0 a raw photo", "\x1aE\xdf\xa3 Matroska", "GIF89a XMP DataXMP"].map((one) => join(one)),
   ];
   for (const file of refused) assertEquals(await send(file), undefined);
-  assertEquals(await send(join("unknown"), { contentType: "video/mp2t" }), undefined);
-  assertEquals(await send(join("<x/>"), { name: "IMG_1.XMP" }), undefined);
-  for (const text of ["", "GIF89a", "The free text", "<svg/>"]) {
-    assertEquals(`${await send(join(text), { contentType: "image/svg+xml" })}`, text);
-  }
+  for (const text of ["", "GIF89a"]) assertEquals(`${await send(join(text))}`, text);
 });
 
 Deno.test("a damaged file is sent with its size, or is refused", async () => {

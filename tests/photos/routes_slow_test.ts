@@ -156,7 +156,7 @@ testWithNet("a link that leaves out places does so at every door", async () => {
     assertEquals((await guest(target)).status, 403);
   }
   const described = await guest("/_ring/zip", { method: "POST", body: "trip/" });
-  assertStringIncludes(described.text, '"files":4,"refused":1');
+  assertStringIncludes(described.text, '"files":3,"refused":2');
   assertEquals((await act("/_ring/share?folder=trip/&kind=write&hide-places")).status, 400);
   assertEquals(backend.openBodies, 0);
 });

@@ -87,8 +87,8 @@ export function box(type: string, ...content: readonly (string | ArrayLike<numbe
 }
 
 /** A track of a kind such as `vide`, whose samples have a description. */
-export function track(kind: string, description: Buffer): Buffer {
-  const samples = box("minf", box("stbl", box("stsd", big(0), big(1), description)));
+export function track(kind: string, description: Buffer, ...tables: readonly Buffer[]): Buffer {
+  const samples = box("minf", box("stbl", box("stsd", big(0), big(1), description), ...tables));
   const media = box("mdia", box("hdlr", big(0), big(0), kind), samples);
   return box("trak", media, box("udta", "SECRET"));
 }
@@ -102,6 +102,17 @@ export function film(...more: readonly Buffer[]): Buffer {
     box("moov", header, track("vide", box("avc1")), ...places, ...more),
     "\0\0SECRET",
   );
+}
+
+/** A film with a further track, as Android phones and action cameras write it. Its three samples are in two chunks. */
+export function filmWithTrack(description: Buffer): Buffer {
+  const [head, data] = [box("ftyp", "isom"), box("mdat", "SECRETSECRET.PIXELSSECRET")];
+  const tables = [
+    box("stsc", ...[0, 2, 1, 2, 1, 2, 1, 1].map((value) => big(value))),
+    box("stsz", ...[0, 0, 3, 6, 7, 6].map((value) => big(value))),
+    box("stco", ...[0, 2, head.length + 8, head.length + 27].map((value) => big(value))),
+  ];
+  return join(head, data, film(track("meta", description, ...tables)).subarray(head.length));
 }
 
 /** A HEIC file with a picture, Exif and XMP. */

@@ -267,7 +267,7 @@ function shareForm(
 /** @param choices `isOpen` if the files stay public */
 function describePlaces({ isHidden, isOpen, canHide }: { isHidden: boolean; isOpen: boolean; canHide: boolean }) {
   if (isHidden && isOpen) return "The files stay public: without the link, they have their places.";
-  if (isHidden) return "Raw photos and some films are then not sent. Your files stay as they are.";
+  if (isHidden) return "Raw photos, documents and other files are then not sent. Your files stay as they are.";
   const fact = "Photos and films from a phone have the exact place, such as your home.";
   return canHide ? fact : `${fact} People who can change files always get it.`;
 }

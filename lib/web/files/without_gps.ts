@@ -14,7 +14,7 @@ export async function withoutGps(
   if (body === undefined) return undefined;
   using opened = new DisposableStack();
   if (body !== file.reader) opened.defer(() => body.close());
-  const reader = await removeGps(body, record);
+  const reader = await removeGps(body);
   if (reader === body) return file;
   if (reader === undefined) return keepsGps;
   opened.move();
